@@ -1,5 +1,5 @@
 import type { Node } from "@octopii/core";
-import { type Configuration, membersOf } from "@octopii/raft";
+import { type Configuration, listMembers } from "@octopii/raft";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 
 /** An admin request and its postcondition. */
@@ -27,7 +27,7 @@ export class AdminRequests {
   addLearner({ id, address }: Machine): AdminRequest {
     return this.#change(
       (node) => node.addLearner(id, address),
-      (configuration) => membersOf(configuration).includes(id),
+      (configuration) => listMembers(configuration).includes(id),
     );
   }
 
@@ -48,7 +48,7 @@ export class AdminRequests {
   remove(id: number): AdminRequest {
     return this.#change(
       (node) => node.remove(id),
-      (configuration) => !membersOf(configuration).includes(id),
+      (configuration) => !listMembers(configuration).includes(id),
     );
   }
 
@@ -56,7 +56,7 @@ export class AdminRequests {
     return this.#change(
       (node) => node.replaceMember(old, id, address),
       (configuration) =>
-        configuration.voters.includes(id) && !membersOf(configuration).includes(old),
+        configuration.voters.includes(id) && !listMembers(configuration).includes(old),
     );
   }
 

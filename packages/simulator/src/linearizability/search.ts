@@ -122,10 +122,10 @@ class Search<State, Input, Output> {
   #takeNext(from: number): Attempt {
     const timeline = this.#timeline;
     let entry = from;
-    while (entry !== none && timeline.operationOf(entry) < timeline.required) {
+    while (entry !== none && timeline.getOperation(entry) < timeline.required) {
       if (timeline.isReturn(entry)) {
         this.#stuck.note(
-          timeline.operationOf(entry),
+          timeline.getOperation(entry),
           timeline.rank(entry),
           this.#order,
           this.#depth,

@@ -54,7 +54,7 @@ export class Timeline {
   }
 
   /** Returns the operation that `entry` belongs to. */
-  operationOf(entry: number): number {
+  getOperation(entry: number): number {
     return entry >= this.size ? entry - this.size : entry;
   }
 
@@ -92,7 +92,7 @@ export class Timeline {
     for (let rank = 0; rank < entries.length; rank += 1) {
       const entry = entries[rank] as number;
       this.#rank[entry] = rank;
-      const isRequired = this.operationOf(entry) < this.required;
+      const isRequired = this.getOperation(entry) < this.required;
       const last = isRequired ? lastRequired : lastOptional;
       this.#next[last] = entry;
       this.#previous[entry] = last;

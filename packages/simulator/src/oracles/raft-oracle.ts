@@ -17,7 +17,7 @@ import { OracleViolation } from "./violation.js";
 type Of<Type extends TraceEvent["type"]> = TraceEvent & { readonly type: Type };
 
 /** Reasons for dropping a message that a correct peer never causes, however late it arrives. */
-const impossibleDrops: readonly string[] = [
+const impossibleDrops: readonly Of<"drop">["reason"][] = [
   "wrongRecipient",
   "malformed",
   "contradictsCommitted",

@@ -1,5 +1,5 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
-import { type Configuration, membersOf } from "@octopii/raft";
+import { type Configuration, listMembers } from "@octopii/raft";
 import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
@@ -9,7 +9,7 @@ import type { RaftOracle } from "../oracles/raft-oracle.js";
  * are down or paused.
  */
 export function finalMembers(fleet: Fleet, oracle: RaftOracle): readonly SimulatedMember[] {
-  const all = membersOf(oracle.configuration.configuration).flatMap((id) => fleet.find(id) ?? []);
+  const all = listMembers(oracle.configuration.configuration).flatMap((id) => fleet.find(id) ?? []);
   const members = all.filter(({ outOfService }) => outOfService !== "dataLost");
   for (const member of members) ensureRunning(member);
   return members;

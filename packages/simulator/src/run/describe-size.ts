@@ -12,6 +12,6 @@ export function describeSize({
   acknowledged,
 }: ClusterRunResult): string {
   const machines = reached.machines ?? nodes;
-  const initialMembers = machines === nodes ? "" : `(${counted(nodes, "initial member")})`;
+  const initialMembers = machines === nodes ? "" : ` (${counted(nodes, "initial member")})`;
   return `${counted(machines, "node")}${initialMembers}, ${counted(operations, "operation")} (${acknowledged} acknowledged)`;
 }

@@ -1,6 +1,12 @@
 import type { NodeEvent } from "@octopii/core";
 import { changeKinds, faultKinds } from "../plan/kinds.js";
 
+type EventOfType<Type> = Extract<NodeEvent, { readonly type: Type }>;
+
+/** Builds marks from values of an event field. The type catches values that have been renamed. */
+const prefixed = <Value extends string>(prefix: string, values: readonly Value[]): string[] =>
+  values.map((value) => prefix + value);
+
 /**
  * Situations that 1,000 seeds of the nightly profile must reach, to show that passing runs tested
  * them. Runs count further marks, named after the phases and reasons in node events. Those are not
@@ -12,25 +18,29 @@ const situations: readonly string[] = [
   "truncations",
   "compactions",
   "starts from a snapshot",
-  "snapshots available",
-  "snapshots restoring",
-  "snapshots restored",
-  "snapshots fastForwarded",
+  ...prefixed<EventOfType<"snapshot">["phase"]>("snapshots ", [
+    "available",
+    "restoring",
+    "restored",
+    "fastForwarded",
+  ]),
   "joint configurations left",
   "changes confirmed",
   "quorums lost",
   "votes ignored in lease",
-  "transfers started",
-  "transfers timeoutNow",
-  "transfers aborted",
-  "campaigns skipped: leader",
-  "campaigns skipped: notVoter",
-  "campaigns skipped: inLease",
-  "campaigns skipped: unappliedChange",
-  "changes rejected: changePending",
-  "changes rejected: noVotersLeft",
-  "changes rejected: waking",
-  "changes rejected: wouldLoseQuorum",
+  ...prefixed<EventOfType<"transfer">["phase"]>("transfers ", ["started", "timeoutNow", "aborted"]),
+  ...prefixed<EventOfType<"campaignSkipped">["obstacle"]>("campaigns skipped: ", [
+    "leader",
+    "notVoter",
+    "inLease",
+    "unappliedChange",
+  ]),
+  ...prefixed<EventOfType<"changeRejected">["rejection"]>("changes rejected: ", [
+    "changePending",
+    "noVotersLeft",
+    "waking",
+    "wouldLoseQuorum",
+  ]),
   "core converged",
   "minimal core converged",
   "core served over a bridge",

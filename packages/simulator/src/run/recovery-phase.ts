@@ -1,5 +1,5 @@
 import type { StateMachine } from "@octopii/core";
-import { membersOf } from "@octopii/raft";
+import { listMembers } from "@octopii/raft";
 import type { World } from "@octopii/testing";
 import type { Clients } from "../cluster/clients.js";
 import type { Fleet } from "../cluster/fleet.js";
@@ -175,7 +175,7 @@ export class RecoveryPhase {
     this.#checkEqualStates(members());
     await this.#checkQueues();
     const { lost } = this.#deps.nemesis.atlas;
-    ledger.check(membersOf(oracle.configuration.configuration).filter((id) => !lost.has(id)));
+    ledger.check(listMembers(oracle.configuration.configuration).filter((id) => !lost.has(id)));
   }
 
   async #shipments(): Promise<void> {

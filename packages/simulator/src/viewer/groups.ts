@@ -43,7 +43,7 @@ export type EventGroup =
 
 /** Kinds that are too frequent to list, or that are shown as part of another event. */
 const unlisted =
-  /^(net:(arrival|retransmit)|timer|turn|delivery|culprit|disk|(disk|client|received|strike):.*)$/;
+  /^(net:(arrival|retransmit)|timer|turn|delivery|culprit|disk|(disk|client|received|inject):.*)$/;
 
 /** Returns the group of a record kind, or null if the page does not list it. */
 export function getEventGroup(kind: string): EventGroup | null {
