@@ -1,75 +1,108 @@
-/** `pnpm mutation`: breaks @octopii/raft in one way after the other, in a copy, and says which test notices. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { commandLine } from "../../scripts/lib/command-line.js";
-import { seconds } from "../../scripts/lib/verdict.js";
-import { mutations } from "./mutations.js";
-import { type Fate, runAll } from "./run-all.js";
-import { failedTests, unloadable, Workbench } from "./workbench.js";
+/** `pnpm mutation`: checks that the unit tests and the simulator detect deliberate bugs. */
+import { writeFileSync } from "node:fs";
+import { exitWithUsageError, parseCommandLine } from "../../scripts/lib/command-line.js";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import { formatSeconds } from "../../scripts/lib/tally.js";
+import { getPackage, type Mutant, validateMutant } from "./mutant.js";
+import { mutants } from "./mutants/index.js";
+import { type MutantResult, runMutants } from "./run-mutants.js";
 
-const { values, positionals } = commandLine(
-  `pnpm mutation [word…] [--list]: runs the tests of @octopii/raft against deliberate mistakes, each in a copy of the package.
+const { values, positionals } = parseCommandLine(
+  `Usage: pnpm mutation [FILTER...] [OPTIONS]
 
-Only the mutations whose names hold one of the words are tried; all of them if there are none.
+Applies each mutant (a deliberate bug) to a copy of the packages. The mutant is killed if a unit
+test or a simulator seed fails that passes without it. Otherwise it survived.
 
-  --list   prints the mutations and stops
+A FILTER is a package, such as "walrus", or part of a mutant's name. The default is all mutants.
 
-The last line is "N caught, M survived"; one that no longer fits the source counts among the latter. Exit code: 0 if none survived, 1 if one
-did, 2 if the tests do not run at all.`,
-  { list: { type: "boolean" } },
+  --by tests|simulator  use only this method, on the mutants that declare it
+                        (default: unit tests first, then the simulator)
+  --seeds N             simulate at most N seeds per mutant (default: 300)
+  --start S             the first seed (default: 1)
+  --min-score PERCENT   the share of mutants that must be killed (default: 100)
+  --json FILE           also write the results to FILE
+  --list                only list the mutants
+  --check               only report stale mutants, whose patches or tests no longer match
+
+The last line is "N killed, N survived, N invalid". Invalid mutants are stale or failed to run. The
+exit code is 0 if the score is reached and none is invalid, 1 otherwise, and 2 if the arguments are
+wrong or the control run without a mutant cannot start.`,
+  {
+    by: { type: "string" },
+    seeds: { type: "string" },
+    start: { type: "string" },
+    "min-score": { type: "string" },
+    json: { type: "string" },
+    list: { type: "boolean" },
+    check: { type: "boolean" },
+  },
   true,
 );
 
-const chosen = mutations.filter(
-  ({ name }) => positionals.length === 0 || positionals.some((word) => name.includes(word)),
-);
-const wide = Math.max(0, ...chosen.map(({ name }) => name.length));
+function parseInteger(option: string, fallback: number): number {
+  const value = Number(values[option] ?? fallback);
+  if (!Number.isSafeInteger(value) || value < 0)
+    exitWithUsageError(`--${option} must be a non-negative integer, but is "${values[option]}".`);
+  return value;
+}
+
+function matchesFilters(mutant: Mutant): boolean {
+  return (
+    positionals.length === 0 ||
+    positionals.some((filter) => filter === getPackage(mutant) || mutant.name.includes(filter))
+  );
+}
+
+/** Applies `--by`: removes the other method, and drops the mutant if no method remains. */
+function restrictMethod(mutant: Mutant): Mutant[] {
+  const { tests, profile, ...rest } = mutant;
+  if (values.by === undefined) return [mutant];
+  if (values.by === "tests") return tests === undefined ? [] : [{ ...rest, tests }];
+  if (values.by === "simulator") return profile === undefined ? [] : [{ ...rest, profile }];
+  exitWithUsageError(`--by must be "tests" or "simulator", but is "${values.by}".`);
+}
+
+function printResult({ status, name, detail, elapsedMs }: MutantResult): void {
+  const label = status === "killed" ? status : status.toUpperCase();
+  console.log(`${label.padEnd(9)} ${name} (${formatSeconds(elapsedMs)})`);
+  if (detail !== "") console.log(detail.replace(/^/gm, " ".repeat(12)));
+}
+
+const range = { start: parseInteger("start", 1), seeds: parseInteger("seeds", 300) };
+const minScore = parseInteger("min-score", 100);
+const selected = mutants.filter(matchesFilters).flatMap(restrictMethod);
+if (selected.length === 0) exitWithUsageError("No mutant matches. Use --list to see them all.");
 if (values.list === true) {
-  for (const { name, file } of chosen) process.stdout.write(`${name.padEnd(wide)}  ${file}\n`);
+  for (const mutant of selected) console.log(`${getPackage(mutant).padEnd(14)} ${mutant.name}`);
   process.exit(0);
 }
 
-// What a broken replica does wrong is not to be looked into.
+const valid = selected.filter((mutant) => {
+  const problems = validateMutant(repositoryRoot, mutant);
+  for (const problem of problems) console.log(`STALE     ${mutant.name}: ${problem}`);
+  return problems.length === 0;
+});
+if (values.check === true) {
+  console.log(`${valid.length} valid, ${selected.length - valid.length} stale`);
+  process.exit(valid.length === selected.length ? 0 : 1);
+}
+
+// Property tests need not shrink the counterexamples that a mutant causes.
 process.env.OCTOPII_TEST_SHRINK = "0";
-const workplace = mkdtempSync(join(tmpdir(), "octopii-mutation-"));
-process.once("exit", () => rmSync(workplace, { recursive: true, force: true }));
-const benches = ["left", "right"].map((name) => new Workbench(join(workplace, name)));
-
-const stale = new Set(chosen.filter((mutation) => benches[0]?.fits(mutation) !== true));
-for (const { name, file } of stale)
-  process.stderr.write(
-    `${name}: what it replaces does not occur exactly once in ${file}; bring it up to date\n`,
-  );
-if (chosen.length === 0) {
-  process.stderr.write("No mutation has such a name; see --list.\n");
+const results = await runMutants(valid, range, printResult).catch((error: unknown) => {
+  console.error(String(error));
   process.exit(2);
+});
+
+const killed = results.filter(({ status }) => status === "killed").length;
+const survived = results.filter(({ status }) => status === "survived").length;
+const invalid = selected.length - killed - survived;
+const seedCounts = results.flatMap(({ seeds }) => seeds ?? []).sort((a, b) => a - b);
+const medianSeeds = seedCounts[Math.floor((seedCounts.length - 1) / 2)];
+if (typeof values.json === "string") {
+  const report = { killed, survived, invalid, medianSeeds, mutants: results };
+  writeFileSync(values.json, `${JSON.stringify(report, null, 2)}\n`);
 }
-
-process.stderr.write("The tests as they are…\n");
-const healthy = await benches[0]?.test([]);
-const known = new Set(healthy === undefined ? [] : failedTests(healthy).keys());
-for (const name of known)
-  process.stderr.write(`fails without any mutation, and so proves nothing: ${name}\n`);
-const obstacle = healthy === undefined ? "" : unloadable(healthy);
-if (healthy === undefined || obstacle !== null) {
-  process.stderr.write(`The tests do not run.\n${obstacle}\n`);
-  process.exit(2);
-}
-
-for (const bench of benches) bench.expect(healthy.elapsedMs);
-
-const describe = ({ mutation, caughtBy, elapsedMs }: Fate): string => {
-  const verdict = caughtBy === null ? "SURVIVED" : "caught  ";
-  const by = caughtBy === null ? "" : `${caughtBy.test}\n${" ".repeat(10)}${caughtBy.complaint}`;
-  return `${verdict}  ${mutation.name.padEnd(wide)}  ${seconds(elapsedMs).padStart(7)}  ${by}`;
-};
-const fresh = chosen.filter((mutation) => !stale.has(mutation));
-const fates = await runAll(benches, fresh, known, (fate) =>
-  process.stderr.write(`${describe(fate)}\n`),
-);
-
-process.stdout.write(`\n${fates.map(describe).join("\n")}\n`);
-const caught = fates.filter(({ caughtBy }) => caughtBy !== null).length;
-process.stdout.write(`${caught} caught, ${chosen.length - caught} survived\n`);
-process.exitCode = caught === chosen.length ? 0 : 1;
+if (medianSeeds !== undefined) console.log(`median seeds per simulator kill: ${medianSeeds}`);
+console.log(`${killed} killed, ${survived} survived, ${invalid} invalid`);
+process.exitCode = invalid === 0 && killed * 100 >= selected.length * minScore ? 0 : 1;

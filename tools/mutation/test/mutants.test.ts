@@ -1,14 +1,39 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { expect, it } from "vitest";
 import { repositoryRoot } from "../../../scripts/lib/root.js";
-import { mutations } from "../mutations.js";
+import { getPackage, validateMutant } from "../mutant.js";
+import { mutants } from "../mutants/index.js";
 
-it("has mutations that fit the sources as they are", () => {
-  const stale = mutations.filter(
-    ({ file, find }) =>
-      readFileSync(join(repositoryRoot, "packages/raft/src", file), "utf8").split(find).length !==
-      2,
+it("matches every mutant against the current sources and tests", () => {
+  const problems = mutants.flatMap((mutant) =>
+    validateMutant(repositoryRoot, mutant).map((problem) => `${mutant.name}: ${problem}`),
   );
-  expect(stale.map(({ file, find, replace }) => `${file}: ${find} → ${replace}`)).toEqual([]);
+  expect(problems).toEqual([]);
+});
+
+it("gives every mutant a unique name", () => {
+  expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
+});
+
+it("has simulator mutants in every package that the simulator runs", () => {
+  const simulated = mutants.filter(({ profile }) => profile !== undefined);
+  expect(simulated.length).toBeGreaterThanOrEqual(40);
+  expect(new Set(simulated.map(getPackage))).toEqual(
+    new Set(["raft", "walrus", "core", "rpc", "shipping-lane"]),
+  );
+});
+
+it("reports a missing source file, missing tests and a patch that does not match", () => {
+  const mutant = {
+    name: "sample",
+    file: "packages/raft/src/index.ts",
+    patches: [{ find: "missingName", replace: "" }],
+  };
+  expect(validateMutant(repositoryRoot, { ...mutant, tests: ["missing"] })).toEqual([
+    "no test file matches packages/raft/test/missing",
+    'packages/raft/src/index.ts: "missingName" must match exactly once, but has 0 matches',
+  ]);
+  expect(validateMutant(repositoryRoot, { ...mutant, file: "packages/raft/gone.ts" })).toEqual([
+    "has no tests and no profile",
+    "packages/raft/gone.ts does not exist",
+  ]);
 });

@@ -1,0 +1,59 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { listFiles } from "../../scripts/lib/files.js";
+import { applyPatch, type Patch } from "./patch.js";
+
+/** A deliberate bug. It must have `tests`, a `profile`, or both. */
+export interface Mutant {
+  /** Describes the wrong behaviour. Unique among all mutants. */
+  readonly name: string;
+  /** The source file, relative to the repository. */
+  readonly file: string;
+  /** Usually one patch. A bug that two safeguards prevent needs a patch for each. */
+  readonly patches: readonly Patch[];
+  /**
+   * The unit tests expected to kill the mutant, as path prefixes in the package's `test` folder. If
+   * they all pass, the package's other tests run too.
+   */
+  readonly tests?: readonly string[];
+  /**
+   * The simulator profile expected to kill the mutant. `swarm` enables every fault; the others
+   * focus on rare situations. Omitted if a whole cluster cannot expose the bug, for example because
+   * a second safeguard hides it, and for mutants not yet tried in the simulator.
+   */
+  readonly profile?: string;
+}
+
+/** Returns the folder name of the mutated package. */
+export function getPackage({ file }: Mutant): string {
+  return file.split("/")[1] ?? "";
+}
+
+/** Returns the test folder of the mutated package, relative to the repository. */
+export function getTestFolder(mutant: Mutant): string {
+  return `packages/${getPackage(mutant)}/test/`;
+}
+
+/** Returns the reasons why a mutant does not match the repository at `root`, if any. */
+export function validateMutant(root: string, mutant: Mutant): string[] {
+  const { file, patches, tests = [], profile } = mutant;
+  const problems: string[] = [];
+  if (tests.length === 0 && profile === undefined) problems.push("has no tests and no profile");
+
+  const folder = getTestFolder(mutant);
+  const testFiles = listFiles(root, folder, (path) => path.endsWith(".test.ts"));
+  for (const prefix of tests)
+    if (!testFiles.some((path) => path.startsWith(folder + prefix)))
+      problems.push(`no test file matches ${folder}${prefix}`);
+
+  if (!existsSync(join(root, file))) return [...problems, `${file} does not exist`];
+  let source = readFileSync(join(root, file), "utf8");
+  for (const patch of patches) {
+    try {
+      source = applyPatch(source, patch);
+    } catch (error) {
+      problems.push(`${file}: ${error instanceof Error ? error.message : String(error)}`);
+    }
+  }
+  return problems;
+}

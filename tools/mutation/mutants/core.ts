@@ -1,0 +1,218 @@
+import type { Mutant } from "../mutant.js";
+
+/** Mutants of @octopii/core: storage, state machines, snapshots, sessions and the client. */
+export const coreMutants: readonly Mutant[] = [
+  {
+    name: "lose the hard state of a write that has entries",
+    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    patches: [
+      {
+        find: "    if (hardState !== null) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));\n    await this.#wal.appendBatch(operations);\n  }\n\n  async read(",
+        replace:
+          "    if (hardState !== null && first === undefined) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));\n    await this.#wal.appendBatch(operations);\n  }\n\n  async read(",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "keep the log entries after an installed snapshot",
+    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    patches: [
+      {
+        find: "{ topic, truncateBack: first }, { topic, truncateFront: index + 1 }",
+        replace: "{ topic, truncateFront: index + 1 }",
+      },
+    ],
+    profile: "targeted",
+  },
+  {
+    name: "compact the log without a base record",
+    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    patches: [
+      {
+        find: "await this.#wal.appendBatch([...base, compacted, ...this.#forgetOldHardStates(group)]);",
+        replace:
+          "void base; await this.#wal.appendBatch([compacted, ...this.#forgetOldHardStates(group)]);",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "load the oldest hard state",
+    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    patches: [
+      {
+        find: "const [record] = await this.#wal.read(topic, next - 1, { maxEntries: 1 });",
+        replace: "const [record] = await this.#wal.read(topic, first, { maxEntries: 1 });",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "lose the last entry on restart",
+    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    patches: [
+      {
+        find: "compactedIndex: first - 1, lastIndex: next - 1, terms }",
+        replace:
+          "compactedIndex: first - 1, lastIndex: Math.max(first - 1, Math.min(next - 1, Math.max(hardState?.commitIndex ?? 0, next - 2))), terms }",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "rename a snapshot before fsync",
+    file: "packages/core/src/storage/snapshots/snapshot-writer.ts",
+    patches: [
+      {
+        find: "      await this.#file.sync();\n      await this.#file.close();",
+        replace: "      await this.#file.close();",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "never release a peer's snapshot slot",
+    file: "packages/core/src/network/raft/snapshot-streams.ts",
+    patches: [{ find: "      this.#forget(nodeId);\n", replace: "" }],
+    profile: "swarm",
+  },
+  {
+    name: "restore a snapshot over the old state",
+    file: "packages/core/src/machines/key-value/key-value-store.ts",
+    patches: [{ find: "      values.clear();\n", replace: "" }],
+    profile: "swarm",
+  },
+  {
+    name: "snapshot the state without copying it",
+    file: "packages/core/src/machines/key-value/key-value-store.ts",
+    patches: [{ find: "snapshotChunks([...values])", replace: "snapshotChunks(values as never)" }],
+    profile: "large-values",
+  },
+  {
+    name: "lose the addresses in a snapshot",
+    file: "packages/core/src/replication/replicated-state-machine.ts",
+    patches: [
+      {
+        find: "await book.restore(reader);",
+        replace: "await new AddressBook([]).restore(reader);",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "retry a proposal with an unknown outcome",
+    file: "packages/core/src/protocol/error-mapping.ts",
+    patches: [
+      {
+        find: '(harmless || error.outcome === "failed")',
+        replace: "(harmless || error.outcome !== undefined)",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "serve a linearizable query from local state",
+    file: "packages/core/src/server/cluster-node.ts",
+    patches: [
+      {
+        find: 'if (consistency !== "stale") await',
+        replace: "if (consistency === undefined) await",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "report an unknown outcome as failed",
+    file: "packages/core/src/protocol/error-mapping.ts",
+    patches: [
+      {
+        find: "error.message, { outcome: error.outcome, cause: error, details: error.details }",
+        replace: 'error.message, { outcome: "failed", cause: error, details: error.details }',
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "do not record the log id in the data directory",
+    file: "packages/core/src/replication/raft-group.ts",
+    patches: [{ find: "return recordLog();", replace: "return Promise.resolve(void recordLog);" }],
+    profile: "disks",
+  },
+  {
+    name: "open another node's data directory",
+    file: "packages/core/src/storage/directory/data-directory.ts",
+    patches: [
+      {
+        find: "if (cluster !== user.cluster || nodeId !== user.nodeId) {",
+        replace: "if (cluster !== user.cluster) {",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "never redial a peer",
+    file: "packages/core/src/network/peers/backoff.ts",
+    patches: [{ find: "      this.#timer = null;\n    });", replace: "    });" }],
+    profile: "swarm",
+  },
+  {
+    name: "apply a session's duplicate command again",
+    file: "packages/core/src/replication/session-table.ts",
+    patches: [
+      {
+        find: "if (known !== undefined) return copyOf(known);",
+        replace: "if (known !== undefined) return apply();",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "lose session results in a snapshot",
+    file: "packages/core/src/replication/session-table.ts",
+    patches: [{ find: "      session.results.set(getU64(result, 0), kept);\n", replace: "" }],
+    profile: "swarm",
+  },
+  {
+    name: "lose the sessions in a snapshot",
+    file: "packages/core/src/replication/session-table.ts",
+    patches: [
+      {
+        find: "    this.#sessions.set(session.id, session);\n    for (let i",
+        replace: "    for (let i",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "invert the result of a delete",
+    file: "packages/core/src/machines/key-value/key-value-store.ts",
+    patches: [
+      { find: "values.delete(request.key) ? 1 : 0", replace: "values.delete(request.key) ? 0 : 1" },
+    ],
+    profile: "no-faults",
+  },
+  {
+    name: "never fail over from an unavailable member",
+    file: "packages/core/src/client/client.ts",
+    patches: [
+      {
+        find: "    if (this.#preferred === position) this.#preferred = (position + 1) % this.#options.addresses.length;\n",
+        replace: "",
+      },
+    ],
+    profile: "membership",
+  },
+  {
+    name: "fail every remote client call",
+    file: "packages/core/src/client/client.ts",
+    patches: [
+      {
+        find: "const response = await reached.value.call(method, request, attempts.options);",
+        replace:
+          'throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Not today.", { outcome: "failed" });',
+      },
+    ],
+    profile: "no-faults",
+  },
+];

@@ -1,0 +1,25 @@
+import type { Mutant } from "../mutant.js";
+import { coreMutants } from "./core.js";
+import { raftElectionsMutants } from "./raft-elections.js";
+import { raftExtensionsMutants } from "./raft-extensions.js";
+import { raftLogMutants } from "./raft-log.js";
+import { raftMembershipMutants } from "./raft-membership.js";
+import { raftNodeMutants } from "./raft-node.js";
+import { raftReadsMutants } from "./raft-reads.js";
+import { rpcMutants } from "./rpc.js";
+import { shippingLaneMutants } from "./shipping-lane.js";
+import { walrusMutants } from "./walrus.js";
+
+/** All mutants. */
+export const mutants: readonly Mutant[] = [
+  ...raftElectionsMutants,
+  ...raftLogMutants,
+  ...raftMembershipMutants,
+  ...raftReadsMutants,
+  ...raftNodeMutants,
+  ...raftExtensionsMutants,
+  ...walrusMutants,
+  ...coreMutants,
+  ...rpcMutants,
+  ...shippingLaneMutants,
+];

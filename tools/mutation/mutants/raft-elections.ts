@@ -1,0 +1,319 @@
+import type { Mutant } from "../mutant.js";
+
+/** Mutants of voting, terms and leadership transfer. */
+export const raftElectionsMutants: readonly Mutant[] = [
+  {
+    name: "vote twice in a term",
+    file: "packages/raft/src/core/election.ts",
+    patches: [
+      {
+        find: "const free = raft.votedFor === message.from ||",
+        replace: "const free = raft.votedFor !== -1 ||",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "do not record the vote",
+    file: "packages/raft/src/core/election.ts",
+    patches: [{ find: "raft.votedFor = message.from;", replace: "" }],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "vote for a shorter log",
+    file: "packages/raft/src/log/raft-log.ts",
+    patches: [
+      {
+        find: "(lastTerm === this.lastTerm && lastIndex >= this.lastIndex)",
+        replace: "lastTerm === this.lastTerm",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "vote for a log that ends in an older term",
+    file: "packages/raft/src/log/raft-log.ts",
+    patches: [
+      {
+        find: "return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);",
+        replace: "return lastIndex >= this.lastIndex;",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "send a vote before it is durable",
+    file: "packages/raft/src/core/election.ts",
+    patches: [
+      {
+        find: 'raft.promise({ type: "RequestVoteResponse", group, from, to: message.from',
+        replace: 'raft.send({ type: "RequestVoteResponse", group, from, to: message.from',
+      },
+    ],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "request votes before the self-vote is durable",
+    file: "packages/raft/src/core/election.ts",
+    patches: [
+      { find: 'raft.promise({ type: "RequestVote",', replace: 'raft.send({ type: "RequestVote",' },
+    ],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "write a new term without fsync",
+    file: "packages/raft/src/core/output.ts",
+    patches: [
+      {
+        find: "currentTerm !== last.currentTerm || votedFor !== last.votedFor",
+        replace: "votedFor !== last.votedFor",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "count votes from the previous campaign",
+    file: "packages/raft/src/core/raft-state.ts",
+    patches: [
+      {
+        find: "this.pendingChangeIndex = 0;\n    this.votes.clear();",
+        replace: "this.pendingChangeIndex = 0;",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "keep the vote from the previous term",
+    file: "packages/raft/src/core/raft-state.ts",
+    patches: [
+      {
+        find: "this.currentTerm = term;\n      this.votedFor = 0;",
+        replace: "this.currentTerm = term;",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "treat half of the voters as a majority",
+    file: "packages/raft/src/quorum/majority.ts",
+    patches: [{ find: "return (count >> 1) + 1;", replace: "return (count + 1) >> 1;" }],
+    tests: ["quorum", "property/log"],
+    profile: "swarm",
+  },
+  {
+    name: "process messages from an earlier term",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: "if (message.term < raft.currentTerm) return this.#answerFromThePast(message);",
+        replace: "",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+  },
+  {
+    name: "follow a second leader in the same term",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: 'if (raft.role === "leader" || (raft.leaderId !== 0 && raft.leaderId !== message.from)) {',
+        replace: 'if (raft.role === "leader") {',
+      },
+    ],
+    tests: ["core/election", "fuzz"],
+  },
+  {
+    name: "raise the term on a pre-vote",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: 'if (message.type === "PreVote" || (message.type === "PreVoteResponse" && message.granted)) return true;',
+        replace: "",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+  },
+  {
+    name: "stay leader without a quorum",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: "if (raft.config.checkQuorum && !isHeard) {",
+        replace: "if (raft.config.checkQuorum && !isHeard && raft.currentTerm < 0) {",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+  },
+  {
+    name: "count a grant from an earlier pre-vote",
+    file: "packages/raft/src/core/election.ts",
+    patches: [
+      {
+        find: "message.granted && message.term !== raft.currentTerm + 1",
+        replace: "message.granted && message.term < 0",
+      },
+    ],
+    tests: ["core/election", "property/log"],
+  },
+  {
+    name: "skip activity tracking when checkQuorum is off",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: "const isHeard = this.#hasActiveQuorum();",
+        replace: "const isHeard = !raft.config.checkQuorum || this.#hasActiveQuorum();",
+      },
+    ],
+    tests: ["core"],
+  },
+  {
+    name: "do not reset the timer for a second leadership transfer",
+    file: "packages/raft/src/core/transfer.ts",
+    patches: [{ find: "raft.transferElapsedTicks = 0;", replace: "" }],
+    tests: ["core"],
+  },
+  {
+    name: "ignore the leader lease when voting",
+    file: "packages/raft/src/core/election.ts",
+    patches: [{ find: "return shieldTicks(raft) > 0;", replace: "return false;" }],
+    tests: ["core/election", "property/reads"],
+    profile: "leases",
+  },
+  {
+    name: "forget the leader lease after a restart",
+    file: "packages/raft/src/core/election.ts",
+    patches: [
+      { find: "return Math.max(raft.olderShieldTicks, shielded);", replace: "return shielded;" },
+    ],
+    tests: ["property/reads"],
+  },
+  {
+    name: "campaign as a non-voter",
+    file: "packages/raft/src/core/election.ts",
+    patches: [{ find: 'if (!raft.isVoter) return "notVoter";', replace: "" }],
+    tests: ["core/election", "property/membership"],
+  },
+  {
+    name: "accept TimeoutNow from a non-leader",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: 'raft.role === "follower" && message.from === raft.leaderId',
+        replace: 'raft.role === "follower"',
+      },
+    ],
+    tests: ["core", "fuzz"],
+  },
+  {
+    name: "never abort a leadership transfer",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [{ find: "      abortTransfer(raft);\n", replace: "" }],
+    tests: ["core/election", "property/log"],
+  },
+  {
+    name: "accept proposals during a leadership transfer",
+    file: "packages/raft/src/core/proposals.ts",
+    patches: [
+      {
+        find: 'return raft.transferTarget === 0 ? null : "transferring";',
+        replace: "return null;",
+      },
+    ],
+    tests: ["core/election"],
+  },
+  {
+    name: "accept an unbounded term increase",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [{ find: "term - this.#raft.currentTerm > maxTermJump", replace: "term < 0" }],
+    tests: ["node/outsiders"],
+  },
+  {
+    name: "ignore the commit index in vote messages",
+    file: "packages/raft/src/core/election.ts",
+    patches: [{ find: "  raft.commitTo(commitIndex);\n", replace: "" }],
+    tests: ["property/known-commit"],
+  },
+  {
+    name: "take the commit index from a vote message without a matching entry",
+    file: "packages/raft/src/core/election.ts",
+    patches: [
+      {
+        find: "commitIndex <= raft.log.committedIndex || !raft.log.matches(commitIndex, commitTerm)",
+        replace:
+          "commitIndex <= raft.log.committedIndex || commitIndex > raft.log.lastIndex || commitTerm < 0",
+      },
+    ],
+    tests: ["property/known-commit", "property/log"],
+  },
+  {
+    name: "let a non-member raise the term as far as a member can",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: "term - this.#membersTerm <= maxNonMemberTermJump",
+        replace: "term - this.#raft.currentTerm <= maxTermJump",
+      },
+    ],
+    tests: ["node/outsiders"],
+  },
+  {
+    name: "stay leader with a stalled disk",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: "stalledPart(raft) !== null && !raft.isOnlyVoter",
+        replace: "stalledPart(raft) !== null && raft.isOnlyVoter",
+      },
+    ],
+    tests: ["node/hangs"],
+  },
+  {
+    name: "restart an election before slow disks can respond",
+    file: "packages/raft/src/core/raft-state.ts",
+    patches: [
+      {
+        find: "const writeTicks = this.leaderId === 0 ?",
+        replace: "const writeTicks = this.leaderId !== 0 ?",
+      },
+    ],
+    tests: ["node/slow-writes"],
+  },
+  {
+    name: "redirect callers to a leader that timed out",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      { find: 'if (raft.role === "follower" && raft.leaderId !== 0) {', replace: "if (false) {" },
+    ],
+    tests: ["node/hangs"],
+  },
+  {
+    name: "accept a configuration change with an unknown format version",
+    file: "packages/raft/src/core/follower.ts",
+    patches: [
+      { find: '!decoded.accepted && decoded.refusal.code === "unknownVersion"', replace: "false" },
+    ],
+    tests: ["core/membership-changes"],
+  },
+  {
+    name: "become leader before the self-vote is durable",
+    file: "packages/raft/src/core/election.ts",
+    patches: [
+      {
+        find: 'raft.promise({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });',
+        replace:
+          'raft.votes.set(raft.id, true);\n          raft.promise({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });',
+      },
+      { find: 'raft.promise({ type: "RequestVote",', replace: 'raft.send({ type: "RequestVote",' },
+    ],
+    profile: "swarm",
+  },
+];

@@ -1,0 +1,34 @@
+import type { Mutant } from "../mutant.js";
+
+/** Mutants of quiescence, resumable snapshots and overload protection. */
+export const raftExtensionsMutants: readonly Mutant[] = [
+  {
+    name: "quiesce while a member is behind",
+    file: "packages/raft/src/core/quiescence.ts",
+    patches: [{ find: "return progress.every(", replace: "return progress.some(" }],
+    tests: ["node/quiescence"],
+  },
+  {
+    name: "count members as active from before quiescence",
+    file: "packages/raft/src/core/quiescence.ts",
+    patches: [
+      {
+        find: "progress.isPresumed = progress.id !== raft.id",
+        replace: "progress.isPresumed = false",
+      },
+    ],
+    tests: ["node/quiescence"],
+  },
+  {
+    name: "resume a snapshot transfer after a mismatched prefix",
+    file: "packages/raft/src/node/snapshots/prefix.ts",
+    patches: [{ find: " && this.#hash.copy().digest().equals(sha256)", replace: "" }],
+    tests: ["node/resumed-snapshots"],
+  },
+  {
+    name: "let local proposals use the entire budget",
+    file: "packages/raft/src/node/calls/fair-shares.ts",
+    patches: [{ find: "room / parts", replace: "this.#maxBytes" }],
+    tests: ["node/overload"],
+  },
+];

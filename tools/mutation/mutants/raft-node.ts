@@ -1,0 +1,215 @@
+import type { Mutant } from "../mutant.js";
+
+/** Mutants of the node that drives the Raft core, and of the wire codec. */
+export const raftNodeMutants: readonly Mutant[] = [
+  {
+    name: "report a write as complete before storage finishes it",
+    file: "packages/raft/src/node/write-queue.ts",
+    patches: [
+      { find: "isDone: stored === undefined };", replace: "isDone: true };" },
+      {
+        find: "if (stored === undefined) return this.#report();",
+        replace: "this.#report();\n    if (stored === undefined) return;",
+      },
+    ],
+    tests: ["node"],
+  },
+  {
+    name: "resolve a proposal with an entry from another term",
+    file: "packages/raft/src/node/calls/proposals.ts",
+    patches: [
+      {
+        find: 'if (waiter.term === entry.term && entry.kind === "command")',
+        replace: 'if (entry.kind === "command")',
+      },
+    ],
+    tests: ["node"],
+  },
+  {
+    name: "accept a message with a forged sender",
+    file: "packages/raft/src/node/driver.ts",
+    patches: [
+      { find: 'else if (message.from !== from) dropped(message, "unknownSender");', replace: "" },
+    ],
+    tests: ["node"],
+  },
+  {
+    name: "accept a forwarded proposal from a non-member",
+    file: "packages/raft/src/node/calls/pending-calls.ts",
+    patches: [
+      {
+        find: 'this.#host.knows(from) ? null : "unknownSender"',
+        replace: "null as DropReason | null",
+      },
+    ],
+    tests: ["node"],
+  },
+  {
+    name: "wait only for the oldest write when syncing the log",
+    file: "packages/raft/src/node/write-queue.ts",
+    patches: [
+      {
+        find: "for (const { stored } of [...this.#inFlight]) await stored;",
+        replace: "for (const { stored } of this.#inFlight.slice(0, 1)) await stored;",
+      },
+    ],
+    tests: ["node"],
+  },
+  {
+    name: "accept a forwarding response from any node",
+    file: "packages/raft/src/node/calls/forwarded-proposals.ts",
+    patches: [
+      {
+        find: "if (forwarded === undefined || forwarded.leaderId !== message.from) return;",
+        replace: "if (forwarded === undefined) return;",
+      },
+    ],
+    tests: ["fuzz/node", "node"],
+  },
+  {
+    name: "install a snapshot before its data arrives",
+    file: "packages/raft/src/node/driver.ts",
+    patches: [
+      {
+        find: "await this.#snapshots.receptions.receive(message, chunks);",
+        replace: "this.#snapshots.receptions.receive(message, chunks).catch(() => undefined);",
+      },
+    ],
+    tests: ["fuzz/node", "node"],
+  },
+  {
+    name: "serve a read before its index is applied",
+    file: "packages/raft/src/node/calls/reads.ts",
+    patches: [
+      {
+        find: "else if (read.index <= readableIndex) waiter.resolve(read.index);",
+        replace: "else if (read.index >= 0) waiter.resolve(read.index);",
+      },
+    ],
+    tests: ["fuzz/node", "node"],
+    profile: "swarm",
+  },
+  {
+    name: "serve a read during a snapshot restore",
+    file: "packages/raft/src/core/raft-core.ts",
+    patches: [
+      {
+        find: "return restoringIndex === 0 ? appliedIndex : 0;",
+        replace: "return restoringIndex === 0 ? appliedIndex : appliedIndex;",
+      },
+    ],
+    tests: ["fuzz/node", "node"],
+  },
+  {
+    name: "leave calls pending when the node stops",
+    file: "packages/raft/src/node/raft-node-context.ts",
+    patches: [
+      { find: "this.callers.rejectAll((outcome) => stoppedError(error, outcome));", replace: "" },
+    ],
+    tests: ["node"],
+  },
+  {
+    name: "keep reading a log that a snapshot has replaced",
+    file: "packages/raft/src/node/driver.ts",
+    patches: [{ find: "if (write.snapshot !== null) this.#applier.supersede();", replace: "" }],
+    tests: ["fuzz/node", "node"],
+  },
+  {
+    name: "delete local snapshots before the leader's is installed",
+    file: "packages/raft/src/node/driver.ts",
+    patches: [{ find: "if (appliedIndex < compactedIndex) return;", replace: "" }],
+    tests: ["fuzz/node", "node"],
+  },
+  {
+    name: "let a peer's index determine the allocation size",
+    file: "packages/raft/src/node/calls/waiting-entries.ts",
+    patches: [
+      {
+        find: "index - this.#firstIndex >= maxSlots) {",
+        replace: "index - this.#firstIndex >= maxSlots * 64) {",
+      },
+    ],
+    tests: ["fuzz/waiting"],
+  },
+  {
+    name: "decode an invalid boolean",
+    file: "packages/raft/src/wire/message-codec.ts",
+    patches: [
+      {
+        find: "if (value > 1) throw new MalformedBytes(",
+        replace: "if (value > 999) throw new MalformedBytes(",
+      },
+    ],
+    tests: ["wire", "fuzz"],
+  },
+  {
+    name: "trust a count that exceeds the remaining bytes",
+    file: "packages/raft/src/wire/message-codec.ts",
+    patches: [
+      { find: "if (count * minMessageBytes > reader.remaining)", replace: "if (count < 0)" },
+    ],
+    tests: ["wire"],
+  },
+  {
+    name: "propose duplicates of a forwarded proposal",
+    file: "packages/raft/src/node/calls/pending-calls.ts",
+    patches: [{ find: "if (this.#forwarded.isRepeated(message)) return dropped;", replace: "" }],
+    tests: ["node"],
+  },
+  {
+    name: "reject a proposal that was forwarded to this leader before its crash",
+    file: "packages/raft/src/node/calls/pending-calls.ts",
+    patches: [{ find: "term < this.#ledSince || ", replace: "" }],
+    tests: ["node"],
+  },
+  {
+    name: "respond to a node that was never a member",
+    file: "packages/raft/src/node/calls/pending-calls.ts",
+    patches: [
+      {
+        find: "if (dropped !== null && !this.#everMembers.has(from)) return dropped;",
+        replace: "",
+      },
+    ],
+    tests: ["node"],
+  },
+  {
+    name: "let an old leader's late response displace a pending proposal",
+    file: "packages/raft/src/node/calls/proposals.ts",
+    patches: [
+      {
+        find: "if (replaced !== undefined && replaced.term > term) replaced = this.#entries.place(index, replaced);",
+        replace: "",
+      },
+    ],
+    tests: ["node/forwarding"],
+  },
+  {
+    name: "open a log whose last term exceeds the hard state's",
+    file: "packages/raft/src/node/load-node-start.ts",
+    patches: [
+      {
+        find: "if (lastTerm > hardState.currentTerm) {",
+        replace: "if (lastTerm > hardState.currentTerm + 2 ** 50) {",
+      },
+    ],
+    tests: ["node"],
+  },
+  {
+    name: "keep waiting for a response from a lost leader",
+    file: "packages/raft/src/node/calls/pending-calls.ts",
+    patches: [
+      {
+        find: 'if (event.type === "role" || event.type === "leader") {',
+        replace: 'if (event.type === "leader") {',
+      },
+    ],
+    tests: ["node/forwarding"],
+  },
+  {
+    name: "keep waiting for a proposal forwarded in an earlier term",
+    file: "packages/raft/src/node/calls/forwarded-proposals.ts",
+    patches: [{ find: " && forwarded.term === this.#term", replace: "" }],
+    tests: ["node/forwarding"],
+  },
+];

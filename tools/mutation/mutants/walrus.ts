@@ -1,0 +1,157 @@
+import type { Mutant } from "../mutant.js";
+
+/** Mutants of @octopii/walrus. */
+export const walrusMutants: readonly Mutant[] = [
+  {
+    name: "write without fsync",
+    file: "packages/walrus/src/write/active-segment.ts",
+    patches: [
+      {
+        find: 'mode: "readWrite", durableWrites: true',
+        replace: 'mode: "readWrite", durableWrites: false',
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "skip the directory fsync",
+    file: "packages/walrus/src/write/atomic-file.ts",
+    patches: [
+      {
+        find: "  await fileSystem.rename(temporary, path);\n  await names.flush();",
+        replace: "  await fileSystem.rename(temporary, path);",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "skip the fsync of a new segment",
+    file: "packages/walrus/src/write/atomic-file.ts",
+    patches: [
+      {
+        find: "    await file.write(buffers, 0);\n    await file.sync();",
+        replace: "    await file.write(buffers, 0);",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "append after a tail that is not durable",
+    file: "packages/walrus/src/open-walrus.ts",
+    patches: [
+      { find: "    await settleTail(", replace: "    if (log.tornBytes > 0) await settleTail(" },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "do not truncate a torn tail",
+    file: "packages/walrus/src/recovery/recover-tail.ts",
+    patches: [{ find: "      await file.truncate(end);", replace: "" }],
+    profile: "swarm",
+  },
+  {
+    name: "truncate at a bad checksum that a valid frame follows",
+    file: "packages/walrus/src/recovery/segment-scan.ts",
+    patches: [
+      {
+        find: "    if (later === null) return null;",
+        replace: "    if (later !== -1) return null;",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "ignore the clean shutdown marker",
+    file: "packages/walrus/src/recovery/recovery.ts",
+    patches: [
+      {
+        find: "const mark = marked ? await readMark(",
+        replace: "const mark = marked && !marked ? await readMark(",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "skip the checksum when reading a record",
+    file: "packages/walrus/src/read/log-reader.ts",
+    patches: [
+      {
+        find: "      if (end > bytes.length || !hasher.verify(at, end, offset))",
+        replace: "      if (end > bytes.length)",
+      },
+    ],
+    profile: "disks",
+  },
+  {
+    name: "continue after a failed write",
+    file: "packages/walrus/src/write/log-writer.ts",
+    patches: [{ find: "    this.#failure = error;", replace: "" }],
+    profile: "swarm",
+  },
+  {
+    name: "keep the clean shutdown marker after opening",
+    file: "packages/walrus/src/open-walrus.ts",
+    patches: [
+      {
+        find: "  await removeMark(opening).catch(",
+        replace: "  if (!log.clean) await removeMark(opening).catch(",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "skip the directory lock",
+    file: "packages/walrus/src/recovery/lock-log.ts",
+    patches: [
+      {
+        find: "    return await fileSystem.lock(directory);",
+        replace: "    return { confirm: async () => undefined, release: async () => undefined };",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "delete a segment that still has live entries",
+    file: "packages/walrus/src/state/segment-table.ts",
+    patches: [
+      {
+        find: "?.liveRuns === 0 ? this.#first : null",
+        replace: "?.liveRuns === 1 ? this.#first : null",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "keep one entry too many on truncation",
+    file: "packages/walrus/src/state/topic-index.ts",
+    patches: [
+      {
+        find: "    this.#remove(index, this.#next);\n    this.#next = index;",
+        replace: "    this.#remove(index + 1, this.#next);\n    this.#next = index + 1;",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "resolve an append before its write completes",
+    file: "packages/walrus/src/write/active-segment.ts",
+    patches: [
+      {
+        find: "      await this.#durable.write(buffers, this.#end);",
+        replace: "      this.#durable.write(buffers, this.#end).catch(() => undefined);",
+      },
+    ],
+    profile: "swarm",
+  },
+  {
+    name: "neither sync nor trim a sealed segment",
+    file: "packages/walrus/src/write/segment-writer.ts",
+    patches: [
+      {
+        find: "seal.checksum, true);\n    await segment.trim();",
+        replace: "seal.checksum, false);",
+      },
+    ],
+    profile: "swarm",
+  },
+];

@@ -1,0 +1,34 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { findFailingSeed } from "../simulator.js";
+
+it("ignores a seed that also fails in the control run", { timeout: 60_000 }, async () => {
+  const directory = mkdtempSync(join(tmpdir(), "octopii-mutation-"));
+  const stderr = vi.spyOn(process.stderr, "write").mockImplementation(() => true);
+  onTestFinished(() => {
+    stderr.mockRestore();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  /** Writes a fake simulator in which the given seeds fail. */
+  const createProgram = (name: string, seeds: readonly number[]): string => {
+    const path = join(directory, `${name}.mjs`);
+    writeFileSync(
+      path,
+      `import { writeFileSync } from "node:fs";
+      const option = (name) => process.argv[process.argv.indexOf(name) + 1];
+      const [start, count] = [Number(option("--start")), Number(option("--seeds"))];
+      const seed = ${JSON.stringify(seeds)}.find((seed) => seed >= start && seed < start + count);
+      const failures = seed === undefined ? [] : [{ seed, oracle: "commit" }];
+      writeFileSync(option("--json"), JSON.stringify({ failures }));`,
+    );
+    return path;
+  };
+  const control = createProgram("control", [3, 7]);
+  const search = (program: string) =>
+    findFailingSeed(program, control, "swarm", { start: 1, seeds: 10 });
+  expect(await search(createProgram("bug", [3, 5]))).toEqual({ seed: 5, oracle: "commit" });
+  expect(await search(createProgram("harmless", [3, 7]))).toBeNull();
+  expect(stderr).toHaveBeenCalledWith("Seed 3 of swarm also fails without a mutant: commit\n");
+});
