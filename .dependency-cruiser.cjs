@@ -37,6 +37,9 @@ const allowedImports = {
 /** Additional packages that the tests of any package may import. */
 const allowedInTests = ["testing", "certificates", "transport-quic", "transport-tcp", "system"];
 
+/** Test helpers that the tests of both transports import by path. */
+const transportTestSupport = "^packages/transport-common/test/support/";
+
 /** Packages that are bundled into the published ones, so users cannot import them. */
 const privatePackages = Object.keys(allowedImports).filter(
   (name) => require(`./packages/${name}/package.json`).private === true,
@@ -88,7 +91,11 @@ function createPackageRules(name) {
       from: { path: `^packages/${name}/test/` },
       to: {
         path: "^packages/",
-        pathNot: [matchSources([...allowed, ...allowedInTests]), `^packages/${name}/`],
+        pathNot: [
+          matchSources([...allowed, ...allowedInTests]),
+          `^packages/${name}/`,
+          ...(packages.includes("transport-common") ? [transportTestSupport] : []),
+        ],
       },
     },
   ];
@@ -159,7 +166,11 @@ const rules = [
     name: "no-deep-import",
     comment: "Import another package by its name, not by a file path.",
     from: { path: "^packages/([^/]+)/" },
-    to: { path: "^packages/", pathNot: "^packages/$1/", dependencyTypesNot: ["aliased"] },
+    to: {
+      path: "^packages/",
+      pathNot: ["^packages/$1/", transportTestSupport],
+      dependencyTypesNot: ["aliased"],
+    },
   },
   {
     name: "examples-are-users",
@@ -201,8 +212,6 @@ module.exports = {
   options: {
     // Include type-only imports.
     tsPreCompilationDeps: true,
-    // Rules with `scope: "folder"` need the folder graph, which is computed with the metrics.
-    metrics: true,
     parser: "tsc",
     doNotFollow: { path: ["node_modules", "(^|/)dist/"] },
     combinedDependencies: true,

@@ -557,6 +557,22 @@ importers:
         specifier: workspace:*
         version: link:../common
 
+  packages/transport-common:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../interfaces
+    devDependencies:
+      '@octopii/certificates':
+        specifier: workspace:*
+        version: link:../certificates
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../system
+
   packages/transport-quic:
     dependencies:
       '@infisical/quic':
@@ -581,6 +597,9 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+      '@octopii/transport-common':
+        specifier: workspace:*
+        version: link:../transport-common
 
   packages/transport-tcp:
     dependencies:
@@ -600,6 +619,9 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+      '@octopii/transport-common':
+        specifier: workspace:*
+        version: link:../transport-common
 
   packages/walrus:
     dependencies:

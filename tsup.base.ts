@@ -1,6 +1,9 @@
 import type { Options } from "tsup";
 
-/** What every package's build shares. Declarations come from `tsc -b`, which understands project references; tsup's own do not. */
+/**
+ * Build options shared by all packages. Declarations come from `tsc -b`, because tsup does not
+ * support project references.
+ */
 export const base: Options = {
   format: ["esm"],
   target: "node20",
@@ -12,5 +15,5 @@ export const base: Options = {
   silent: true,
   removeNodeProtocol: false,
   // These packages are private, so each published package bundles the parts that it uses.
-  noExternal: ["@octopii/common", "@octopii/system"],
+  noExternal: ["@octopii/common", "@octopii/system", "@octopii/transport-common"],
 };

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 
-/** Tests run on the sources, so no build is needed: each package name, and each `name/entry`, leads to its file in `src`. */
+/** Package names resolve to their `src` folders, so tests need no build. */
 const packages = readdirSync(new URL("./packages", import.meta.url)).join("|");
 const source = (path: string) => new URL(`./packages/${path}`, import.meta.url).pathname;
 
@@ -18,18 +18,20 @@ const resolve = {
 
 const files = (suffix: string) =>
   ["packages/*/test", "scripts/test", "tools/*/test", "examples/*/test"].map(
-    (place) => `${place}/**/*.${suffix}.ts`,
+    (folder) => `${folder}/**/*.${suffix}.ts`,
   );
-// Node.js reads these authorities at each start, which takes a tenth of a second, and tests start hundreds of processes that reach this machine only.
+// Loading extra CA certificates adds 100 ms to each Node.js start. Tests start hundreds of
+// processes, which connect only to this machine.
 const env = { NODE_EXTRA_CA_CERTS: "" };
 const shared = { pool: "forks", testTimeout: 30_000, hookTimeout: 30_000, env } as const;
 
 export default defineConfig({
   test: {
-    // One file on every core, and one more for the time in which they wait; the default leaves a core idle, which of two is half.
+    // One worker per core, plus one to use the time that tests spend waiting. The default leaves a
+    // core idle, which halves the speed on two cores.
     maxWorkers: availableParallelism() + 1,
     projects: [
-      // Files share the processes that they run in, and what these have loaded: to load it anew for each took a third of the time.
+      // Test files share processes and loaded modules. Isolating them took a third of the run time.
       {
         resolve,
         test: {
@@ -40,7 +42,7 @@ export default defineConfig({
           isolate: false,
         },
       },
-      // They replace modules, and would do so for whatever comes after them.
+      // These tests mock modules, so they must be isolated from the others.
       { resolve, test: { ...shared, name: "mocked", include: files("mocked.test") } },
     ],
   },

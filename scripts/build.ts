@@ -1,45 +1,47 @@
-/** `pnpm build`: every package's JavaScript by tsup and declarations by tsc, both only where something changed. */
+/** `pnpm build`: incrementally builds JavaScript with tsup and type declarations with tsc. */
 import { join } from "node:path";
-import { prune } from "./build/prune.js";
-import { commandLine } from "./lib/command-line.js";
+import { parseCommandLine } from "./lib/command-line.js";
+import { prune } from "./lib/prune.js";
 import { repositoryRoot } from "./lib/root.js";
-import { failure, run, tool } from "./lib/run.js";
-import { seconds } from "./lib/verdict.js";
-import { workspacePackages } from "./lib/workspace.js";
+import { describeFailure, run, toolPath } from "./lib/run.js";
+import { formatSeconds } from "./lib/tally.js";
+import { listPackages } from "./lib/workspace.js";
 
-const { values } = commandLine(
-  `pnpm build [--js]: builds what changed since the last build.
+const { values } = parseCommandLine(
+  `Usage: pnpm build [--js]
 
-  --js   JavaScript only: all that running needs
+Builds the packages that changed since the last build.
 
-Exit 0 when everything was built.`,
+  --js   skip the type declarations, which are not needed to run the code
+
+The exit code is 0 if the build succeeded.`,
   { js: { type: "boolean" } },
 );
 
-const timeLimitMs = 10 * 60_000;
-const packages = workspacePackages(repositoryRoot);
+const timeoutMs = 10 * 60_000;
+const packages = listPackages(repositoryRoot);
 const folders = packages.map(({ directory }) => directory);
 const jobs: Record<string, [command: string, args: string[]]> = {
-  JavaScript: [tool("turbo"), ["run", "build", "--output-logs=errors-only"]],
+  JavaScript: [toolPath("turbo"), ["run", "build", "--output-logs=errors-only"]],
   ...(values.js !== true && {
-    declarations: [tool("tsc"), ["-b", "--pretty", "false", ...folders]],
+    declarations: [toolPath("tsc"), ["-b", "--pretty", "false", ...folders]],
   }),
 };
 
 const results = Object.entries(jobs).map(async ([name, [command, args]]) => {
-  const finished = await run(command, args, { output: "capture", timeLimitMs });
-  const reason = failure(finished);
+  const result = await run(command, args, { output: "capture", timeoutMs: timeoutMs });
+  const reason = describeFailure(result);
   console.error(
-    `${reason === null ? "built" : "failed"} ${name} in ${seconds(finished.elapsedMs)}`,
+    `${reason === null ? "built" : "failed"} ${name} in ${formatSeconds(result.elapsedMs)}`,
   );
-  if (reason !== null) console.error(`${finished.output}${name}: ${reason}`);
+  if (reason !== null) console.error(`${result.output}${name}: ${reason}`);
   return reason === null;
 });
 
 if ((await Promise.all(results)).includes(false)) {
   process.exitCode = 1;
 } else {
-  for (const one of packages)
-    for (const path of prune(one))
-      console.error(`removed ${join("packages", one.folder, path)}: nothing needs it`);
+  for (const pkg of packages)
+    for (const path of prune(pkg))
+      console.error(`removed ${join("packages", pkg.folder, path)}: stale build output`);
 }

@@ -1,62 +1,70 @@
-/** `pnpm check`: everything about the repository that can be said without running it. */
-import { availableParallelism } from "node:os";
-import { type Step, schedule } from "./check/schedule.js";
-import { checkSteps } from "./check/steps.js";
-import { commandLine } from "./lib/command-line.js";
-import { type Finished, failure, run } from "./lib/run.js";
-import { deliver, seconds } from "./lib/verdict.js";
+/** `pnpm check`: runs the static checks. turbo.json defines their order and caching. */
+import { readFileSync, rmSync } from "node:fs";
+import { checkSteps, summarizeSteps, type TurboSummary, toTurboTask } from "./lib/check-steps.js";
+import { exitWithUsageError, parseCommandLine } from "./lib/command-line.js";
+import { describeFailure, run, toolPath } from "./lib/run.js";
+import { formatSeconds, reportTally } from "./lib/tally.js";
 
-const names = checkSteps.map(({ name }) => name);
-const { values, positionals } = commandLine(
-  `pnpm check [step…] [--json FILE]: everything that can be said without running it.
+const names = Object.keys(checkSteps);
+const { values, positionals } = parseCommandLine(
+  `Usage: pnpm check [STEP...] [--force] [--json FILE]
 
-Steps (all, unless some are named): ${names.join(", ")}.
+Runs the named steps and the steps they depend on, or all steps. A step that has passed is not run
+again until one of its inputs changes.
 
-  --json FILE   writes the counts and each step's time
+Steps:
+${names.map((name) => `  ${name.padEnd(14)}${checkSteps[name]}`).join("\n")}
 
-The last line is "N passed, N failed"; exit 0 when none failed.`,
-  { json: { type: "string" } },
+Options:
+  --force       ignore cached results
+  --json FILE   write the counts and the duration of each step to FILE
+
+The last line is "N passed, N failed". The exit code is 0 if no step failed.`,
+  { force: { type: "boolean" }, json: { type: "string" } },
   true,
 );
 
 const unknown = positionals.filter((name) => !names.includes(name));
-if (unknown.length > 0) {
-  process.stderr.write(`no such step: ${unknown.join(", ")}; the steps are ${names.join(", ")}\n`);
-  process.exit(2);
-}
+if (unknown.length > 0)
+  exitWithUsageError(`Unknown step: ${unknown.join(", ")}. The steps are ${names.join(", ")}.`);
 
-const timeLimitMs = 10 * 60_000;
-const outputs: string[] = [];
-
-async function runStep({
-  name,
-  command,
-  args,
-}: Step): Promise<{ name: string; reason: string | null; elapsedMs: number }> {
-  const finished: Finished = await run(command, args, { output: "capture", timeLimitMs });
-  const reason = failure(finished);
-  process.stderr.write(
-    `${reason === null ? "ok    " : "FAILED"} ${name.padEnd(16)} ${seconds(finished.elapsedMs).padStart(7)}\n`,
-  );
-  if (reason !== null) outputs.push(`\n──── ${name}: ${reason}\n${finished.output.trim()}\n`);
-  return { name, reason, elapsedMs: finished.elapsedMs };
-}
-
-const started = performance.now();
-const chosen =
-  positionals.length === 0
-    ? checkSteps
-    : checkSteps.filter(({ name }) => positionals.includes(name));
-const alone = chosen.map((step) => ({
-  ...step,
-  after: step.after.filter((name) => chosen.some((other) => other.name === name)),
-}));
-const results = await schedule(alone, availableParallelism(), runStep);
-for (const output of outputs) process.stderr.write(output);
-const failed = results.filter(({ reason }) => reason !== null).length;
-process.stderr.write(`\nchecked in ${seconds(performance.now() - started)}\n`);
-deliver(
-  { passed: results.length - failed, failed },
-  typeof values.json === "string" ? values.json : undefined,
-  { steps: results },
+const selected = positionals.length === 0 ? names : positionals;
+// turbo.json includes this in the cache key of the step that imports the packed packages.
+process.env.OCTOPII_NODE_VERSION = process.version;
+const result = await run(
+  toolPath("turbo"),
+  [
+    "run",
+    ...selected.map(toTurboTask),
+    "--concurrency=100%",
+    "--continue=always",
+    "--log-order=grouped",
+    "--output-logs=errors-only",
+    "--summarize",
+    ...(values.force === true ? ["--force"] : []),
+  ],
+  { output: "capture", timeoutMs: 10 * 60_000 },
 );
+
+// There is no summary if turbo rejects its configuration or is killed.
+const summaryFile = /^\s*Summary:\s+(.+\.json)$/m.exec(result.output)?.[1];
+const summary: TurboSummary =
+  summaryFile === undefined ? { tasks: [] } : JSON.parse(readFileSync(summaryFile, "utf8"));
+if (summaryFile !== undefined) rmSync(summaryFile);
+
+const turboFailure = describeFailure(result);
+if (turboFailure !== null) process.stderr.write(`${result.output}turbo: ${turboFailure}\n\n`);
+const steps = summarizeSteps(selected, summary);
+for (const { name, reason, cached, elapsedMs } of steps) {
+  const time = cached ? "cached" : formatSeconds(elapsedMs);
+  process.stderr.write(
+    `${reason === null ? "ok    " : "FAILED"} ${name.padEnd(14)} ${time.padStart(7)}\n`,
+  );
+}
+process.stderr.write(`\nchecked in ${formatSeconds(result.elapsedMs)}\n`);
+
+const passed = steps.filter(({ reason }) => reason === null).length;
+const failed = Math.max(steps.length - passed, turboFailure === null ? 0 : 1);
+reportTally({ passed, failed }, typeof values.json === "string" ? values.json : undefined, {
+  steps,
+});

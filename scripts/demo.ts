@@ -1,25 +1,25 @@
-/** `pnpm demo`: real processes, real files, and a leader that is killed while it works. */
+/** `pnpm demo`: shows a leader failover with real processes and files. */
 import { writeFileSync } from "node:fs";
 import { buildJavaScript } from "./lib/build-javascript.js";
-import { commandLine } from "./lib/command-line.js";
+import { parseCommandLine } from "./lib/command-line.js";
 import { repositoryRoot } from "./lib/root.js";
 
-const { values } = commandLine(
-  `Stores every file that git tracks in this repository in a replicated key-value store, and loses the leader meanwhile.
+const { values } = parseCommandLine(
+  `Usage: pnpm demo [--json FILE]
 
-usage: pnpm demo [--json FILE]
+Stores every file that git tracks in this repository in a replicated key-value store, and kills the
+leader halfway through.
 
-Three nodes, each a process of its own, on free ports of this machine, with QUIC and mutual TLS between them and their logs on disk.
-In the middle the leader's process is killed by SIGKILL; the writes go on through the next leader, the dead node is started again and
-catches up, and then every file is compared byte for byte on all three nodes. Everything lies in a temporary directory, which is
-removed.
+Three node processes run on free local ports, with QUIC, mutual TLS and logs in a temporary
+directory. After the leader receives SIGKILL, writes continue on the new leader. The killed node
+restarts and catches up. Every file is then compared byte for byte on all three nodes, and the
+directory is removed.
 
-  --json FILE   also write the result there
-  --help        print this
+  --json FILE   also write the result to FILE
 
-The last line counts files and bytes, gives the time without a leader (from the kill to the first write that began after it and was
-acknowledged), and says how many files were lost. Exit code: 0 if every file was there on every node, 1 if not, 2 for a wrong command
-line.`,
+The last line gives the number of files and bytes, the time without a leader (from the kill until
+the first write started after it is acknowledged), and the number of lost files. The exit code is
+0 if every node has every file, 1 if not, and 2 for invalid arguments.`,
   { json: { type: "string" } },
 );
 
@@ -28,5 +28,5 @@ const { runDemo } = await import("./demo/run-demo.js");
 const outcome = await runDemo(repositoryRoot);
 if (typeof values.json === "string")
   writeFileSync(values.json, `${JSON.stringify(outcome.json, null, 2)}\n`);
-process.stdout.write(`${outcome.verdict}\n`);
+process.stdout.write(`${outcome.summary}\n`);
 process.exitCode = outcome.exitCode;

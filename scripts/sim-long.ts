@@ -1,38 +1,41 @@
-/** `pnpm sim:long`: one more chunk of simulated clusters, where the last one ended, and a line about it in docs/EVIDENCE.md. */
+/** `pnpm sim:long`: simulates the next range of seeds and records it in docs/EVIDENCE.md. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { commandLine } from "./lib/command-line.js";
-import { nextSeed, simulationRows, withSimulationRow } from "./lib/evidence.js";
+import { parseCommandLine } from "./lib/command-line.js";
+import { appendSimulationRow, nextSeed, parseSimulationRows } from "./lib/evidence.js";
 import { repositoryRoot } from "./lib/root.js";
-import { run, script } from "./lib/run.js";
+import { run, scriptCommand } from "./lib/run.js";
 
-const { values } = commandLine(
-  `pnpm sim:long [--minutes M] [--seeds N] [--profile P]: simulated clusters, from the first seed that docs/EVIDENCE.md has not covered yet.
+const { values } = parseCommandLine(
+  `Usage: pnpm sim:long [--minutes M] [--seeds N] [--profile P]
 
-  --minutes M   begin no further seed after this long (default 28)
-  --seeds N     not more than so many (default 100,000)
-  --profile P   default nightly
+Runs the simulator, starting at the first seed that docs/EVIDENCE.md does not cover yet.
 
-Adds a line to docs/EVIDENCE.md, whatever the verdict, with the seeds that failed; their reports are written to .cache/sim-failures. Exit code: as pnpm sim.`,
+  --minutes M   start no new seed after M minutes (default: 28)
+  --seeds N     run at most N seeds (default: 100,000)
+  --profile P   the simulator profile (default: nightly)
+
+Appends a row to docs/EVIDENCE.md that lists any failed seeds, and writes their reports to
+.cache/sim-failures. The exit code is that of "pnpm sim".`,
   { minutes: { type: "string" }, seeds: { type: "string" }, profile: { type: "string" } },
 );
 
 const evidence = join(repositoryRoot, "docs/EVIDENCE.md");
 const profile = String(values.profile ?? "nightly");
 const minutes = String(values.minutes ?? 28);
-const first = nextSeed(simulationRows(readFileSync(evidence, "utf8")));
-const workplace = mkdtempSync(join(tmpdir(), "octopii-sim-"));
-process.once("exit", () => rmSync(workplace, { recursive: true, force: true }));
-const json = join(workplace, "verdict.json");
+const first = nextSeed(parseSimulationRows(readFileSync(evidence, "utf8")));
+const tempDirectory = mkdtempSync(join(tmpdir(), "octopii-sim-"));
+process.once("exit", () => rmSync(tempDirectory, { recursive: true, force: true }));
+const json = join(tempDirectory, "summary.json");
 
 const head = await run("git", ["rev-parse", "--short", "HEAD"], {
   output: "capture",
-  timeLimitMs: 10_000,
+  timeoutMs: 10_000,
 });
 const changed = await run("git", ["diff", "--quiet", "HEAD", "--", "packages"], {
   output: "capture",
-  timeLimitMs: 10_000,
+  timeoutMs: 10_000,
 });
 const range = [
   "--seeds",
@@ -42,7 +45,7 @@ const range = [
   "--minutes",
   minutes,
 ];
-const [command, args] = script(
+const [command, args] = scriptCommand(
   "scripts/sim.ts",
   ...range,
   "--profile",
@@ -54,12 +57,12 @@ const [command, args] = script(
 );
 const { code } = await run(command, args, {
   output: "stderr",
-  timeLimitMs: (Number(minutes) + 30) * 60_000,
+  timeoutMs: (Number(minutes) + 30) * 60_000,
 });
-// Nothing was run, and it has said why.
+// The simulator did not start, and has already printed the reason.
 if (!existsSync(json)) process.exit(code || 1);
 
-const verdict = JSON.parse(readFileSync(json, "utf8")) as {
+const summary = JSON.parse(readFileSync(json, "utf8")) as {
   readonly passed: number;
   readonly failed: number;
   readonly operations: number;
@@ -72,14 +75,14 @@ const row = {
   commit: `${head.output.trim()}${changed.code === 0 ? "" : "-dirty"}`,
   profile,
   first,
-  last: first + verdict.passed + verdict.failed - 1,
-  operations: verdict.operations,
-  faults: Object.values(verdict.faults).reduce((sum, count) => sum + count, 0),
-  // A chunk that has missed a mark has failed, though no seed has.
-  failures: Math.max(verdict.failed, code === 0 ? 0 : 1),
-  failedSeeds: verdict.failures.map(({ seed }) => seed),
-  hash: verdict.hash,
+  last: first + summary.passed + summary.failed - 1,
+  operations: summary.operations,
+  faults: Object.values(summary.faults).reduce((sum, count) => sum + count, 0),
+  // A run can also fail with no failed seed, for example if it misses a coverage mark.
+  failures: Math.max(summary.failed, code === 0 ? 0 : 1),
+  failedSeeds: summary.failures.map(({ seed }) => seed),
+  hash: summary.hash,
   took: `${(process.uptime() / 60).toFixed(1)} min, Node.js ${Number.parseInt(process.versions.node, 10)}`,
 };
-writeFileSync(evidence, withSimulationRow(readFileSync(evidence, "utf8"), row));
+writeFileSync(evidence, appendSimulationRow(readFileSync(evidence, "utf8"), row));
 process.exit(code ?? 1);

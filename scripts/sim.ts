@@ -1,12 +1,12 @@
-/** `pnpm sim`: builds what is missing, then hands everything over to the simulator's own program, which has its own `--help`. */
+/** `pnpm sim`: builds the simulator and runs it with the given arguments, including `--help`. */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { repositoryRoot } from "./lib/root.js";
-import { failure, run, tool } from "./lib/run.js";
+import { describeFailure, run, toolPath } from "./lib/run.js";
 
 const build = ["run", "build", "--filter=@octopii/simulator...", "--output-logs=errors-only"];
-const built = await run(tool("turbo"), build, { output: "capture", timeLimitMs: 10 * 60_000 });
-if (failure(built) !== null) {
+const built = await run(toolPath("turbo"), build, { output: "capture", timeoutMs: 10 * 60_000 });
+if (describeFailure(built) !== null) {
   process.stderr.write(built.output);
   process.exit(1);
 }

@@ -1,13 +1,13 @@
-/** `pnpm start`: a three-node cluster on this machine. It is `octopii dev`, built when something has changed, with its arguments passed on. */
+/** `pnpm start`: builds the packages and runs `octopii dev`, a local three-node cluster. */
 import { buildJavaScript } from "./lib/build-javascript.js";
 import { watchLaunchers } from "./lib/launchers.js";
 
 buildJavaScript();
-// In this process, so that the terminal and its signals have one owner.
+// Run in this process, so that only one process handles the terminal and its signals.
 const { run } = await import("../packages/cli/dist/index.js");
 const { stdin, stdout, stderr, env } = process;
-// pnpm hands on the `--` that some people write before the options of a script.
+// pnpm forwards the `--` in `pnpm start -- --option`.
 const options = process.argv.slice(process.argv[2] === "--" ? 3 : 2);
-const endWatch = watchLaunchers(() => process.kill(process.pid, "SIGTERM"));
+const stopWatching = watchLaunchers(() => process.kill(process.pid, "SIGTERM"));
 process.exitCode = await run(["dev", ...options], { stdin, stdout, stderr, env });
-endWatch();
+stopWatching();

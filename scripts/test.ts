@@ -1,55 +1,64 @@
-/** `pnpm test`: everything that must pass. */
+/** `pnpm test`: runs everything that CI requires. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { commandLine } from "./lib/command-line.js";
+import { exitWithUsageError, parseCommandLine } from "./lib/command-line.js";
 import { repositoryRoot } from "./lib/root.js";
-import { deliver, seconds, verdictLine } from "./lib/verdict.js";
-import { type Outcome, runPart } from "./suite/run-part.js";
-import { suiteParts } from "./suite/steps.js";
+import { formatSeconds, formatTally, reportTally } from "./lib/tally.js";
+import { getConformanceDirectory, listParts } from "./suite/parts.js";
+import { type PartResult, runPart } from "./suite/run-part.js";
 
-const parts = suiteParts(repositoryRoot, Date.now());
+const parts = listParts(getConformanceDirectory(repositoryRoot, process.env), Date.now());
 const names = parts.map(({ name }) => name);
-const { values, positionals } = commandLine(
-  `pnpm test [part…] [--json FILE]: runs everything that must pass.
+const { values, positionals } = parseCommandLine(
+  `Usage: pnpm test [PART...] [--json FILE]
 
-Parts (all, unless some are named): ${names.join(", ")}.
-The conformance parts are there when ../shared/conformance is.
+Runs the named parts, or all of them: ${names.join(", ")}.
 
-  --json FILE   writes the counts and each part's time
+The conformance parts read test data from $OCTOPII_CONFORMANCE_DIR (default: .cache/conformance) and
+are skipped if it is missing. "pnpm conformance:fetch" downloads it.
 
-The last line is "N passed, N failed", summed over the parts; exit 0 when none failed.`,
+  --json FILE   write the counts and the duration of each part to FILE
+
+The last line is "N passed, N failed", summed over the parts. The exit code is 0 if tests ran and
+none failed.`,
   { json: { type: "string" } },
   true,
 );
 
 const unknown = positionals.filter((name) => !names.includes(name));
-if (unknown.length > 0) {
-  process.stderr.write(`no such part: ${unknown.join(", ")}; the parts are ${names.join(", ")}\n`);
-  process.exit(2);
-}
+if (unknown.length > 0)
+  exitWithUsageError(`Unknown part: ${unknown.join(", ")}. The parts are ${names.join(", ")}.`);
 
-const workplace = mkdtempSync(join(tmpdir(), "octopii-test-"));
-process.once("exit", () => rmSync(workplace, { recursive: true, force: true }));
-const outcomes: Outcome[] = [];
-for (const part of parts) {
-  if (positionals.length > 0 && !positionals.includes(part.name)) continue;
+const tempDirectory = mkdtempSync(join(tmpdir(), "octopii-test-"));
+process.once("exit", () => rmSync(tempDirectory, { recursive: true, force: true }));
+const selected = parts.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
+const skipped = selected.filter(({ skipReason }) => skipReason !== undefined);
+const results: PartResult[] = [];
+for (const part of selected) {
+  if (skipped.includes(part)) continue;
   process.stderr.write(`\n════ ${part.name}\n`);
-  outcomes.push(await runPart(part, join(workplace, `${outcomes.length}.json`)));
+  results.push(await runPart(part, join(tempDirectory, `${results.length}.json`)));
 }
 
 process.stderr.write("\n");
-for (const { name, passed, failed, problem, elapsedMs } of outcomes) {
-  const mark = failed === 0 ? "ok    " : "FAILED";
+for (const { name, passed, failed, problem, elapsedMs } of results) {
+  const status = failed === 0 ? "ok     " : "FAILED ";
+  const time = formatSeconds(elapsedMs).padStart(8);
   const note = problem === null ? "" : ` (${problem})`;
   process.stderr.write(
-    `${mark} ${name.padEnd(22)} ${seconds(elapsedMs).padStart(8)}   ${verdictLine({ passed, failed })}${note}\n`,
+    `${status} ${name.padEnd(22)} ${time}   ${formatTally({ passed, failed })}${note}\n`,
   );
 }
-// Once more at the end, where whoever sees only the last lines finds it.
-for (const failure of outcomes.flatMap(({ failures }) => failures))
+for (const { name, skipReason } of skipped)
+  process.stderr.write(`skipped ${name}: ${skipReason}\n`);
+// Repeat the failures, so that they appear in the last lines of a CI log.
+for (const failure of results.flatMap(({ failures }) => failures))
   process.stderr.write(`FAILED ${failure}\n`);
-const sum = (pick: (outcome: Outcome) => number) =>
-  outcomes.reduce((total, outcome) => total + pick(outcome), 0);
-const total = { passed: sum(({ passed }) => passed), failed: sum(({ failed }) => failed) };
-deliver(total, typeof values.json === "string" ? values.json : undefined, { parts: outcomes });
+
+const sum = (key: "passed" | "failed") => results.reduce((total, result) => total + result[key], 0);
+reportTally(
+  { passed: sum("passed"), failed: sum("failed") },
+  typeof values.json === "string" ? values.json : undefined,
+  { parts: results, skipped: skipped.map(({ name }) => name) },
+);

@@ -2,17 +2,21 @@ import { type ParseArgsConfig, parseArgs } from "node:util";
 
 type Options = NonNullable<ParseArgsConfig["options"]>;
 
-/** What a command line said: the options' values by name, and the words that are not options. */
+/** A parsed command line: option values by name, and positional arguments. */
 export interface CommandLine {
   readonly values: Readonly<Record<string, string | boolean | undefined>>;
   readonly positionals: readonly string[];
 }
 
 /**
- * Reads this process's command line. `--help` prints `help` and ends with 0; what is not understood is named in one sentence
- * on stderr and ends with 2.
+ * Parses this process's arguments. `--help` prints `help` and exits with code 0. An invalid
+ * argument exits with code 2.
  */
-export function commandLine(help: string, options: Options, allowPositionals = false): CommandLine {
+export function parseCommandLine(
+  help: string,
+  options: Options,
+  allowPositionals = false,
+): CommandLine {
   try {
     const { values, positionals } = parseArgs({
       options: { ...options, help: { type: "boolean", short: "h" } },
@@ -22,9 +26,12 @@ export function commandLine(help: string, options: Options, allowPositionals = f
     process.stdout.write(`${help.trim()}\n`);
     process.exit(0);
   } catch (error) {
-    process.stderr.write(
-      `${error instanceof Error ? error.message : String(error)}\nTry --help.\n`,
-    );
-    process.exit(2);
+    exitWithUsageError(error instanceof Error ? error.message : String(error));
   }
+}
+
+/** Prints `message` to stderr and exits with code 2. */
+export function exitWithUsageError(message: string): never {
+  process.stderr.write(`${message}\nTry --help.\n`);
+  process.exit(2);
 }

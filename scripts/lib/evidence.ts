@@ -1,6 +1,6 @@
-/** One chunk of a long run of simulated clusters, as it stands in docs/EVIDENCE.md. */
+/** One `pnpm sim:long` run, as recorded in docs/EVIDENCE.md. */
 export interface SimulationRow {
-  /** Of the day, as in 2026-01-31. */
+  /** For example, 2026-01-31. */
   readonly date: string;
   readonly commit: string;
   readonly profile: string;
@@ -9,19 +9,22 @@ export interface SimulationRow {
   readonly operations: number;
   readonly faults: number;
   readonly failures: number;
-  /** Which they were: the reports of a run stay on the machine that made them. */
+  /** Recorded because the failure reports stay on the machine that ran the simulation. */
   readonly failedSeeds: readonly number[];
   readonly hash: string;
-  /** How long, and on what. */
+  /** The duration and the Node.js version. */
   readonly took: string;
 }
 
-/** Stands above the table of simulated clusters; rows are added at its end. */
+/** The header row that identifies the table of simulation runs. */
 const heading =
   "| date | commit | profile | seeds | operations | faults | failures | hash | took |";
 
-/** The rows of the table of simulated clusters. @throws if the document has no such table. */
-export function simulationRows(document: string): SimulationRow[] {
+/**
+ * Parses the table of simulation runs.
+ * @throws if the document has no such table.
+ */
+export function parseSimulationRows(document: string): SimulationRow[] {
   return tableLines(document).map((line) => {
     const [date = "", commit = "", profile = "", range = "", ...rest] = line
       .split("|")
@@ -48,8 +51,8 @@ export function simulationRows(document: string): SimulationRow[] {
   });
 }
 
-/** The document with one more row at the table's end. */
-export function withSimulationRow(document: string, row: SimulationRow): string {
+/** Returns the document with `row` appended to the table. */
+export function appendSimulationRow(document: string, row: SimulationRow): string {
   const lines = document.split("\n");
   const end = lines.indexOf(heading) + 2 + tableLines(document).length;
   const count = (value: number): string => value.toLocaleString("en-US");
@@ -69,7 +72,10 @@ export function withSimulationRow(document: string, row: SimulationRow): string 
   return [...lines.slice(0, end), `| ${cells.join(" | ")} |`, ...lines.slice(end)].join("\n");
 }
 
-/** The first seed that no row has covered, of whatever profile: one seed draws much the same in all of them. */
+/**
+ * Returns the first seed after all recorded ranges. Profiles share one sequence, because a seed
+ * produces a similar run in each of them.
+ */
 export function nextSeed(rows: readonly SimulationRow[]): number {
   return rows.reduce((next, row) => Math.max(next, row.last + 1), 1);
 }
@@ -77,7 +83,7 @@ export function nextSeed(rows: readonly SimulationRow[]): number {
 function tableLines(document: string): string[] {
   const lines = document.split("\n");
   const at = lines.indexOf(heading);
-  if (at < 0) throw new Error(`docs/EVIDENCE.md has no table that begins with ${heading}`);
+  if (at < 0) throw new Error(`docs/EVIDENCE.md has no table with the header ${heading}`);
   const rows = lines.slice(at + 2);
   const end = rows.findIndex((line) => !line.startsWith("|"));
   return end < 0 ? rows : rows.slice(0, end);

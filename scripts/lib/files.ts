@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 
-const outside = new Set([
+const ignoredFolders = new Set([
   "node_modules",
   "dist",
   "coverage",
@@ -11,7 +11,10 @@ const outside = new Set([
   ".octopii",
 ]);
 
-/** The files below `root/under`, as paths from `root` with forward slashes, in order; what tools make or install is left out. */
+/**
+ * Lists the files below `root/under`, sorted, as forward-slash paths relative to `root`. Skips
+ * generated and installed folders.
+ */
 export function listFiles(
   root: string,
   under: string,
@@ -23,7 +26,7 @@ export function listFiles(
     for (const entry of readdirSync(directory, { withFileTypes: true })) {
       const path = join(directory, entry.name);
       if (entry.isDirectory()) {
-        if (!outside.has(entry.name)) visit(path);
+        if (!ignoredFolders.has(entry.name)) visit(path);
       } else if (entry.isFile()) {
         const fromRoot = relative(root, path).split(sep).join("/");
         if (wanted(fromRoot)) found.push(fromRoot);
@@ -34,7 +37,7 @@ export function listFiles(
   return found.sort();
 }
 
-/** Whether a path is TypeScript that people wrote. */
+/** Whether a path is a TypeScript source file rather than a declaration file. */
 export function isTypeScript(path: string): boolean {
   return /\.[cm]?ts$/.test(path) && !/\.d\.[cm]?ts$/.test(path);
 }

@@ -1,21 +1,20 @@
 import { readFileSync } from "node:fs";
 
-/** The programs that stand between a person and a script: npx starts pnpm, pnpm a shell. */
+/** Matches the processes between the user and a script: npx starts pnpm, which starts a shell. */
 const launcher = /(^|[\s/])(npm|npx|pnpm)(\s|$|[./])|^(\/bin\/)?sh -c /;
 const shell = /^(\/bin\/)?sh -c /;
 const maxDepth = 12;
 const intervalMs = 1_000;
 
 /**
- * Calls `onLost` when one of the programs that launched this one is gone. They do not all pass signals on: whoever ends npx by its
- * process id would leave us running. Linux only; elsewhere nothing is watched.
- *
- * @returns a function that ends the watch.
+ * Calls `onLost` when a process that launched this one exits. Not all launchers forward signals, so
+ * killing npx by its process id would otherwise leave this process running. Works on Linux only.
+ * @returns a function that stops watching.
  */
 export function watchLaunchers(onLost: () => void): () => void {
-  const chain = launchersOf(process.pid);
+  const chain = findLaunchers(process.pid);
   const timer = setInterval(() => {
-    if (chain.every(({ pid, parent }) => parentOf(pid) === parent)) return;
+    if (chain.every(({ pid, parent }) => readParentPid(pid) === parent)) return;
     clearInterval(timer);
     onLost();
   }, intervalMs);
@@ -28,13 +27,16 @@ interface Link {
   readonly parent: number;
 }
 
-/** The links from `pid` up to its topmost launcher. Above that comes a person's shell or a supervisor, which may leave us alone. */
-function launchersOf(pid: number): Link[] {
+/**
+ * Returns the chain from `pid` up to its topmost launcher. The user's shell or supervisor above it
+ * is excluded, because it may exit while we keep running.
+ */
+function findLaunchers(pid: number): Link[] {
   const links: Link[] = [];
   let watched = 0;
   for (let child = pid; links.length < maxDepth; ) {
-    const parent = parentOf(child);
-    const command = parent === null ? "" : commandOf(parent);
+    const parent = readParentPid(child);
+    const command = parent === null ? "" : readCommand(parent);
     if (parent === null || !launcher.test(command)) break;
     links.push({ pid: child, parent });
     if (!shell.test(command)) watched = links.length;
@@ -43,10 +45,10 @@ function launchersOf(pid: number): Link[] {
   return links.slice(0, watched);
 }
 
-/** The parent of a process; null if there is no such process, or no way to know. */
-function parentOf(pid: number): number | null {
+/** Returns null if the process does not exist or /proc is unavailable. */
+function readParentPid(pid: number): number | null {
   try {
-    // The name, in parentheses, may hold anything; state and parent follow it.
+    // The name in parentheses can contain any character. The state and the parent follow it.
     const [, parent] = readFileSync(`/proc/${pid}/stat`, "utf8")
       .replace(/^.*\)\s*/s, "")
       .split(" ");
@@ -56,7 +58,7 @@ function parentOf(pid: number): number | null {
   }
 }
 
-function commandOf(pid: number): string {
+function readCommand(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
   } catch {

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 
-/** The folder of the repository, without a slash at its end. */
+/** The absolute path of the repository, without a trailing slash. */
 export const repositoryRoot: string = fileURLToPath(new URL("../..", import.meta.url)).replace(
   /[\\/]$/,
   "",

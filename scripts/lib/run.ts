@@ -2,27 +2,27 @@ import { type ChildProcess, type StdioOptions, spawn } from "node:child_process"
 import { join } from "node:path";
 import { repositoryRoot } from "./root.js";
 
-/** How a command ended. `code` is null when a signal ended it or it could not be started. */
-export interface Finished {
+/** The result of a command. `code` is null if the command was killed or could not start. */
+export interface RunResult {
   readonly code: number | null;
   readonly signal: string | null;
-  /** What it printed on both streams, in order; empty when its output went to stderr. */
+  /** stdout and stderr, interleaved. Empty unless the output was captured. */
   readonly output: string;
   readonly elapsedMs: number;
   readonly timedOut: boolean;
 }
 
-/** How to run a command. */
+/** Options for {@link run}. */
 export interface RunOptions {
-  /** `capture` keeps what it prints; `stderr` lets both of its streams through to this process's stderr. */
+  /** `capture` collects the output. `stderr` forwards both streams to this process's stderr. */
   readonly output: "capture" | "stderr";
-  /** After this the command and all that it started are told to end, and killed when they do not. */
-  readonly timeLimitMs: number;
+  /** After this time the command's process group receives SIGTERM, and later SIGKILL. */
+  readonly timeoutMs: number;
   readonly cwd?: string;
 }
 
-/** The environment for tools: no telemetry, no look for updates, no colours in text that is kept. */
-function toolEnvironment(): NodeJS.ProcessEnv {
+/** Returns an environment that disables telemetry, update checks and colours. */
+function createToolEnvironment(): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = {
     ...process.env,
     DO_NOT_TRACK: "1",
@@ -35,17 +35,17 @@ function toolEnvironment(): NodeJS.ProcessEnv {
   return environment;
 }
 
-/** The path of a tool that the root's `devDependencies` brought. */
-export function tool(name: string): string {
+/** Returns the path of an executable from the root `devDependencies`. */
+export function toolPath(name: string): string {
   return join(repositoryRoot, "node_modules", ".bin", name);
 }
 
-/** The command line that runs a TypeScript file of this repository. */
-export function script(path: string, ...args: string[]): [command: string, args: string[]] {
+/** Returns the command line that runs a TypeScript file of this repository. */
+export function scriptCommand(path: string, ...args: string[]): [command: string, args: string[]] {
   return [process.execPath, ["--import", "tsx", join(repositoryRoot, path), ...args]];
 }
 
-/** How long what was told to end may take before it is killed. */
+/** The delay between SIGTERM and SIGKILL. */
 const graceMs = 5_000;
 const live = new Set<ChildProcess>();
 let watching = false;
@@ -60,7 +60,7 @@ function signalTree(child: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-/** Commands run in process groups of their own, so a signal to this process has to be carried to them. */
+/** Forwards SIGINT and SIGTERM to the commands, which run in their own process groups. */
 function watchSignals(): void {
   if (watching) return;
   watching = true;
@@ -82,21 +82,24 @@ function watchSignals(): void {
   process.once("SIGTERM", stop(143));
 }
 
-/** Runs a command to its end. It never rejects: a command that cannot be started has `code` null and says why in `output`. */
+/**
+ * Runs a command to completion. Never rejects: if the command cannot start, `code` is null and
+ * `output` contains the error.
+ */
 export function run(
   command: string,
   args: readonly string[],
   options: RunOptions,
-): Promise<Finished> {
+): Promise<RunResult> {
   watchSignals();
-  // Told to end, this process starts nothing more and is gone in a moment.
+  // This process is about to exit after a signal, so start no new command.
   if (stopping) return new Promise(() => undefined);
   const started = performance.now();
   const stdio: StdioOptions =
     options.output === "capture" ? ["ignore", "pipe", "pipe"] : ["ignore", 2, 2];
   const child = spawn(command, args, {
     cwd: options.cwd ?? repositoryRoot,
-    env: toolEnvironment(),
+    env: createToolEnvironment(),
     stdio,
     detached: true,
   });
@@ -121,20 +124,20 @@ export function run(
       setTimeout(() => {
         timedOut = true;
         signalTree(child, "SIGTERM");
-      }, options.timeLimitMs),
-      setTimeout(() => signalTree(child, "SIGKILL"), options.timeLimitMs + graceMs),
-      // A process that left the group may hold the pipes open for ever.
-      setTimeout(() => finish(null, "SIGKILL", ""), options.timeLimitMs + 2 * graceMs),
+      }, options.timeoutMs),
+      setTimeout(() => signalTree(child, "SIGKILL"), options.timeoutMs + graceMs),
+      // A process that left the group could keep the pipes open indefinitely.
+      setTimeout(() => finish(null, "SIGKILL", ""), options.timeoutMs + 2 * graceMs),
     ];
     child.once("error", (error) => finish(null, null, `cannot run ${command}: ${error.message}\n`));
     child.once("close", (code, signal) => finish(code, signal, ""));
   });
 }
 
-/** Why a command did not succeed, in a few words, or null when it did. */
-export function failure(finished: Finished): string | null {
-  if (finished.timedOut) return "ran over its time limit and was killed";
-  if (finished.signal !== null) return `was ended by ${finished.signal}`;
-  if (finished.code === null) return "could not be started";
-  return finished.code === 0 ? null : `exit code ${finished.code}`;
+/** Returns a short reason why a command failed, or null if it succeeded. */
+export function describeFailure(result: RunResult): string | null {
+  if (result.timedOut) return "timed out";
+  if (result.signal !== null) return `was killed by ${result.signal}`;
+  if (result.code === null) return "could not be started";
+  return result.code === 0 ? null : `exit code ${result.code}`;
 }

@@ -17,19 +17,19 @@ export interface Manifest {
 
 /** A package of this workspace. */
 export interface WorkspacePackage {
-  /** Its folder under `packages/`, which is also its name without the scope. */
+  /** The folder under `packages/`, which is also the package name without the scope. */
   readonly folder: string;
   readonly directory: string;
   readonly manifest: Manifest;
 }
 
-/** Reads a JSON file; the caller vouches for its shape. */
+/** Reads a JSON file without validating its shape. */
 export function readJson<T>(path: string): T {
   return JSON.parse(readFileSync(path, "utf8")) as T;
 }
 
-/** Every folder under `packages/` of the repository at `root` that has a manifest, by name. */
-export function workspacePackages(root: string): WorkspacePackage[] {
+/** Lists the packages of the repository at `root`, sorted by folder. */
+export function listPackages(root: string): WorkspacePackage[] {
   return readdirSync(join(root, "packages"))
     .sort()
     .map((folder) => ({ folder, directory: join(root, "packages", folder) }))
@@ -41,13 +41,13 @@ export function workspacePackages(root: string): WorkspacePackage[] {
     }));
 }
 
-/** Those of them that are published. */
-export function publicPackages(root: string): WorkspacePackage[] {
-  return workspacePackages(root).filter(({ manifest }) => manifest.private !== true);
+/** Lists the packages that are published. The private ones are bundled into them. */
+export function listPublicPackages(root: string): WorkspacePackage[] {
+  return listPackages(root).filter(({ manifest }) => manifest.private !== true);
 }
 
-/** The built JavaScript files that a manifest's `exports` and `bin` lead to, with the name that a user imports each by. */
-export function builtEntries(
+/** Lists the JavaScript files in a manifest's `exports` and `bin`, with their public names. */
+export function listEntries(
   manifest: Manifest,
 ): { specifier: string; file: string; importable: boolean }[] {
   const exported = Object.entries(manifest.exports ?? {}).flatMap(([subpath, target]) => {
@@ -64,7 +64,7 @@ export function builtEntries(
   return [...exported, ...programs];
 }
 
-/** The source of a built file: tsup and tsc both keep the tree below `src` as it is. */
-export function sourceOf(builtFile: string): string {
+/** Maps a built file to its source. `dist` mirrors the layout of `src`. */
+export function toSourcePath(builtFile: string): string {
   return builtFile.replace(/^\.\/dist\//, "src/").replace(/(\.d\.ts|\.js)(\.map)?$/, ".ts");
 }

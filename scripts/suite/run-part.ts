@@ -1,31 +1,31 @@
 import { existsSync, readFileSync } from "node:fs";
-import { type Finished, failure, run } from "../lib/run.js";
-import { type Counted, parseTally } from "../lib/verdict.js";
-import type { Part } from "./steps.js";
+import { describeFailure, type RunResult, run } from "../lib/run.js";
+import { type DetailedTally, parseTally } from "../lib/tally.js";
+import type { Part } from "./parts.js";
 
-/** What a part's counts and its end say together. */
-export interface Judgement extends Counted {
-  /** What went wrong with the part as a whole, or null. */
+/** A part's counts, corrected for how its process exited. */
+export interface Evaluation extends DetailedTally {
+  /** A failure of the part as a whole, such as a crash, or null. */
   readonly problem: string | null;
 }
 
-/** How a part went. */
-export interface Outcome extends Judgement {
+/** The result of running a part. */
+export interface PartResult extends Evaluation {
   readonly name: string;
   readonly elapsedMs: number;
 }
 
-/** Runs a part; all that it prints goes to stderr. */
-export async function runPart(part: Part, countsFile: string): Promise<Outcome> {
+/** Runs a part and forwards its output to stderr. */
+export async function runPart(part: Part, countsFile: string): Promise<PartResult> {
   const [command, args] = part.command(countsFile);
-  const finished = await run(command, args, { output: "stderr", timeLimitMs: part.timeLimitMs });
+  const result = await run(command, args, { output: "stderr", timeoutMs: part.timeoutMs });
   const text = existsSync(countsFile) ? readFileSync(countsFile, "utf8") : null;
-  return { name: part.name, elapsedMs: finished.elapsedMs, ...judge(part, finished, text) };
+  return { name: part.name, elapsedMs: result.elapsedMs, ...evaluatePart(part, result, text) };
 }
 
-/** A part that ended badly without saying what failed, or that says nothing at all, is one failure more. */
-export function judge(part: Part, finished: Finished, counts: string | null): Judgement {
-  const problem = failure(finished);
+/** Counts one failure for a part that crashed, wrote no counts or ran no tests. */
+export function evaluatePart(part: Part, result: RunResult, counts: string | null): Evaluation {
+  const problem = describeFailure(result);
   if (!part.counts)
     return {
       passed: problem === null ? 1 : 0,
@@ -35,10 +35,10 @@ export function judge(part: Part, finished: Finished, counts: string | null): Ju
     };
   const tally = counts === null ? null : parseTally(counts);
   if (tally === null)
-    return { passed: 0, failed: 1, failures: [], problem: problem ?? "left no counts behind" };
+    return { passed: 0, failed: 1, failures: [], problem: problem ?? "wrote no counts" };
   if (tally.failed > 0) return { ...tally, problem: null };
   if (problem !== null) return { ...tally, failed: 1, problem };
   return tally.passed === 0
-    ? { ...tally, failed: 1, problem: "ran nothing" }
+    ? { ...tally, failed: 1, problem: "ran no tests" }
     : { ...tally, problem: null };
 }

@@ -1,101 +1,123 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { prune } from "../build/prune.js";
-import { inspectContents } from "../check/contents.js";
-import { type Step, schedule } from "../check/schedule.js";
-import { checkSteps } from "../check/steps.js";
-import { failure, run } from "../lib/run.js";
-import { readTarball } from "../lib/tarball.js";
-import { parseTally } from "../lib/verdict.js";
-import { builtEntries, type Manifest, sourceOf } from "../lib/workspace.js";
+import { base } from "../../tsup.base.js";
+import { checkSteps, summarizeSteps, toTurboTask } from "../lib/check-steps.js";
+import { prune } from "../lib/prune.js";
+import { repositoryRoot } from "../lib/root.js";
+import { describeFailure, run } from "../lib/run.js";
+import { parseTally } from "../lib/tally.js";
+import {
+  listEntries,
+  listPackages,
+  type Manifest,
+  readJson,
+  toSourcePath,
+} from "../lib/workspace.js";
 
-describe("schedule", () => {
-  const step = (name: string, ...after: string[]): Step => ({ name, command: "", args: [], after });
+describe("turbo.json", () => {
+  const { tasks } = readJson<{ tasks: Record<string, { dependsOn?: string[] }> }>(
+    join(repositoryRoot, "turbo.json"),
+  );
+  const packages = listPackages(repositoryRoot).map((pkg) => pkg.manifest);
 
-  /** Runs steps that end when told, and keeps a diary. */
-  function rehearsal(steps: readonly Step[], width: number) {
-    const ends = new Map<string, () => void>();
-    const running = new Set<string>();
-    const results = schedule(steps, width, ({ name }) => {
-      running.add(name);
-      return new Promise<string>((resolve) => {
-        ends.set(name, () => {
-          running.delete(name);
-          resolve(name);
-        });
-      });
-    });
-    const end = async (name: string) => {
-      ends.get(name)?.();
-      await new Promise((resolve) => setImmediate(resolve));
-    };
-    return { running, results, end };
-  }
-
-  it("runs at most so many at once, in order", async () => {
-    const { running, results, end } = rehearsal([step("a"), step("b"), step("c")], 2);
-    expect([...running]).toEqual(["a", "b"]);
-    await end("b");
-    expect([...running]).toEqual(["a", "c"]);
-    await end("c");
-    await end("a");
-    expect(await results).toEqual(["a", "b", "c"]);
+  it("has a task and a root script for every check step", () => {
+    const { scripts } = readJson<{ scripts: object }>(join(repositoryRoot, "package.json"));
+    const expected = Object.keys(checkSteps)
+      .map(toTurboTask)
+      .filter((task) => task !== "build")
+      .sort();
+    expect(
+      Object.keys(scripts)
+        .filter((name) => name.startsWith("check:"))
+        .sort(),
+    ).toEqual(expected);
+    expect(
+      Object.keys(tasks)
+        .filter((name) => name.startsWith("//#"))
+        .sort(),
+    ).toEqual(expected.map((task) => `//#${task}`));
   });
 
-  it("starts a step only after those whose files it reads, and others in its place", async () => {
-    const { running, results, end } = rehearsal([step("a"), step("b", "a"), step("c")], 2);
-    expect([...running]).toEqual(["a", "c"]);
-    await end("c");
-    expect([...running]).toEqual(["a"]);
-    await end("a");
-    expect([...running]).toEqual(["b"]);
-    await end("b");
-    expect(await results).toEqual(["a", "b", "c"]);
+  it("runs the steps that read declarations after the compiler", () => {
+    for (const task of ["//#check:promises", "//#check:packages"])
+      expect(tasks[task]?.dependsOn).toContain("//#check:types");
   });
 
-  it("refuses steps that wait for each other", async () => {
-    await expect(schedule([step("a", "b"), step("b", "a")], 2, async () => 1)).rejects.toThrow(
-      "wait for each other: a, b",
-    );
+  it("builds every public package before checking the tarballs", () => {
+    for (const { name } of packages.filter((pkg) => pkg.private !== true))
+      expect(tasks["//#check:packages"]?.dependsOn).toContain(`${name}#build`);
   });
 
-  it("is given steps of distinct names that wait only for steps that exist", () => {
-    const names = checkSteps.map(({ name }) => name);
-    expect(new Set(names).size).toBe(names.length);
-    for (const { after } of checkSteps) for (const name of after) expect(names).toContain(name);
+  it("rebuilds a package when a private package that it bundles changes", () => {
+    for (const { name, dependencies, devDependencies } of packages) {
+      const used = { ...dependencies, ...devDependencies };
+      for (const bundled of packages.filter((pkg) => pkg.private === true && pkg.name in used)) {
+        expect((tasks[`${name}#build`] ?? tasks.build)?.dependsOn, name).toContain(
+          `${bundled.name}#build`,
+        );
+        expect(base.noExternal).toContain(bundled.name);
+      }
+    }
+  });
+});
+
+describe("summarizeSteps", () => {
+  const task = (name: string, exitCode: number, status = "MISS") => ({
+    task: name,
+    cache: { status },
+    execution: { startTime: 10, endTime: 15, exitCode },
+  });
+
+  it("reports the selected steps and their dependencies", () => {
+    const tasks = [task("check:promises", 0, "HIT"), task("check:types", 2)];
+    expect(summarizeSteps(["promises"], { tasks })).toEqual([
+      { name: "types", reason: "exit code 2", cached: false, elapsedMs: 5 },
+      { name: "promises", reason: null, cached: true, elapsedMs: 5 },
+    ]);
+  });
+
+  it("fails the build step if any package fails", () => {
+    const tasks = [task("build", 0, "HIT"), task("build", 1)];
+    expect(summarizeSteps(["build"], { tasks })).toMatchObject([{ reason: "exit code 1" }]);
+  });
+
+  it("fails a selected step that did not run", () => {
+    const notRun = [{ name: "lint", reason: "did not run" }];
+    expect(summarizeSteps(["lint"], { tasks: [] })).toMatchObject(notRun);
+    const tasks = [{ ...task("check:lint", 0), execution: null }];
+    expect(summarizeSteps(["lint"], { tasks })).toMatchObject(notRun);
   });
 });
 
 describe("run", () => {
-  it("keeps what a command prints, and how it ended", async () => {
+  it("captures the output and the exit code", async () => {
     const args = ["-e", `console.log("out"); console.error("err"); process.exit(3)`];
-    const finished = await run(process.execPath, args, { output: "capture", timeLimitMs: 30_000 });
-    expect(finished.output.split("\n").sort()).toEqual(["", "err", "out"]);
-    expect(failure(finished)).toBe("exit code 3");
+    const result = await run(process.execPath, args, { output: "capture", timeoutMs: 30_000 });
+    expect(result.output.split("\n").sort()).toEqual(["", "err", "out"]);
+    expect(describeFailure(result)).toBe("exit code 3");
   });
 
-  it("kills what runs over its limit, with all that it started", async () => {
+  it("kills the whole process group on timeout", async () => {
     const grandchild = `require("child_process").spawn(process.execPath, ["-e", "setInterval(() => {}, 1000)"], { stdio: "inherit" })`;
-    const finished = await run(process.execPath, ["-e", grandchild], {
+    const result = await run(process.execPath, ["-e", grandchild], {
       output: "capture",
-      timeLimitMs: 300,
+      timeoutMs: 300,
     });
-    expect(finished.timedOut).toBe(true);
-    expect(failure(finished)).toBe("ran over its time limit and was killed");
-    expect(finished.elapsedMs).toBeLessThan(5_000);
+    expect(result.timedOut).toBe(true);
+    expect(describeFailure(result)).toBe("timed out");
+    expect(result.elapsedMs).toBeLessThan(5_000);
   });
 
-  it("says so when there is no such command", async () => {
-    const finished = await run("/nowhere/at-all", [], { output: "capture", timeLimitMs: 1_000 });
-    expect(failure(finished)).toBe("could not be started");
-    expect(finished.output).toContain("/nowhere/at-all");
+  it("reports a command that does not exist", async () => {
+    const result = await run("/nowhere/at-all", [], { output: "capture", timeoutMs: 1_000 });
+    expect(describeFailure(result)).toBe("could not be started");
+    expect(result.output).toContain("/nowhere/at-all");
   });
 });
 
-describe("a tally", () => {
+describe("parseTally", () => {
   it.each([
     [`{ "passed": 3, "failed": 0, "more": 1 }`, { passed: 3, failed: 0, failures: [] }],
     [
@@ -107,7 +129,7 @@ describe("a tally", () => {
     [`{ "passed": 3 }`, null],
     ["null", null],
     ["not JSON", null],
-  ])("of %s", (text, tally) => {
+  ])("parses %s", (text, tally) => {
     expect(parseTally(text)).toEqual(tally);
   });
 });
@@ -127,118 +149,15 @@ const manifest: Manifest = {
   dependencies: { "xxhash-wasm": "1.1.0", "@octopii/interfaces": "^1.0.0" },
 };
 
-describe("entries", () => {
-  it("are what exports and bin lead to, and each has its source", () => {
+describe("listEntries", () => {
+  it("lists the targets of exports and bin with their sources", () => {
     expect(
-      builtEntries(manifest).map(({ specifier, file }) => [specifier, sourceOf(file)]),
+      listEntries(manifest).map(({ specifier, file }) => [specifier, toSourcePath(file)]),
     ).toEqual([
       ["@octopii/sample", "src/index.ts"],
       ["@octopii/sample/conformance", "src/conformance/index.ts"],
       ["sample", "src/main.ts"],
     ]);
-  });
-});
-
-describe("the contents of a tarball", () => {
-  const good: Record<string, string> = {
-    "package.json": JSON.stringify(manifest),
-    "README.md": "# Sample\n",
-    LICENSE: "…",
-    "src/index.ts": "export {};\n",
-    "dist/index.js": `import { a } from "./chunk-A.js";\nimport x from "xxhash-wasm";\nimport { createHash } from "node:crypto";\n`,
-    "dist/chunk-A.js": "export const a = 1;\n",
-    "dist/index.d.ts": `export type { A } from "./types.js";\nexport type { B } from "@octopii/interfaces";\n`,
-    "dist/types.d.ts": "export type A = 1;\n",
-    "dist/conformance/index.js": "export {};\n",
-    "dist/conformance/index.d.ts": "export {};\n",
-    "dist/main.js": "#!/usr/bin/env node\n",
-  };
-  const problems = (changes: Record<string, string | null>) => {
-    const files = Object.entries({ ...good, ...changes }).filter(
-      (entry): entry is [string, string] => entry[1] !== null,
-    );
-    return inspectContents(new Map(files.map(([path, text]) => [path, Buffer.from(text)])));
-  };
-
-  it("can be right", () => {
-    expect(problems({})).toEqual([]);
-  });
-
-  it.each<[Record<string, string | null>, string]>([
-    [{ LICENSE: null }, "LICENSE is missing"],
-    [{ "README.md": null }, "README.md is missing"],
-    [{ "dist/conformance/index.d.ts": null }, "dist/conformance/index.d.ts is missing"],
-    [{ "dist/main.js": null }, "dist/main.js is missing"],
-    [{ "dist/.tsbuildinfo": "{}" }, "dist/.tsbuildinfo has no place in a package"],
-    [{ "test/a.test.ts": "" }, "test/a.test.ts has no place in a package"],
-    [
-      { "dist/chunk-A.js": null },
-      "dist/index.js imports ./chunk-A.js, which the package does not hold",
-    ],
-    [
-      { "dist/types.d.ts": null },
-      "dist/index.d.ts imports ./types.js, which the package does not hold",
-    ],
-    [
-      { "dist/main.js": `import "@octopii/system";` },
-      "dist/main.js imports @octopii/system, which package.json does not depend on",
-    ],
-    [
-      { "dist/main.js": `import("cbor-x/decode");` },
-      "dist/main.js imports cbor-x/decode, which package.json does not depend on",
-    ],
-    [
-      { "dist/types.d.ts": `export type A = import("@octopii/system").B;` },
-      "dist/types.d.ts imports @octopii/system, which package.json does not depend on",
-    ],
-    [{ "dist/main.js": `import "fs";` }, "dist/main.js imports fs: write node:fs"],
-    [
-      { "package.json": JSON.stringify({ ...manifest, peerDependencies: { lmdb: "catalog:" } }) },
-      "the packed package.json still says catalog: of lmdb",
-    ],
-  ])("can be wrong: %j", (changes, problem) => {
-    expect(problems(changes)).toEqual([problem]);
-  });
-});
-
-describe("readTarball", () => {
-  /** A tar entry, as npm's tarballs have them. */
-  function entry(path: string, text: string, type = "0"): Buffer {
-    const header = Buffer.alloc(512);
-    header.write(path, 0);
-    header.write(text.length.toString(8).padStart(11, "0"), 124);
-    header.write(type, 156);
-    header.write("ustar", 257);
-    return Buffer.concat([
-      header,
-      Buffer.from(text),
-      Buffer.alloc((512 - (text.length % 512)) % 512),
-    ]);
-  }
-
-  it("gives files by their path", () => {
-    const files = readTarball(
-      gzipSync(
-        Buffer.concat([
-          entry("package/a.js", "x".repeat(600)),
-          entry("package/d/b", ""),
-          Buffer.alloc(1024),
-        ]),
-      ),
-    );
-    expect([...files].map(([path, bytes]) => [path, bytes.length])).toEqual([
-      ["a.js", 600],
-      ["d/b", 0],
-    ]);
-  });
-
-  it("refuses what it does not know, and what is cut off", () => {
-    expect(() => readTarball(gzipSync(entry("package/a", "x", "5")))).toThrow(
-      "only files are expected",
-    );
-    expect(() =>
-      readTarball(gzipSync(entry("package/a", "x".repeat(600)).subarray(0, 1024))),
-    ).toThrow("cut off");
   });
 });
 
@@ -251,7 +170,7 @@ describe("prune", () => {
 
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  it("removes what no build of today's sources makes, and nothing else", () => {
+  it("removes only stale chunks and declarations", () => {
     const kept = {
       "src/index.ts": "",
       "src/inner/deep.ts": "",

@@ -3,16 +3,16 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { compareNode } from "../demo/comparing.js";
-import { grouped } from "../demo/progress.js";
-import { trackedFiles } from "../demo/tracked-files.js";
+import { compareNode } from "../demo/compare-node.js";
+import { formatNumber } from "../demo/progress.js";
+import { readTrackedFiles } from "../demo/tracked-files.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const files = ["a", "b", "c"].map((path) => ({ path, bytes: bytes(`text of ${path}`) }));
 const { signal } = new AbortController();
 
-/** A node that holds this and nothing else. */
-function holding(entries: readonly (readonly [key: string, value: Uint8Array])[]) {
+/** Returns a key-value reader that contains exactly `entries`. */
+function createFakeNode(entries: readonly (readonly [key: string, value: Uint8Array])[]) {
   const values = new Map(entries);
   return {
     keys: () => Promise.resolve([...values.keys()].sort()),
@@ -20,14 +20,14 @@ function holding(entries: readonly (readonly [key: string, value: Uint8Array])[]
   };
 }
 
-describe("the demo's comparison", () => {
-  it("finds nothing where all is well", async () => {
-    const kv = holding(files.map(({ path, bytes: value }) => [path, value]));
+describe("compareNode", () => {
+  it("reports no difference for identical files", async () => {
+    const kv = createFakeNode(files.map(({ path, bytes: value }) => [path, value]));
     expect(await compareNode(files, kv, 1, signal)).toEqual({ compared: 3, differences: [] });
   });
 
-  it("finds what is missing, what differs by a byte, and what nobody stored", async () => {
-    const kv = holding([
+  it("reports missing, modified and unexpected keys", async () => {
+    const kv = createFakeNode([
       ["a", bytes("text of a")],
       ["b", bytes("text of B")],
       ["d", bytes("stray")],
@@ -36,27 +36,28 @@ describe("the demo's comparison", () => {
     expect(compared).toBe(3);
     expect([...differences].sort()).toEqual([
       "node 2 has d, which was never stored",
+      "node 2 has different bytes in b",
       "node 2 has no c",
-      "node 2 has other bytes in b",
     ]);
   });
 
-  it("tells an empty file from none", async () => {
+  it("distinguishes an empty file from a missing one", async () => {
     const empty = [{ path: "empty", bytes: new Uint8Array(0) }];
     expect(
-      (await compareNode(empty, holding([["empty", new Uint8Array(0)]]), 1, signal)).differences,
+      (await compareNode(empty, createFakeNode([["empty", new Uint8Array(0)]]), 1, signal))
+        .differences,
     ).toEqual([]);
-    expect((await compareNode(empty, holding([]), 1, signal)).differences).toEqual([
+    expect((await compareNode(empty, createFakeNode([]), 1, signal)).differences).toEqual([
       "node 1 has no empty",
     ]);
   });
 });
 
-describe("the files that git tracks", () => {
+describe("readTrackedFiles", () => {
   const root = mkdtempSync(join(tmpdir(), "octopii-tracked-"));
   afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-  it("are those of the working tree, links as their targets", () => {
+  it("reads tracked files from the working tree, and links as their targets", () => {
     const git = (...args: string[]): Buffer => execFileSync("git", args, { cwd: root });
     git("init", "--quiet");
     mkdirSync(join(root, "folder"));
@@ -67,7 +68,7 @@ describe("the files that git tracks", () => {
     git("add", ".");
     writeFileSync(join(root, "untracked"), "three");
     rmSync(join(root, "deleted"));
-    const found = trackedFiles(root).map(({ path, bytes: content }) => [
+    const found = readTrackedFiles(root).map(({ path, bytes: content }) => [
       path,
       Buffer.from(content).toString("utf8"),
     ]);
@@ -79,11 +80,11 @@ describe("the files that git tracks", () => {
   });
 });
 
-describe("grouped digits", () => {
+describe("formatNumber", () => {
   it.each([
     [0, "0"],
     [999, "999"],
     [1_000, "1,000"],
     [12_345_678.4, "12,345,678"],
-  ])("of %d are %s", (value, text) => expect(grouped(value)).toBe(text));
+  ])("formats %d as %s", (value, text) => expect(formatNumber(value)).toBe(text));
 });

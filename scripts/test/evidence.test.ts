@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { nextSeed, simulationRows, withSimulationRow } from "../lib/evidence.js";
+import { appendSimulationRow, nextSeed, parseSimulationRows } from "../lib/evidence.js";
 import { repositoryRoot } from "../lib/root.js";
 
 const document = `# Evidence
@@ -26,36 +26,38 @@ const row = {
   took: "1.5 min, Node.js 20",
 };
 
-describe("the table of simulated clusters", () => {
-  it("tells where the next chunk begins", () => {
-    expect(nextSeed(simulationRows(document))).toBe(101);
+describe("the table of simulation runs", () => {
+  it("determines the next seed", () => {
+    expect(nextSeed(parseSimulationRows(document))).toBe(101);
   });
 
-  it("grows by a row that is read back as it was written", () => {
-    const grown = withSimulationRow(document, row);
-    expect(simulationRows(grown)[1]).toEqual(row);
+  it("round-trips an appended row", () => {
+    const grown = appendSimulationRow(document, row);
+    expect(parseSimulationRows(grown)[1]).toEqual(row);
     expect(grown.endsWith("\n\nMore.\n")).toBe(true);
-    expect(nextSeed(simulationRows(grown))).toBe(151);
+    expect(nextSeed(parseSimulationRows(grown))).toBe(151);
   });
 
-  it("must be there", () => {
-    expect(() => simulationRows("# Evidence")).toThrow(/no table/);
+  it("rejects a document without the table", () => {
+    expect(() => parseSimulationRows("# Evidence")).toThrow(/no table/);
   });
 
-  it("has no failure in docs/EVIDENCE.md without its seed, and no such seed without an explanation", () => {
+  it("lists and explains every failed seed in docs/EVIDENCE.md", () => {
     const evidence = readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8");
     const explained = /^### The seeds that failed$(.*?)^## /ms
       .exec(evidence)?.[1]
       ?.match(/\d+/g)
       ?.map(Number);
-    for (const { failures, failedSeeds } of simulationRows(evidence)) {
+    for (const { failures, failedSeeds } of parseSimulationRows(evidence)) {
       expect(new Set(failedSeeds).size).toBe(failures);
       expect(explained).toEqual(expect.arrayContaining([...failedSeeds]));
     }
   });
 
-  it("is in docs/EVIDENCE.md, with ranges that do not overlap", () => {
-    const rows = simulationRows(readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8"));
+  it("has no overlapping seed ranges in docs/EVIDENCE.md", () => {
+    const rows = parseSimulationRows(
+      readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8"),
+    );
     expect(rows.length).toBeGreaterThan(0);
     for (const { first, last } of rows) expect(last).toBeGreaterThanOrEqual(first);
     for (const one of rows)

@@ -6,25 +6,25 @@ import { repositoryRoot } from "../lib/root.js";
 const page = "docs/PARITY.md";
 const text = readFileSync(join(repositoryRoot, page), "utf8");
 
-interface Pointer {
+interface Link {
   readonly file: string;
-  /** Titles of tests that must be in the file, as they stand there. */
+  /** Test titles that must appear in the file. */
   readonly titles: readonly string[];
 }
 
-/** A link, and the titles that are quoted behind it. */
-const pointer = /\[[^\]]*\]\(([^)]+)\)((?:,? "[^"]+")*)/g;
+/** Matches a link and the quoted test titles that follow it. */
+const linkPattern = /\[[^\]]*\]\(([^)]+)\)((?:,? "[^"]+")*)/g;
 
-/** Every link of a line to a file of this repository, with what is quoted behind it. */
-function pointersOf(line: string): Pointer[] {
-  return [...line.matchAll(pointer)].map(([, target = "", quoted = ""]) => ({
+/** Returns the links in a line, each with its quoted titles. */
+function findLinks(line: string): Link[] {
+  return [...line.matchAll(linkPattern)].map(([, target = "", quoted = ""]) => ({
     file: join(dirname(page), target.replace(/#.*$/, "")),
     titles: [...quoted.matchAll(/"([^"]+)"/g)].map(([, title = ""]) => title),
   }));
 }
 
-/** The rows of the table under a heading, each as its cells. */
-function rowsUnder(heading: string): string[][] {
+/** Returns the cells of each row of the table under a heading. */
+function readRows(heading: string): string[][] {
   const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`)) ?? "";
   const rows = section.split("\n").filter((line) => line.startsWith("| "));
   return rows.slice(2).map((line) =>
@@ -35,7 +35,7 @@ function rowsUnder(heading: string): string[][] {
   );
 }
 
-/** What a program can name of Octopii: types, and methods of nodes, runtimes, transports, lanes and logs. */
+/** The public types and methods of Octopii for Rust. */
 const publicNames = `
   Config node_id bind_addr peers wal_dir worker_threads wal_batch_size wal_flush_interval_ms is_initial_leader snapshot_lag_threshold
   OctopiiNode new new_blocking new_with_state_machine start propose query campaign set_election_enabled is_leader has_leader raft_metrics
@@ -48,17 +48,17 @@ const publicNames = `
   .trim()
   .split(/\s+/);
 
-const evidenceOf = (cells: readonly string[]): string => cells.at(-1) ?? "";
-const isTest = ({ file }: Pointer): boolean => file.endsWith(".test.ts");
+const getEvidence = (cells: readonly string[]): string => cells.at(-1) ?? "";
+const isTest = ({ file }: Link): boolean => file.endsWith(".test.ts");
 
-describe("the page on parity", () => {
-  it("points to files that are there, and quotes tests by the names that they have", () => {
+describe("docs/PARITY.md", () => {
+  it("links to existing files and quotes existing test titles", () => {
     const problems = text.split("\n").flatMap((line) =>
-      pointersOf(line).flatMap(({ file, titles }) => {
+      findLinks(line).flatMap(({ file, titles }) => {
         const path = join(repositoryRoot, file);
-        if (!existsSync(path)) return [`${file} is not there`];
+        if (!existsSync(path)) return [`${file} does not exist`];
         if (titles.length === 0) return [];
-        // As the source writes them: with escapes, in whatever quotes.
+        // Ignore backslashes, because the source may escape quotes in a title.
         const source = readFileSync(path, "utf8").replaceAll("\\", "");
         return titles
           .filter((title) => !source.includes(title))
@@ -68,7 +68,7 @@ describe("the page on parity", () => {
     expect(problems).toEqual([]);
   });
 
-  it("is found by every public name of Octopii", () => {
+  it("lists every public name of Octopii for Rust", () => {
     const first = new Set(
       text
         .split("\n")
@@ -79,35 +79,35 @@ describe("the page on parity", () => {
     expect(publicNames.filter((name) => !first.has(name))).toEqual([]);
   });
 
-  it("quotes no test without saying where it is", () => {
-    const withoutPointers = (cell: string): string => cell.replace(pointer, "");
+  it("links to the file of every quoted test", () => {
+    const removeLinks = (cell: string): string => cell.replace(linkPattern, "");
     const rows = text.split("\n").filter((line) => line.startsWith("| "));
     expect(
       rows
-        .map((row) => withoutPointers(row.split("|").at(-2) ?? ""))
+        .map((row) => removeLinks(row.split("|").at(-2) ?? ""))
         .filter((rest) => rest.includes('"')),
     ).toEqual([]);
   });
 
-  it("has each of Octopii's 24 test files, with a test for every row", () => {
-    const rows = rowsUnder("Its tests");
+  it("maps each of the 24 Rust test files to a test", () => {
+    const rows = readRows("Its tests");
     const files = rows.flatMap(([names = ""]) =>
       [...names.matchAll(/`(\w+)`/g)].map(([, name]) => name),
     );
     expect(new Set(files).size).toBe(24);
-    expect(rows.filter((cells) => !pointersOf(evidenceOf(cells)).some(isTest))).toEqual([]);
+    expect(rows.filter((cells) => !findLinks(getEvidence(cells)).some(isTest))).toEqual([]);
   });
 
   it.each([
     ["Defects that we do not have", 34],
     ["Holes in its tests that ours do not have", 10],
   ])("has a test for each row of: %s", (heading, count) => {
-    const rows = rowsUnder(heading);
+    const rows = readRows(heading);
     expect(rows.map(([number]) => Number(number))).toEqual(
       Array.from({ length: count }, (_, i) => i + 1),
     );
     expect(
-      rows.filter((cells) => !pointersOf(evidenceOf(cells)).some(isTest)).map(([number]) => number),
+      rows.filter((cells) => !findLinks(getEvidence(cells)).some(isTest)).map(([number]) => number),
     ).toEqual([]);
   });
 
@@ -122,10 +122,10 @@ describe("the page on parity", () => {
     "Write-ahead log",
     "Simulation",
     "Examples",
-  ])("has a test for what is offered under %s, or says that it is not here yet", (heading) => {
-    const rows = rowsUnder(heading);
+  ])("has a test for each implemented feature under %s", (heading) => {
+    const rows = readRows(heading);
     expect(rows.length).toBeGreaterThan(0);
-    const bare = rows.filter((cells) => !pointersOf(evidenceOf(cells)).some(isTest));
+    const bare = rows.filter((cells) => !findLinks(getEvidence(cells)).some(isTest));
     expect(bare.filter(([, ours = ""]) => !ours.includes("not here yet"))).toEqual([]);
   });
 });

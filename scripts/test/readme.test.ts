@@ -23,13 +23,13 @@ import * as transportTcp from "../../packages/transport-tcp/src/index.js";
 import * as walrus from "../../packages/walrus/src/index.js";
 import { repositoryRoot } from "../lib/root.js";
 
-/** The TypeScript examples of a README, in order. */
-function examplesOf(readme: string): string[] {
+/** Returns the TypeScript code blocks of a README, in order. */
+function readExamples(readme: string): string[] {
   const text = readFileSync(join(repositoryRoot, readme), "utf8");
   return [...text.matchAll(/```ts\n(.*?)```/gs)].map(([, code]) => code ?? "");
 }
 
-/** Runs an example as it stands, with `modules` for what it imports. @returns what it printed. */
+/** Runs an example with its imports resolved from `modules`, and returns the logged values. */
 async function runExample(
   code: string,
   modules: Readonly<Record<string, object>>,
@@ -41,7 +41,7 @@ async function runExample(
     /^import (\{[^}]*\}) from "(.*?)";$/gm,
     (_, names: string, from: string) => {
       if (!(from in modules))
-        throw new Error(`The example imports "${from}", which the test does not have.`);
+        throw new Error(`The example imports "${from}", which the test does not provide.`);
       return `const ${names} = modules["${from}"];`;
     },
   );
@@ -56,9 +56,9 @@ async function runExample(
 }
 
 describe("the README of @octopii/raft", () => {
-  const [group = "", suite = ""] = examplesOf("packages/raft/README.md");
+  const [group = "", suite = ""] = readExamples("packages/raft/README.md");
 
-  it("has an example of three replicas that runs as it stands", async () => {
+  it("runs the three-replica example", async () => {
     const printed = await runExample(group, {
       "@octopii/raft": raft,
       "@octopii/raft/conformance": conformance,
@@ -66,7 +66,7 @@ describe("the README of @octopii/raft", () => {
     expect(printed).toEqual([7]);
   });
 
-  it("has an example of a suite whose cases pass", async () => {
+  it("passes every case of the conformance suite example", async () => {
     const cases: { name: string; run: () => Promise<void> }[] = [];
     const nodeTest = {
       test: (name: string, run: () => Promise<void>) => cases.push({ name, run }),
@@ -78,10 +78,10 @@ describe("the README of @octopii/raft", () => {
 });
 
 describe("the README of @octopii/walrus", () => {
-  it("has an example of a log that runs as it stands, and again in the log that it left", async () => {
+  it("runs the example twice in the same directory", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     try {
-      const [example = ""] = examplesOf("packages/walrus/README.md");
+      const [example = ""] = readExamples("packages/walrus/README.md");
       for (let run = 1; run <= 2; run++) {
         const printed = await runExample(example.replace("data/log", directory), {
           "@octopii/walrus": walrus,
@@ -96,9 +96,9 @@ describe("the README of @octopii/walrus", () => {
 
 describe("the README of @octopii/core", () => {
   const find = (word: string): string =>
-    examplesOf("packages/core/README.md").find((code) => code.includes(word)) ?? "";
+    readExamples("packages/core/README.md").find((code) => code.includes(word)) ?? "";
 
-  it("has an example of a runtime that runs as it stands", async () => {
+  it("runs the runtime example", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     try {
       const work = join(directory, "work.mjs");
@@ -113,7 +113,7 @@ describe("the README of @octopii/core", () => {
     }
   });
 
-  it("has an example of methods that a node takes", async () => {
+  it("runs the custom RPC methods example", async () => {
     const members = [{ id: 1, address: "127.0.0.1:7001" }];
     const options = {
       id: 1,
@@ -135,16 +135,13 @@ describe("the READMEs of the transports, of @octopii/streams and of @octopii/cer
     "@octopii/transport-tcp": transportTcp,
   };
 
-  it.each(["quic", "tcp"])(
-    "have an example of two nodes on %s that runs as it stands",
-    async (kind) => {
-      const [example = ""] = examplesOf(`packages/transport-${kind}/README.md`);
-      expect(await runExample(example, modules)).toEqual(["hello, node-2"]);
-    },
-  );
+  it.each(["quic", "tcp"])("runs the two-node example on %s", async (kind) => {
+    const [example = ""] = readExamples(`packages/transport-${kind}/README.md`);
+    expect(await runExample(example, modules)).toEqual(["hello, node-2"]);
+  });
 
   it.each(["quic", "tcp"])(
-    "have an example of two processes on %s that runs with the files of `octopii certs`",
+    "runs the two-process example on %s with files from `octopii certs`",
     async (kind) => {
       const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
       const opened: Transport[] = [];
@@ -168,7 +165,7 @@ describe("the READMEs of the transports, of @octopii/streams and of @octopii/cer
             "--out",
             directory,
           );
-        const [, example = ""] = examplesOf(`packages/transport-${kind}/README.md`);
+        const [, example = ""] = readExamples(`packages/transport-${kind}/README.md`);
         const [port] = await findFreePorts(1);
         const run = (id: string): Promise<unknown[]> =>
           runExample(
@@ -194,13 +191,13 @@ describe("the READMEs of the transports, of @octopii/streams and of @octopii/cer
     },
   );
 
-  it("have an example of streams that runs as it stands", async () => {
-    const [example = ""] = examplesOf("packages/streams/README.md");
+  it("runs the streams example", async () => {
+    const [example = ""] = readExamples("packages/streams/README.md");
     expect(await runExample(example, modules)).toEqual(["hello"]);
   });
 
-  it("have an example of certificates that runs as it stands", async () => {
-    const [example = ""] = examplesOf("packages/certificates/README.md");
+  it("runs the certificates example", async () => {
+    const [example = ""] = readExamples("packages/certificates/README.md");
     const printed = await runExample(example.replace(/^export /gm, ""), modules);
     expect(printed).toEqual([
       ["octopii://orders/node/1"],
@@ -210,10 +207,10 @@ describe("the READMEs of the transports, of @octopii/streams and of @octopii/cer
 });
 
 describe("the README of @octopii/simulator", () => {
-  const [counter = ""] = examplesOf("packages/simulator/README.md");
+  const [counter = ""] = readExamples("packages/simulator/README.md");
   const modules = { "@octopii/core": core, "@octopii/simulator": simulator };
 
-  it("has an example that finds the bug in it, and nothing once it is mended", {
+  it("finds the bug in the example, and passes once it is fixed", {
     timeout: 120_000,
   }, async () => {
     const bug = "    this.#count = 0; // the bug\n";
@@ -221,7 +218,7 @@ describe("the README of @octopii/simulator", () => {
     await expect(runExample(counter, modules)).rejects.toThrow(
       /^seed \d+: (equal results|linearizability)/,
     );
-    const mended = counter
+    const fixed = counter
       .replace(
         "async restore(): Promise<void> {",
         "async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {",
@@ -231,15 +228,15 @@ describe("the README of @octopii/simulator", () => {
         "const all = []; for await (const chunk of chunks) all.push(chunk); this.#count = count(Buffer.concat(all));\n",
       )
       .replace("seed <= 20", "seed <= 3");
-    await runExample(mended, modules);
+    await runExample(fixed, modules);
   });
 });
 
 describe("the README of @octopii/shipping-lane", () => {
-  it("has an example of a file that is sent, which runs as it stands", async () => {
+  it("runs the file transfer example", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     try {
-      const [example = ""] = examplesOf("packages/shipping-lane/README.md");
+      const [example = ""] = readExamples("packages/shipping-lane/README.md");
       writeFileSync(join(directory, "report.json"), "{}");
       const code = example
         .replaceAll("inbox", `${directory}/inbox`)

@@ -5,6 +5,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  realpathSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -13,10 +14,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { repositoryRoot } from "../lib/root.js";
-import { type Finished, run } from "../lib/run.js";
-import { parseTally } from "../lib/verdict.js";
-import { judge } from "../suite/run-part.js";
-import { type Part, suiteParts, vitest } from "../suite/steps.js";
+import { type RunResult, run } from "../lib/run.js";
+import { parseTally } from "../lib/tally.js";
+import { getConformanceDirectory, listParts, type Part, vitestCommand } from "../suite/parts.js";
+import { evaluatePart } from "../suite/run-part.js";
 
 let directory = "";
 
@@ -26,8 +27,8 @@ beforeEach(() => {
 
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-describe("the failures of a tally", () => {
-  it("are named, by seed where they are of simulated runs", () => {
+describe("parseTally", () => {
+  it("identifies failures by test name or simulation seed", () => {
     const failures = [
       "a test",
       { name: "a case", message: "no" },
@@ -44,18 +45,18 @@ describe("the failures of a tally", () => {
   });
 });
 
-describe("the judgement of a part", () => {
+describe("evaluatePart", () => {
   const part = (counts: boolean): Part => ({
     name: "part",
     command: () => ["", []],
     counts,
-    timeLimitMs: 1,
+    timeoutMs: 1,
   });
   const ended = (
     code: number | null,
     signal: string | null = null,
     timedOut = false,
-  ): Finished => ({
+  ): RunResult => ({
     code,
     signal,
     timedOut,
@@ -64,61 +65,61 @@ describe("the judgement of a part", () => {
   });
   const counting = part(true);
 
-  it("takes the counts that the part left", () => {
-    expect(judge(counting, ended(0), `{"passed":3,"failed":0}`)).toMatchObject({
+  it("uses the counts that the part wrote", () => {
+    expect(evaluatePart(counting, ended(0), `{"passed":3,"failed":0}`)).toMatchObject({
       passed: 3,
       failed: 0,
       problem: null,
     });
-    expect(judge(counting, ended(1), `{"passed":3,"failed":2}`)).toMatchObject({
+    expect(evaluatePart(counting, ended(1), `{"passed":3,"failed":2}`)).toMatchObject({
       passed: 3,
       failed: 2,
       problem: null,
     });
   });
 
-  it("does not believe an exit code of 0 over counts", () => {
-    expect(judge(counting, ended(0), `{"passed":3,"failed":2}`).failed).toBe(2);
+  it("reports counted failures even if the exit code is 0", () => {
+    expect(evaluatePart(counting, ended(0), `{"passed":3,"failed":2}`).failed).toBe(2);
   });
 
   it("counts a crash as a failure", () => {
-    expect(judge(counting, ended(1), null)).toMatchObject({
+    expect(evaluatePart(counting, ended(1), null)).toMatchObject({
       passed: 0,
       failed: 1,
       problem: "exit code 1",
     });
-    expect(judge(counting, ended(1), `{"passed":3,"failed":0}`)).toMatchObject({
+    expect(evaluatePart(counting, ended(1), `{"passed":3,"failed":0}`)).toMatchObject({
       passed: 3,
       failed: 1,
       problem: "exit code 1",
     });
-    expect(judge(counting, ended(null, "SIGSEGV"), `{"passed":3,"failed":0}`).failed).toBe(1);
-    expect(judge(counting, ended(null, "SIGTERM", true), null).problem).toBe(
-      "ran over its time limit and was killed",
+    expect(evaluatePart(counting, ended(null, "SIGSEGV"), `{"passed":3,"failed":0}`).failed).toBe(
+      1,
     );
+    expect(evaluatePart(counting, ended(null, "SIGTERM", true), null).problem).toBe("timed out");
   });
 
-  it("counts silence as a failure", () => {
-    expect(judge(counting, ended(0), null)).toMatchObject({
+  it("counts missing or empty counts as a failure", () => {
+    expect(evaluatePart(counting, ended(0), null)).toMatchObject({
       passed: 0,
       failed: 1,
-      problem: "left no counts behind",
+      problem: "wrote no counts",
     });
-    expect(judge(counting, ended(0), "garbage").failed).toBe(1);
-    expect(judge(counting, ended(0), `{"passed":0,"failed":0}`)).toMatchObject({
+    expect(evaluatePart(counting, ended(0), "garbage").failed).toBe(1);
+    expect(evaluatePart(counting, ended(0), `{"passed":0,"failed":0}`)).toMatchObject({
       passed: 0,
       failed: 1,
-      problem: "ran nothing",
+      problem: "ran no tests",
     });
   });
 
-  it("counts a part without counts as one thing", () => {
-    expect(judge(part(false), ended(0), null)).toMatchObject({
+  it("treats a part without counts as a single test", () => {
+    expect(evaluatePart(part(false), ended(0), null)).toMatchObject({
       passed: 1,
       failed: 0,
       problem: null,
     });
-    expect(judge(part(false), ended(2), null)).toMatchObject({
+    expect(evaluatePart(part(false), ended(2), null)).toMatchObject({
       passed: 0,
       failed: 1,
       problem: "exit code 2",
@@ -126,8 +127,8 @@ describe("the judgement of a part", () => {
   });
 });
 
-describe("a run of vitest", () => {
-  const tallyOf = async (...sources: string[]) => {
+describe("TallyReporter", () => {
+  const runVitest = async (...sources: string[]) => {
     for (const [index, source] of sources.entries())
       writeFileSync(
         join(directory, `${index}.test.mjs`),
@@ -139,30 +140,30 @@ describe("a run of vitest", () => {
     );
     symlinkSync(join(repositoryRoot, "node_modules"), join(directory, "node_modules"));
     const file = join(directory, "counts.json");
-    const [command, args] = vitest(file);
-    await run(command, args, { output: "capture", timeLimitMs: 20_000, cwd: directory });
+    const [command, args] = vitestCommand(file);
+    await run(command, args, { output: "capture", timeoutMs: 20_000, cwd: directory });
     return parseTally(readFileSync(file, "utf8"));
   };
 
-  it("is counted by test, and its failures are named", async () => {
+  it("counts tests and names the failures", async () => {
     const sources = [
       `it("a", () => {}); it("b", () => {});`,
       `it("c", () => {}); it("d", () => expect(1).toBe(2));`,
     ];
-    expect(await tallyOf(...sources)).toEqual({
+    expect(await runVitest(...sources)).toEqual({
       passed: 3,
       failed: 1,
       failures: [expect.stringMatching(/^1\.test\.mjs: d: expected 1 to be 2/)],
     });
   });
 
-  it("fails by a file that cannot be loaded, and by a rejection that nobody handles", async () => {
+  it("counts load errors and unhandled rejections as failures", async () => {
     const sources = [
       `it("a", () => {});`,
       `throw new Error("no such thing");`,
       `it("b", () => void Promise.reject(new Error("stray")));`,
     ];
-    expect(await tallyOf(...sources)).toEqual({
+    expect(await runVitest(...sources)).toEqual({
       passed: 2,
       failed: 2,
       failures: ["1.test.mjs: no such thing", "outside of any test: stray"],
@@ -170,16 +171,22 @@ describe("a run of vitest", () => {
   });
 });
 
-describe("the parts of pnpm test", () => {
-  const names = (root: string) => suiteParts(root, 0).map(({ name }) => name);
+describe("listParts", () => {
+  const listSkipped = () => listParts(directory, 0).filter((part) => part.skipReason !== undefined);
 
-  it("have the conformance data of a neighbour when it is there", () => {
-    const root = join(directory, "project");
-    mkdirSync(root);
-    expect(names(root)).toEqual(["build", "tests", "check", "sim"]);
-    for (const name of ["etcd-raft", "porcupine"])
-      mkdirSync(join(directory, "shared/conformance", name), { recursive: true });
-    expect(names(root)).toEqual([
+  it("skips the conformance parts without their data, and says how to get it", () => {
+    expect(listSkipped().map(({ name }) => name)).toEqual([
+      "conformance etcd-raft",
+      "conformance porcupine",
+    ]);
+    for (const { skipReason } of listSkipped())
+      expect(skipReason).toContain("pnpm conformance:fetch");
+  });
+
+  it("runs every part when the conformance data exists", () => {
+    for (const name of ["etcd-raft", "porcupine"]) mkdirSync(join(directory, name));
+    expect(listSkipped()).toEqual([]);
+    expect(listParts(directory, 0).map(({ name }) => name)).toEqual([
       "build",
       "tests",
       "check",
@@ -189,8 +196,13 @@ describe("the parts of pnpm test", () => {
     ]);
   });
 
-  it("simulate seeds that begin at the time of day", () => {
-    const sim = suiteParts(directory, 1_234).find(({ name }) => name === "sim");
+  it("reads the conformance directory from OCTOPII_CONFORMANCE_DIR", () => {
+    expect(getConformanceDirectory("/repo", {})).toBe("/repo/.cache/conformance");
+    expect(getConformanceDirectory("/repo", { OCTOPII_CONFORMANCE_DIR: "/data" })).toBe("/data");
+  });
+
+  it("starts the simulation seeds at the current time", () => {
+    const sim = listParts(directory, 1_234).find(({ name }) => name === "sim");
     const [, args = []] = sim?.command("counts.json") ?? [];
     expect(args.slice(args.indexOf("--start"))).toEqual([
       "--start",
@@ -202,25 +214,28 @@ describe("the parts of pnpm test", () => {
 });
 
 describe(".ci/run", () => {
-  /** Runs it with an `npx` that prints `lines` and ends with `code`, and nothing else on the path but the shell's own tools. */
+  /**
+   * Runs .ci/run with a fake `npx` that prints `lines` and exits with `code`. The PATH contains
+   * only that and basic shell tools.
+   */
   function ci(
     lines: string,
     code: number,
   ): { last: string | undefined; status: number | null; npx: string } {
     const bin = join(directory, "bin");
-    mkdirSync(join(directory, ".ci"), { recursive: true });
+    mkdirSync(join(directory, "project/.ci"), { recursive: true });
     mkdirSync(bin);
-    cpSync(join(repositoryRoot, ".ci/run"), join(directory, ".ci/run"));
+    cpSync(join(repositoryRoot, ".ci/run"), join(directory, "project/.ci/run"));
     writeFileSync(
       join(bin, "npx"),
-      `#!/bin/sh\necho "$*" > "${directory}/args"\nprintf '${lines}'\nexit ${code}\n`,
+      `#!/bin/sh\necho "$*" > "${directory}/args"\necho "$OCTOPII_CONFORMANCE_DIR" > "${directory}/data"\nprintf '${lines}'\nexit ${code}\n`,
     );
     chmodSync(join(bin, "npx"), 0o755);
     for (const name of ["bash", "sh", "dirname", "mktemp", "rm", "tee", "grep", "tail"]) {
       const path = spawnSync("which", [name], { encoding: "utf8" }).stdout.trim();
       symlinkSync(path, join(bin, name));
     }
-    const { stdout, status } = spawnSync(join(directory, ".ci/run"), {
+    const { stdout, status } = spawnSync(join(directory, "project/.ci/run"), {
       encoding: "utf8",
       env: { PATH: bin, TMPDIR: directory },
     });
@@ -228,7 +243,7 @@ describe(".ci/run", () => {
     return { last: stdout.trimEnd().split("\n").at(-1), status, npx: args };
   }
 
-  it("runs the tests by a pnpm that need not be installed, and ends with their verdict", () => {
+  it("runs pnpm through npx and prints the tally last", () => {
     expect(ci("noise\\n12 passed, 0 failed\\n", 0)).toEqual({
       last: "12 passed, 0 failed",
       status: 0,
@@ -236,14 +251,21 @@ describe(".ci/run", () => {
     });
   });
 
-  it("ends with the verdict even when pnpm has the last word", () => {
+  it("uses a conformance directory that exists next to the checkout", () => {
+    mkdirSync(join(directory, "shared/conformance"), { recursive: true });
+    ci("", 0);
+    const data = readFileSync(join(directory, "data"), "utf8").trim();
+    expect(realpathSync(data)).toBe(realpathSync(join(directory, "shared/conformance")));
+  });
+
+  it("prints the tally last even if pnpm prints an error after it", () => {
     expect(ci("11 passed, 1 failed\\n[ELIFECYCLE] Command failed\\n", 1)).toMatchObject({
       last: "11 passed, 1 failed",
       status: 1,
     });
   });
 
-  it("is a failure when there is no verdict, whatever the exit code", () => {
+  it("fails if there is no tally, regardless of the exit code", () => {
     expect(ci("cannot install\\n", 1)).toMatchObject({ last: "0 passed, 1 failed", status: 1 });
     rmSync(join(directory, "bin"), { recursive: true });
     expect(ci("", 0)).toMatchObject({ last: "0 passed, 1 failed", status: 1 });

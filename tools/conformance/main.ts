@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { commandLine } from "../../scripts/lib/command-line.js";
+import { parseCommandLine } from "../../scripts/lib/command-line.js";
 import { repositoryRoot } from "../../scripts/lib/root.js";
-import { deliver } from "../../scripts/lib/verdict.js";
+import { reportTally } from "../../scripts/lib/tally.js";
 import { CountingReport, type Report } from "./report.js";
 
 /** Replays one project's test data from `dir`. */
@@ -41,7 +41,7 @@ function refuseCommandLine(complaint: string): never {
   process.exit(2);
 }
 
-const { values, positionals } = commandLine(
+const { values, positionals } = parseCommandLine(
   help,
   { json: { type: "string" }, rewrite: { type: "boolean" } },
   true,
@@ -65,7 +65,7 @@ try {
 }
 const { passed, failed, ...details } = report.summary();
 if (passed + failed === 0) report.note(`No cases found in ${dir}.`);
-deliver({ passed, failed }, typeof values.json === "string" ? values.json : undefined, {
+reportTally({ passed, failed }, typeof values.json === "string" ? values.json : undefined, {
   suite,
   ...details,
 });

@@ -1,84 +1,86 @@
-/** What library code must not touch (RULE 2 of the design: sans-I/O), each with what stands in for it. */
+/** The APIs that library code must not use, and their replacements (invariant: injected I/O). */
 
-/** Something that code outside the adapters may not use. */
+/** An API that may be used only in an `adapters/` folder. */
 export interface Ban {
-  /** Its short name, as in a failure and in an {@link Exception}. */
+  /** The name used in findings and in an {@link Exception}. */
   readonly id: string;
   /** What to use instead. */
   readonly instead: string;
   /** Global names that may not be read at all. */
   readonly globals?: readonly string[];
-  /** Members of globals, `Math.random`; an object that is used in any other way than by such a member is refused too. */
+  /**
+   * Members of globals, such as `Math.random`. Using the object itself as a value is also reported.
+   */
   readonly members?: Readonly<Record<string, MemberRule>>;
   /** Modules that may not be imported at all, without their `node:`. */
   readonly modules?: readonly string[];
-  /** Modules of which only some names may be imported, one by one. */
+  /** Modules that allow only some named imports. */
   readonly names?: Readonly<Record<string, MemberRule>>;
 }
 
-/** Which members of an object or module are refused: those that are listed, or all but those. */
-export type MemberRule = { readonly refused: readonly string[] } | { readonly allowed: RegExp };
+/** A deny list or an allow pattern for the members of an object or module. */
+export type MemberRule = { readonly denied: readonly string[] } | { readonly allowed: RegExp };
 
-/** A package that needs what is banned, and why. */
+/** Exempts one package from one ban. */
 export interface Exception {
   readonly packageFolder: string;
   readonly ban: string;
   readonly reason: string;
 }
 
-/** Every ban. tools/lint/test/lint.test.ts seeds a violation of each. */
+/** All bans. tools/lint/test/lint.test.ts contains a violation of each. */
 export const bans: readonly Ban[] = [
-  { id: "date", instead: "Clock.wallTime() of @octopii/interfaces", globals: ["Date"] },
+  { id: "date", instead: "Clock.wallTime() from @octopii/interfaces", globals: ["Date"] },
   {
     id: "intl",
-    instead: "Clock.wallTime(), and numbers: a format without an argument tells the time",
+    instead: "Clock.wallTime() and plain numbers (format() without an argument reads the clock)",
     globals: ["Intl"],
   },
   {
     id: "performance",
-    instead: "Clock.now() of @octopii/interfaces",
+    instead: "Clock.now() from @octopii/interfaces",
     globals: ["performance"],
     modules: ["perf_hooks"],
   },
   {
     id: "math-random",
-    instead: "Random.uint32() of @octopii/interfaces",
-    members: { Math: { refused: ["random"] } },
+    instead: "Random.uint32() from @octopii/interfaces",
+    members: { Math: { denied: ["random"] } },
   },
   {
     id: "timers",
-    instead: "Scheduler.setTimer() of @octopii/interfaces",
+    instead: "Scheduler.setTimer() from @octopii/interfaces",
     globals: ["setTimeout", "setInterval"],
     modules: ["timers", "timers/promises"],
   },
   {
     id: "event-loop",
-    instead: "Scheduler.nextTurn() of @octopii/interfaces",
+    instead: "Scheduler.nextTurn() from @octopii/interfaces",
     globals: ["setImmediate", "queueMicrotask", "MessageChannel", "BroadcastChannel"],
   },
   {
     id: "abort-timeout",
     instead: "an AbortController that Scheduler.setTimer() aborts",
-    members: { AbortSignal: { refused: ["timeout"] } },
+    members: { AbortSignal: { denied: ["timeout"] } },
   },
   {
     id: "process",
     instead:
-      "an option or a port: Scheduler.nextTurn(), Clock.now(), Logger; only the CLI reads the environment",
+      "an option, Scheduler.nextTurn(), Clock.now() or Logger; only the CLI reads the environment",
     members: { process: { allowed: /^(arch|platform|version|versions)$/ } },
     modules: ["process"],
   },
   {
     id: "global-object",
-    instead: "the global's own name, so that the other bans can see it",
+    instead: "the global's own name, so that the other bans apply",
     globals: ["globalThis", "global", "self"],
   },
   {
     id: "crypto-random",
-    instead: "Random.bytes() of @octopii/interfaces",
+    instead: "Random.bytes() from @octopii/interfaces",
     names: {
       crypto: {
-        refused: [
+        denied: [
           ...[
             "randomBytes",
             "randomFill",
@@ -109,37 +111,35 @@ export const bans: readonly Ban[] = [
   },
   {
     id: "crypto-asynchronous",
-    instead:
-      "the synchronous form (scryptSync, pbkdf2Sync, hkdfSync), or a port for what must leave the thread",
-    names: { crypto: { refused: ["scrypt", "pbkdf2", "hkdf", "checkPrime", "argon2"] } },
+    instead: "the synchronous form (scryptSync, pbkdf2Sync, hkdfSync), or an injected dependency",
+    names: { crypto: { denied: ["scrypt", "pbkdf2", "hkdf", "checkPrime", "argon2"] } },
   },
   {
     id: "webcrypto",
-    instead: "node:crypto's synchronous hashes and the Random port",
+    instead: "node:crypto's synchronous hashes and the Random interface",
     globals: ["crypto", "Crypto", "SubtleCrypto", "CryptoKey"],
-    names: { crypto: { refused: ["webcrypto", "subtle"] } },
+    names: { crypto: { denied: ["webcrypto", "subtle"] } },
   },
   {
     id: "zlib",
-    instead:
-      "the synchronous form (deflateRawSync), or the Compressor port for what must leave the thread",
+    instead: "the synchronous form (deflateRawSync), or the Compressor interface",
     globals: ["CompressionStream", "DecompressionStream"],
     names: { zlib: { allowed: /^(\w+Sync|constants|crc32)$/ } },
   },
   {
     id: "files",
-    instead: "the FileSystem port of @octopii/interfaces",
+    instead: "the FileSystem interface from @octopii/interfaces",
     modules: ["fs", "fs/promises", "sqlite"],
   },
   {
     id: "network",
-    instead: "the Transport port of @octopii/interfaces",
+    instead: "the Transport interface from @octopii/interfaces",
     globals: ["fetch", "WebSocket", "EventSource"],
     modules: ["dgram", "net", "tls", "http", "https", "http2", "dns", "dns/promises"],
   },
   {
     id: "console",
-    instead: "the Logger port of @octopii/interfaces",
+    instead: "the Logger interface from @octopii/interfaces",
     globals: ["console"],
     modules: ["console", "tty", "readline", "repl"],
   },
@@ -160,33 +160,33 @@ export const bans: readonly Ban[] = [
   },
   {
     id: "garbage-collector",
-    instead: "an explicit close(): when memory is collected differs from run to run",
+    instead: "an explicit close(), because garbage collection is not deterministic",
     globals: ["WeakRef", "FinalizationRegistry"],
   },
   {
     id: "blocking",
     instead: "Scheduler and promises",
-    members: { Atomics: { refused: ["wait", "waitAsync"] } },
+    members: { Atomics: { denied: ["wait", "waitAsync"] } },
   },
   { id: "require", instead: "import", globals: ["require"] },
 ];
 
-/** Who may use what is banned. A folder `adapters/` needs no entry: crossing over is what it is for. */
+/** The exemptions. Code in an `adapters/` folder is always exempt. */
 export const exceptions: readonly Exception[] = [
   {
     packageFolder: "certificates",
     ban: "webcrypto",
-    reason: "@peculiar/x509 signs and checks through Web Crypto, and by nothing else",
+    reason: "@peculiar/x509 signs and verifies only through Web Crypto",
   },
   {
     packageFolder: "certificates",
     ban: "date",
-    reason: "@peculiar/x509 takes and gives validity as Date objects; the clock itself is a port",
+    reason: "@peculiar/x509 represents validity as Date objects; the clock is still injected",
   },
 ];
 
-/** Packages that are all adapter, or a program rather than a library. */
-export const outsideTheBan: Readonly<Record<string, string>> = {
-  system: "it implements the ports on Node.js",
-  cli: "it is a program: it reads the environment, prints, and starts processes",
+/** Packages that are exempt from every ban, with the reason. */
+export const exemptPackages: Readonly<Record<string, string>> = {
+  system: "implements the interfaces on Node.js",
+  cli: "a program that reads the environment, prints, and starts processes",
 };

@@ -1,4 +1,4 @@
-/** The step `arrows` of `pnpm check`: who imports whom, by dependency-cruiser and the table in .dependency-cruiser.cjs. */
+/** The `imports` step of `pnpm check`: enforces the rules in .dependency-cruiser.cjs. */
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -6,51 +6,56 @@ import { pathToFileURL } from "node:url";
 import { cruise, type ICruiseResult, type IFlattenedRuleSet } from "dependency-cruiser";
 import { isTypeScript, listFiles } from "../../scripts/lib/files.js";
 import { repositoryRoot } from "../../scripts/lib/root.js";
-import { builtEntries, sourceOf, workspacePackages } from "../../scripts/lib/workspace.js";
+import { listEntries, listPackages, toSourcePath } from "../../scripts/lib/workspace.js";
 
 /** An import that a rule forbids. */
 export interface Violation {
   readonly rule: string;
   readonly from: string;
   readonly to: string;
-  /** The way around, when the rule is about cycles. */
+  /** The path of the cycle, for rules about cycles. */
   readonly cycle: readonly string[];
   readonly comment: string;
 }
 
-/** What a cruise saw. */
-export interface Arrows {
+/** The result of checking all imports. */
+export interface DependencyReport {
   readonly violations: Violation[];
-  /** TypeScript files that exist but were not read. Anything here means that the walls were not checked. */
+  /**
+   * TypeScript files that dependency-cruiser skipped, and whose imports are therefore unchecked.
+   */
   readonly unread: string[];
   readonly files: number;
   readonly imports: number;
 }
 
-const rooms = ["packages", "examples", "bench", "scripts"];
+const topFolders = ["packages", "examples", "bench", "scripts", "tools"];
 
 /**
- * Package names lead to sources, so that the walls can be checked before anything is built. The longest name stands first: the
- * resolver takes the first that fits, and below an entry there is nothing.
+ * Maps package names to their sources, so that the rules need no build. Longer names come first,
+ * because the resolver uses the first matching prefix.
  */
-function sourceAliases(root: string): Record<string, string> {
-  const aliases = workspacePackages(root).flatMap(({ directory, manifest }) =>
-    builtEntries(manifest)
+function createSourceAliases(root: string): Record<string, string> {
+  const aliases = listPackages(root).flatMap(({ directory, manifest }) =>
+    listEntries(manifest)
       .filter(({ importable }) => importable)
-      .map(({ specifier, file }): [string, string] => [specifier, join(directory, sourceOf(file))]),
+      .map(({ specifier, file }): [string, string] => [
+        specifier,
+        join(directory, toSourcePath(file)),
+      ]),
   );
   return Object.fromEntries(aliases.sort(([a], [b]) => b.length - a.length));
 }
 
-/** Follows every import below `root` and holds it against the rules. */
-export async function inspectArrows(root: string): Promise<Arrows> {
+/** Checks every import below `root` against the dependency rules. */
+export async function inspectImports(root: string): Promise<DependencyReport> {
   const { forbidden, options } = createRequire(import.meta.url)(
     join(repositoryRoot, ".dependency-cruiser.cjs"),
   );
-  const present = rooms.filter((room) => existsSync(join(root, room)));
-  const sources = present.flatMap((room) => listFiles(root, room, isTypeScript));
+  const present = topFolders.filter((folder) => existsSync(join(root, folder)));
+  const sources = present.flatMap((folder) => listFiles(root, folder, isTypeScript));
   const ruleSet: IFlattenedRuleSet = { forbidden };
-  const resolve = { ...options.enhancedResolveOptions, alias: sourceAliases(root) };
+  const resolve = { ...options.enhancedResolveOptions, alias: createSourceAliases(root) };
   const reply = await cruise(
     present,
     { ...options, baseDir: root, validate: true, ruleSet },
@@ -73,7 +78,7 @@ export async function inspectArrows(root: string): Promise<Arrows> {
 }
 
 async function main(): Promise<void> {
-  const { violations, unread, files, imports } = await inspectArrows(repositoryRoot);
+  const { violations, unread, files, imports } = await inspectImports(repositoryRoot);
   for (const { rule, from, to, cycle, comment } of violations) {
     console.error(
       `${rule}: ${[from, ...(cycle.length > 0 ? cycle : [to])].join(" → ")}\n    ${comment}`,
@@ -81,7 +86,7 @@ async function main(): Promise<void> {
   }
   for (const path of unread)
     console.error(
-      `${path} was not read: dependency-cruiser found no TypeScript compiler that it supports`,
+      `${path} was not checked: dependency-cruiser found no supported TypeScript compiler`,
     );
   console.error(
     `${files} files, ${imports} imports, ${violations.length} forbidden, ${unread.length} unread`,

@@ -1,6 +1,9 @@
-/** Finds what {@link bans} forbids, by the syntax tree and its scopes: comments, strings and names of one's own do not count. */
+/**
+ * Finds violations of {@link bans}. Uses the syntax tree and its scopes, so comments, strings and
+ * local names never match.
+ */
 import ts from "typescript";
-import { type Ban, bans, exceptions, type MemberRule, outsideTheBan } from "./bans.js";
+import { type Ban, bans, exceptions, exemptPackages, type MemberRule } from "./bans.js";
 import type { Finding } from "./finding.js";
 import { bindSources } from "./syntax.js";
 
@@ -16,10 +19,10 @@ const globalBans = new Map(
 const moduleBans = new Map(
   bans.flatMap((ban) => (ban.modules ?? []).map((name): [string, Ban] => [name, ban])),
 );
-const memberBans = byObject((ban) => ban.members);
-const nameBans = byObject((ban) => ban.names);
+const memberBans = groupByObject((ban) => ban.members);
+const nameBans = groupByObject((ban) => ban.names);
 
-function byObject(
+function groupByObject(
   pick: (ban: Ban) => Readonly<Record<string, MemberRule>> | undefined,
 ): Map<string, [Ban, MemberRule][]> {
   const rules = new Map<string, [Ban, MemberRule][]>();
@@ -30,52 +33,52 @@ function byObject(
   return rules;
 }
 
-function refusing(rules: readonly [Ban, MemberRule][], name: string): Ban | undefined {
+function findBan(rules: readonly [Ban, MemberRule][], name: string): Ban | undefined {
   return rules.find(([, rule]) =>
-    "refused" in rule ? rule.refused.includes(name) : !rule.allowed.test(name),
+    "denied" in rule ? rule.denied.includes(name) : !rule.allowed.test(name),
   )?.[0];
 }
 
-/** Whether the ban holds for a file: not in adapters, nor in packages that are outside the ban altogether. */
-function isUnderTheBan(path: string): boolean {
-  const [room, folder = "", part, ...rest] = path.split("/");
+/** Whether the bans apply to a file: package sources, except adapters and exempt packages. */
+function isLibraryCode(path: string): boolean {
+  const [topFolder, folder = "", part, ...rest] = path.split("/");
   return (
-    room === "packages" &&
+    topFolder === "packages" &&
     part === "src" &&
-    outsideTheBan[folder] === undefined &&
+    exemptPackages[folder] === undefined &&
     !rest.slice(0, -1).includes("adapters")
   );
 }
 
-/** Holds the files, path → text, against the bans. */
+/** Checks source texts, keyed by path, against the bans. */
 export function inspectDeterminism(sources: ReadonlyMap<string, string>): Finding[] {
-  const covered = new Map([...sources].filter(([path]) => isUnderTheBan(path)));
+  const covered = new Map([...sources].filter(([path]) => isLibraryCode(path)));
   const { files, checker } = bindSources(covered);
   return [...files].flatMap(([path, file]) => {
     const folder = path.split("/")[1] ?? "";
-    const excused = new Set(
+    const exempt = new Set(
       exceptions.filter((entry) => entry.packageFolder === folder).map((entry) => entry.ban),
     );
-    return usesIn(file, checker)
-      .filter(({ ban }) => !excused.has(ban.id))
+    return findUses(file, checker)
+      .filter(({ ban }) => !exempt.has(ban.id))
       .map(({ node, ban, what }) => {
         const line = file.getLineAndCharacterOfPosition(node.getStart(file)).line + 1;
         return {
           where: `${path}:${line}`,
           rule: `ban/${ban.id}`,
-          message: `${what} is not for library code; use ${ban.instead}`,
+          message: `${what} is not allowed in library code; use ${ban.instead}`,
         };
       });
   });
 }
 
-function usesIn(file: ts.SourceFile, checker: ts.TypeChecker): Use[] {
+function findUses(file: ts.SourceFile, checker: ts.TypeChecker): Use[] {
   const uses: Use[] = [];
   const visit = (node: ts.Node) => {
     if (isErased(node)) return;
     uses.push(
-      ...usesOfModules(node),
-      ...(ts.isIdentifier(node) ? usesOfGlobals(node, checker) : []),
+      ...findImportUses(node),
+      ...(ts.isIdentifier(node) ? findGlobalUses(node, checker) : []),
     );
     ts.forEachChild(node, visit);
   };
@@ -83,7 +86,7 @@ function usesIn(file: ts.SourceFile, checker: ts.TypeChecker): Use[] {
   return uses;
 }
 
-/** Types leave no code behind. What a class extends does. */
+/** Whether a node is erased at compile time. A class's `extends` clause is not. */
 function isErased(node: ts.Node): boolean {
   if (ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)) return true;
   if (ts.isHeritageClause(node)) return node.token === ts.SyntaxKind.ImplementsKeyword;
@@ -94,21 +97,21 @@ function isErased(node: ts.Node): boolean {
   return ts.isTypeNode(node);
 }
 
-function usesOfGlobals(identifier: ts.Identifier, checker: ts.TypeChecker): Use[] {
+function findGlobalUses(identifier: ts.Identifier, checker: ts.TypeChecker): Use[] {
   const name = identifier.text;
   const ban = globalBans.get(name);
   const rules = memberBans.get(name);
   if ((ban === undefined && rules === undefined) || !isGlobal(identifier, checker)) return [];
   if (ban !== undefined) return [{ node: identifier, ban, what: name }];
-  const member = memberOf(identifier);
-  const refused =
-    rules === undefined ? undefined : member === null ? rules[0]?.[0] : refusing(rules, member);
-  return refused === undefined
+  const member = getAccessedMember(identifier);
+  const memberBan =
+    rules === undefined ? undefined : member === null ? rules[0]?.[0] : findBan(rules, member);
+  return memberBan === undefined
     ? []
     : [
         {
           node: identifier,
-          ban: refused,
+          ban: memberBan,
           what: member === null ? `${name} as a value` : `${name}.${member}`,
         },
       ];
@@ -144,13 +147,13 @@ function isFromModule(specifier: ts.ImportSpecifier | ts.ExportSpecifier): boole
   return ts.isImportSpecifier(specifier) || specifier.parent.parent.moduleSpecifier !== undefined;
 }
 
-/** The member that is read of an object, or null when the object itself goes somewhere where it cannot be followed. */
-function memberOf(identifier: ts.Identifier): string | null {
+/** Returns the member that is accessed, or null if the object is used as a value. */
+function getAccessedMember(identifier: ts.Identifier): string | null {
   const { parent } = identifier;
   if (ts.isPropertyAccessExpression(parent)) return parent.name.text;
   if (ts.isElementAccessExpression(parent) && ts.isStringLiteralLike(parent.argumentExpression))
     return parent.argumentExpression.text;
-  // `new AbortSignal`, `x instanceof AbortSignal` and `typeof process` read no member.
+  // `x instanceof AbortSignal` reads only the prototype.
   if (
     ts.isBinaryExpression(parent) &&
     parent.operatorToken.kind === ts.SyntaxKind.InstanceOfKeyword
@@ -159,26 +162,26 @@ function memberOf(identifier: ts.Identifier): string | null {
   return null;
 }
 
-function usesOfModules(node: ts.Node): Use[] {
+function findImportUses(node: ts.Node): Use[] {
   if (
     ts.isImportDeclaration(node) &&
     node.importClause?.phaseModifier !== ts.SyntaxKind.TypeKeyword
   ) {
-    return usesOfModule(node, node.moduleSpecifier, importedNames(node.importClause));
+    return findModuleUses(node, node.moduleSpecifier, listImportedNames(node.importClause));
   }
   if (ts.isExportDeclaration(node) && node.moduleSpecifier !== undefined) {
     const names =
       node.exportClause !== undefined && ts.isNamedExports(node.exportClause)
-        ? namesOf(node.exportClause.elements)
+        ? listValueNames(node.exportClause.elements)
         : null;
-    return usesOfModule(node, node.moduleSpecifier, names);
+    return findModuleUses(node, node.moduleSpecifier, names);
   }
   if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword)
-    return usesOfModule(node, node.arguments[0], null);
+    return findModuleUses(node, node.arguments[0], null);
   return [];
 }
 
-function usesOfModule(
+function findModuleUses(
   node: ts.Node,
   specifier: ts.Expression | undefined,
   names: readonly string[] | null,
@@ -193,22 +196,24 @@ function usesOfModule(
     return rules.map(([ban]) => ({
       node,
       ban,
-      what: `${specifier.text} as a whole (import what you need by name)`,
+      what: `${specifier.text} without named imports`,
     }));
   return names.flatMap((name) => {
-    const ban = refusing(rules, name);
-    return ban === undefined ? [] : [{ node, ban, what: `${name} of ${specifier.text}` }];
+    const ban = findBan(rules, name);
+    return ban === undefined ? [] : [{ node, ban, what: `${name} from ${specifier.text}` }];
   });
 }
 
-/** The names that an import binds at run time, or null when it takes the module as a whole. */
-function importedNames(clause: ts.ImportClause | undefined): string[] | null {
+/** Returns the names that an import binds at run time, or null if it imports the whole module. */
+function listImportedNames(clause: ts.ImportClause | undefined): string[] | null {
   if (clause === undefined || clause.name !== undefined) return null;
   const bindings = clause.namedBindings;
-  return bindings !== undefined && ts.isNamedImports(bindings) ? namesOf(bindings.elements) : null;
+  return bindings !== undefined && ts.isNamedImports(bindings)
+    ? listValueNames(bindings.elements)
+    : null;
 }
 
-function namesOf(
+function listValueNames(
   elements: ts.NodeArray<ts.ImportSpecifier> | ts.NodeArray<ts.ExportSpecifier>,
 ): string[] {
   return [...elements]

@@ -1,6 +1,6 @@
-/** Something in the repository that its rules refuse. */
+/** A violation of a lint rule. */
 export interface Finding {
-  /** Path from the root, with the line when there is one: `packages/raft/src/x.ts:12`. */
+  /** The path from the repository root, with the line if known: `packages/raft/src/x.ts:12`. */
   readonly where: string;
   /** The rule's short name. */
   readonly rule: string;
@@ -8,7 +8,7 @@ export interface Finding {
   readonly message: string;
 }
 
-/** One finding, as a line. */
-export function describe({ where, rule, message }: Finding): string {
+/** Formats a finding as one line. */
+export function formatFinding({ where, rule, message }: Finding): string {
   return `${where} ${rule}: ${message}`;
 }

@@ -4,11 +4,13 @@ import { isTypeScript, listFiles } from "../../scripts/lib/files.js";
 import { inspectDeterminism } from "./determinism.js";
 import { inspectDependencies, inspectLinks } from "./documents.js";
 import type { Finding } from "./finding.js";
+import { inspectCommentWidth, inspectProseWidth } from "./line-width.js";
+import { inspectNames } from "./names.js";
 import { inspectPackages } from "./packages.js";
 import { inspectComments, inspectProse, inspectSize, inspectTests } from "./shape.js";
 import { parse } from "./syntax.js";
 
-/** All that the repository at `root` does against its own rules. */
+/** Applies all lint rules to the repository at `root`. */
 export function inspectRepository(root: string): Finding[] {
   const read = (path: string): [string, string] => [path, readFileSync(join(root, path), "utf8")];
   const sources = new Map(listFiles(root, ".", isTypeScript).map(read));
@@ -19,14 +21,21 @@ export function inspectRepository(root: string): Finding[] {
     ...documents.flatMap(([path, text]) => [
       ...inspectLinks(root, path, text),
       ...inspectProse(path, text),
+      ...inspectProseWidth(path, text),
     ]),
     ...inspectPackages(root),
     ...inspectDependencies(root),
   ];
 }
 
-/** What one file does against the rules that need nothing but its text, the bans excepted. */
+/** Applies the single-file rules, except for the determinism bans. */
 export function inspectSource(path: string, text: string): Finding[] {
   const file = parse(path, text);
-  return [...inspectSize(path, file), ...inspectComments(path, file), ...inspectTests(path, file)];
+  return [
+    ...inspectSize(path, file),
+    ...inspectComments(path, file),
+    ...inspectCommentWidth(path, file),
+    ...inspectNames(path, file),
+    ...inspectTests(path, file),
+  ];
 }

@@ -1,19 +1,27 @@
-/** `pnpm tidy`: the repository against its own rules: what library code may not touch, lengths, packages, documents. */
-import { commandLine } from "../../scripts/lib/command-line.js";
+/** `pnpm lint`: checks the rules that are specific to this repository. */
+import { parseCommandLine } from "../../scripts/lib/command-line.js";
 import { repositoryRoot } from "../../scripts/lib/root.js";
-import { describe } from "./finding.js";
+import { formatFinding } from "./finding.js";
 import { inspectRepository } from "./inspect.js";
 
-commandLine(
-  `pnpm tidy: holds the repository against its own rules.
+parseCommandLine(
+  `Usage: pnpm lint
 
-Library code outside adapters/ touches no clock, timer, randomness, file, socket or console; files stay within 500 lines and
-functions within 70; nothing is marked as unfinished; every test runs; packages have what they must have; links lead somewhere;
-every dependency has its reason. Exit 0 when there is nothing to say, else 1 with a line for each finding.`,
+Checks the rules that are specific to this repository:
+
+  - Library code outside adapters/ uses no clock, timer, randomness, file, socket or console.
+  - Files have at most 500 lines, and functions outside tests at most 70.
+  - Comments and Markdown prose are at most 100 columns wide.
+  - Limits start with max or min, and constants are camelCase.
+  - There are no unfinished-work markers, suppressed type errors or disabled tests.
+  - Packages have the required manifest fields and files.
+  - Markdown links resolve, and docs/DEPENDENCIES.md explains every dependency.
+
+Prints one line per finding. The exit code is 0 if there are none, and 1 otherwise.`,
   {},
 );
 
 const findings = inspectRepository(repositoryRoot);
-for (const finding of findings) console.error(describe(finding));
+for (const finding of findings) console.error(formatFinding(finding));
 process.stdout.write(`${findings.length} findings\n`);
 process.exitCode = findings.length === 0 ? 0 : 1;

@@ -1,8 +1,9 @@
-/** What every package of the workspace must have and say of itself. */
+/** Rules for the manifest and the files of each package. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 import { listFiles } from "../../scripts/lib/files.js";
+import { listImports } from "../../scripts/lib/prune.js";
 import {
   listPackages,
   type Manifest,
@@ -14,12 +15,18 @@ import { parse, walk } from "./syntax.js";
 
 const nodeRange = ">=20.19";
 
-/** Manifests, files and references of all packages, the group in which they are released, and that `interfaces` is types. */
+/**
+ * Checks manifests, required files, project references and the release group, and that `interfaces`
+ * contains only types.
+ */
 export function inspectPackages(root: string): Finding[] {
   const packages = listPackages(root);
+  const privateNames = packages
+    .filter(({ manifest }) => manifest.private === true)
+    .map(({ manifest }) => manifest.name);
   return [
     ...packages.flatMap((pkg) => [
-      ...inspectManifest(pkg),
+      ...inspectManifest(pkg, privateNames),
       ...inspectFiles(root, pkg),
       ...inspectReferences(root, pkg),
     ]),
@@ -37,13 +44,16 @@ function toFindings(
   return checks.filter(([good]) => !good).map(([, message]) => ({ where, rule, message }));
 }
 
-function inspectManifest({ folder, manifest }: WorkspacePackage): Finding[] {
+function inspectManifest(
+  { folder, manifest }: WorkspacePackage,
+  privateNames: readonly string[],
+): Finding[] {
   const repository = manifest.repository as { directory?: string; url?: string } | undefined;
   const engines = manifest.engines as { node?: string } | undefined;
   const shared: [boolean, string][] = [
     [
       manifest.name === `@octopii/${folder}`,
-      `"name" must be "@octopii/${folder}", after its folder`,
+      `"name" must be "@octopii/${folder}", to match its folder`,
     ],
     [typeof manifest.description === "string", `"description" is missing`],
     [manifest.type === "module", `"type" must be "module"`],
@@ -58,7 +68,7 @@ function inspectManifest({ folder, manifest }: WorkspacePackage): Finding[] {
     [manifest.exports?.["./package.json"] === "./package.json", `"exports" needs "./package.json"`],
     [
       !("main" in manifest || "types" in manifest || "module" in manifest),
-      `"exports" says it all: drop "main", "module" and "types"`,
+      `remove "main", "module" and "types"; use only "exports"`,
     ],
     ...Object.entries(manifest.exports ?? {}).map(([subpath, target]): [boolean, string] => [
       typeof target === "string"
@@ -70,11 +80,14 @@ function inspectManifest({ folder, manifest }: WorkspacePackage): Finding[] {
   return toFindings(
     `packages/${folder}/package.json`,
     "manifest",
-    manifest.private === true ? shared : [...shared, ...checkPublicFields(manifest)],
+    manifest.private === true ? shared : [...shared, ...checkPublicFields(manifest, privateNames)],
   );
 }
 
-function checkPublicFields(manifest: Manifest): [boolean, string][] {
+function checkPublicFields(
+  manifest: Manifest,
+  privateNames: readonly string[],
+): [boolean, string][] {
   const files = manifest.files;
   const shipped = ["dist", "!dist/.tsbuildinfo", "src", "README.md", "LICENSE"];
   const publishing = manifest.publishConfig as { access?: string } | undefined;
@@ -84,9 +97,9 @@ function checkPublicFields(manifest: Manifest): [boolean, string][] {
       `"files" must be ${JSON.stringify(shipped)}`,
     ],
     [publishing?.access === "public", `"publishConfig.access" must be "public"`],
-    ...["@octopii/common", "@octopii/system"].map((name): [boolean, string] => [
+    ...privateNames.map((name): [boolean, string] => [
       manifest.dependencies?.[name] === undefined,
-      `${name} is built in, not depended upon: make it a devDependency`,
+      `${name} is private and bundled; move it to "devDependencies"`,
     ]),
   ];
 }
@@ -113,7 +126,7 @@ interface TypeScriptConfig {
   readonly references?: readonly { readonly path: string }[];
 }
 
-/** Without a reference `tsc -b` would read what an earlier build left behind. */
+/** Without a project reference, `tsc -b` could read stale declarations from an earlier build. */
 function inspectReferences(root: string, { folder, directory }: WorkspacePackage): Finding[] {
   const config = join(directory, "tsconfig.json");
   if (!existsSync(config)) return [];
@@ -124,7 +137,7 @@ function inspectReferences(root: string, { folder, directory }: WorkspacePackage
   );
   const imported = new Set<string>();
   for (const path of listFiles(root, `packages/${folder}/src`, (file) => file.endsWith(".ts"))) {
-    for (const specifier of importsOf(path, readFileSync(join(root, path), "utf8"))) {
+    for (const specifier of listImports(readFileSync(join(root, path), "utf8"))) {
       const other = /^@octopii\/([^/]+)/.exec(specifier)?.[1];
       if (other !== undefined && other !== folder) imported.add(other);
     }
@@ -135,13 +148,6 @@ function inspectReferences(root: string, { folder, directory }: WorkspacePackage
     rule: "reference",
     message: `the source imports @octopii/${other}: add { "path": "../${other}" } to "references"`,
   }));
-}
-
-/** The modules that a file imports, types included. */
-function importsOf(path: string, text: string): string[] {
-  return ts
-    .preProcessFile(text, true, path.endsWith(".js"))
-    .importedFiles.map(({ fileName }) => fileName);
 }
 
 function inspectSolution(root: string, packages: readonly WorkspacePackage[]): Finding[] {
@@ -157,7 +163,7 @@ function inspectSolution(root: string, packages: readonly WorkspacePackage[]): F
   });
 }
 
-/** One version for all: every published package stands in the one fixed group. */
+/** All published packages share one version, so they must be in the same fixed group. */
 function inspectRelease(root: string, packages: readonly WorkspacePackage[]): Finding[] {
   const { fixed = [] } = readJson<{ fixed?: readonly (readonly string[])[] }>(
     join(root, ".changeset/config.json"),
@@ -166,7 +172,7 @@ function inspectRelease(root: string, packages: readonly WorkspacePackage[]): Fi
     pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name;
   const published = packages.filter(({ manifest }) => manifest.private !== true);
   return toFindings(".changeset/config.json", "release", [
-    [fixed.length === 1, `"fixed" must hold one group`],
+    [fixed.length === 1, `"fixed" must contain exactly one group`],
     ...published.map(({ manifest }): [boolean, string] => [
       fixed[0]?.some((pattern) => covers(pattern, manifest.name)) ?? false,
       `${manifest.name} is not in the fixed group`,
@@ -174,7 +180,7 @@ function inspectRelease(root: string, packages: readonly WorkspacePackage[]): Fi
   ]);
 }
 
-/** Declarations that leave code behind. */
+/** Statements that emit JavaScript. */
 const runtimeKinds = new Set([
   ts.SyntaxKind.ClassDeclaration,
   ts.SyntaxKind.EnumDeclaration,
@@ -194,7 +200,7 @@ function inspectInterfaces(root: string): Finding[] {
         findings.push({
           where: `${path}:${line}`,
           rule: "types-only",
-          message: "interfaces holds types alone; code belongs to who needs it",
+          message: "@octopii/interfaces may contain only types; move the code to another package",
         });
       });
       return findings;

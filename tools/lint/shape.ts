@@ -1,54 +1,55 @@
-/** What a file may look like: its length, its functions' lengths, its comments, and whether its tests all run. */
+/** Rules for file and function length, unfinished work, and disabled tests. */
 import ts from "typescript";
 import type { Finding } from "./finding.js";
-import { comments, lineAt, walk } from "./syntax.js";
+import { lineAt, listComments, walk } from "./syntax.js";
 
-/** A file of more lines has more than one subject. */
-const fileLineLimit = 500;
-/** A function of more lines does not fit a screen. */
-const functionLineLimit = 70;
+const maxFileLines = 500;
+const maxFunctionLines = 70;
 
-/** Words that mark work as unfinished, and the ways to silence the compiler. Spelled so that this file does not hold them. */
+/**
+ * Markers of unfinished work. They are assembled from parts, so that a search does not find them
+ * here.
+ */
 const unfinished = new RegExp(
   `\\b(${["TO", "FIX", "X"].map((start, at) => start + ["DO", "ME", "XX"][at]).join("|")})\\b`,
 );
-const silencer = new RegExp(`@ts-(${["ignore", "nocheck", "expect-error"].join("|")})\\b`);
+const suppression = new RegExp(`@ts-(${["ignore", "nocheck", "expect-error"].join("|")})\\b`);
 
-/** Length of the file and of each function in it. Tests may have long functions: theirs are lists of cases. */
+/** Checks the length of a file and its functions. Test functions are exempt, as they list cases. */
 export function inspectSize(path: string, file: ts.SourceFile): Finding[] {
   const findings: Finding[] = [];
   const lines = file.text.split("\n").length - (file.text.endsWith("\n") ? 1 : 0);
-  if (lines > fileLineLimit)
+  if (lines > maxFileLines)
     findings.push({
       where: path,
       rule: "file-length",
-      message: `${lines} lines; split it below ${fileLineLimit}`,
+      message: `${lines} lines; the limit is ${maxFileLines}, so split the file`,
     });
   if (isTest(path)) return findings;
   walk(file, (node) => {
     if (!ts.isFunctionLike(node) || !("body" in node) || node.body === undefined) return;
     const start = lineAt(file, node.getStart(file));
     const length = lineAt(file, node.end) - start + 1;
-    if (length <= functionLineLimit) return;
+    if (length <= maxFunctionLines) return;
     const name = node.name?.getText(file) ?? "a function";
     findings.push({
       where: `${path}:${start}`,
       rule: "function-length",
-      message: `${name} has ${length} lines; keep it within ${functionLineLimit}`,
+      message: `${name} has ${length} lines; keep it within ${maxFunctionLines}`,
     });
   });
   return findings;
 }
 
-/** Comments that say that something is not done, or that keep the compiler quiet. */
+/** Reports comments that mark unfinished work or suppress a type error. */
 export function inspectComments(path: string, file: ts.SourceFile): Finding[] {
-  // Most files hold none of the words anywhere, and finding comments is slow.
-  if (!unfinished.test(file.text) && !silencer.test(file.text)) return [];
-  return comments(file).flatMap(({ text, line }) =>
+  // Listing comments is slow, so skip files that contain none of the words.
+  if (!unfinished.test(file.text) && !suppression.test(file.text)) return [];
+  return listComments(file).flatMap(({ text, line }) =>
     text.split("\n").flatMap((part, offset) => {
       const where = `${path}:${line + offset}`;
       const word = unfinished.exec(part)?.[0];
-      const silenced = silencer.exec(part)?.[0];
+      const suppressed = suppression.exec(part)?.[0];
       return [
         ...(word === undefined
           ? []
@@ -56,18 +57,24 @@ export function inspectComments(path: string, file: ts.SourceFile): Finding[] {
               {
                 where,
                 rule: "unfinished",
-                message: `${word} in a comment: do it, or open an issue`,
+                message: `${word} in a comment; finish the work or open an issue`,
               },
             ]),
-        ...(silenced === undefined
+        ...(suppressed === undefined
           ? []
-          : [{ where, rule: "silenced", message: `${silenced} hides an error: fix the type` }]),
+          : [
+              {
+                where,
+                rule: "suppressed-error",
+                message: `${suppressed} hides an error; fix the type`,
+              },
+            ]),
       ];
     }),
   );
 }
 
-/** The same words in a document. */
+/** Reports markers of unfinished work in a Markdown file. */
 export function inspectProse(path: string, text: string): Finding[] {
   return text.split("\n").flatMap((line, index) => {
     const word = unfinished.exec(line)?.[0];
@@ -76,52 +83,53 @@ export function inspectProse(path: string, text: string): Finding[] {
       {
         where: `${path}:${index + 1}`,
         rule: "unfinished",
-        message: `${word} in a document: do it, or say plainly what is not there`,
+        message: `${word} in a document; finish the work or describe what is missing`,
       },
     ];
   });
 }
 
 const suites = new Set(["it", "test", "describe", "suite"]);
-const idle = new Set(["skip", "only", "todo"]);
-const idleAliases = new Set(["xit", "xtest", "xdescribe", "fit", "fdescribe"]);
+const disablingModifiers = new Set(["skip", "only", "todo"]);
+const disablingAliases = new Set(["xit", "xtest", "xdescribe", "fit", "fdescribe"]);
 
-/** Tests that do not run, or that keep others from running. */
+/** Reports tests that are skipped, or that cause others to be skipped. */
 export function inspectTests(path: string, file: ts.SourceFile): Finding[] {
   if (!isTest(path)) return [];
   const findings: Finding[] = [];
-  const refuse = (node: ts.Node, what: string) =>
+  const report = (node: ts.Node, what: string) =>
     findings.push({
       where: `${path}:${lineAt(file, node.getStart(file))}`,
-      rule: "idle-test",
-      message: `${what}: every test runs; fix it or delete it`,
+      rule: "disabled-test",
+      message: `${what} disables tests; fix or delete the test`,
     });
   walk(file, (node) => {
     if (
       ts.isPropertyAccessExpression(node) &&
-      idle.has(node.name.text) &&
-      suites.has(head(node.expression))
+      disablingModifiers.has(node.name.text) &&
+      suites.has(getRootName(node.expression))
     ) {
-      refuse(node.name, `${head(node.expression)}.${node.name.text}`);
+      report(node.name, `${getRootName(node.expression)}.${node.name.text}`);
     }
     if (!ts.isCallExpression(node)) return;
-    if (ts.isIdentifier(node.expression) && idleAliases.has(node.expression.text))
-      refuse(node, node.expression.text);
-    if (suites.has(head(node.expression)))
-      for (const option of idleOptions(node)) refuse(option, `{ ${option.getText(file)} }`);
+    if (ts.isIdentifier(node.expression) && disablingAliases.has(node.expression.text))
+      report(node, node.expression.text);
+    if (suites.has(getRootName(node.expression)))
+      for (const option of findDisablingOptions(node))
+        report(option, `{ ${option.getText(file)} }`);
   });
   return findings;
 }
 
-/** `it` of `it.concurrent.each([…])`. */
-function head(expression: ts.Expression): string {
+/** Returns `it` for `it.concurrent.each([…])`. */
+function getRootName(expression: ts.Expression): string {
   if (ts.isIdentifier(expression)) return expression.text;
   if (ts.isPropertyAccessExpression(expression) || ts.isCallExpression(expression))
-    return head(expression.expression);
+    return getRootName(expression.expression);
   return "";
 }
 
-function idleOptions(call: ts.CallExpression): ts.Node[] {
+function findDisablingOptions(call: ts.CallExpression): ts.Node[] {
   return call.arguments
     .filter(ts.isObjectLiteralExpression)
     .flatMap((literal) => [...literal.properties])
@@ -129,7 +137,7 @@ function idleOptions(call: ts.CallExpression): ts.Node[] {
       (property) =>
         property.name !== undefined &&
         ts.isIdentifier(property.name) &&
-        idle.has(property.name.text),
+        disablingModifiers.has(property.name.text),
     );
 }
 

@@ -1,17 +1,20 @@
 import ts from "typescript";
 
-/** Parsed files, by path, and a checker that knows their scopes but no library and no other file: globals have no symbol in it. */
+/**
+ * Parsed files by path, and a checker that resolves only file-local names. Globals therefore have
+ * no symbol.
+ */
 export interface BoundSources {
   readonly files: ReadonlyMap<string, ts.SourceFile>;
   readonly checker: ts.TypeChecker;
 }
 
-/** Parses one file, with parents set. */
+/** Parses a file and sets the parent pointers. */
 export function parse(path: string, text: string): ts.SourceFile {
   return ts.createSourceFile(path, text, ts.ScriptTarget.ESNext, true, ts.ScriptKind.TS);
 }
 
-/** Parses files, path → text, and binds their names. */
+/** Parses source texts, keyed by path, and binds their names. */
 export function bindSources(sources: ReadonlyMap<string, string>): BoundSources {
   const files = new Map(
     [...sources].map(([path, text]): [string, ts.SourceFile] => [path, parse(path, text)]),
@@ -40,19 +43,19 @@ export function bindSources(sources: ReadonlyMap<string, string>): BoundSources 
   };
 }
 
-/** Calls `visit` for a node and all below it. */
+/** Calls `visit` for a node and all its descendants. */
 export function walk(node: ts.Node, visit: (node: ts.Node) => void): void {
   visit(node);
   ts.forEachChild(node, (child) => walk(child, visit));
 }
 
-/** The one-based line at which a position of a file stands. */
+/** Returns the one-based line number of a position. */
 export function lineAt(file: ts.SourceFile, position: number): number {
   return file.getLineAndCharacterOfPosition(position).line + 1;
 }
 
-/** Every comment of a file: the text between tokens holds nothing else than those and white space. */
-export function comments(file: ts.SourceFile): { text: string; line: number }[] {
+/** Lists the comments of a file by scanning the trivia between its tokens. */
+export function listComments(file: ts.SourceFile): { text: string; line: number }[] {
   const found: { text: string; line: number }[] = [];
   const seen = new Set<number>();
   const add = (range: ts.CommentRange) => {
@@ -62,7 +65,7 @@ export function comments(file: ts.SourceFile): { text: string; line: number }[] 
   };
   const visit = (node: ts.Node) => {
     if (ts.isJsxText(node) || ts.isJSDoc(node)) return;
-    if (node.getChildCount(file) > 0) {
+    if (!ts.isToken(node) && node.getChildCount(file) > 0) {
       node.getChildren(file).forEach(visit);
       return;
     }

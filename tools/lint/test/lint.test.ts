@@ -14,16 +14,16 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { repositoryRoot } from "../../../scripts/lib/root.js";
 import { bans, exceptions } from "../bans.js";
 import { inspectDeterminism } from "../determinism.js";
-import { catalogNames, inspectDependencies, inspectLinks } from "../documents.js";
-import { describe as line } from "../finding.js";
+import { inspectDependencies, inspectLinks, listCatalogNames } from "../documents.js";
+import { formatFinding } from "../finding.js";
 import { inspectSource } from "../inspect.js";
 import { inspectPackages } from "../packages.js";
 import { inspectProse } from "../shape.js";
 
 const library = "packages/raft/src/seed.ts";
 
-/** The bans that a text breaks, as a file of a library. */
-function broken(text: string, path = library): string[] {
+/** Returns the ids of the bans that a library file with this text violates. */
+function findBrokenBans(text: string, path = library): string[] {
   return inspectDeterminism(new Map([[path, text]])).map(({ rule }) => rule.replace("ban/", ""));
 }
 
@@ -121,39 +121,42 @@ const violations: Record<string, readonly string[]> = {
   require: [`export const fs = require("fs");`],
 };
 
-describe("the ban on clocks, timers, randomness, files and sockets in library code", () => {
-  it("has a seeded violation of every ban", () => {
+describe("the determinism bans", () => {
+  it("has a sample violation for every ban", () => {
     expect(Object.keys(violations).sort()).toEqual(bans.map(({ id }) => id).sort());
   });
 
   describe.each(Object.entries(violations))("%s", (ban, texts) => {
-    it.each(texts)("refuses %s", (text) => {
-      expect(broken(text)).toContain(ban);
+    it.each(texts)("rejects %s", (text) => {
+      expect(findBrokenBans(text)).toContain(ban);
     });
   });
 
-  it("bites at every global, module and name that it lists", () => {
+  it("rejects every listed global, module and name", () => {
     for (const ban of bans) {
       for (const name of ban.globals ?? [])
-        expect(broken(`export const x = ${name};`), name).toEqual([ban.id]);
+        expect(findBrokenBans(`export const x = ${name};`), name).toEqual([ban.id]);
       for (const name of ban.modules ?? [])
-        expect(broken(`import * as m from "node:${name}"; export { m };`), name).toEqual([ban.id]);
+        expect(findBrokenBans(`import * as m from "node:${name}"; export { m };`), name).toEqual([
+          ban.id,
+        ]);
       for (const [module, rule] of Object.entries(ban.names ?? {})) {
-        const names = "refused" in rule ? rule.refused : ["deflate"];
+        const names = "denied" in rule ? rule.denied : ["deflate"];
         for (const name of names)
-          expect(broken(`import { ${name} } from "node:${module}"; ${name};`), name).toEqual([
-            ban.id,
-          ]);
+          expect(
+            findBrokenBans(`import { ${name} } from "node:${module}"; ${name};`),
+            name,
+          ).toEqual([ban.id]);
       }
     }
   });
 
-  it("names the place and what to use instead", () => {
+  it("reports the location and the replacement", () => {
     const [finding] = inspectDeterminism(
       new Map([[library, `// One line above.\nexport const t = Date.now();\n`]]),
     );
-    expect(finding && line(finding)).toBe(
-      "packages/raft/src/seed.ts:2 ban/date: Date is not for library code; use Clock.wallTime() of @octopii/interfaces",
+    expect(finding && formatFinding(finding)).toBe(
+      "packages/raft/src/seed.ts:2 ban/date: Date is not allowed in library code; use Clock.wallTime() from @octopii/interfaces",
     );
   });
 
@@ -176,11 +179,11 @@ describe("the ban on clocks, timers, randomness, files and sockets in library co
       "declare const o: { setTimeout(): void; Date: number }; o.setTimeout(); export const d = o.Date;",
     ],
     [
-      "keys of one's own",
+      "property names",
       "export const o = { Date: 1, console: 2, setTimeout() {} };\nexport class A { performance = 1; fetch(): void {} }",
     ],
     [
-      "names of one's own",
+      "local names",
       "export function f(performance: { now(): number }): number { return performance.now(); }",
     ],
     ["names that other files export", `import { setTimeout } from "./timers.js"; setTimeout();`],
@@ -197,13 +200,15 @@ describe("the ban on clocks, timers, randomness, files and sockets in library co
       `import { deflateRawSync, constants } from "node:zlib"; deflateRawSync("a", constants);`,
     ],
     ["instanceof", "export const is = (x: unknown): boolean => x instanceof AbortSignal;"],
-  ])("lets %s pass", (_name, text) => {
-    expect(broken(text)).toEqual([]);
+  ])("allows %s", (_name, text) => {
+    expect(findBrokenBans(text)).toEqual([]);
   });
 
-  it("still sees the global where another scope of the same file has a name of its own", () => {
+  it("rejects a global that is shadowed only in another scope", () => {
     expect(
-      broken("export function f(console: number): number { return console; }\nconsole.log(1);"),
+      findBrokenBans(
+        "export function f(console: number): number { return console; }\nconsole.log(1);",
+      ),
     ).toEqual(["console"]);
   });
 
@@ -212,33 +217,36 @@ describe("the ban on clocks, timers, randomness, files and sockets in library co
     "packages/system/src/clock.ts",
     "packages/cli/src/main.ts",
     "packages/raft/test/a.test.ts",
-  ])("does not hold in %s", (path) => expect(broken("Date.now();", path)).toEqual([]));
+  ])("does not apply to %s", (path) => expect(findBrokenBans("Date.now();", path)).toEqual([]));
 
-  it("holds in a file that is only called adapters", () => {
-    expect(broken("Date.now();", "packages/raft/src/adapters.ts")).toEqual(["date"]);
+  it("applies to a file named adapters.ts", () => {
+    expect(findBrokenBans("Date.now();", "packages/raft/src/adapters.ts")).toEqual(["date"]);
   });
 
-  it("excuses a package from the ban it names, and from no other", () => {
+  it("exempts a package only from the listed bans", () => {
     const [first] = exceptions;
     expect(first?.reason.length).toBeGreaterThan(20);
     const path = "packages/certificates/src/seed.ts";
     expect(
-      broken(`crypto.subtle.digest("SHA-256", new Uint8Array(1)); setTimeout(() => {}, 1);`, path),
+      findBrokenBans(
+        `crypto.subtle.digest("SHA-256", new Uint8Array(1)); setTimeout(() => {}, 1);`,
+        path,
+      ),
     ).toEqual(["timers"]);
   });
 });
 
-describe("the shape of a file", () => {
+describe("the source file rules", () => {
   const rules = (text: string, path = library) => inspectSource(path, text).map(({ rule }) => rule);
   const body = (lines: number) =>
     `export function long(): void {\n${"  void 0;\n".repeat(lines - 2)}}\n`;
 
-  it("is within 500 lines", () => {
+  it("limits a file to 500 lines", () => {
     expect(rules("export {};\n".repeat(500))).toEqual([]);
     expect(rules("export {};\n".repeat(501))).toEqual(["file-length"]);
   });
 
-  it("has functions within 70 lines, whatever their kind", () => {
+  it("limits functions, arrow functions and methods to 70 lines", () => {
     expect(rules(body(70))).toEqual([]);
     expect(rules(body(71))).toEqual(["function-length"]);
     expect(rules(body(71).replace("function long(): void", "const long = (): void =>"))).toEqual([
@@ -250,9 +258,9 @@ describe("the shape of a file", () => {
     expect(rules(body(71), "packages/raft/test/a.test.ts")).toEqual([]);
   });
 
-  // The marks are put together here, since this file is held against the same rule.
+  // Assembled from parts, so that a search for the markers does not find this file.
   const marks = [`TO${"DO"}`, `FIX${"ME"}`, `X${"XX"}`];
-  it.each(marks)("has no %s", (mark) => {
+  it.each(marks)("rejects %s in comments and documents", (mark) => {
     expect(rules(`// ${mark}: later\nexport {};`)).toEqual(["unfinished"]);
     expect(rules(`export {};\n/* a\n * ${mark} */`)).toEqual(["unfinished"]);
     expect(rules(`export const f = (a: number /* ${mark} */): number => a;`)).toEqual([
@@ -264,8 +272,8 @@ describe("the shape of a file", () => {
     ]);
   });
 
-  it("does not silence the compiler", () => {
-    expect(rules(`// @ts-${"ignore"}\nexport {};`)).toEqual(["silenced"]);
+  it("rejects a suppressed type error", () => {
+    expect(rules(`// @ts-${"ignore"}\nexport {};`)).toEqual(["suppressed-error"]);
   });
 
   it.each([
@@ -276,11 +284,11 @@ describe("the shape of a file", () => {
     `it.todo("a");`,
     `xit("a", () => {});`,
     `it("a", { skip: true }, () => {});`,
-  ])("lets every test run, unlike %s", (text) => {
-    expect(rules(text, "packages/raft/test/a.test.ts")).toEqual(["idle-test"]);
+  ])("rejects the disabled test %s", (text) => {
+    expect(rules(text, "packages/raft/test/a.test.ts")).toEqual(["disabled-test"]);
   });
 
-  it("takes no offence at other things called skip", () => {
+  it("allows unrelated methods named skip or only", () => {
     expect(
       rules(`it("a", () => { cursor.skip(1); }); reader.only();`, "packages/raft/test/a.test.ts"),
     ).toEqual([]);
@@ -291,12 +299,13 @@ describe("packages and documents", () => {
   let root = "";
   let known = new Set<string>();
 
-  /** What the packages are blamed for beyond what they were blamed for as they are. */
-  const blame = () => inspectPackages(root).filter((finding) => !known.has(line(finding)));
+  /** Returns the findings that the unmodified fixture does not have. */
+  const findNewFindings = () =>
+    inspectPackages(root).filter((finding) => !known.has(formatFinding(finding)));
 
-  /** The manifests and configurations of this repository, without its sources. */
+  /** Copies this repository's manifests and configuration files, without the sources. */
   beforeEach(() => {
-    root = mkdtempSync(join(tmpdir(), "octopii-tidy-"));
+    root = mkdtempSync(join(tmpdir(), "octopii-lint-"));
     const shared = [
       "LICENSE",
       "tsconfig.json",
@@ -313,7 +322,7 @@ describe("packages and documents", () => {
       write(`packages/${folder}/README.md`, `# @octopii/${folder}\n`);
       write(`packages/${folder}/src/index.ts`, "export {};\n");
     }
-    known = new Set(inspectPackages(root).map(line));
+    known = new Set(inspectPackages(root).map(formatFinding));
   });
 
   afterEach(() => rmSync(root, { recursive: true, force: true }));
@@ -328,12 +337,15 @@ describe("packages and documents", () => {
     writeFileSync(join(root, path), text);
   }
 
-  /** Changes a JSON file and tells what the packages are then blamed for. */
-  function blameAfter(path: string, change: (value: Record<string, unknown>) => void): string[] {
+  /** Modifies a JSON file and returns the new findings. */
+  function findAfterChange(
+    path: string,
+    change: (value: Record<string, unknown>) => void,
+  ): string[] {
     const value = JSON.parse(readFileSync(join(root, path), "utf8")) as Record<string, unknown>;
     change(value);
     write(path, JSON.stringify(value));
-    return blame().map((finding) => `${finding.where} ${finding.rule}`);
+    return findNewFindings().map((finding) => `${finding.where} ${finding.rule}`);
   }
 
   it.each([
@@ -356,56 +368,59 @@ describe("packages and documents", () => {
     ["name", "raft"],
     ["description", undefined],
     ["dependencies", { "@octopii/system": "workspace:^" }],
-  ])("refuses a manifest with %s %j", (field, value) => {
-    const blamed = blameAfter("packages/raft/package.json", (manifest) => {
+    ["dependencies", { "@octopii/common": "workspace:^" }],
+  ])("rejects a manifest with %s %j", (field, value) => {
+    const found = findAfterChange("packages/raft/package.json", (manifest) => {
       manifest[field] = value;
     });
-    expect(blamed).toContain("packages/raft/package.json manifest");
+    expect(found).toContain("packages/raft/package.json manifest");
   });
 
-  it("wants a LICENSE that is the root's, and a README that names the package", () => {
+  it("requires a copy of the root LICENSE and a README titled with the package name", () => {
     write("packages/raft/LICENSE", "mine");
     write("packages/walrus/README.md", "# Walrus\n");
     rmSync(join(root, "packages/rpc/README.md"));
-    expect(blame().map(({ where }) => where)).toEqual([
+    expect(findNewFindings().map(({ where }) => where)).toEqual([
       "packages/raft",
       "packages/rpc",
       "packages/walrus",
     ]);
   });
 
-  it("wants a reference for each package that a source imports, and each package in the solution", () => {
+  it("requires project references for imports and in the root tsconfig", () => {
     write(
       "packages/raft/src/index.ts",
       `import type { Walrus } from "@octopii/walrus";\nexport type W = Walrus;\n`,
     );
-    expect(blame().map(({ where }) => where)).toEqual(["packages/raft/tsconfig.json"]);
-    const blamed = blameAfter("tsconfig.json", (config) => {
+    expect(findNewFindings().map(({ where }) => where)).toEqual(["packages/raft/tsconfig.json"]);
+    const found = findAfterChange("tsconfig.json", (config) => {
       config.references = [];
     });
-    expect(blamed.filter((entry) => entry === "tsconfig.json reference").length).toBeGreaterThan(5);
+    expect(found.filter((entry) => entry === "tsconfig.json reference").length).toBeGreaterThan(5);
   });
 
-  it("wants every package in the one fixed group", () => {
-    const blamed = blameAfter(".changeset/config.json", (config) => {
+  it("requires every published package in the fixed release group", () => {
+    const found = findAfterChange(".changeset/config.json", (config) => {
       config.fixed = [["@octopii/raft"]];
     });
-    expect(blamed).toContain(".changeset/config.json release");
+    expect(found).toContain(".changeset/config.json release");
   });
 
-  it("wants interfaces to be types alone", () => {
+  it("rejects runtime code in interfaces", () => {
     write(
       "packages/interfaces/src/index.ts",
       "export interface A { a: 1 }\nexport const code = 1;\n",
     );
-    expect(blame().map(line)[0]).toMatch(/^packages\/interfaces\/src\/index\.ts:2 types-only/);
+    expect(findNewFindings().map(formatFinding)[0]).toMatch(
+      /^packages\/interfaces\/src\/index\.ts:2 types-only/,
+    );
   });
 
-  it("wants a reason for every entry of the catalog, and an entry for every reason", () => {
+  it("requires the catalog and docs/DEPENDENCIES.md to match", () => {
     const yaml = readFileSync(join(root, "pnpm-workspace.yaml"), "utf8");
-    expect(catalogNames(yaml)).toContain("@biomejs/biome");
-    expect(catalogNames(yaml)).toContain("typescript");
-    const document = catalogNames(yaml).map((name) => `| \`${name}\` | The reason for it. |\n`);
+    expect(listCatalogNames(yaml)).toContain("@biomejs/biome");
+    expect(listCatalogNames(yaml)).toContain("typescript");
+    const document = listCatalogNames(yaml).map((name) => `| \`${name}\` | The reason for it. |\n`);
     write("docs/DEPENDENCIES.md", document.join(""));
     expect(inspectDependencies(root)).toEqual([]);
     write(
@@ -422,20 +437,20 @@ describe("packages and documents", () => {
 
   it.each([
     ["[a](./gone.md)", "does not exist"],
-    ['see [a](../outside.md "title")', "leads out of the repository"],
+    ['see [a](../outside.md "title")', "points outside the repository"],
     ["[a]: ./gone.md", "does not exist"],
     ["![a](gone.png)", "does not exist"],
-    ["[a](#nowhere)", "names a heading that is not there"],
-    ["[a](docs/other.md#nowhere)", "names a heading that is not there"],
-    ["[a](/etc/hosts)", "begins at the root of the machine"],
-  ])("refuses the link %s", (text, problem) => {
+    ["[a](#nowhere)", "refers to a missing heading"],
+    ["[a](docs/other.md#nowhere)", "refers to a missing heading"],
+    ["[a](/etc/hosts)", "is an absolute path"],
+  ])("rejects the link %s", (text, problem) => {
     write("docs/other.md", "# Other\n");
     expect(inspectLinks(root, "README.md", text).map(({ message }) => message)).toEqual([
       expect.stringContaining(problem),
     ]);
   });
 
-  it("follows the links that lead somewhere", () => {
+  it("accepts valid links and ignores links in code", () => {
     write("docs/other.md", "# Other\n\n## A `b()` of c, d\n\n## Twice\n\n## Twice\n");
     const text = [
       "# Here and now",
@@ -445,6 +460,6 @@ describe("packages and documents", () => {
       "[fenced](gone.md)",
       "```",
     ].join("\n");
-    expect(inspectLinks(root, "README.md", text).map(line)).toEqual([]);
+    expect(inspectLinks(root, "README.md", text).map(formatFinding)).toEqual([]);
   });
 });

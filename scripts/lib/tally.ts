@@ -1,23 +1,23 @@
 import { writeFileSync } from "node:fs";
 
-/** What every command of this repository counts. */
+/** The number of passed and failed cases of a command. */
 export interface Tally {
   readonly passed: number;
   readonly failed: number;
 }
 
-/** A tally with a line for each failure. */
-export interface Counted extends Tally {
+/** A tally with a one-line description of each failure. */
+export interface DetailedTally extends Tally {
   readonly failures: readonly string[];
 }
 
-/** The last line that a command prints. */
-export function verdictLine(tally: Tally): string {
+/** Formats the last line of a command's output. */
+export function formatTally(tally: Tally): string {
   return `${tally.passed} passed, ${tally.failed} failed`;
 }
 
-/** The tally that a command's `--json FILE` held, with its failures where it names them, or null when the text is not one. */
-export function parseTally(text: string): Counted | null {
+/** Parses the file that a command wrote for `--json FILE`. Returns null if it is not a tally. */
+export function parseTally(text: string): DetailedTally | null {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -28,12 +28,14 @@ export function parseTally(text: string): Counted | null {
     return null;
   const { passed, failed } = value;
   const failures =
-    "failures" in value && Array.isArray(value.failures) ? value.failures.map(nameOf) : [];
+    "failures" in value && Array.isArray(value.failures)
+      ? value.failures.map(describeFailedCase)
+      : [];
   return isCount(passed) && isCount(failed) ? { passed, failed, failures } : null;
 }
 
-/** Tests have names, and simulated runs have seeds. */
-function nameOf(failure: unknown): string {
+/** Identifies a test by its name and a simulation by its seed. */
+function describeFailedCase(failure: unknown): string {
   if (typeof failure !== "object" || failure === null) return String(failure);
   const { name, seed, message } = failure as {
     readonly name?: unknown;
@@ -48,15 +50,15 @@ function isCount(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }
 
-/** Prints the verdict as the last line of stdout, writes it to `jsonFile` when one was asked for, and sets the exit code. */
-export function deliver(tally: Tally, jsonFile: string | undefined, details: object): void {
+/** Prints the tally to stdout, writes it to `jsonFile` if given, and sets the exit code. */
+export function reportTally(tally: Tally, jsonFile: string | undefined, details: object): void {
   if (jsonFile !== undefined)
     writeFileSync(jsonFile, `${JSON.stringify({ ...tally, ...details }, null, 2)}\n`);
-  process.stdout.write(`${verdictLine(tally)}\n`);
+  process.stdout.write(`${formatTally(tally)}\n`);
   process.exitCode = tally.failed === 0 && tally.passed > 0 ? 0 : 1;
 }
 
-/** Seconds with one decimal, for a line of progress. */
-export function seconds(elapsedMs: number): string {
+/** Formats a duration as seconds with one decimal. */
+export function formatSeconds(elapsedMs: number): string {
   return `${(elapsedMs / 1000).toFixed(1)} s`;
 }

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkSteps } from "../check/steps.js";
-import { repositoryRoot } from "../lib/root.js";
-import { run } from "../lib/run.js";
+import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { run, toolPath } from "../../../scripts/lib/run.js";
+import { readJson } from "../../../scripts/lib/workspace.js";
 
-/** File → source and the rule that must refuse it, or null for what is fine. */
-const seeds: Record<string, { text: string; rule: string | null }> = {
+/** Source files, each with the rule that must report it, or null if it is valid. */
+const fixtures: Record<string, { text: string; rule: string | null }> = {
   "floating.ts": {
     text: "async function f(): Promise<void> {}\nf();\n",
     rule: "no-floating-promises",
@@ -54,40 +54,42 @@ beforeAll(async () => {
     JSON.stringify({ compilerOptions: { ...strict, types: [] }, include: ["*.ts"] }),
   );
   writeFileSync(join(directory, "package.json"), `{ "type": "module" }`);
-  for (const [file, { text }] of Object.entries(seeds))
+  for (const [file, { text }] of Object.entries(fixtures))
     writeFileSync(join(directory, file), `${text}export {};\n`);
-  const step = checkSteps.find(({ name }) => name === "promises");
-  if (step === undefined) throw new Error("pnpm check has no step for promises");
+  const { scripts } = readJson<{ scripts: Record<string, string> }>(
+    join(repositoryRoot, "package.json"),
+  );
+  const [tool = "", ...options] = scripts["check:promises"]?.split(" ") ?? [];
   const args = [
-    ...step.args,
+    ...options,
     "--config",
     join(repositoryRoot, ".oxlintrc.json"),
     "--format=json",
     ".",
   ];
-  const finished = await run(step.command, args, {
+  const result = await run(toolPath(tool), args, {
     output: "capture",
-    timeLimitMs: 60_000,
+    timeoutMs: 60_000,
     cwd: directory,
   });
-  const { diagnostics } = JSON.parse(finished.output) as {
+  const { diagnostics } = JSON.parse(result.output) as {
     diagnostics: { filename: string; code: string }[];
   };
   found = diagnostics.map((one) => ({
     file: one.filename.replace(/^\.\//, ""),
     rule: /\(([^)]+)\)/.exec(one.code)?.[1] ?? one.code,
   }));
-  code = finished.code;
+  code = result.code;
 }, 90_000);
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe("the rules on promises and switches", () => {
-  it("end the step with a failure", () => {
+  it("fail the check step", () => {
     expect(code).toBe(1);
   });
 
-  it.each(Object.entries(seeds))("%s", (file, { rule }) => {
+  it.each(Object.entries(fixtures))("%s", (file, { rule }) => {
     expect(found.filter((one) => one.file === file).map((one) => one.rule)).toEqual(
       rule === null ? [] : [rule],
     );

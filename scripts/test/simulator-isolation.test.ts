@@ -2,8 +2,9 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { runCluster } from "../../packages/simulator/src/index.js";
 import { systemClock, systemRandom, systemScheduler } from "../../packages/system/src/index.js";
 
-// A port that is not passed on falls back to the system's. Hashes hardly show that: log ids came from it, and changed one seed in two thousand.
-it("has no simulated cluster ask the system for time, turns or randomness (swarm, seed 219963)", {
+// A dependency that is not injected falls back to the system implementation. Trace hashes rarely
+// reveal this: log ids once came from the system and changed only one seed in 2,000.
+it("never uses the system clock, scheduler or randomness (swarm, seed 219963)", {
   timeout: 60_000,
 }, async () => {
   onTestFinished(() => void vi.restoreAllMocks());

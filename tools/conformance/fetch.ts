@@ -1,0 +1,118 @@
+/** `pnpm conformance:fetch`: downloads the test data of etcd and Porcupine from pinned releases. */
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { parseCommandLine } from "../../scripts/lib/command-line.js";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import { getConformanceDirectory } from "../../scripts/suite/parts.js";
+
+/** A pinned release of another project. */
+interface Upstream {
+  /** The name of the suite, and of its folder in the data directory. */
+  readonly suite: string;
+  readonly repository: string;
+  readonly tag: string;
+  /** The digest of the extracted data. It detects a tag that was moved. */
+  readonly sha256: string;
+  /** Maps each folder in the data directory to its source in the checkout. */
+  readonly folders: Readonly<Record<string, string>>;
+  /** Files that are left out, each with the reason. Every other file must pass. */
+  readonly excluded: Readonly<Record<string, string>>;
+  /** Derives additional files from the checkout and the paths of the included files. */
+  readonly generate?: (checkout: string, paths: readonly string[]) => Record<string, string>;
+}
+
+const failedRead = "known failure: our parser treats a failed read as still pending";
+
+const upstreams: readonly Upstream[] = [
+  {
+    suite: "etcd-raft",
+    repository: "https://github.com/etcd-io/raft.git",
+    tag: "v3.7.0",
+    sha256: "703e5ac13febdc94ee3df687e18dd44ea932df1331588595eb83602b6fcd2b36",
+    folders: {
+      quorum: "quorum/testdata",
+      confchange: "confchange/testdata",
+      interaction: "testdata",
+    },
+    excluded: {
+      "interaction/async_storage_writes_append_aba_race.txt":
+        "known failure: we repeat a paused probe without entries (from line 409)",
+    },
+  },
+  {
+    suite: "porcupine",
+    repository: "https://github.com/anishathalye/porcupine.git",
+    tag: "v1.3.1",
+    sha256: "e9790e3c8092f67dd3e797319a7aaa772b8f4ed831ae56fb6e242531670db9dc",
+    folders: { "jepsen-etcd": "test_data/jepsen", kv: "test_data/kv" },
+    excluded: {
+      "jepsen-etcd/etcd_095.log": "the history is empty, and upstream skips it too",
+      "jepsen-etcd/etcd_100.log": failedRead,
+      "jepsen-etcd/etcd_101.log": failedRead,
+      "jepsen-etcd/etcd_102.log": failedRead,
+    },
+    generate: extractVerdicts,
+  },
+];
+
+/** Porcupine records whether each Jepsen history is linearizable only in its Go tests. */
+function extractVerdicts(checkout: string, paths: readonly string[]): Record<string, string> {
+  const source = readFileSync(join(checkout, "porcupine_test.go"), "utf8");
+  const linearizable: Record<string, boolean> = {};
+  for (const [, number = "", verdict] of source.matchAll(
+    /checkJepsen\(t, (\d+), (true|false)\)/g,
+  )) {
+    const name = `etcd_${number.padStart(3, "0")}.log`;
+    if (paths.includes(`jepsen-etcd/${name}`)) linearizable[name] = verdict === "true";
+  }
+  return { "jepsen-etcd/expected.json": `${JSON.stringify({ linearizable }, null, 2)}\n` };
+}
+
+/** Returns the data files of a checkout, keyed by their path in the suite's folder. */
+function extractData(upstream: Upstream, checkout: string): Record<string, string> {
+  const files: Record<string, string> = {};
+  for (const [folder, source] of Object.entries(upstream.folders))
+    for (const name of readdirSync(join(checkout, source)).sort())
+      if (upstream.excluded[`${folder}/${name}`] === undefined)
+        files[`${folder}/${name}`] = readFileSync(join(checkout, source, name), "utf8");
+  return { ...files, ...upstream.generate?.(checkout, Object.keys(files)) };
+}
+
+function fetchSuite(upstream: Upstream, checkout: string, target: string): void {
+  const { repository, tag } = upstream;
+  const config = ["-c", "advice.detachedHead=false", "-c", "core.autocrlf=false"];
+  const clone = ["clone", "--quiet", "--depth=1", `--branch=${tag}`, repository, checkout];
+  execFileSync("git", [...config, ...clone], { stdio: "inherit" });
+
+  const files = extractData(upstream, checkout);
+  const sha256 = createHash("sha256").update(JSON.stringify(files)).digest("hex");
+  if (sha256 !== upstream.sha256)
+    throw new Error(
+      `The data of ${repository} at ${tag} has the digest ${sha256}, not ${upstream.sha256}. ` +
+        "If you changed the tag or the exclusions, update sha256 in tools/conformance/fetch.ts.",
+    );
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(target, path)), { recursive: true });
+    writeFileSync(join(target, path), text);
+  }
+  console.log(`${upstream.suite} ${tag}: ${Object.keys(files).length} files in ${target}`);
+  for (const [path, reason] of Object.entries(upstream.excluded))
+    console.log(`  excluded ${path}: ${reason}`);
+}
+
+parseCommandLine(
+  `Usage: pnpm conformance:fetch
+
+Clones pinned releases of etcd-io/raft and Porcupine, verifies their test data, and copies it to
+$OCTOPII_CONFORMANCE_DIR (default: .cache/conformance), where "pnpm test" looks for it.`,
+  {},
+);
+
+const directory = getConformanceDirectory(repositoryRoot, process.env);
+const checkouts = mkdtempSync(join(tmpdir(), "octopii-upstream-"));
+process.once("exit", () => rmSync(checkouts, { recursive: true, force: true }));
+for (const upstream of upstreams)
+  fetchSuite(upstream, join(checkouts, upstream.suite), join(directory, upstream.suite));

@@ -1,0 +1,108 @@
+/** Rules for the files in a packed package. */
+import { mkdirSync, readFileSync } from "node:fs";
+import { builtinModules } from "node:module";
+import { join, posix } from "node:path";
+import { extract } from "tar";
+import { listImports } from "../../scripts/lib/prune.js";
+import { listEntries, type Manifest } from "../../scripts/lib/workspace.js";
+
+/**
+ * The allowed paths. Sources are TypeScript, except for scripts that worker threads load directly.
+ */
+const shipped =
+  /^(package\.json|README\.md|LICENSE|CHANGELOG\.md|src\/.+(\.ts|-worker\.js)|dist\/.+\.(js|js\.map|d\.ts|d\.ts\.map))$/;
+
+/**
+ * Extracts an npm tarball into `directory` and returns its files by package-relative path.
+ * @throws if the tarball is truncated or contains anything but regular files.
+ */
+export function extractTarball(file: string, directory: string): Map<string, Buffer> {
+  const entries: { path: string; type: string }[] = [];
+  mkdirSync(directory, { recursive: true });
+  extract({
+    file,
+    cwd: directory,
+    strip: 1,
+    strict: true,
+    sync: true,
+    onReadEntry: ({ path, type }) => entries.push({ path: path.replace(/^package\//, ""), type }),
+  });
+  return new Map(
+    entries.map(({ path, type }) => {
+      if (type !== "File")
+        throw new Error(`${path} in ${file} is a ${type}; only files are expected`);
+      return [path, readFileSync(join(directory, path))];
+    }),
+  );
+}
+
+/** Returns one message for each problem with the files of a tarball. */
+export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[] {
+  const text = (path: string) => Buffer.from(files.get(path) ?? []).toString("utf8");
+  const manifest = JSON.parse(text("package.json")) as Manifest;
+  return [
+    ...["README.md", "LICENSE", ...listEntryFiles(manifest)]
+      .filter((path) => !files.has(path))
+      .map((path) => `${path} is missing`),
+    ...[...files.keys()]
+      .filter((path) => !shipped.test(path))
+      .map((path) => `${path} must not be published`),
+    ...checkProtocols(manifest),
+    ...[...files.keys()]
+      .filter((path) => /^dist\/.+\.(js|d\.ts)$/.test(path))
+      .flatMap((path) =>
+        listImports(text(path)).flatMap(
+          (specifier) => checkImport(path, specifier, files, manifest) ?? [],
+        ),
+      ),
+  ];
+}
+
+function listEntryFiles(manifest: Manifest): string[] {
+  const scripts = listEntries(manifest).map(({ file }) => file);
+  const declarations = Object.values(manifest.exports ?? {}).flatMap((target) =>
+    typeof target === "string" ? [] : [target.types ?? ""],
+  );
+  return [...scripts, ...declarations].map((path) => posix.normalize(path));
+}
+
+/** `pnpm pack` must replace these protocols, which other package managers do not support. */
+function checkProtocols(manifest: Manifest): string[] {
+  const ranges = {
+    ...manifest.dependencies,
+    ...manifest.peerDependencies,
+    ...manifest.optionalDependencies,
+  };
+  return Object.entries(ranges)
+    .filter(([, range]) => /^(workspace|catalog|link|file):/.test(range))
+    .map(
+      ([name, range]) => `the packed package.json has the unresolved range ${range} for ${name}`,
+    );
+}
+
+function checkImport(
+  path: string,
+  specifier: string,
+  files: ReadonlyMap<string, Uint8Array>,
+  manifest: Manifest,
+): string | null {
+  if (specifier.startsWith(".")) {
+    const target = posix.join(posix.dirname(path), specifier);
+    const found = path.endsWith(".d.ts")
+      ? files.has(target.replace(/\.js$/, ".d.ts"))
+      : files.has(target);
+    return found ? null : `${path} imports ${specifier}, which is not in the package`;
+  }
+  if (specifier.startsWith("node:")) return null;
+  if (builtinModules.includes(specifier))
+    return `${path} imports ${specifier}: write node:${specifier}`;
+  const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
+  const declared = {
+    ...manifest.dependencies,
+    ...manifest.peerDependencies,
+    ...manifest.optionalDependencies,
+  };
+  return name in declared || name === manifest.name
+    ? null
+    : `${path} imports ${specifier}, which package.json does not depend on`;
+}

@@ -1,0 +1,129 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { create } from "tar";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import type { Manifest } from "../../../scripts/lib/workspace.js";
+import { extractTarball, inspectContents } from "../tarball-contents.js";
+
+const manifest: Manifest = {
+  name: "@octopii/sample",
+  version: "1.0.0",
+  exports: {
+    ".": { types: "./dist/index.d.ts", default: "./dist/index.js" },
+    "./conformance": {
+      types: "./dist/conformance/index.d.ts",
+      default: "./dist/conformance/index.js",
+    },
+    "./package.json": "./package.json",
+  },
+  bin: { sample: "./dist/main.js" },
+  dependencies: { "xxhash-wasm": "1.1.0", "@octopii/interfaces": "^1.0.0" },
+};
+
+describe("inspectContents", () => {
+  const good: Record<string, string> = {
+    "package.json": JSON.stringify(manifest),
+    "README.md": "# Sample\n",
+    LICENSE: "…",
+    "src/index.ts": "export {};\n",
+    "dist/index.js": `import { a } from "./chunk-A.js";\nimport x from "xxhash-wasm";\nimport { createHash } from "node:crypto";\n`,
+    "dist/chunk-A.js": "export const a = 1;\n",
+    "dist/index.d.ts": `export type { A } from "./types.js";\nexport type { B } from "@octopii/interfaces";\n`,
+    "dist/types.d.ts": "export type A = 1;\n",
+    "dist/conformance/index.js": "export {};\n",
+    "dist/conformance/index.d.ts": "export {};\n",
+    "dist/main.js": "#!/usr/bin/env node\n",
+  };
+  const problems = (changes: Record<string, string | null>) => {
+    const files = Object.entries({ ...good, ...changes }).filter(
+      (entry): entry is [string, string] => entry[1] !== null,
+    );
+    return inspectContents(new Map(files.map(([path, text]) => [path, Buffer.from(text)])));
+  };
+
+  it("accepts a valid package", () => {
+    expect(problems({})).toEqual([]);
+  });
+
+  it.each<[Record<string, string | null>, string]>([
+    [{ LICENSE: null }, "LICENSE is missing"],
+    [{ "README.md": null }, "README.md is missing"],
+    [{ "dist/conformance/index.d.ts": null }, "dist/conformance/index.d.ts is missing"],
+    [{ "dist/main.js": null }, "dist/main.js is missing"],
+    [{ "dist/.tsbuildinfo": "{}" }, "dist/.tsbuildinfo must not be published"],
+    [{ "test/a.test.ts": "" }, "test/a.test.ts must not be published"],
+    [
+      { "dist/chunk-A.js": null },
+      "dist/index.js imports ./chunk-A.js, which is not in the package",
+    ],
+    [
+      { "dist/types.d.ts": null },
+      "dist/index.d.ts imports ./types.js, which is not in the package",
+    ],
+    [
+      { "dist/main.js": `import "@octopii/system";` },
+      "dist/main.js imports @octopii/system, which package.json does not depend on",
+    ],
+    [
+      { "dist/main.js": `import("cbor-x/decode");` },
+      "dist/main.js imports cbor-x/decode, which package.json does not depend on",
+    ],
+    [
+      { "dist/types.d.ts": `export type A = import("@octopii/system").B;` },
+      "dist/types.d.ts imports @octopii/system, which package.json does not depend on",
+    ],
+    [{ "dist/main.js": `import "fs";` }, "dist/main.js imports fs: write node:fs"],
+    [
+      {
+        "package.json": JSON.stringify({ ...manifest, peerDependencies: { piscina: "catalog:" } }),
+      },
+      "the packed package.json has the unresolved range catalog: for piscina",
+    ],
+  ])("rejects %j", (changes, problem) => {
+    expect(problems(changes)).toEqual([problem]);
+  });
+});
+
+describe("extractTarball", () => {
+  let directory = "";
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "octopii-tarball-"));
+    mkdirSync(join(directory, "package/d"), { recursive: true });
+    writeFileSync(join(directory, "package/a.js"), "x".repeat(600));
+    writeFileSync(join(directory, "package/d/b"), "");
+  });
+
+  afterEach(() => rmSync(directory, { recursive: true, force: true }));
+
+  function pack(paths: string[], gzip: boolean): string {
+    const file = join(directory, "archive");
+    create({ file, cwd: directory, gzip, sync: true }, paths);
+    return file;
+  }
+
+  it("extracts files and returns them by path", () => {
+    const files = extractTarball(
+      pack(["package/a.js", "package/d/b"], true),
+      join(directory, "out"),
+    );
+    expect([...files].map(([path, bytes]) => [path, bytes.length])).toEqual([
+      ["a.js", 600],
+      ["d/b", 0],
+    ]);
+    expect(readFileSync(join(directory, "out/a.js"))).toHaveLength(600);
+  });
+
+  it("rejects an entry that is not a regular file", () => {
+    expect(() => extractTarball(pack(["package/d"], true), join(directory, "out"))).toThrow(
+      "only files are expected",
+    );
+  });
+
+  it("rejects a truncated tarball", () => {
+    const file = pack(["package/a.js"], false);
+    truncateSync(file, 1024);
+    expect(() => extractTarball(file, join(directory, "out"))).toThrow(/truncated/i);
+  });
+});
