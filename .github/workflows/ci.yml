@@ -1,0 +1,64 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    name: Test on Node.js ${{ matrix.node }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        node: ["20.19", "22", "24"]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ${{ matrix.node }}
+      # The conformance parts are skipped here. They run once, in the job below.
+      - run: .ci/run
+      - name: Upload the reports of failed simulations
+        if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: sim-failures-node-${{ matrix.node }}
+          path: .cache/sim-failures
+          include-hidden-files: true
+          if-no-files-found: ignore
+
+  conformance:
+    name: etcd and Porcupine suites
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      # tools/conformance/fetch.ts pins the upstream releases and lists the excluded files.
+      - run: npx -y pnpm@12 conformance:fetch
+      - run: npx -y pnpm@12 conformance etcd-raft .cache/conformance/etcd-raft
+      - run: npx -y pnpm@12 conformance porcupine .cache/conformance/porcupine
+
+  actionlint:
+    name: Lint the workflows
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
