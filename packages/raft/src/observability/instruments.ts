@@ -69,30 +69,10 @@ export class Instruments {
   readonly droppedMessages: Counters<MessageType | "unknown">;
 
   constructor(metrics: Metrics, labels: MetricLabels) {
-    const full = (name: string): string => `octopii_raft_${name}`;
-    const gauge = (name: string): Gauge => metrics.gauge(full(name), labels);
-    const counter = (name: string): Counter => metrics.counter(full(name), labels);
-    const gauges = <Value extends string>(
-      name: string,
-      label: string,
-      all: values.Values<Value>,
-    ): Gauges<Value> =>
-      mapValues(all, (value) => metrics.gauge(full(name), { ...labels, [label]: value }));
-    const counters = <Value extends string>(
-      name: string,
-      label: string,
-      all: values.Values<Value>,
-      more: MetricLabels = {},
-    ): Counters<Value> =>
-      mapValues(all, (value) =>
-        metrics.counter(full(name), { ...labels, ...more, [label]: value }),
-      );
-    const byBallot = <Value extends string>(
-      name: string,
-      label: string,
-      all: values.Values<Value>,
-    ): ByBallot<Value> =>
-      mapValues(values.ballots, (ballot) => counters(name, label, all, { ballot }));
+    const { gauge, counter, histogram, gauges, counters, byBallot } = createFactories(
+      metrics,
+      labels,
+    );
 
     this.role = gauges("role", "role", values.roles);
     this.members = gauges("members", "part", values.memberParts);
@@ -136,8 +116,8 @@ export class Instruments {
       "reason",
       values.proposalRejections,
     );
-    this.appendBatch = metrics.histogram(full("append_batch_entries"), labels);
-    this.commitBatch = metrics.histogram(full("commit_batch_entries"), labels);
+    this.appendBatch = histogram("append_batch_entries");
+    this.commitBatch = histogram("commit_batch_entries");
 
     this.changes = counters("changes_total", "step", values.changeSteps);
     this.changesRejected = counters("changes_rejected_total", "reason", values.changeRejections);
@@ -146,6 +126,34 @@ export class Instruments {
     this.drops = counters("drops_total", "reason", values.dropReasons);
     this.droppedMessages = counters("dropped_messages_total", "type", values.messageTypes);
   }
+}
+
+/** Returns functions that create metrics with the `octopii_raft_` prefix and `labels`. */
+function createFactories(metrics: Metrics, labels: MetricLabels) {
+  const full = (name: string): string => `octopii_raft_${name}`;
+  const gauge = (name: string): Gauge => metrics.gauge(full(name), labels);
+  const counter = (name: string): Counter => metrics.counter(full(name), labels);
+  const gauges = <Value extends string>(
+    name: string,
+    label: string,
+    all: values.Values<Value>,
+  ): Gauges<Value> =>
+    mapValues(all, (value) => metrics.gauge(full(name), { ...labels, [label]: value }));
+  const counters = <Value extends string>(
+    name: string,
+    label: string,
+    all: values.Values<Value>,
+    more: MetricLabels = {},
+  ): Counters<Value> =>
+    mapValues(all, (value) => metrics.counter(full(name), { ...labels, ...more, [label]: value }));
+  const byBallot = <Value extends string>(
+    name: string,
+    label: string,
+    all: values.Values<Value>,
+  ): ByBallot<Value> =>
+    mapValues(values.ballots, (ballot) => counters(name, label, all, { ballot }));
+  const histogram = (name: string): Histogram => metrics.histogram(full(name), labels);
+  return { gauge, counter, histogram, gauges, counters, byBallot };
 }
 
 function mapValues<Value extends string, Result>(

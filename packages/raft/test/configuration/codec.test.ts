@@ -214,7 +214,7 @@ describe("bytes that are no such record", () => {
       rejection: { message: expect.stringMatching(/longer than 1024/) },
     });
     expect(decodeConfigurationChange(change.with(3, 0xff))).toMatchObject({
-      rejection: { message: expect.stringMatching(/more than 2048/) },
+      rejection: { message: expect.stringMatching(/exceed the limit of 2048/) },
     });
     const long = new Uint8Array(16 + maxChangeContextBytes + 1);
     long.set(
@@ -255,7 +255,7 @@ describe("what cannot be encoded", () => {
   it("throws, naming what is wrong", () => {
     expect(() => encodeConfiguration(configurationOf({ voters: [2, 1] }))).toThrow(/ascending/);
     expect(() => encodeConfigurationChange({ transition: "auto", changes: steps("v-1") })).toThrow(
-      /no node id/,
+      /Invalid node id/,
     );
   });
 });

@@ -41,11 +41,11 @@ describe("a sound configuration", () => {
 describe("an unsound configuration", () => {
   it.each<[Partial<Configuration>, string, RegExp]>([
     [{ voters: [2, 1] }, "inconsistent", /ascending/],
-    [{ voters: [1, 1] }, "inconsistent", /each id once/],
+    [{ voters: [1, 1] }, "inconsistent", /without duplicates/],
     [{ voters: [0] }, "invalidNodeId", /0 in voters/],
     [{ voters: [1.5] }, "invalidNodeId", /safe integers/],
     [{ voters: [1], learners: [1] }, "inconsistent", /both voters and learners/],
-    [{ voters: [1], votersOutgoing: [2], learners: [2] }, "inconsistent", /outgoing half/],
+    [{ voters: [1], votersOutgoing: [2], learners: [2] }, "inconsistent", /both learners and outgoing voters/],
     [{ voters: [1], votersOutgoing: [1], learnersNext: [1] }, "inconsistent", /incoming voters/],
     [
       { voters: [1], votersOutgoing: [1], learnersNext: [2] },
@@ -53,9 +53,9 @@ describe("an unsound configuration", () => {
       /not outgoing voters/,
     ],
     [{ voters: [1], learnersNext: [2] }, "inconsistent", /not outgoing voters/],
-    [{ votersOutgoing: [1] }, "inconsistent", /must have a voter/],
-    [{ learners: [1] }, "inconsistent", /must have a voter/],
-    [{ voters: [1], autoLeave: true }, "inconsistent", /only a joint/],
+    [{ votersOutgoing: [1] }, "inconsistent", /must have at least one voter/],
+    [{ learners: [1] }, "inconsistent", /must have at least one voter/],
+    [{ voters: [1], autoLeave: true }, "inconsistent", /autoLeave requires a joint/],
   ])("%j is %s", (parts, code, message) => {
     expect(validateConfiguration(configurationOf(parts))).toMatchObject({
       code,

@@ -34,14 +34,14 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
     changes: (storage) => ({
       append: (...args) => void storage.append(...args)?.catch(() => undefined),
     }),
-    seenBy: "every single acknowledgement holds through a crash",
+    seenBy: "keeps each acknowledged write when crashing after every append",
   },
   "the hard state is stored only with entries": {
     changes: (storage) => ({
       append: (group, hardState, entries) =>
         storage.append(group, entries.length === 0 ? null : hardState, entries),
     }),
-    seenBy: "a hard state alone is stored, and entries alone leave it as it is",
+    seenBy: "stores a hard state alone, and keeps it when only entries are appended",
   },
   "data is read from the beginning of its buffer": {
     changes: (storage) => ({
@@ -55,7 +55,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
           })),
         ),
     }),
-    seenBy: "what was acknowledged is there after a crash",
+    seenBy: "keeps acknowledged writes after a crash",
   },
   "entries are written one by one": {
     changes: (storage) => ({
@@ -64,7 +64,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         await Promise.all([...all, storage.append(group, hardState, [])]);
       },
     }),
-    seenBy: "a crash leaves each of many appends whole or not at all, in order",
+    seenBy: "keeps many appends atomic and ordered in a crash",
   },
   "the hard state is written before the entries": {
     changes: (storage) => ({
@@ -75,7 +75,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         ]);
       },
     }),
-    seenBy: "a crash leaves the entries and hard state of a replacing append together, or neither",
+    seenBy: "keeps the entries and hard state of an overwrite atomic in a crash",
   },
   "what follows a replaced entry stays": {
     changes: (storage) => ({
@@ -93,7 +93,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         await storage.append(group, hardState, [...entries, ...kept]);
       },
     }),
-    seenBy: "entries replace everything from the first one's index on",
+    seenBy: "replaces everything from the first appended index on",
   },
   "an append overtakes an install": {
     changes: (storage) => ({
@@ -102,7 +102,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         await storage.install(...args);
       },
     }),
-    seenBy: "calls that overlap take effect, and resolve, in order",
+    seenBy: "applies and resolves overlapping calls in order",
   },
   "all groups share one hard state": {
     changes: (storage) => ({
@@ -111,7 +111,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         await storage.append(0, hardState, []);
       },
     }),
-    seenBy: "groups know nothing of each other",
+    seenBy: "isolates groups from each other",
   },
   "numbers are cut to 32 bits": {
     changes: (storage) => ({
@@ -126,7 +126,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         };
       },
     }),
-    seenBy: "terms and indexes may be large",
+    seenBy: "supports large terms and indexes",
   },
   "data is cut at 64 KiB": {
     changes: (storage) => ({
@@ -137,7 +137,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
           entries.map((entry) => ({ ...entry, data: entry.data.subarray(0, 65_536) })),
         ),
     }),
-    seenBy: "data may be large, or none",
+    seenBy: "supports large and empty data",
   },
   "the term of the compacted index is lost": {
     changes: (storage) => ({
@@ -147,7 +147,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         return { ...log, terms: [{ firstIndex: first?.firstIndex ?? 0, term: 0 }, ...runs] };
       },
     }),
-    seenBy: "compact forgets the entries up to an index, but not the term of that one",
+    seenBy: "compacts up to an index and keeps its term",
   },
   "compact writes the rest of the log anew, in two writes": {
     changes: (storage) => ({
@@ -166,7 +166,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         await storage.append(group, null, entries.slice(index - log.compactedIndex));
       },
     }),
-    seenBy: "a compaction may come back in a crash, but nothing else",
+    seenBy: "loses at most the compaction in a crash during compact",
   },
   "compact cuts off what is on its way": {
     changes: (storage) => ({
@@ -177,13 +177,13 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         await storage.append(group, null, entries.slice(index - log.compactedIndex));
       },
     }),
-    seenBy: "compact may be called while appends are on their way",
+    seenBy: "compacts while appends are in flight",
   },
   "read knows no limit": {
     changes: (storage) => ({
       read: (group, from, to) => storage.read(group, from, to, Number.POSITIVE_INFINITY),
     }),
-    seenBy: "read gives at least one entry, and no more than about maxBytes, nor beyond `to`",
+    seenBy: "reads at least one entry, within about maxBytes and not beyond `to`",
   },
   "read gives nothing where the first entry is beyond the limit": {
     changes: (storage) => ({
@@ -192,14 +192,14 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         return (entries[0]?.data.length ?? 0) > maxBytes ? [] : entries;
       },
     }),
-    seenBy: "read gives at least one entry, and no more than about maxBytes, nor beyond `to`",
+    seenBy: "reads at least one entry, within about maxBytes and not beyond `to`",
   },
   "read goes beyond its end": {
     changes: (storage) => ({
       read: async (group, from, _to, maxBytes) =>
         storage.read(group, from, (await storage.load(group)).lastIndex, maxBytes),
     }),
-    seenBy: "read gives at least one entry, and no more than about maxBytes, nor beyond `to`",
+    seenBy: "reads at least one entry, within about maxBytes and not beyond `to`",
   },
   "read gives the first entry that is left for one that was compacted away": {
     changes: (storage) => ({
@@ -213,7 +213,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         );
       },
     }),
-    seenBy: "compact forgets the entries up to an index, but not the term of that one",
+    seenBy: "compacts up to an index and keeps its term",
   },
   "install keeps what is beyond the snapshot": {
     changes: (storage) => ({
@@ -228,7 +228,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         await installed;
       },
     }),
-    seenBy: "install forgets all entries, and the log begins after the snapshot",
+    seenBy: "discards all entries on install and continues after the snapshot",
   },
   "install leaves the hard state to the next append": {
     changes: (storage) => ({
@@ -237,7 +237,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         if (hardState !== null) void storage.append(group, hardState, []);
       },
     }),
-    seenBy: "a crash leaves the log before an install or the one after it",
+    seenBy: "keeps an install atomic in a crash",
   },
   "a failed write is tried again": {
     changes: (storage) => {
@@ -255,7 +255,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         },
       };
     },
-    seenBy: "a write that failed is final",
+    seenBy: "rejects all writes after a failed one",
   },
   "damage is taken for the end of the log": {
     changes: (storage) => ({
@@ -267,7 +267,7 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
           terms: [{ firstIndex: 0, term: 0 }],
         })),
     }),
-    seenBy: "load rejects rather than leave out what was acknowledged",
+    seenBy: "rejects load rather than omit acknowledged records",
   },
 };
 

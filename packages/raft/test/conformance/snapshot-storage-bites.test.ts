@@ -54,7 +54,7 @@ const bugs: Readonly<
         },
       };
     }),
-    seenBy: "a chunk is the writer's own again when `write` has resolved",
+    seenBy: "lets the caller reuse a chunk after write resolves",
   },
   "the last chunk is lost": {
     changes: writing((writer) => {
@@ -66,7 +66,7 @@ const bugs: Readonly<
         },
       };
     }),
-    seenBy: "data may come in chunks of any size, none included",
+    seenBy: "accepts chunks of any size, including empty ones",
   },
   "a commit is acknowledged before it is done": {
     changes: (storage) =>
@@ -77,7 +77,7 @@ const bugs: Readonly<
             .catch(() => undefined);
         },
       }))(storage),
-    seenBy: "what was committed is there after a crash",
+    seenBy: "keeps a committed snapshot after a crash",
   },
   "a snapshot can be read while it is being written": {
     changes: (storage) => ({
@@ -87,7 +87,7 @@ const bugs: Readonly<
         return storage.create(group, metadata);
       },
     }),
-    seenBy: "nobody sees a snapshot before it is committed",
+    seenBy: "hides a snapshot until it is committed",
   },
   "abort throws away what was committed": {
     changes: (storage) => ({
@@ -100,11 +100,11 @@ const bugs: Readonly<
         };
       },
     }),
-    seenBy: "abort does nothing after commit",
+    seenBy: "ignores abort after commit",
   },
   "abort keeps what came so far": {
     changes: writing((writer) => ({ abort: () => writer.commit().catch(() => undefined) })),
-    seenBy: "one that was aborted is as if it had never been begun",
+    seenBy: "discards an aborted snapshot",
   },
   "abort rejects when it is repeated": {
     changes: writing((writer) => {
@@ -117,7 +117,7 @@ const bugs: Readonly<
         },
       };
     }),
-    seenBy: "one that was aborted is as if it had never been begun",
+    seenBy: "discards an aborted snapshot",
   },
   "the list is in the order of writing": {
     changes: (storage) => {
@@ -133,7 +133,7 @@ const bugs: Readonly<
           ),
       };
     },
-    seenBy: "the list is ascending, whatever the order of writing",
+    seenBy: "lists snapshots in ascending order regardless of write order",
   },
   "a joint configuration is forgotten": {
     changes: (storage) => ({
@@ -143,7 +143,7 @@ const bugs: Readonly<
           configuration: { ...metadata.configuration, votersOutgoing: [], autoLeave: false },
         }),
     }),
-    seenBy: "the metadata comes back as it was, oldest first",
+    seenBy: "lists metadata unchanged, oldest first",
   },
   "all groups share one place": {
     changes: (storage) => ({
@@ -152,7 +152,7 @@ const bugs: Readonly<
       read: (_group, index) => storage.read(0, index),
       removeBelow: (_group, index) => storage.removeBelow(0, index),
     }),
-    seenBy: "groups know nothing of each other",
+    seenBy: "isolates groups from each other",
   },
   "the earlier one goes before the later one is there": {
     changes: (storage) => ({
@@ -161,13 +161,13 @@ const bugs: Readonly<
         return storage.create(group, metadata);
       },
     }),
-    seenBy: "one of the same index replaces the earlier one when it is committed, not before",
+    seenBy: "replaces a snapshot with the same index only on commit",
   },
   "removeBelow takes the snapshot of the index too": {
     changes: (storage) => ({
       removeBelow: (group, index) => storage.removeBelow(group, index + 1),
     }),
-    seenBy: "removeBelow removes what is below",
+    seenBy: "removes the snapshots below an index",
   },
   "a removal breaks who reads": {
     changes: (storage) => ({
@@ -179,7 +179,7 @@ const bugs: Readonly<
         }
       },
     }),
-    seenBy: "one that is removed stays readable to the end",
+    seenBy: "keeps a removed snapshot readable to the end",
   },
   "a reader goes on in the one that replaced its own": {
     changes: (storage) => ({
@@ -193,7 +193,7 @@ const bugs: Readonly<
         }
       },
     }),
-    seenBy: "one that is replaced stays readable to the end",
+    seenBy: "keeps a replaced snapshot readable to the end",
   },
   "one reader at a time": {
     changes: (storage) => {
@@ -210,7 +210,7 @@ const bugs: Readonly<
         },
       };
     },
-    seenBy: "many may read at once",
+    seenBy: "supports concurrent readers",
   },
   "whoever stops reading leaves it locked": {
     changes: (storage) => {
@@ -226,7 +226,7 @@ const bugs: Readonly<
         },
       };
     },
-    seenBy: "a reader may stop early",
+    seenBy: "lets a reader stop early",
   },
   "read throws at once, not from the iteration": {
     changes: (storage) => {
@@ -242,7 +242,7 @@ const bugs: Readonly<
         },
       };
     },
-    seenBy: "a storage to which nothing was written is empty",
+    seenBy: "starts empty",
   },
   "damage is not noticed": {
     changes: (storage) => ({
@@ -255,7 +255,7 @@ const bugs: Readonly<
         }
       },
     }),
-    seenBy: "data is checked as it is read",
+    seenBy: "verifies data while reading",
   },
 };
 

@@ -56,7 +56,7 @@ const bugs: Readonly<
     changes: (sound) => ({
       apply: (commands) => sound.apply(commands).map((result) => `${result} ${applied++}`),
     }),
-    seenBy: "the same commands give the same results",
+    seenBy: "returns the same results for the same commands",
   },
   "a command is read from the beginning of its buffer": {
     changes: (sound) => ({
@@ -68,23 +68,23 @@ const bugs: Readonly<
           })),
         ),
     }),
-    seenBy: "a command may be a part of a larger buffer",
+    seenBy: "accepts commands that are views of a larger buffer",
   },
   "a chunk is read from the beginning of its buffer": {
     changes: (sound) => ({ restore: (chunks) => sound.restore(fromTheirBuffers(chunks)) }),
-    seenBy: "a snapshot is restored from chunks of any size",
+    seenBy: "restores from chunks of any size",
   },
   "results depend on the batch": {
     changes: (sound) => ({
       apply: (commands) => sound.apply(commands).map((result, at) => `${result} ${at}`),
     }),
-    seenBy: "it does not matter how commands are batched",
+    seenBy: "returns the same results for any batch size",
   },
   "a command without effect has no result": {
     changes: (sound) => ({
       apply: (commands) => sound.apply(commands).filter((result) => result !== null),
     }),
-    seenBy: "the same commands give the same results",
+    seenBy: "returns the same results for the same commands",
   },
   "a command's buffer is used again": {
     changes: (sound) => ({
@@ -94,7 +94,7 @@ const bugs: Readonly<
         return results;
       },
     }),
-    seenBy: "commands are left as they are",
+    seenBy: "does not modify commands",
   },
   "the snapshot looks at the state only after a wait": {
     changes: (sound) => ({
@@ -103,7 +103,7 @@ const bugs: Readonly<
         yield* sound.snapshot();
       },
     }),
-    seenBy: "a snapshot is of the moment of the call, not of the first read",
+    seenBy: "captures the state at the call, not at the first read",
   },
   "a snapshot's later chunks are of a later state": {
     changes: (sound) => ({
@@ -122,7 +122,7 @@ const bugs: Readonly<
         })();
       },
     }),
-    seenBy: "commands may be applied while a snapshot is read",
+    seenBy: "applies commands while a snapshot is read",
   },
   "the snapshot lacks something": {
     changes: (sound) => ({
@@ -133,7 +133,7 @@ const bugs: Readonly<
         })();
       },
     }),
-    seenBy: "a snapshot holds the whole state",
+    seenBy: "captures the whole state in a snapshot",
   },
   "chunks are taken for lines": {
     changes: (sound) => ({
@@ -147,7 +147,7 @@ const bugs: Readonly<
         );
       },
     }),
-    seenBy: "a snapshot is restored from chunks of any size",
+    seenBy: "restores from chunks of any size",
   },
   "restore adds to what was there": {
     changes: (sound) => ({
@@ -163,11 +163,11 @@ const bugs: Readonly<
         );
       },
     }),
-    seenBy: "restore replaces what was there before",
+    seenBy: "replaces the existing state on restore",
   },
   "restore takes what breaks off for the whole": {
     changes: (sound) => ({ restore: (chunks) => sound.restore(cutLate(chunks)) }),
-    seenBy: "restore rejects when its data breaks off, and can be repeated",
+    seenBy: "rejects restore when its data fails, and allows a retry",
   },
   "a restore spoils the snapshot that is being read": {
     changes: (sound) => {
@@ -189,7 +189,7 @@ const bugs: Readonly<
         },
       };
     },
-    seenBy: "a snapshot outlives a restore over the state that it is of",
+    seenBy: "keeps a snapshot valid while its source is restored",
   },
   "a snapshot that was given up blocks the next": {
     changes: (sound) => {
@@ -206,7 +206,7 @@ const bugs: Readonly<
         },
       };
     },
-    seenBy: "whoever reads a snapshot may give up",
+    seenBy: "lets a snapshot reader stop early",
   },
   "what was restored cannot be taken again": {
     changes: (sound) => {
@@ -222,7 +222,7 @@ const bugs: Readonly<
         },
       };
     },
-    seenBy: "a restored state can be snapshotted, and restored over, again",
+    seenBy: "snapshots and restores a restored state again",
   },
 };
 

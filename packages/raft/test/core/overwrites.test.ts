@@ -202,15 +202,15 @@ describe("PendingWrites", () => {
     expect(sequences).toEqual([1, 2, 3]);
     expect(writes.complete(2)).toEqual({
       lastIndex: 20,
-      promises: promises.slice(0, 2),
-      isFlushed: true,
+      messages: promises.slice(0, 2),
+      isSynced: true,
     });
     expect(writes.size).toBe(1);
-    expect(writes.complete(2)).toEqual({ lastIndex: 0, promises: [], isFlushed: false });
+    expect(writes.complete(2)).toEqual({ lastIndex: 0, messages: [], isSynced: false });
     expect(writes.complete(3)).toEqual({
       lastIndex: 30,
-      promises: promises.slice(2),
-      isFlushed: false,
+      messages: promises.slice(2),
+      isSynced: false,
     });
   });
 
@@ -228,7 +228,7 @@ describe("PendingWrites", () => {
 
   it("throws for a write that was never made: storage, or its driver, is confused", () => {
     expect(() => new PendingWrites().complete(1)).toThrow(
-      /storage reported write 1, the last one was 0/,
+      /storage reported write 1, but the last write was 0/,
     );
   });
 

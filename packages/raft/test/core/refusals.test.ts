@@ -197,7 +197,7 @@ describe("changes of the membership", () => {
     expect(tryChange(new TestReplica(1), change("l4"))).toEqual({
       accepted: false,
       rejection: "notLeader",
-      reason: "this node is not the leader",
+      reason: "This node is not the leader",
     });
     const handingOver = leader();
     handingOver.step({ transferTo: 2 });
@@ -226,7 +226,7 @@ describe("changes of the membership", () => {
         accepted: false,
         rejection: "wouldLoseQuorum",
         reason:
-          "it would leave voters 1, 3, of whom 3 have not been heard of lately, or store nothing, and so no quorum",
+          "Voters 1, 3 would have no quorum, because nodes 3 have not responded recently or are not storing entries",
       });
       expect(tryChange(replica, change("v4"), true)).toMatchObject({
         rejection: "wouldLoseQuorum",

@@ -133,7 +133,7 @@ describe("thesis §3.10, leadership transfer", () => {
     const replica = leading({ configuration });
     expect(replica.step({ transferTo: target })).toEqual([]);
     expect(replica.status.transferTarget).toBe(0);
-    expect(phases(replica)).toEqual([`refused ${target}`]);
+    expect(phases(replica)).toEqual([`rejected ${target}`]);
   });
 
   it("does nothing on a node that does not lead", () => {

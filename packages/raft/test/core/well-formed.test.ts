@@ -240,7 +240,7 @@ describe("messages that make no sense", () => {
 
   it("a core does not start in a group that cannot be", () => {
     const setup = { configuration: group([2, 1]) };
-    expect(() => new TestReplica(1, setup)).toThrow(/Raft configuration: voters must be ascending/);
+    expect(() => new TestReplica(1, setup)).toThrow(/Invalid Raft configuration\. voters must be ascending/);
   });
 });
 

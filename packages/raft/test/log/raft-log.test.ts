@@ -135,7 +135,7 @@ describe("RaftLog", () => {
       false,
       2,
     ]);
-    expect(() => log.truncate(2)).toThrow(/entry 2 removed though 2 is committed/);
+    expect(() => log.truncate(2)).toThrow(/cannot truncate at 2: the commit index is 2/);
     expect(() => log.commitTo(4)).toThrow(/commit of 4 beyond the last entry 3/);
   });
 
@@ -157,7 +157,7 @@ describe("RaftLog", () => {
 
   it("takes no word of an apply that was not given out, or was counted already", () => {
     const log = settle(logOf([1, 1, 1]), 2);
-    expect(() => log.markApplied(3)).toThrow(/applied 3 before it was given out \(2\)/);
+    expect(() => log.markApplied(3)).toThrow(/applied index 3 is beyond the applying index 2/);
     expect(() => log.markApplied(1)).toThrow(/applied 1 after 2/);
   });
 

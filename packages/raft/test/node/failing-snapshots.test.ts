@@ -114,7 +114,7 @@ describe("a snapshot that fails", () => {
     const failed = await group.settled(outcomeOf(member.node.snapshot()));
     expect(failed).toMatchObject({
       code: "OCTOPII_RAFT_SNAPSHOT_FAILED",
-      cause: { message: "Nothing moved for 100 ms." },
+      cause: { message: "No progress for 100 ms." },
     });
     expect(group.time.clock.now() - before).toBeLessThanOrEqual(110);
     member.machine.snapshot = snapshot;

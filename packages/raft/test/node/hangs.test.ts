@@ -95,7 +95,7 @@ describe("A follower whose disk hangs", () => {
       { type: "stalled", part: "storage", term: 1 },
     ]);
     expect(errors).toMatchObject([
-      { message: expect.stringMatching(/Storage has finished no write for too long/) },
+      { message: expect.stringMatching(/Storage stalled: this node cannot lead/) },
     ]);
     expect(follower.node.leaderId).toBe(1);
     await leader.crash();
@@ -121,7 +121,7 @@ describe("close", () => {
     const begun = group.time.clock.now();
     await group.settled(leader.node.close({ timeoutMs: 300 }));
     expect(group.time.clock.now() - begun).toBeLessThanOrEqual(301);
-    expect(warnings).toContainEqual(expect.stringMatching(/storage or state machine still works/));
+    expect(warnings).toContainEqual(expect.stringMatching(/storage or the state machine was still busy/));
   });
 
   it("writes nothing later, when another node may have taken over its storage", async () => {

@@ -289,7 +289,7 @@ describe("changeMembership", () => {
     expect(await group.settled(second)).toMatchObject({
       code: "OCTOPII_RAFT_TIMEOUT",
       outcome: "failed",
-      message: expect.stringContaining("earlier change"),
+      message: expect.stringContaining("earlier membership change"),
     });
     await group.until(() => group.member(2).isLeader || group.member(3).isLeader);
     group.hub.heal();
@@ -373,7 +373,7 @@ describe("changeMembership", () => {
     );
     await group.write(leader, 1);
     await group.until(() => told.length === 4);
-    expect(told).toEqual(["founding false", "command", "configuration true", "command"]);
+    expect(told).toEqual(["bootstrap false", "command", "configuration true", "command"]);
     await group.close();
   });
 
@@ -416,8 +416,8 @@ describe("replacing a member", () => {
     const leader = await group.elect(1);
     await group.start(4);
     for (const [oldId, newId, fact] of [
-      [3, 2, "node 2 votes already"],
-      [33, 4, "node 33 does not vote"],
+      [3, 2, "node 2 is already a voter"],
+      [33, 4, "node 33 is not a voter"],
     ] as const) {
       const refused = await group.settled(outcomeOf(leader.node.replaceMember(oldId, newId)));
       expect(refused).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REJECTED", outcome: "failed" });

@@ -27,7 +27,7 @@ describe("what the types forbid", () => {
     ]) {
       const error = await group.settled(outcomeOf(node.propose(value as unknown as Uint8Array)));
       expect(error).toBeInstanceOf(TypeError);
-      expect(String(error)).toMatch(/A command is a Uint8Array, not .*; encode it first\./);
+      expect(String(error)).toMatch(/A command must be a Uint8Array, not .*; encode it first\./);
     }
     expect(node.status().lastIndex).toBe(lastIndex);
     await group.close();
@@ -50,12 +50,12 @@ describe("what the types forbid", () => {
     for (const name of ["storage", "network", "stateMachine"]) {
       const ports = { ...whole, [name]: undefined };
       expect(String(await open({ id: 1, configuration }, ports))).toMatch(
-        `TypeError: The port ${name} is missing.`,
+        `TypeError: The dependency ${name} is missing.`,
       );
     }
     const halfDone = { ...whole, snapshots: { list: () => [] } };
     expect(String(await open({ id: 1, configuration }, halfDone))).toMatch(
-      "The port snapshots has no create, read, removeBelow.",
+      "The dependency snapshots has no create, read, removeBelow.",
     );
   });
 
@@ -66,7 +66,7 @@ describe("what the types forbid", () => {
       const { node } = await group.elect();
       await group.settled(outcomeOf(node.propose(set("a"))));
       expect(String(node.stoppedBy)).toMatch(
-        /apply gave (undefined|0 results|7) for 1 commands; it must give an array/,
+        /must return an array .* returned (undefined|0 results|7) for 1 commands/,
       );
       await group.close();
     }
@@ -87,7 +87,7 @@ describe("what the types forbid", () => {
       const outcomes = Promise.all(calls.map(outcomeOf));
       for (const outcome of await group.settled(outcomes))
         expect(String(outcome)).toBe(
-          `RangeError: ${id} is no node id: ids are safe integers above 0.`,
+          `RangeError: Invalid node id ${id}: ids are safe integers above 0.`,
         );
     }
     await group.close();

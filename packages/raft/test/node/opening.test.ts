@@ -136,28 +136,28 @@ describe("a node whose disk lacks what was acknowledged", () => {
     ],
     "because the log was compacted and no snapshot is there": [
       { compacted: 4, last: 6, commit: 5 },
-      /begins after entry 4, and no snapshot/,
+      /starts after entry 4, but no snapshot/,
     ],
     "because the log was compacted further than any snapshot": [
       { compacted: 4, last: 6, commit: 5, snapshots: [snapshotAt(3)] },
-      /begins after entry 4, and no snapshot/,
+      /starts after entry 4, but no snapshot/,
     ],
     "because the only snapshot is of another history": [
       { compacted: 4, last: 6, commit: 5, snapshots: [snapshotAt(5, 3)] },
-      /begins after entry 4, and no snapshot/,
+      /starts after entry 4, but no snapshot/,
     ],
     "because the only snapshot lies beyond the log": [
       { compacted: 4, last: 6, commit: 5, snapshots: [snapshotAt(9)] },
-      /begins after entry 4, and no snapshot/,
+      /starts after entry 4, but no snapshot/,
     ],
     "because it is given no place of snapshots": [
       { compacted: 4, last: 6, commit: 5, snapshots: [snapshotAt(5)] },
-      /begins after entry 4, and no snapshot/,
+      /starts after entry 4, but no snapshot/,
       () => ({ snapshots: undefined }) as unknown as Record<string, never>,
     ],
     "because its state machine cannot restore": [
       { compacted: 4, last: 6, commit: 5, snapshots: [snapshotAt(5)] },
-      /this state machine has no restore/,
+      /the state machine has no restore/,
       ({ stateMachine }) => ({
         stateMachine: { apply: (commands) => stateMachine.apply(commands) },
       }),
@@ -192,7 +192,7 @@ describe("a node that cannot read its disk", () => {
     await writer.commit();
     damaged.corrupt(0, 2);
     expect(await outcomeOf(open({ last: 3 }, () => ({ snapshots: damaged })))).toMatchObject({
-      message: "The snapshot of index 2 of group 0 is damaged.",
+      message: "The snapshot at index 2 of group 0 is corrupt.",
     });
   });
 
@@ -234,7 +234,7 @@ describe("what no node can be opened with", () => {
         },
       };
     });
-    await expect(started).rejects.toThrow("has a snapshot method and no restore");
+    await expect(started).rejects.toThrow("has snapshot() but no restore()");
   });
 });
 

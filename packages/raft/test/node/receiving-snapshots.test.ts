@@ -102,7 +102,7 @@ describe("a node that is offered a snapshot", () => {
       await new Promise(() => undefined);
     };
     const failed = await group.settled(outcomeOf(send(1, offer, hanging(), signal)));
-    expect(failed).toMatchObject({ message: "Nothing moved for 100 ms." });
+    expect(failed).toMatchObject({ message: "No progress for 100 ms." });
     expect(await member.snapshots.list(0)).toEqual([]);
     await group.settled(send(1, offer, noChunks(), signal));
     await group.until(() => member.node.status().appliedIndex === 50);
@@ -202,7 +202,7 @@ describe("a node that is offered a snapshot", () => {
     };
     await group.settled(group.hub.connect(3).sendSnapshot(1, newer, line, signal));
     await group.until(() => member.machine.get("a") === "1");
-    expect(String(await group.settled(first))).toMatch(/a later leader sends another one/);
+    expect(String(await group.settled(first))).toMatch(/a newer leader is sending another snapshot/);
     await group.close();
   });
 });

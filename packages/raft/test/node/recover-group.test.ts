@@ -168,20 +168,20 @@ describe("recovering a group from one disk", () => {
       message: expect.stringMatching(message),
     });
     await expect(inspectGroup({ storage })).rejects.toMatchObject(
-      rejection(/^There is nothing in this log .+ take another survivor/),
+      rejection(/^The log is empty, .+ Use another survivor/),
     );
     const snapshots = await snapshotsOf(snapshotAt(2, 3), snapshotAt(4, 3));
     await storage.append(0, { currentTerm: 3, votedFor: 0, commitIndex: 8 }, commands(8, 3));
     snapshots.corrupt(0, 4);
     await expect(inspectGroup({ storage, snapshots })).rejects.toMatchObject(
-      rejection(/of index 4 .+ is damaged\. .+ take that snapshot away/),
+      rejection(/at index 4 .+ is corrupt\. .+ remove that snapshot/),
     );
     await storage.compact(0, 3);
-    await expect(inspectGroup({ storage })).rejects.toThrow("give the port snapshots");
+    await expect(inspectGroup({ storage })).rejects.toThrow("provide the snapshots dependency");
     await expect(
       inspectGroup({ storage, snapshots: createMemorySnapshotStorage() }),
     ).rejects.toMatchObject(
-      rejection(/begins after entry 3, and no snapshot .+ take another survivor/),
+      rejection(/starts after entry 3, but no snapshot .+ Use another survivor/),
     );
   });
 });
@@ -195,6 +195,6 @@ it("recovers no storage by the survey of another, which would cut it short", asy
   const before = await leader.log.load(0);
   await expect(
     recoverGroup({ storage: leader.log }, 1, await inspectGroup({ storage: group.member(3).log })),
-  ).rejects.toThrow(/survey it again/);
+  ).rejects.toThrow(/run inspectGroup\(\) again/);
   expect(await leader.log.load(0)).toEqual(before);
 });

@@ -80,7 +80,7 @@ describe("a follower that fell behind the compaction (Raft §7)", () => {
     expect(errors).toMatchObject([
       {
         fields: { acknowledgedIndex: 32 },
-        message: expect.stringContaining("replace it by a new member"),
+        message: expect.stringContaining("replace this node with a new member"),
       },
     ]);
     await behind.crash();
@@ -242,8 +242,8 @@ describe("a snapshot on its way", () => {
     await group.start(3);
     await expectCaughtUp(group, behind);
     expect(given).toMatchObject([
-      { message: "Nothing moved for 100 ms." },
-      { message: "Nothing moved for 100 ms." },
+      { message: "No progress for 100 ms." },
+      { message: "No progress for 100 ms." },
     ]);
     expect(leader.node.stoppedBy).toBeNull();
     await group.close();

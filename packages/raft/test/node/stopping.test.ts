@@ -337,7 +337,7 @@ describe("close", () => {
     await group.write(member, 1);
     member.log.fail(bug);
     await member.node.close();
-    expect(warnings).toMatchObject([{ message: "The commit index could not be stored." }]);
+    expect(warnings).toMatchObject([{ message: "Failed to persist the commit index on close" }]);
   });
 
   it("lets go of the network: what comes afterwards finds nobody", async () => {

@@ -241,7 +241,7 @@ it("warns where a state machine could take snapshots and there is no port for th
     ports: () => ({ snapshots: undefined, logger }) as never,
   });
   expect(warnings.map(({ message }) => message)).toEqual([
-    expect.stringContaining("never compacted"),
+    expect.stringContaining("compaction is disabled"),
   ]);
   await group.close();
 });

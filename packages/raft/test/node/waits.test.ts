@@ -34,14 +34,14 @@ const calls: Readonly<Record<string, Call>> = {
     begin: ({ node }, options) => node.readIndex(options),
     begun: "failed",
     queued: "failed",
-    missed: "confirmed the read",
+    missed: "confirm the read",
   },
   "readIndex on a follower": {
     on: "follower",
     begin: ({ node }, options) => node.readIndex(options),
     begun: "failed",
     queued: "failed",
-    missed: "confirmed the read",
+    missed: "confirm the read",
   },
   changeMembership: {
     on: "leader",
@@ -73,14 +73,14 @@ const calls: Readonly<Record<string, Call>> = {
     begin: ({ node }, options) => node.addVoter(4, options),
     begun: "failed",
     queued: "failed",
-    missed: "not caught up",
+    missed: "learner to catch up",
   },
   replaceMember: {
     on: "leader",
     begin: ({ node }, options) => node.replaceMember(3, 4, options),
     begun: "failed",
     queued: "failed",
-    missed: "not caught up",
+    missed: "learner to catch up",
   },
   removeMember: {
     on: "leader",
@@ -94,7 +94,7 @@ const calls: Readonly<Record<string, Call>> = {
     begin: ({ node }, options) => node.transferLeadership(2, options),
     begun: "unknown",
     queued: "unknown",
-    missed: "Leadership",
+    missed: "leadership transfer",
   },
   snapshot: {
     on: "leader",

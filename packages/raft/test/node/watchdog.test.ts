@@ -73,7 +73,7 @@ describe("the watchdog", () => {
     const { from, iterator, pass, watchdog } = lab();
     const stalled = outcomeOf(iterator.next());
     await pass(100);
-    expect(await stalled).toMatchObject({ message: "Nothing moved for 100 ms." });
+    expect(await stalled).toMatchObject({ message: "No progress for 100 ms." });
     expect(watchdog.signal.aborted).toBe(true);
     expect(from.returned).toBe(1);
     expect(await iterator.next()).toEqual({ done: true, value: undefined });
@@ -90,7 +90,7 @@ describe("the watchdog", () => {
     await pass(1);
     expect(watchdog.signal.aborted).toBe(true);
     expect(await outcomeOf(iterator.next())).toMatchObject({
-      message: "Nothing moved for 100 ms.",
+      message: "No progress for 100 ms.",
     });
     expect(from.returned).toBe(1);
   });
@@ -105,7 +105,7 @@ describe("the watchdog", () => {
     expect(watchdog.signal.aborted).toBe(false);
     await pass(1);
     expect(watchdog.signal.reason).toMatchObject({
-      message: expect.stringContaining("not on stable storage"),
+      message: expect.stringContaining("not synced to stable storage"),
     });
     expect(time.pending).toBe(0);
   });
@@ -129,7 +129,7 @@ describe("the watchdog", () => {
     await drain();
     watchdog.end();
     parent.abort("closed");
-    expect(watchdog.signal.reason).toMatchObject({ message: "The transfer is over." });
+    expect(watchdog.signal.reason).toMatchObject({ message: "The transfer has ended." });
     expect(time.pending).toBe(0);
     await waiting;
     expect(from.returned).toBe(1);
@@ -148,7 +148,7 @@ describe("the watchdog", () => {
       const third = second ?? outcomeOf(iterator.next());
       await drain();
       from.give(new Error("the connection broke"));
-      expect(await third).toMatchObject({ message: "Nothing moved for 100 ms." });
+      expect(await third).toMatchObject({ message: "No progress for 100 ms." });
       await drain();
     }
   });

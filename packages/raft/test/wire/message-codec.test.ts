@@ -74,7 +74,7 @@ describe("message codec", () => {
   });
 
   it("refuses an unknown format version and counts that cannot be true", () => {
-    expect(decodeMessages(new Uint8Array([9, 0, 0, 0, 0]))).toMatch(/format 9 are unknown/);
+    expect(decodeMessages(new Uint8Array([9, 0, 0, 0, 0]))).toMatch(/Unsupported Raft message format 9/);
     expect(decodeMessages(new Uint8Array([1, 255, 255, 255, 255]))).toMatch(/cannot fit/);
   });
 
@@ -105,9 +105,9 @@ describe("message codec", () => {
     expect(changed(0, 3)).toMatch(/format version 3/);
     // The first voter's id, behind the header of ten bytes: 3 comes before 2 then, and 0 is no id.
     expect(changed(10, 3)).toMatch(/ascending/);
-    expect(changed(10, 0)).toMatch(/no node id/);
+    expect(changed(10, 0)).toMatch(/Invalid node id/);
     // How many voters: more than the bytes that follow.
-    expect(changed(2, 200)).toMatch(/ids take/);
+    expect(changed(2, 200)).toMatch(/bytes for \d+ ids/);
   });
 
   it("refuses values that no honest peer sends", () => {
@@ -136,7 +136,7 @@ describe("message codec", () => {
     ];
     for (const one of impossible)
       expect(decodeMessages(join(encodeMessages([one])))).toBe(
-        `A ${one.type} holds impossible values.`,
+        `The ${one.type} message contains invalid values.`,
       );
   });
 });

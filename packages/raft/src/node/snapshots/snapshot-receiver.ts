@@ -23,13 +23,13 @@ export class SnapshotReceiver {
   readonly #context: SnapshotContext;
   #receiving: {
     readonly term: Term;
-    readonly abort: AbortController;
+    readonly cancellation: AbortController;
     readonly waitWithTimeout: Promise<unknown>;
   } | null = null;
   #kept: (PartialSnapshot & { readonly report: SnapshotResumeOffset; timer: Timer }) | null = null;
 
-  constructor(work: SnapshotContext) {
-    this.#context = work;
+  constructor(context: SnapshotContext) {
+    this.#context = context;
   }
 
   /**
@@ -39,16 +39,16 @@ export class SnapshotReceiver {
   async receive(message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const before = this.#receiving;
     if (before !== null && before.term < message.term) {
-      before.abort.abort(snapshotFailed("a newer leader is sending another snapshot"));
+      before.cancellation.abort(snapshotFailed("a newer leader is sending another snapshot"));
       await before.waitWithTimeout;
     }
     if (this.#context.stopping.aborted || this.#receiving !== null)
       throw snapshotFailed("this node is stopping or already receiving a snapshot");
-    const abort = new AbortController();
-    const received = this.#context.track(this.#receive(message, chunks, abort.signal));
+    const cancellation = new AbortController();
+    const received = this.#context.track(this.#receive(message, chunks, cancellation.signal));
     this.#receiving = {
       term: message.term,
-      abort,
+      cancellation,
       waitWithTimeout: received.catch(() => undefined),
     };
     try {
@@ -109,7 +109,7 @@ export class SnapshotReceiver {
   async #receive(
     message: InstallSnapshot,
     chunks: AsyncIterable<Uint8Array>,
-    abort: AbortSignal,
+    cancellation: AbortSignal,
   ): Promise<void> {
     const watchdog = this.#context.watchdog();
     try {
@@ -117,7 +117,7 @@ export class SnapshotReceiver {
       await this.#fill(
         message,
         partial,
-        untilAborted(watchdog.watch(chunks), abort),
+        untilAborted(watchdog.watch(chunks), cancellation),
         watchdog.signal,
       );
     } finally {

@@ -32,7 +32,7 @@ interface RetryState {
   /** The bytes skipped in the last resumed attempt. */
   omittedBytes: number;
   /** The resume offset reported by the follower. */
-  handleResumeOffset: SnapshotResumeOffset | null;
+  resumeOffset: SnapshotResumeOffset | null;
 }
 
 /** The bounds of the exponential backoff after a failed delivery. */
@@ -49,8 +49,8 @@ export class SnapshotSender {
   readonly #sending = new Map<NodeId, AbortController>();
   readonly #retries = new Map<NodeId, RetryState>();
 
-  constructor(work: SnapshotContext, retained: RetainedLog, events: SnapshotSendEvents) {
-    this.#context = work;
+  constructor(context: SnapshotContext, retained: RetainedLog, events: SnapshotSendEvents) {
+    this.#context = context;
     this.#retained = retained;
     this.#events = events;
   }
@@ -59,11 +59,11 @@ export class SnapshotSender {
   send(message: InstallSnapshot): void {
     const { to } = message;
     if (this.#sending.has(to)) return this.#events.reported({ peer: to, delivered: false });
-    const abort = new AbortController();
-    this.#sending.set(to, abort);
-    const reported = this.#send(message, abort.signal).then((delivered) => {
+    const cancellation = new AbortController();
+    this.#sending.set(to, cancellation);
+    const reported = this.#send(message, cancellation.signal).then((delivered) => {
       // The follower was removed, and perhaps added again, so this result is obsolete.
-      if (this.#sending.get(to) !== abort) return;
+      if (this.#sending.get(to) !== cancellation) return;
       this.#sending.delete(to);
       if (!this.#context.stopping.aborted) this.#events.reported({ peer: to, delivered });
     });
@@ -73,15 +73,15 @@ export class SnapshotSender {
   /** Records a follower's resume offset for the next attempt. */
   handleResumeOffset(message: SnapshotResumeOffset): void {
     const retry = this.#retries.get(message.from);
-    if (retry !== undefined) retry.handleResumeOffset = message;
+    if (retry !== undefined) retry.resumeOffset = message;
   }
 
   /** Aborts transfers to removed nodes. A node that is added again starts from scratch. */
   keepOnly(members: ReadonlySet<NodeId>): void {
-    for (const [to, abort] of this.#sending) {
+    for (const [to, cancellation] of this.#sending) {
       if (members.has(to)) continue;
       this.#sending.delete(to);
-      abort.abort(snapshotFailed(`node ${to} is no longer a member`));
+      cancellation.abort(snapshotFailed(`node ${to} is no longer a member`));
     }
     for (const peer of this.#retries.keys()) {
       if (members.has(peer)) continue;
@@ -92,7 +92,7 @@ export class SnapshotSender {
 
   /** Aborts all transfers. @param why - a clause without a full stop. */
   abortAll(why: string): void {
-    for (const abort of this.#sending.values()) abort.abort(snapshotFailed(why));
+    for (const cancellation of this.#sending.values()) cancellation.abort(snapshotFailed(why));
     this.#retries.clear();
     this.#retained.releaseAll();
   }
@@ -109,31 +109,31 @@ export class SnapshotSender {
    * @returns whether this snapshot, or an older interrupted one, was delivered. On failure it
    *   resolves after the backoff.
    */
-  async #send(message: InstallSnapshot, abort: AbortSignal): Promise<boolean> {
+  async #send(message: InstallSnapshot, cancellation: AbortSignal): Promise<boolean> {
     const { to, snapshot } = message;
     const retry = this.#retries.get(to) ?? {
       failures: 0,
       snapshot,
       pinnedUntil: null,
       omittedBytes: 0,
-      handleResumeOffset: null,
+      resumeOffset: null,
     };
     this.#retries.set(to, retry);
     try {
       const isResumed =
-        retry.handleResumeOffset !== null &&
+        retry.resumeOffset !== null &&
         (await this.#resume(
           { ...message, snapshot: retry.snapshot },
           retry,
-          retry.handleResumeOffset,
-          abort,
+          retry.resumeOffset,
+          cancellation,
         ));
-      if (!isResumed) await this.#begin(message, retry, abort);
+      if (!isResumed) await this.#begin(message, retry, cancellation);
       this.#retries.delete(to);
       this.#retained.delivered(to);
       return true;
     } catch (error) {
-      if (abort.aborted) return false;
+      if (cancellation.aborted) return false;
       this.#retained.interrupted(to, this.#context.config.snapshotResumeMs);
       retry.pinnedUntil ??=
         this.#context.dependencies.clock.now() + this.#context.config.snapshotResumeMs;
@@ -144,14 +144,14 @@ export class SnapshotSender {
       );
       const details = { peer: to, index: retry.snapshot.index, failures, retryMs, error };
       this.#context.dependencies.logger?.warn(details, "Failed to send a snapshot; retrying");
-      await this.#sleep(retryMs, abort);
+      await this.#sleep(retryMs, cancellation);
       return false;
     }
   }
 
-  #begin(message: InstallSnapshot, retry: RetryState, abort: AbortSignal): Promise<void> {
+  #begin(message: InstallSnapshot, retry: RetryState, cancellation: AbortSignal): Promise<void> {
     const { to } = message;
-    abort.throwIfAborted();
+    cancellation.throwIfAborted();
     const isPinned =
       this.#context.dependencies.clock.now() < (retry.pinnedUntil ?? 0) &&
       this.#retained.holds(to, retry.snapshot.index);
@@ -162,7 +162,7 @@ export class SnapshotSender {
     }
     retry.snapshot = snapshot;
     this.#retained.hold(to, snapshot.index);
-    return this.#deliver({ ...message, snapshot }, this.#readOwn(snapshot.index), abort);
+    return this.#deliver({ ...message, snapshot }, this.#readOwn(snapshot.index), cancellation);
   }
 
   /**
@@ -173,10 +173,10 @@ export class SnapshotSender {
     message: InstallSnapshot,
     retry: RetryState,
     { index, term, prefix }: SnapshotResumeOffset,
-    abort: AbortSignal,
+    cancellation: AbortSignal,
   ): Promise<boolean> {
     const { to, snapshot } = message;
-    retry.handleResumeOffset = null;
+    retry.resumeOffset = null;
     if (index !== snapshot.index || term !== message.term || !this.#retained.holds(to, index))
       return false;
     this.#retained.hold(to, index);
@@ -184,12 +184,15 @@ export class SnapshotSender {
     const watchdog = this.#context.watchdog();
     try {
       const rest = await skipPrefix(source, prefix, (chunks) =>
-        untilAborted(watchdog.watch(yieldPeriodically(chunks, this.#context.dependencies)), abort),
+        untilAborted(
+          watchdog.watch(yieldPeriodically(chunks, this.#context.dependencies)),
+          cancellation,
+        ),
       );
       if (rest === null) return false;
       watchdog.end();
       this.#reached(to, retry, prefix.bytes);
-      await this.#deliver({ ...message, omitted: prefix }, rest, abort);
+      await this.#deliver({ ...message, omitted: prefix }, rest, cancellation);
       return true;
     } finally {
       watchdog.end();
@@ -216,13 +219,13 @@ export class SnapshotSender {
   async #deliver(
     message: InstallSnapshot,
     source: AsyncIterable<Uint8Array>,
-    abort: AbortSignal,
+    cancellation: AbortSignal,
   ): Promise<void> {
     const watchdog = this.#context.watchdog();
     try {
       const chunks = untilAborted(
         watchdog.watch(this.#context.throttle().limit(source, watchdog.signal)),
-        abort,
+        cancellation,
       );
       const sent = this.#context.dependencies.network.sendSnapshot(
         message.to,
@@ -230,7 +233,7 @@ export class SnapshotSender {
         chunks,
         watchdog.signal,
       );
-      await orAborted(orAborted(sent, watchdog.signal), abort);
+      await orAborted(orAborted(sent, watchdog.signal), cancellation);
     } finally {
       watchdog.end();
     }
@@ -261,14 +264,14 @@ export class SnapshotSender {
   }
 
   /** Sleeps for `delayMs`, or until aborted. */
-  #sleep(delayMs: number, abort: AbortSignal): Promise<void> {
+  #sleep(delayMs: number, cancellation: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#context.dependencies.scheduler.setTimer(delayMs, resolve);
       const over = (): void => {
         timer.cancel();
         resolve();
       };
-      abort.addEventListener("abort", over, { once: true });
+      cancellation.addEventListener("abort", over, { once: true });
     });
   }
 }
