@@ -122,7 +122,7 @@ describe("the control stream", () => {
       new ControlDecoder().push(Uint8Array.from(input), () => undefined);
     expect(push(9)).toMatch(/version 9/);
     expect(push(controlVersion, 77)).toMatch(/unknown type 77/);
-    expect(push(controlVersion, 1, ...new Array<number>(16).fill(255))).toMatch(/beyond 2\^53/);
+    expect(push(controlVersion, 1, ...new Array<number>(16).fill(255))).toMatch(/above 2\^53/);
     expect(push()).toBeNull();
   });
 
