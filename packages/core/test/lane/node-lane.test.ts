@@ -142,7 +142,7 @@ describe("a node's shipping lane", () => {
     const offers: string[] = [];
     const onOffer: OfferHandler = async (offer) => {
       offers.push(`${offer.name} of ${offer.peer.name} (${String(offer.peer.nodeId)})`);
-      if (offer.peer.nodeId === null) offer.refuse("members only.");
+      if (offer.peer.nodeId === null) offer.reject("members only.");
       else await offer.toMemory();
     };
     const { world, wait, node } = await start(3, { onOffer });
@@ -155,7 +155,7 @@ describe("a node's shipping lane", () => {
       await wait(errorOf(lane.sendBytes(connection, pattern(9), { name: "x" }))),
     ).toMatchObject({
       code: "OCTOPII_LANE_REJECTED",
-      message: "n1 did not take the transfer: members only.",
+      message: "n1 rejected the transfer: members only.",
     });
     await wait(node(2).shippingLane.sendBytes(1, pattern(9), { name: "y" }));
     expect(offers).toEqual(["x of visitor (null)", "y of n2 (2)"]);
