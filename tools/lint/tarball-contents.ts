@@ -40,6 +40,10 @@ export function extractTarball(file: string, directory: string): Map<string, Buf
 export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[] {
   const text = (path: string) => Buffer.from(files.get(path) ?? []).toString("utf8");
   const manifest = JSON.parse(text("package.json")) as Manifest;
+  const reachable = findReachableDeclarations(manifest, text);
+  // No user's compiler loads an unreachable declaration, so it may refer to a bundled package.
+  const isExempt = (path: string, specifier: string) =>
+    path.endsWith(".d.ts") && !reachable.has(path) && specifier in (manifest.devDependencies ?? {});
   return [
     ...["README.md", "LICENSE", ...listEntryFiles(manifest)]
       .filter((path) => !files.has(path))
@@ -51,11 +55,26 @@ export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[
     ...[...files.keys()]
       .filter((path) => /^dist\/.+\.(js|d\.ts)$/.test(path))
       .flatMap((path) =>
-        listImports(text(path)).flatMap(
-          (specifier) => checkImport(path, specifier, files, manifest) ?? [],
-        ),
+        listImports(text(path))
+          .filter((specifier) => !isExempt(path, specifier))
+          .flatMap((specifier) => checkImport(path, specifier, files, manifest) ?? []),
       ),
   ];
+}
+
+/** Returns the declaration files that the entry points import, directly or indirectly. */
+function findReachableDeclarations(
+  manifest: Manifest,
+  text: (path: string) => string,
+): Set<string> {
+  const reachable = new Set(listEntryFiles(manifest).filter((path) => path.endsWith(".d.ts")));
+  for (const path of reachable) {
+    for (const specifier of listImports(text(path))) {
+      if (specifier.startsWith("."))
+        reachable.add(posix.join(posix.dirname(path), specifier).replace(/\.js$/, ".d.ts"));
+    }
+  }
+  return reachable;
 }
 
 function listEntryFiles(manifest: Manifest): string[] {

@@ -46,6 +46,18 @@ describe("inspectContents", () => {
     expect(problems({})).toEqual([]);
   });
 
+  it("allows a bundled package only in declarations that no entry point reaches", () => {
+    const devDependencies = { "@octopii/common": "0.0.0" };
+    const declaration = `export type { A } from "@octopii/common";`;
+    expect(
+      problems({
+        "package.json": JSON.stringify({ ...manifest, devDependencies }),
+        "dist/internal.d.ts": declaration,
+        "dist/types.d.ts": declaration,
+      }),
+    ).toEqual(["dist/types.d.ts imports @octopii/common, which package.json does not depend on"]);
+  });
+
   it.each<[Record<string, string | null>, string]>([
     [{ LICENSE: null }, "LICENSE is missing"],
     [{ "README.md": null }, "README.md is missing"],
