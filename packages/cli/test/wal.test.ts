@@ -129,7 +129,7 @@ describe("octopii wal", () => {
     const nowhere = await octopii("wal", "verify", `${directory}/nowhere`);
     expect(nowhere).toMatchObject({
       code: 1,
-      stderr: `octopii: There is no directory ${directory}/nowhere; check the path.\n`,
+      stderr: `octopii: Directory ${directory}/nowhere does not exist. Check the path.\n`,
     });
   });
 

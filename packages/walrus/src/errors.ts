@@ -6,6 +6,7 @@ import type {
   CodedErrorOptions,
   Outcome,
 } from "@octopii/interfaces";
+import { segmentName } from "./format/format.js";
 
 /** The error codes of this package. */
 export type WalrusErrorCode =
@@ -184,4 +185,24 @@ export function asWalrusError(error: unknown, doing: string, path: string): Walr
 export function nullIfCorrupt(error: unknown): null {
   if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return null;
   throw error;
+}
+
+/**
+ * Reports a log of which a repair can salvage nothing.
+ * @param backup - the backup directory, if any file was removed.
+ */
+export function unrepairableError(
+  problem: WalrusError,
+  oldest: number,
+  backup: string | null,
+): WalrusError {
+  const {
+    file = segmentName(oldest),
+    offset = 0,
+    problem: what = problem.message,
+  } = problem.details ?? {};
+  const changed =
+    backup === null ? "nothing was changed" : `the files changed so far are in ${backup}`;
+  const remedy = `The log cannot be repaired because every segment has a corrupt head; ${changed}. Restore it from a backup.`;
+  return corruptionError(String(file), Number(offset), String(what), remedy);
 }

@@ -126,9 +126,7 @@ class Traffic {
           (this.#written.get(`${cursor.topic} ${index}`) ?? number) !== number ||
           number > appended + 3
         )
-          this.problems.add(
-            `${cursor.topic} ${index} holds ${number}, which is not what was appended`,
-          );
+          this.problems.add(`${cursor.topic} ${index} holds the wrong payload ${number}`);
       }
       if (this.#options.retention === "manual")
         await log

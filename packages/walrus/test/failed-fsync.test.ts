@@ -12,7 +12,10 @@ import { describeLog, payload } from "./support/model.js";
 import { WorkloadRun } from "./support/workload-run.js";
 import { smallLog, workloads } from "./support/workloads.js";
 
-/* After a failed fsync, some kernels mark the affected pages as clean. The data stays readable, but no later fsync makes it durable. */
+/*
+ * After a failed fsync, some kernels mark the affected pages as clean. The data stays readable, but
+ * no later fsync makes it durable.
+ */
 
 /** Opens the log, retrying once because the injected fsync failure may hit the open itself. */
 async function openAgain(options: WalrusOptions, disk: CrashDisk): ReturnType<typeof openWalrus> {

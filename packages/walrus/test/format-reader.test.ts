@@ -8,7 +8,10 @@ import { describeLog, describeTopic } from "./support/model.js";
 import { WorkloadRun } from "./support/workload-run.js";
 import { smallLog, workloads } from "./support/workloads.js";
 
-/* Reads logs with an independent reader written from docs/WALRUS-FORMAT.md alone. If the two disagree, either the document or the code is wrong. */
+/*
+ * Reads logs with an independent reader written from docs/WALRUS-FORMAT.md alone. If the two
+ * disagree, either the document or the code is wrong.
+ */
 
 let xxh64: Xxh64;
 beforeAll(async () => {

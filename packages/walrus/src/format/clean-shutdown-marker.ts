@@ -3,7 +3,10 @@ import { logIdBytes, shutdownMarkerMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 import { checkMarkerBytes, encodeMarker } from "./marker.js";
 
-/* Marker body: log ID (16), u64 last segment, u64 its length, u64 checksum of its last frame. While the marker exists, the log must end exactly there. */
+/*
+ * Marker body: log ID (16), u64 last segment, u64 its length, u64 checksum of its last frame. While
+ * the marker exists, the log must end exactly there.
+ */
 
 const remedy =
   "Nothing was changed. Restore the directory from a backup, or remove this file to recover the log as after a crash.";

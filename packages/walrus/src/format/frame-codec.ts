@@ -2,7 +2,11 @@ import { setUint64 } from "./bytes.js";
 import { FrameKind, frameHeaderBytes, frameMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
-/* Frame header: u32 magic, u8 kind, u24 zero, u32 record count, u32 body length, u32 durable, u32 zero, u64 checksum of the previous frame (or of the segment header), u64 hash of the record checksums, u64 checksum. The checksum is computed with the frame's file offset in its field. */
+/*
+ * Frame header: u32 magic, u8 kind, u24 zero, u32 record count, u32 body length, u32 durable, u32
+ * zero, u64 checksum of the previous frame (or of the segment header), u64 hash of the record
+ * checksums, u64 checksum. The checksum is computed with the frame's file offset in its field.
+ */
 
 const checksumAt = 40;
 

@@ -4,7 +4,10 @@ import { startsWith } from "./bytes.js";
 import { formatVersion, markerBytes } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
-/* Marker file: magic (8), u16 format version, 6 zero bytes, body (40), u64 checksum of the preceding 56 bytes with seed 0. */
+/*
+ * Marker file: magic (8), u16 format version, 6 zero bytes, body (40), u64 checksum of the
+ * preceding 56 bytes with seed 0.
+ */
 
 const checksumAt = 56;
 

@@ -7,7 +7,11 @@ import {
 } from "./format.js";
 import type { Hasher, HashStream } from "./hasher.js";
 
-/* Record: u32 payload length, u8 type, u24 topic ID, u56 index, u8 encoding (0: plain), u64 checksum, payload. The checksum is computed with the record's file offset in its field, and is seeded from the log ID and segment number. A misdirected write therefore fails validation. */
+/*
+ * Record: u32 payload length, u8 type, u24 topic ID, u56 index, u8 encoding (0: plain), u64
+ * checksum, payload. The checksum is computed with the record's file offset in its field, and is
+ * seeded from the log ID and segment number. A misdirected write therefore fails validation.
+ */
 
 export const checksumAt = 16;
 

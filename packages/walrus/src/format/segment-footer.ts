@@ -3,7 +3,12 @@ import { getUint64, setUint64 } from "./bytes.js";
 import { formatVersion, maxRunEntries, trailerBytes, trailerMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
-/* A sealed segment ends with a seal frame and a trailer. The frame has one record for each run of entries that was live at sealing, followed by a directory of those records. The trailer points to the directory. The last few kilobytes thus describe the segment, and entry locations are read on demand. */
+/*
+ * A sealed segment ends with a seal frame and a trailer. The frame has one record for each run of
+ * entries that was live at sealing, followed by a directory of those records. The trailer points to
+ * the directory. The last few kilobytes thus describe the segment, and entry locations are read on
+ * demand.
+ */
 
 /** A run of entries of one topic in a sealed segment. */
 export interface RunEntry {

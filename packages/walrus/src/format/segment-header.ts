@@ -4,7 +4,12 @@ import { getUint64, setUint64, startsWith } from "./bytes.js";
 import { formatVersion, logIdBytes, segmentHeaderBytes, segmentMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
-/* Segment header: magic (8), u16 format version, u16 zero, u32 features, u64 segment number, log ID (16), u64 checksum of the previous segment's seal, u64 zero, u64 checksum of the preceding 56 bytes with seed 0. Later versions must keep the magic, version, length and checksum in place, so that readers can distinguish corruption from a newer format. */
+/*
+ * Segment header: magic (8), u16 format version, u16 zero, u32 features, u64 segment number, log ID
+ * (16), u64 checksum of the previous segment's seal, u64 zero, u64 checksum of the preceding 56
+ * bytes with seed 0. Later versions must keep the magic, version, length and checksum in place, so
+ * that readers can distinguish corruption from a newer format.
+ */
 
 const checksumAt = 56;
 const logIdAt = 24;

@@ -1,7 +1,7 @@
-import { concatBytes, toHex } from "@octopii/common";
+import { toHex } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { systemRandom } from "@octopii/system";
-import { asWalrusError, corruptionError, nullIfCorrupt, type WalrusError } from "../errors.js";
+import { asWalrusError, nullIfCorrupt, unrepairableError, type WalrusError } from "../errors.js";
 import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
 import {
   logIdBytes,
@@ -14,13 +14,12 @@ import {
 } from "../format/format.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { lockLog } from "../recovery/lock-log.js";
-import { readExactly } from "../recovery/read-exactly.js";
 import { recoverTail } from "../recovery/recover-tail.js";
 import { withFile } from "../recovery/recovery.js";
 import { readHeader } from "../recovery/segment-metadata.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
 import { removeIfExists } from "../write/atomic-file.js";
-import { buildSeal, type Seal } from "../write/seal.js";
+import { buildSeal } from "../write/seal.js";
 import { assignLogId } from "./assign-log-id.js";
 import { Backup } from "./backup.js";
 import { dropMissing, missingEntries } from "./drop-missing.js";
@@ -36,6 +35,7 @@ import { rebuildHead } from "./rebuild-head.js";
 import { addLost, addOtherLosses, emptyJournal, type RepairJournal } from "./repair-journal.js";
 import type { RepairReport } from "./repair-report.js";
 import { type Replay, Replayer } from "./replay.js";
+import { hasSeal, writeSeal } from "./stored-seal.js";
 import { findTailLoss, type TailLoss } from "./tail-loss.js";
 
 /** Options of {@link repairWalrus}. */
@@ -395,23 +395,16 @@ class Repair {
     const follows = await withFile(this.#fileSystem, log.path(next), (file, size) =>
       readHeader(log.path(next), file, size, next, log.hasher),
     ).catch(nullIfCorrupt);
-    if (follows?.previous !== seal.checksum || (await this.#hasSeal(path, end.end, seal)))
+    if (
+      follows?.previous !== seal.checksum ||
+      (await hasSeal(this.#fileSystem, path, end.end, seal))
+    )
       return false;
     await this.#confirm();
     await this.#backup.copyFiles([segmentName(end.segment)]);
     await this.#recordAction(`Rebuilt the index of ${segmentName(end.segment)}; no entry is lost.`);
-    await this.#writeSeal(path, end.end, seal);
+    await writeSeal(this.#fileSystem, path, end.end, seal);
     return true;
-  }
-
-  async #hasSeal(path: string, position: number, seal: Seal): Promise<boolean> {
-    const due = concatBytes(seal.buffers);
-    return withFile(this.#fileSystem, path, async (file, size) => {
-      if (size !== position + due.length) return false;
-      const found = new Uint8Array(due.length);
-      await readExactly(file, found, position, path);
-      return found.every((byte, at) => byte === due[at]);
-    });
   }
 
   /**
@@ -493,32 +486,4 @@ class Repair {
     }
     return sentences;
   }
-
-  async #writeSeal(path: string, size: number, seal: Seal): Promise<void> {
-    const file = await this.#fileSystem.open(path, { mode: "readWrite" });
-    try {
-      await file.truncate(size);
-      await file.write(seal.buffers, size);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-  }
-}
-
-/** @param backup - the backup directory, if any file was removed. */
-function unrepairableError(
-  problem: WalrusError,
-  oldest: number,
-  backup: string | null,
-): WalrusError {
-  const {
-    file = segmentName(oldest),
-    offset = 0,
-    problem: what = problem.message,
-  } = problem.details ?? {};
-  const changed =
-    backup === null ? "nothing was changed" : `the files changed so far are in ${backup}`;
-  const remedy = `The log cannot be repaired because every segment has a corrupt head; ${changed}. Restore it from a backup.`;
-  return corruptionError(String(file), Number(offset), String(what), remedy);
 }

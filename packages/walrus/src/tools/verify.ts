@@ -63,7 +63,7 @@ export async function verifyWalrus(
   const { onProgress } = options;
   const verify = async (log: LogDirectory): Promise<VerifyReport> =>
     toReport(log, await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run());
-  return readWithRetry(directory, dependencies, verify, ({ valid: sound }) => sound);
+  return readWithRetry(directory, dependencies, verify, ({ valid }) => valid);
 }
 
 function toReport(log: LogDirectory, replay: Replay): VerifyReport {

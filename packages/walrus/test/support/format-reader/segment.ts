@@ -1,4 +1,8 @@
-/* A reader written from docs/WALRUS-FORMAT.md alone. It imports nothing from the package, to show that the document is enough to read a log in any language. This file decodes segments, frames and records; log.ts interprets them. */
+/*
+ * A reader written from docs/WALRUS-FORMAT.md alone. It imports nothing from the package, to show
+ * that the document is enough to read a log in any language. This file decodes segments, frames and
+ * records; log.ts interprets them.
+ */
 
 /** The document's `xxh64(seed, bytes)`. */
 export type Xxh64 = (seed: bigint, bytes: Uint8Array) => bigint;
