@@ -1,5 +1,5 @@
 import { type ChildProcess, type StdioOptions, spawn } from "node:child_process";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { repositoryRoot } from "./root.js";
 
 /** The result of a command. `code` is null if the command was killed or could not start. */
@@ -25,6 +25,8 @@ export interface RunOptions {
 function createToolEnvironment(): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = {
     ...process.env,
+    // oxlint looks up its type checker in the PATH, which lacks this folder outside pnpm.
+    PATH: `${toolPath("")}${delimiter}${process.env.PATH ?? ""}`,
     DO_NOT_TRACK: "1",
     TURBO_TELEMETRY_DISABLED: "1",
     TURBO_NO_UPDATE_NOTIFIER: "1",
