@@ -7,7 +7,8 @@ const license = readFileSync("node_modules/cbor-x/LICENSE", "utf8").trim();
 export default defineConfig({
   ...base,
   entry: ["src/index.ts"],
-  // cbor-x travels inside the bundle, and its licence with it: as a dependency it would bring an install script, which pnpm refuses.
+  // Bundle cbor-x and its licence. As a dependency it would add an install script, which pnpm
+  // blocks.
   noExternal: [...(base.noExternal ?? []), /^cbor-x/],
   banner: {
     js: `/*!\nThis file contains parts of cbor-x, https://github.com/kriszyp/cbor-x\n\n${license}\n*/`,

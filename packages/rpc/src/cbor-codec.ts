@@ -1,26 +1,25 @@
 import { addExtension, Encoder } from "cbor-x/encode";
-import { checkCbor } from "./cbor-guard.js";
+import { validateCbor } from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
 import { RpcError } from "./errors.js";
 
 /** Options of {@link cborCodec}. */
 export interface CborCodecOptions<T> {
   /**
-   * Looks at a decoded value and returns it as a `T`, or throws. Default: the value is believed, which is right only where the peer
-   * is the same program.
+   * Validates a decoded value and returns it as a `T`, or throws. Default: no validation, which is
+   * safe only if the peer runs the same program.
    */
   readonly check?: (value: unknown) => T;
-  /** How deep arrays, maps and tags may nest in what is decoded; 1 to 512. Default 64, more than messages written by hand have. */
+  /** The nesting limit for arrays, maps and tags when decoding: 1 to 512. Default: 64. */
   readonly maxDepth?: number;
 }
 
-/** What values nest at most by default. */
+/** The default of {@link CborCodecOptions.maxDepth}. */
 export const defaultCborDepth = 64;
 
-/*
- * Plain, standard CBOR: no record extension, shortest map headers, untagged bytes, and decoded bytes that are copies, so that three
- * of them do not keep a whole chunk alive. One instance for all: it holds no state between calls.
- */
+// Produces standard CBOR: no record extension, shortest map headers and untagged bytes. Decoded
+// bytes are copied, so that a small value does not retain a large buffer. The instance is shared,
+// because it keeps no state between calls.
 const cbor = new Encoder({
   useRecords: false,
   mapsAsObjects: true,
@@ -29,52 +28,61 @@ const cbor = new Encoder({
   copyBuffers: true,
 });
 
-/** Errors and regular expressions would travel under a tag that no decoder here accepts, so the sender hears of it first. */
-function refuse(kind: string): never {
+/**
+ * Errors and regular expressions use a tag that the decoder rejects, so fail early on the sender.
+ */
+function throwUnsupported(kind: string): never {
   throw new TypeError(
-    `CBOR does not carry ${kind} here; send what you need of it as plain values.`,
+    `The CBOR codec does not support ${kind}. Convert them to plain values first.`,
   );
 }
 addExtension({
   Class: Error,
   tag: 27,
-  encode: () => refuse("errors"),
-  decode: () => refuse("tag 27"),
+  encode: () => throwUnsupported("errors"),
+  decode: () => throwUnsupported("tag 27"),
 });
 addExtension({
   Class: RegExp,
   tag: 27,
-  encode: () => refuse("regular expressions"),
-  decode: () => refuse("tag 27"),
+  encode: () => throwUnsupported("regular expressions"),
+  decode: () => throwUnsupported("tag 27"),
 });
 
-/** The value as CBOR. @throws {TypeError} and others, for values that have none, such as functions and cycles. */
+/**
+ * Encodes a value as CBOR.
+ * @throws if it is not encodable, such as a function or a cycle.
+ */
 export function encodeCbor(value: unknown): Uint8Array {
   const encoded = cbor.encode(value);
   return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
 
 /**
- * @throws {RpcError} `OCTOPII_RPC_INVALID_ARGUMENT` if `bytes` are not one acceptable item. Not as `failed`: a handler may decode something when
- * it has done its work, and its caller would repeat that.
+ * Validates and decodes CBOR.
+ * @throws {RpcError} `OCTOPII_RPC_INVALID_ARGUMENT` unless `bytes` is exactly one supported item.
+ *   The outcome is `unknown`: a handler may decode something after a side effect, and `failed`
+ *   would let its caller retry.
  */
 export function decodeCbor(bytes: Uint8Array, maxDepth: number): unknown {
-  const problem = checkCbor(bytes, maxDepth);
+  const problem = validateCbor(bytes, maxDepth);
   if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem);
   try {
-    // A view of its own, since the decoder leaves a property behind on what it is given, and must not see a Buffer.
+    // Pass a new view: the decoder adds a property to its input, and must not be given a Buffer.
     return cbor.decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   } catch (cause) {
-    throw new RpcError("INVALID_ARGUMENT", "The CBOR item could not be decoded.", { cause });
+    throw new RpcError("INVALID_ARGUMENT", "Failed to decode the CBOR item.", { cause });
   }
 }
 
 /**
- * Values as CBOR (RFC 8949), safe on input from strangers: numbers, strings, booleans, null, undefined, bytes, arrays, plain objects,
- * bigints up to 8,192 bits, dates, sets, maps and typed arrays.
+ * Creates a CBOR (RFC 8949) codec that is safe on untrusted input. It supports numbers, strings,
+ * booleans, null, undefined, bytes, arrays, plain objects, bigints up to 8,192 bits, dates, sets,
+ * maps and typed arrays.
  *
- * Integers above 2^32 travel as 64-bit floats, exact up to 2^53; 64-bit integers from other encoders arrive as bigints. Negative zero
- * becomes zero, a key `__proto__` is renamed, and a string of over 64 bytes loses a byte order mark at its beginning.
+ * Integers above 2^32 are encoded as 64-bit floats, which are exact up to 2^53. 64-bit integers
+ * from other encoders are decoded as bigints. Negative zero becomes zero, a `__proto__` key is
+ * renamed, and a string longer than 64 bytes loses a leading byte order mark.
  *
  * @throws {RangeError} if `maxDepth` is out of range.
  */

@@ -1,54 +1,68 @@
 import type { Connection, ConnectionClose, PeerIdentity } from "@octopii/interfaces";
-import { CallerStream } from "./caller-stream.js";
+import { ClientStream } from "./client-stream.js";
 import { Drain } from "./drain.js";
 import type { Endpoint } from "./endpoint.js";
 import { isRpcError, RpcError } from "./errors.js";
 import { PlainFrame } from "./frame-encoder.js";
-import { budgetBytes, frameTypes, headerBytes, noBytes, rpcProtocol } from "./frame-format.js";
+import {
+  frameTypes,
+  headerBytes,
+  noBytes,
+  rpcProtocol,
+  timeoutFieldBytes,
+} from "./frame-format.js";
 import { encodeMetadata, type RpcMetadata } from "./metadata.js";
-import { type Method, methodNameBytes, type OneWayMethod } from "./method.js";
+import { encodeMethodName, type Method, type OneWayMethod } from "./method.js";
 import { OutboundCall } from "./outbound-call.js";
 import type { RpcStatus } from "./status.js";
 
 /** Options of {@link RpcClient.call}. */
 export interface CallOptions {
-  /** Ends the wait: the promise rejects with the signal's reason, and the handler's own signal aborts. */
+  /**
+   * Cancels the call. The promise rejects with the signal's reason, and the handler's signal
+   * aborts.
+   */
   readonly signal?: AbortSignal;
   /**
-   * How long to wait, up to `maxTimeoutMs`. It travels as what is left when the request leaves. Default: `defaultTimeoutMs`.
-   * Zero or less has the call fail at once, so that a handler may pass on its own `remainingMs()`.
+   * The call's timeout, at most `maxTimeoutMs`. The request carries the time that remains when it
+   * is written. A value of zero or less fails the call immediately, so a handler can pass its own
+   * `remainingMs()`. Default: `defaultTimeoutMs`.
    */
   readonly timeoutMs?: number;
-  /** Small facts for the handler's context. */
+  /** Key-value pairs for the handler's `context.metadata`. */
   readonly metadata?: RpcMetadata;
 }
 
 /** Options of {@link RpcClient.notify}. */
 export interface NotifyOptions {
+  /** Key-value pairs for the handler's `context.metadata`. */
   readonly metadata?: RpcMetadata;
 }
 
-/** Options of `close`, of a client and of an endpoint. */
+/** Options of `Rpc.close()` and {@link RpcClient.close}. */
 export interface CloseOptions {
-  /** How long to wait for what is going on. Default: `closeTimeoutMs`. */
+  /** How long to wait for running handlers and pending calls. Default: `closeTimeoutMs`. */
   readonly timeoutMs?: number;
 }
 
 /**
- * Calls one peer. Keep one per connection: all calls share one stream and one write per turn. If the stream is lost while the
- * connection lives, the next call opens another.
+ * Makes calls to one peer. Keep one client per connection: its calls share one stream and one write
+ * per event loop turn. If the stream is lost but the connection is open, the next call opens a new
+ * stream.
  */
 export interface RpcClient {
   readonly connection: Connection;
   readonly peer: PeerIdentity;
   /**
-   * Calls a method and waits for its answer.
-   * @param payload - belongs to the client from now on: do not change it.
-   * @returns the answer. Raw bytes may be a view of a larger buffer: copy what is kept for long.
-   * @throws {RpcError} with any status. Of this side's own: `UNAVAILABLE` (closed, or the connection was lost), `DEADLINE_EXCEEDED`,
-   * `RESOURCE_EXHAUSTED` (a limit), `INVALID_ARGUMENT` (the request cannot be encoded), `INTERNAL` (the answer cannot be decoded).
-   * @throws the reason of `signal`, if it aborts.
-   * @throws {RangeError} if the method name, the metadata or the timeout is out of range.
+   * Calls a method and waits for the response.
+   * @param payload - The client takes ownership: do not modify it afterwards.
+   * @returns the response. Raw bytes may be a view of a larger buffer, so copy them to keep them.
+   * @throws {RpcError} with any status from the peer, or with one raised locally: `UNAVAILABLE`
+   *   (closed or disconnected), `DEADLINE_EXCEEDED`, `RESOURCE_EXHAUSTED` (a limit was reached),
+   *   `INVALID_ARGUMENT` (the request cannot be encoded) or `INTERNAL` (the response cannot be
+   *   decoded).
+   * @throws the reason of `signal` if it aborts.
+   * @throws {RangeError} if the method name, metadata or timeout is invalid.
    */
   call(method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   call<Request, Response>(
@@ -57,11 +71,13 @@ export interface RpcClient {
     options?: CallOptions,
   ): Promise<Response>;
   /**
-   * Sends a message that nobody answers.
-   * @returns false if it was not taken and will never be sent: the client is closed, or too much waits already. True says only that
-   * it was taken; it is lost if the connection is lost, or if the peer has no handler for it or too much to do.
-   * @throws {RpcError} `RESOURCE_EXHAUSTED` if it is over `maxFrameBytes`, `INVALID_ARGUMENT` if it cannot be encoded.
-   * @throws {RangeError} if the method name or the metadata is out of range.
+   * Sends a one-way message, which is delivered at most once.
+   * @returns false if the message was not queued, because the client is closed or its queue is
+   *   full. A queued message is still lost if the connection fails, or if the peer has no handler
+   *   or is overloaded.
+   * @throws {RpcError} `RESOURCE_EXHAUSTED` if it exceeds `maxFrameBytes`, or `INVALID_ARGUMENT` if
+   *   it cannot be encoded.
+   * @throws {RangeError} if the method name or metadata is invalid.
    */
   notify(method: string, payload: Uint8Array, options?: NotifyOptions): boolean;
   notify<Message>(
@@ -69,23 +85,26 @@ export interface RpcClient {
     message: Message,
     options?: NotifyOptions,
   ): boolean;
-  /** Called once after something was refused because too much waited, when there is room for the largest frame again. Must not throw. */
+  /**
+   * Called once after a full queue rejected a call or message, as soon as the queue can hold the
+   * largest frame again. Must not throw.
+   */
   onDrain: (() => void) | null;
-  /** Refuses new calls, waits for those that are pending, then ends the stream. Repeating the call waits for the same end. */
+  /** Rejects new calls, waits for pending ones, then ends the stream. Idempotent. */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** The only implementation of {@link RpcClient}. */
+/** Implements {@link RpcClient}. */
 export class ConnectionClient implements RpcClient {
   readonly connection: Connection;
   onDrain: (() => void) | null = null;
   readonly #endpoint: Endpoint;
   readonly #onClosed: (client: ConnectionClient) => void;
-  #stream: CallerStream | null = null;
-  #gone: string | null = null;
+  #stream: ClientStream | null = null;
+  #closeReason: string | null = null;
   #drain: Drain | null = null;
-  #refusedForRoom = false;
+  #needsDrain = false;
 
   constructor(
     endpoint: Endpoint,
@@ -116,10 +135,10 @@ export class ConnectionClient implements RpcClient {
   ): Promise<Uint8Array | Response> {
     try {
       if (typeof method === "string")
-        return this.#start(method, request as Uint8Array, options).answer;
+        return this.#start(method, request as Uint8Array, options).response;
       const payload = encodeArgument(() => method.request.encode(request as Request), method.name);
-      return this.#start(method.name, payload, options).answer.then((answer) =>
-        decodeAnswer(method, answer),
+      return this.#start(method.name, payload, options).response.then((response) =>
+        decodeResponse(method, response),
       );
     } catch (error) {
       return Promise.reject(error);
@@ -143,13 +162,13 @@ export class ConnectionClient implements RpcClient {
         ? (message as Uint8Array)
         : encodeArgument(() => method.message.encode(message as Message), name);
     checkPayload(name, payload);
-    const methodBytes = methodNameBytes(name);
+    const methodBytes = encodeMethodName(name);
     const metadataBytes = this.#encodeMetadata(options.metadata);
     const size = this.#checkSize(name, methodBytes.length + metadataBytes.length + payload.length);
     const { counters } = this.#endpoint;
     const stream = this.#findStream();
     if (stream instanceof Error || !this.#hasRoom(stream, size)) {
-      counters.oneWayRefused += 1;
+      counters.oneWayRejected += 1;
       return false;
     }
     counters.oneWaySent += 1;
@@ -160,14 +179,14 @@ export class ConnectionClient implements RpcClient {
   }
 
   async close(options: CloseOptions = {}): Promise<void> {
-    await this.closeBy(closeDeadline(this.#endpoint, options));
+    await this.closeBy(getCloseDeadline(this.#endpoint, options));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** As {@link close}, with the deadline on the endpoint's clock. */
+  /** Like {@link close}, but takes a deadline on the endpoint's clock. */
   closeBy(deadline: number): Promise<void> {
     this.#drain ??= new Drain(
       this.#endpoint,
@@ -185,12 +204,15 @@ export class ConnectionClient implements RpcClient {
     this.#drain?.check();
     const { maxFrameBytes, maxQueuedBytes } = this.#endpoint.config;
     const queuedBytes = this.#stream?.queuedBytes ?? 0;
-    if (!this.#refusedForRoom || queuedBytes + maxFrameBytes > maxQueuedBytes) return;
-    this.#refusedForRoom = false;
+    if (!this.#needsDrain || queuedBytes + maxFrameBytes > maxQueuedBytes) return;
+    this.#needsDrain = false;
     this.onDrain?.();
   }
 
-  /** Sends a request. @throws what the call rejects with, if it is refused. */
+  /**
+   * Validates and queues a request.
+   * @throws the error that the call rejects with.
+   */
   #start(method: string, payload: Uint8Array, options: CallOptions): OutboundCall {
     const { config, counters, clock } = this.#endpoint;
     const { signal, timeoutMs = config.defaultTimeoutMs } = options;
@@ -202,18 +224,22 @@ export class ConnectionClient implements RpcClient {
     try {
       if (!(timeoutMs <= config.maxTimeoutMs)) {
         throw new RangeError(
-          `timeoutMs must be a number up to maxTimeoutMs, which is ${config.maxTimeoutMs}, not ${String(timeoutMs)}.`,
+          `timeoutMs must be a number of at most ${config.maxTimeoutMs} (maxTimeoutMs), not ${String(timeoutMs)}.`,
         );
       }
       checkPayload(method, payload);
-      const methodBytes = methodNameBytes(method);
+      const methodBytes = encodeMethodName(method);
       const metadataBytes = this.#encodeMetadata(options.metadata);
       const size = this.#checkSize(
         method,
-        budgetBytes + methodBytes.length + metadataBytes.length + payload.length,
+        timeoutFieldBytes + methodBytes.length + metadataBytes.length + payload.length,
       );
       if (timeoutMs <= 0)
-        throw refused(method, "DEADLINE_EXCEEDED", `There was no time left to call "${method}".`);
+        throw createUnsentError(
+          method,
+          "DEADLINE_EXCEEDED",
+          `The deadline expired before "${method}" was called.`,
+        );
       const stream = this.#admit(method, size);
       const deadline = clock.now() + timeoutMs;
       const call = new OutboundCall(
@@ -223,39 +249,42 @@ export class ConnectionClient implements RpcClient {
       stream.start(call);
       return call;
     } catch (error) {
-      counters.callsRefused += 1;
+      counters.callsRejected += 1;
       throw error;
     }
   }
 
-  /** The stream for one more call. @throws {RpcError} if there is none, or a limit is reached. */
-  #admit(method: string, size: number): CallerStream {
+  /**
+   * Returns the stream for a new call. @throws {RpcError} if none is available or a limit is
+   * reached.
+   */
+  #admit(method: string, size: number): ClientStream {
     const { maxOutboundCalls, maxQueuedBytes } = this.#endpoint.config;
     const stream = this.#findStream();
     if (stream instanceof Error) {
-      throw refused(
+      throw createUnsentError(
         method,
         "UNAVAILABLE",
-        `"${method}" was not called on ${this.peer.name}. ${stream.message}`,
+        `Cannot call "${method}" on ${this.peer.name}. ${stream.message}`,
         stream,
       );
     }
     if (stream.pending >= maxOutboundCalls) {
-      const message = `"${method}" was not called: ${stream.pending} calls to ${this.peer.name} wait, and maxOutboundCalls is ${maxOutboundCalls}.`;
-      throw refused(method, "RESOURCE_EXHAUSTED", message);
+      const message = `Cannot call "${method}" on ${this.peer.name}: too many pending calls (maxOutboundCalls is ${maxOutboundCalls}). Retry later.`;
+      throw createUnsentError(method, "RESOURCE_EXHAUSTED", message);
     }
     if (this.#hasRoom(stream, size)) return stream;
-    const message = `"${method}" was not called: ${this.peer.name} takes no more now, and maxQueuedBytes, which is ${maxQueuedBytes}, wait.`;
-    throw refused(method, "RESOURCE_EXHAUSTED", message);
+    const message = `Cannot call "${method}" on ${this.peer.name}: the send queue is full (maxQueuedBytes is ${maxQueuedBytes}). Retry later.`;
+    throw createUnsentError(method, "RESOURCE_EXHAUSTED", message);
   }
 
-  /** The stream in use, or a new one, or why there is none. */
-  #findStream(): CallerStream | Error {
-    if (this.#drain !== null) return new Error("The client is closed; make another.");
-    if (this.#gone !== null) return new Error(this.#gone);
+  /** Returns the current stream, opening one if needed, or an error that explains why it cannot. */
+  #findStream(): ClientStream | Error {
+    if (this.#drain !== null) return new Error("The client is closed. Create a new one.");
+    if (this.#closeReason !== null) return new Error(this.#closeReason);
     if (this.#stream?.open) return this.#stream;
     try {
-      this.#stream = new CallerStream(
+      this.#stream = new ClientStream(
         this.#endpoint,
         this.connection.openStream(rpcProtocol),
         this.peer.name,
@@ -263,14 +292,15 @@ export class ConnectionClient implements RpcClient {
       );
       return this.#stream;
     } catch (cause) {
-      return new Error("The connection does not open a stream; connect again.", { cause });
+      return new Error("Failed to open a stream. Reconnect and retry.", { cause });
     }
   }
 
-  #hasRoom(stream: CallerStream, size: number): boolean {
-    // Making room may find out that the stream is lost; what is sent then would vanish.
+  #hasRoom(stream: ClientStream, size: number): boolean {
+    // `hasRoom` may write and discover that the stream is lost, which would drop the frame
+    // silently.
     const room = stream.hasRoom(size) && stream.open;
-    if (!room) this.#refusedForRoom = true;
+    if (!room) this.#needsDrain = true;
     return room;
   }
 
@@ -280,44 +310,58 @@ export class ConnectionClient implements RpcClient {
       : encodeMetadata(metadata, this.#endpoint.config.maxMetadataBytes);
   }
 
-  /** @returns the frame's size. @throws {RpcError} if it is over the limit. */
+  /**
+   * Returns the frame size.
+   * @throws {RpcError} if it exceeds `maxFrameBytes`.
+   */
   #checkSize(method: string, bodyBytes: number): number {
     const { maxFrameBytes } = this.#endpoint.config;
     const size = headerBytes + bodyBytes;
     if (size <= maxFrameBytes) return size;
-    const message = `The request for "${method}" takes ${size} bytes, and maxFrameBytes is ${maxFrameBytes}; send it as a bulk transfer.`;
-    throw refused(method, "RESOURCE_EXHAUSTED", message);
+    const message = `The request for "${method}" is too large: ${size} bytes, but maxFrameBytes is ${maxFrameBytes}. Use the shipping lane for large payloads.`;
+    throw createUnsentError(method, "RESOURCE_EXHAUSTED", message);
   }
 
   #onConnectionClosed(close: ConnectionClose): void {
-    const why = close.reason === "" ? "" : ` (${close.reason})`;
-    this.#gone = `The connection was closed by ${close.by}${why}; connect again.`;
-    this.#stream?.abandon(this.#gone);
+    const detail = close.reason === "" ? close.by : `${close.by}: ${close.reason}`;
+    this.#closeReason = `The connection was closed (${detail}). Reconnect to continue.`;
+    this.#stream?.abandon(this.#closeReason);
     this.#onClosed(this);
   }
 }
 
-/** When a `close` gives up waiting, on the endpoint's clock. @throws {RangeError} if the timeout is out of range. */
-export function closeDeadline(endpoint: Endpoint, options: CloseOptions): number {
+/**
+ * Returns the deadline of `close()` on the endpoint's clock.
+ * @throws {RangeError} if the timeout is out of range.
+ */
+export function getCloseDeadline(endpoint: Endpoint, options: CloseOptions): number {
   const { timeoutMs = endpoint.config.closeTimeoutMs } = options;
   if (!(timeoutMs >= 0 && timeoutMs <= 2_147_483_647)) {
     throw new RangeError(
-      `The timeoutMs of close must be a number from 0 to 2147483647, not ${String(timeoutMs)}.`,
+      `The timeoutMs of close() must be a number from 0 to 2147483647, not ${String(timeoutMs)}.`,
     );
   }
   return endpoint.clock.now() + timeoutMs;
 }
 
-/** The error of a call that never left. */
-function refused(method: string, status: RpcStatus, message: string, cause?: unknown): RpcError {
+/** Creates the error for a request that was never sent. */
+function createUnsentError(
+  method: string,
+  status: RpcStatus,
+  message: string,
+  cause?: unknown,
+): RpcError {
   return new RpcError(status, message, { outcome: "failed", method, cause });
 }
 
-/** For those whom no type checker helps: a string would arrive as so many zeros. */
+/**
+ * Protects JavaScript callers: a string payload would otherwise be sent as zero bytes of the same
+ * length.
+ */
 function checkPayload(method: string, payload: unknown): void {
   if (payload instanceof Uint8Array) return;
   throw new TypeError(
-    `"${method}" is sent a Uint8Array, not ${typeof payload}; encode it first, or define the method with a codec.`,
+    `The payload for "${method}" must be a Uint8Array, not ${typeof payload}. Encode it first, or define the method with a codec.`,
   );
 }
 
@@ -325,24 +369,24 @@ function encodeArgument(encode: () => Uint8Array, method: string): Uint8Array {
   try {
     return encode();
   } catch (cause) {
-    throw refused(
+    throw createUnsentError(
       method,
       "INVALID_ARGUMENT",
-      `What was given to "${method}" could not be encoded.`,
+      `Failed to encode the payload for "${method}".`,
       cause,
     );
   }
 }
 
-function decodeAnswer<Request, Response>(
+function decodeResponse<Request, Response>(
   method: Method<Request, Response>,
-  answer: Uint8Array,
+  response: Uint8Array,
 ): Response {
   try {
-    return method.response.decode(answer);
+    return method.response.decode(response);
   } catch (cause) {
-    const why = isRpcError(cause) ? ` ${cause.message}` : "";
-    throw new RpcError("INTERNAL", `The answer of "${method.name}" could not be decoded.${why}`, {
+    const detail = isRpcError(cause) ? ` ${cause.message}` : "";
+    throw new RpcError("INTERNAL", `Failed to decode the response of "${method.name}".${detail}`, {
       method: method.name,
       cause,
     });

@@ -1,12 +1,14 @@
-/** Turns values into bytes and back. Both functions may throw; the call then fails with a typed error. */
+/**
+ * Converts values to and from bytes. If either function throws, the call fails with an `RpcError`.
+ */
 export interface Codec<T> {
-  /** The result belongs to the caller and is not changed any more. */
+  /** The caller takes ownership of the result, so the codec must not modify it later. */
   encode(value: T): Uint8Array;
-  /** `bytes` may be a view of a larger buffer; a codec that keeps parts of it copies them. */
+  /** `bytes` may be a view of a larger buffer. Copy any part that the result retains. */
   decode(bytes: Uint8Array): T;
 }
 
-/** Hands bytes through, without a copy. */
+/** Passes bytes through without copying. */
 export const bytesCodec: Codec<Uint8Array> = Object.freeze({
   encode: (value: Uint8Array) => value,
   decode: (bytes: Uint8Array) => bytes,
@@ -15,13 +17,13 @@ export const bytesCodec: Codec<Uint8Array> = Object.freeze({
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Strings as UTF-8. Bytes that are not UTF-8 are refused. */
+/** Encodes strings as UTF-8. Decoding throws on invalid UTF-8. */
 export const textCodec: Codec<string> = Object.freeze({
   encode: (value: string) => encoder.encode(value),
   decode: (bytes: Uint8Array) => decoder.decode(bytes),
 });
 
-/** No value: encodes to nothing, and ignores what comes. */
+/** Encodes no value as an empty payload. Decoding ignores the payload. */
 export const voidCodec: Codec<void> = Object.freeze({
   encode: () => new Uint8Array(0),
   decode: () => undefined,

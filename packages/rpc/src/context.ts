@@ -1,21 +1,21 @@
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
 import type { RpcMetadata } from "./metadata.js";
 
-/** What a handler knows of the call that it answers. */
+/** Describes the call that a handler is serving. */
 export interface RpcContext {
-  /** Who calls, as the transport has proved it. */
+  /** The caller's identity, as authenticated by the transport. */
   readonly peer: PeerIdentity;
   readonly connection: Connection;
   readonly method: string;
-  /** What the caller sent beside the payload; empty if nothing. */
+  /** The caller's metadata. Empty if it sent none. */
   readonly metadata: RpcMetadata;
-  /** When the caller gives up, on the endpoint's clock, in milliseconds. */
+  /** The call's deadline, in milliseconds on the endpoint's clock. */
   readonly deadline: number;
   /**
-   * Aborts when nobody waits any more: the caller cancelled, the deadline passed, the connection is gone, or this side closes.
-   * Its reason is an `RpcError`. A handler that goes on costs its slot until it settles.
+   * Aborts with an `RpcError` when the caller cancels, the deadline expires, the connection is lost
+   * or the endpoint closes. A handler that ignores it counts against the limits until it settles.
    */
   readonly signal: AbortSignal;
-  /** What is left until the deadline, 0 at least: the `timeoutMs` for calls that this handler makes in turn. */
+  /** Returns the time until the deadline, or 0. Use it as the `timeoutMs` of nested calls. */
   remainingMs(): number;
 }

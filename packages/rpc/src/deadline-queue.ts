@@ -1,38 +1,37 @@
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 
-/** Something that ends at a point in time. The queue keeps its place in the entry itself, so that adding one allocates nothing. */
+/** An item with a deadline. It stores its own heap index, so adding it allocates nothing. */
 export interface DeadlineEntry {
-  /** On the queue's clock, in milliseconds. Not to be changed while queued. */
+  /** In milliseconds on the queue's clock. Must not change while the entry is queued. */
   readonly deadline: number;
-  /** Where the entry stands in the queue; -1 when it is not in it. Belongs to the queue. */
+  /** The entry's index in the heap, or -1 if it is not queued. Only the queue may write it. */
   heapIndex: number;
-  /** Called once when the deadline has passed; the entry is no longer queued then. Must not throw. */
+  /** Called once after the deadline, when the entry has been removed. Must not throw. */
   expire(): void;
 }
 
-/** The largest delay that every scheduler takes; a later deadline is reached in several steps. */
-const longestDelayMs = 2_147_483_647;
+/** The longest delay that every scheduler supports. Later deadlines take several timers. */
+const maxTimerDelayMs = 2_147_483_647;
 
 /**
- * All deadlines of one endpoint behind a single timer: a binary heap whose entries know their index, so that the common case,
- * removal of an answered call, costs a few comparisons and leaves nothing behind.
+ * Serves all deadlines of an endpoint with one timer. It is a binary heap whose entries know their
+ * index, so removing a completed call is cheap.
  *
- * The timer is not moved when its entry goes away; it then rings for nothing and is set again. So steady traffic with one timeout
- * sets a timer once per timeout, not once per call.
+ * Removing an entry does not reset the timer, which may therefore fire with nothing due. Steady
+ * traffic with a constant timeout sets one timer per timeout period instead of one per call.
  */
 export class DeadlineQueue {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #heap: DeadlineEntry[] = [];
   #timer: Timer | null = null;
-  #ringsAt = 0;
+  #firesAt = 0;
 
   constructor(clock: Clock, scheduler: Scheduler) {
     this.#clock = clock;
     this.#scheduler = scheduler;
   }
 
-  /** How many entries wait. */
   get size(): number {
     return this.#heap.length;
   }
@@ -43,7 +42,7 @@ export class DeadlineQueue {
     if (entry.heapIndex === 0) this.#arm(entry.deadline);
   }
 
-  /** Takes an entry out; does nothing if it is not in. */
+  /** Removes an entry. Does nothing if it is not queued. */
   remove(entry: DeadlineEntry): void {
     const index = entry.heapIndex;
     if (index < 0) return;
@@ -56,7 +55,10 @@ export class DeadlineQueue {
     else this.#siftDown(last, index);
   }
 
-  /** Cancels the timer if nothing waits, so that an idle endpoint does not keep the process alive. */
+  /**
+   * Cancels the timer if the queue is empty, so that an idle endpoint does not keep the process
+   * alive.
+   */
   release(): void {
     if (this.#heap.length > 0 || this.#timer === null) return;
     this.#timer.cancel();
@@ -65,16 +67,16 @@ export class DeadlineQueue {
 
   #arm(deadline: number): void {
     if (this.#timer !== null) {
-      if (this.#ringsAt <= deadline) return;
+      if (this.#firesAt <= deadline) return;
       this.#timer.cancel();
     }
     const now = this.#clock.now();
-    const delayMs = Math.min(longestDelayMs, Math.max(1, Math.ceil(deadline - now)));
-    this.#ringsAt = now + delayMs;
-    this.#timer = this.#scheduler.setTimer(delayMs, () => this.#ring());
+    const delayMs = Math.min(maxTimerDelayMs, Math.max(1, Math.ceil(deadline - now)));
+    this.#firesAt = now + delayMs;
+    this.#timer = this.#scheduler.setTimer(delayMs, () => this.#fire());
   }
 
-  #ring(): void {
+  #fire(): void {
     this.#timer = null;
     const now = this.#clock.now();
     for (

@@ -1,7 +1,10 @@
 import type { DeadlineEntry } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";
 
-/** Waits until something is done or a deadline passes, then finishes it. */
+/**
+ * Implements a graceful close: waits until the work is done or a deadline expires, then calls
+ * `finish`.
+ */
 export class Drain implements DeadlineEntry {
   readonly deadline: number;
   heapIndex = -1;
@@ -10,9 +13,12 @@ export class Drain implements DeadlineEntry {
   readonly #isDone: () => boolean;
   readonly #finish: () => void;
   #resolve: () => void = () => undefined;
-  #over = false;
+  #isFinished = false;
 
-  /** @param finish - called once, when `isDone` says so or `deadline` has passed; at once if either is so already. */
+  /**
+   * @param finish - Called once, when `isDone` returns true or `deadline` expires. May be called
+   *   synchronously.
+   */
   constructor(endpoint: Endpoint, deadline: number, isDone: () => boolean, finish: () => void) {
     this.#endpoint = endpoint;
     this.deadline = deadline;
@@ -26,14 +32,14 @@ export class Drain implements DeadlineEntry {
     else this.check();
   }
 
-  /** To be called whenever `isDone` may have become true. */
+  /** Call this whenever `isDone` may have become true. */
   check(): void {
-    if (!this.#over && this.#isDone()) this.expire();
+    if (!this.#isFinished && this.#isDone()) this.expire();
   }
 
   expire(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     this.#endpoint.deadlines.remove(this);
     this.#finish();
     this.#endpoint.deadlines.release();

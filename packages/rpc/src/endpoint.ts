@@ -3,7 +3,7 @@ import type { DeadlineQueue } from "./deadline-queue.js";
 import type { RpcConfig } from "./options.js";
 import type { RpcCounters } from "./stats.js";
 
-/** What all clients and all served streams of one `createRpc` share. */
+/** The state shared by all clients and server streams of one `createRpc()` call. */
 export interface Endpoint {
   readonly config: RpcConfig;
   readonly clock: Clock;

@@ -7,26 +7,26 @@ export interface ErrorBody {
   readonly details: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** Longer messages are cut. */
+/** Longer messages are truncated. */
 const maxMessageBytes = 4_096;
-/** Larger details are left out: an error is not the place for data. */
+/** Larger details are omitted. */
 const maxDetailsBytes = 16_384;
 const messageLengthBytes = 2;
 
-/** What an ERROR frame needs at most, so that one always fits. */
+/** The largest ERROR body. It fits within the smallest allowed `maxFrameBytes`. */
 export const maxErrorBodyBytes: number = messageLengthBytes + maxMessageBytes + maxDetailsBytes;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** @param onDetailsLost - hears why the details were left out, if they were. */
+/** @param onDetailsLost - Called with the reason if the details are omitted. */
 export function encodeErrorBody(
   body: ErrorBody,
   onDetailsLost: (reason: unknown) => void,
 ): Uint8Array {
   const details = encodeDetails(body.details, onDetailsLost);
   const text = new Uint8Array(Math.min(maxMessageBytes, 3 * body.message.length));
-  // Stops before a character that does not fit, so what is cut is still UTF-8.
+  // `encodeInto` writes only whole characters, so the truncated message is valid UTF-8.
   const { written } = encoder.encodeInto(body.message, text);
   const bytes = new Uint8Array(messageLengthBytes + written + details.length);
   new DataView(bytes.buffer).setUint16(0, written, true);
@@ -35,7 +35,10 @@ export function encodeErrorBody(
   return bytes;
 }
 
-/** @returns null if the body is cut short. Details that cannot be read are left out: the status matters more. */
+/**
+ * Returns null if the body is truncated. Invalid details are dropped, so that the caller still gets
+ * the status.
+ */
 export function decodeErrorBody(bytes: Uint8Array, start: number, end: number): ErrorBody | null {
   if (end - start < messageLengthBytes) return null;
   const messageStart = start + messageLengthBytes;
@@ -55,7 +58,7 @@ function encodeDetails(
   try {
     const encoded = encodeCbor(details);
     if (encoded.length <= maxDetailsBytes) return encoded;
-    onDetailsLost(`The details take ${encoded.length} bytes; at most ${maxDetailsBytes} are sent.`);
+    onDetailsLost(`The details are ${encoded.length} bytes, but the limit is ${maxDetailsBytes}.`);
   } catch (error) {
     onDetailsLost(error);
   }

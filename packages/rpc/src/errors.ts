@@ -1,35 +1,42 @@
 import type { CodedError, Outcome } from "@octopii/interfaces";
 import type { RpcStatus } from "./status.js";
 
-/** The code of an {@link RpcError}: its status behind a prefix that no other package uses. */
+/** The code of an {@link RpcError}: its status with the prefix `OCTOPII_RPC_`. */
 export type RpcErrorCode = `OCTOPII_RPC_${RpcStatus}`;
 
 /** Options of {@link RpcError}. */
 export interface RpcErrorOptions {
   /**
-   * Whether the work may have been done all the same. Default `unknown`, the safe answer. A handler that knows it did nothing
-   * says `failed`, and the caller may then repeat the call whatever the method does.
+   * Whether the call may have had an effect. A handler that had none can set `failed`, which lets
+   * the caller retry even if the method is not idempotent. Default: `unknown`.
    */
   readonly outcome?: Outcome;
-  /** Facts for programs. They travel as CBOR, so: plain objects, arrays, strings, numbers, bytes. At most 16 KiB encoded. */
+  /**
+   * Machine-readable details, sent to the caller as at most 16 KiB of CBOR. Use plain objects,
+   * arrays, strings, numbers and bytes.
+   */
   readonly details?: Readonly<Record<string, unknown>>;
-  /** What led to this error. Stays on this side. */
+  /** The underlying error. It is not sent to the peer. */
   readonly cause?: unknown;
-  /** The method whose call failed so. Calls set it; handlers leave it out. */
+  /** The method whose call failed. The client sets it; handlers should not. */
   readonly method?: string;
 }
 
 /**
- * Why a call failed. Handlers throw it to give their caller a status; calls reject with it. Test it with {@link isRpcError}.
+ * The error of a failed call. Handlers throw it to return a status, and calls reject with it. Use
+ * {@link isRpcError} to test for it.
  */
 export class RpcError extends Error implements CodedError {
-  /** gRPC's name for the condition. */
+  /** The gRPC status name. */
   readonly status: RpcStatus;
   readonly code: RpcErrorCode;
-  /** `failed`: the handler did not run, or said that it did nothing. `unknown`: it may have run. */
+  /**
+   * `failed`: the handler did not run, or reported that it had no effect. `unknown`: it may have
+   * had one.
+   */
   readonly outcome: Outcome;
   readonly details?: Readonly<Record<string, unknown>>;
-  /** The method of the call that failed; null on an error that did not come from a call. */
+  /** The method whose call failed, or null if the error did not come from a call. */
   readonly method: string | null;
 
   constructor(status: RpcStatus, message: string, options: RpcErrorOptions = {}) {
@@ -44,8 +51,8 @@ export class RpcError extends Error implements CodedError {
 }
 
 /**
- * Whether `error` is an {@link RpcError}, by its shape, so that it holds across copies of this package.
- * @param code - also asks for this code.
+ * Tests for an {@link RpcError} by its shape, so it works across package copies.
+ * @param code - If given, the error must also have this code.
  */
 export function isRpcError(error: unknown, code?: RpcErrorCode): error is RpcError {
   if (!(error instanceof Error)) return false;

@@ -1,12 +1,13 @@
 import { FrameReader, readU32 } from "@octopii/common";
 import { formatVersion, headerBytes, readUint16, rpcStreamCodes } from "./frame-format.js";
 
-/** Takes the frames that a {@link FrameDecoder} finds. */
+/** Receives the frames of a {@link FrameDecoder}. */
 export interface FrameSink {
   /**
-   * One frame. Its body is `bytes[start, end)`; the sink may keep views of it for good. Must not throw.
-   * @param extra - the header's type-dependent number.
-   * @returns null, or what is wrong with the frame; the decoder then stops for good.
+   * Handles a frame whose body is `bytes[start, end)`. The sink may retain views of it. Must not
+   * throw.
+   * @param extra - The header's type-specific field.
+   * @returns null, or a problem, which stops the decoder permanently.
    */
   onFrame(
     type: number,
@@ -19,11 +20,11 @@ export interface FrameSink {
   ): FrameProblem | null;
 }
 
-/** Why a stream cannot go on. */
+/** A protocol violation that aborts the stream. */
 export interface FrameProblem {
   /** One of `rpcStreamCodes`. */
   readonly code: number;
-  /** One sentence for the log. */
+  /** A description for logs and errors. */
   readonly reason: string;
 }
 
@@ -43,7 +44,7 @@ export class FrameDecoder {
   }
 
   /** The bytes received of an incomplete frame. */
-  get carriedBytes(): number {
+  get bufferedBytes(): number {
     return this.#reader.bufferedBytes;
   }
 
@@ -65,7 +66,7 @@ export class FrameDecoder {
       const reason = `A frame of ${length} bytes is shorter than its header of ${headerBytes}.`;
       return { code: rpcStreamCodes.malformedFrame, reason };
     }
-    const reason = `A frame of ${length} bytes is over the limit of ${this.#reader.maxFrameBytes}. Set the same maxFrameBytes on both ends.`;
+    const reason = `A frame of ${length} bytes exceeds the limit of ${this.#reader.maxFrameBytes}. Set the same maxFrameBytes on both ends.`;
     return { code: rpcStreamCodes.frameTooLarge, reason };
   }
 
@@ -73,7 +74,7 @@ export class FrameDecoder {
     const kind = bytes[start] ?? 0;
     const version = kind >> 4;
     if (version !== formatVersion) {
-      const reason = `A frame has format version ${version}; this side knows only ${formatVersion}. Upgrade it.`;
+      const reason = `Unsupported frame format version ${version}; expected ${formatVersion}. Upgrade the older endpoint.`;
       this.#problem = { code: rpcStreamCodes.unsupportedVersion, reason };
       return;
     }

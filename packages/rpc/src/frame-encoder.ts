@@ -1,44 +1,48 @@
 import {
-  budgetBytes,
   formatVersion,
   frameFlags,
   frameTypes,
   headerBytes,
   lengthBytes,
   noBytes,
+  timeoutFieldBytes,
 } from "./frame-format.js";
 
-/** How far a frame has come. */
+/**
+ * A frame's state in the writer. `started`: the prefix is written, but the large payload is not.
+ */
 export type FrameState = "idle" | "queued" | "started" | "written" | "dropped";
 
 /**
- * A frame to send. Calls are their own frames, so that sending one allocates nothing more; the encoder reads these fields when the
- * frame's turn comes, not before.
+ * A frame to send. Call objects implement this interface to avoid an allocation per call. The
+ * encoder reads the fields when it writes the frame, not when it is queued.
  */
 export interface OutgoingFrame {
   readonly frameType: number;
   readonly flags: number;
-  /** The header's type-dependent number, for types without a method name. */
+  /** The header's type-specific field, for frames without a method name. */
   readonly extra: number;
   readonly callId: number;
-  /** When the caller gives up, for REQUEST; it travels as the time that is left. */
+  /** REQUEST only: the caller's deadline, which is encoded as the remaining time. */
   readonly deadline: number;
-  /** The method name, for REQUEST and ONE_WAY; else empty. */
+  /** The method name for REQUEST and ONE_WAY; otherwise empty. */
   readonly methodBytes: Uint8Array;
-  /** The encoded metadata block with its length, if the frame is flagged so; else empty. */
+  /** The encoded metadata block including its length, or empty if there is none. */
   readonly metadataBytes: Uint8Array;
   readonly payload: Uint8Array;
-  /** Belongs to the writer. */
+  /** Only the writer may change it. */
   frameState: FrameState;
 }
 
-/** The bytes of a frame before its payload. */
-export function prefixSize(frame: OutgoingFrame): number {
-  const budget = frame.frameType === frameTypes.request ? budgetBytes : 0;
-  return lengthBytes + headerBytes + budget + frame.methodBytes.length + frame.metadataBytes.length;
+/** Returns the size of a frame without its payload. */
+export function getPrefixSize(frame: OutgoingFrame): number {
+  const timeoutBytes = frame.frameType === frameTypes.request ? timeoutFieldBytes : 0;
+  return (
+    lengthBytes + headerBytes + timeoutBytes + frame.methodBytes.length + frame.metadataBytes.length
+  );
 }
 
-/** Writes everything of a frame before its payload. @returns where the payload goes. */
+/** Encodes a frame without its payload, and returns the payload's offset. */
 export function encodePrefix(
   frame: OutgoingFrame,
   target: Uint8Array,
@@ -46,7 +50,7 @@ export function encodePrefix(
   offset: number,
   now: number,
 ): number {
-  const size = prefixSize(frame);
+  const size = getPrefixSize(frame);
   const { methodBytes, metadataBytes } = frame;
   view.setUint32(offset, size - lengthBytes + frame.payload.length, true);
   target[offset + 4] = (formatVersion << 4) | frame.frameType;
@@ -56,7 +60,7 @@ export function encodePrefix(
   let at = offset + lengthBytes + headerBytes;
   if (frame.frameType === frameTypes.request) {
     view.setUint32(at, Math.min(0xffff_ffff, Math.max(0, Math.ceil(frame.deadline - now))), true);
-    at += budgetBytes;
+    at += timeoutFieldBytes;
   }
   target.set(methodBytes, at);
   at += methodBytes.length;
@@ -64,7 +68,7 @@ export function encodePrefix(
   return offset + size;
 }
 
-/** A frame that is not a call of its own: ERROR for a refused request, CANCEL, ONE_WAY. */
+/** A frame without a call object: CANCEL, ONE_WAY, or the ERROR for a rejected request. */
 export class PlainFrame implements OutgoingFrame {
   readonly frameType: number;
   readonly flags: number;
@@ -87,7 +91,7 @@ export class PlainFrame implements OutgoingFrame {
   }
 }
 
-/** What {@link PlainFrame} is made from; numbers default to 0 and bytes to none. */
+/** The fields of a {@link PlainFrame}. Numbers default to 0, and bytes to empty. */
 export interface PlainFrameFields {
   readonly frameType: number;
   readonly flags?: number;

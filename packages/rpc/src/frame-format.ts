@@ -1,39 +1,39 @@
 /*
- * A frame, numbers little-endian:
+ * Frame layout. Integers are little-endian.
  *
- *   0  u32  bytes that follow this field, 8 at least
- *   4  u8   format version in the high four bits, frame type in the low four
+ *   0  u32  length of the rest of the frame, at least 8
+ *   4  u8   format version (high four bits) and frame type (low four bits)
  *   5  u8   flags
- *   6  u16  REQUEST, ONE_WAY: length of the method name. ERROR: gRPC status number. CANCEL: why. RESPONSE: 0
- *   8  u32  call id, chosen by the caller, unique among its calls in flight on this stream; 0 in ONE_WAY
- *  12       REQUEST:  u32 milliseconds that are left, method name, metadata block if flagged, payload
+ *   6  u16  REQUEST, ONE_WAY: method name length. ERROR: gRPC status. CANCEL: reason. RESPONSE: 0
+ *   8  u32  call ID, unique among the caller's pending calls on this stream; 0 in ONE_WAY
+ *  12       REQUEST:  u32 remaining milliseconds, method name, metadata block if flagged, payload
  *           ONE_WAY:  method name, metadata block if flagged, payload
  *           RESPONSE: payload
- *           ERROR:    u16 message length, message (UTF-8), details (a CBOR map, or nothing)
- *           CANCEL:   nothing
+ *           ERROR:    u16 message length, message (UTF-8), details (an optional CBOR map)
+ *           CANCEL:   empty
  *
- * A metadata block is a u16 with the bytes that follow, then entries: u8 key length, key, u16 value length, value (UTF-8).
+ * A metadata block is a u16 length followed by entries: u8 key length, key, u16 value length and
+ * value, in UTF-8.
  *
- * Types 6 to 15 are kept for streaming calls and for going away; a receiver skips and counts those it does not know. A request
- * with a flag that the receiver does not know is answered UNIMPLEMENTED. So later versions can add to version 1 without breaking it.
+ * Types 6 to 15 are reserved for streaming calls and graceful shutdown. A receiver skips and counts
+ * frames of unknown types, and responds with UNIMPLEMENTED to a request with an unknown flag. Later
+ * releases can therefore extend version 1 compatibly.
  */
 
-/** The name that streams of this package carry. The number is the version of the framing as a whole. */
+/** The protocol name of RPC streams, including the framing version. */
 export const rpcProtocol = "octopii/rpc/1";
 
-/**
- * The codes with which this package resets a stream, on the wire since version 1.
- */
+/** The codes used to reset an RPC stream. They are part of the wire format. */
 export const rpcStreamCodes: Readonly<{
-  /** Nothing is wrong: the side that resets has closed. */
+  /** No error: the endpoint has closed. */
   closed: 0;
-  /** A frame broke the format. */
+  /** A frame was malformed. */
   malformedFrame: 1;
-  /** A frame was longer than the receiver takes. */
+  /** A frame exceeded the receiver's `maxFrameBytes`. */
   frameTooLarge: 2;
-  /** A frame carried a format version that the receiver does not know. */
+  /** A frame had an unknown format version. */
   unsupportedVersion: 3;
-  /** The connection already has as many streams of this protocol as the receiver takes. */
+  /** The connection has reached the receiver's `maxInboundStreams`. */
   tooManyStreams: 4;
 }> = Object.freeze({
   closed: 0,
@@ -57,7 +57,7 @@ export const frameTypes: Readonly<{ request: 1; oneWay: 2; response: 3; error: 4
 export const frameFlags: Readonly<{ metadata: 1; notExecuted: 2 }> = Object.freeze({
   /** REQUEST, ONE_WAY: a metadata block follows the method name. */
   metadata: 1,
-  /** ERROR: the handler did not run, or said that it did nothing. */
+  /** ERROR: the handler did not run, or reported that it had no effect. */
   notExecuted: 2,
 });
 
@@ -67,12 +67,12 @@ export const cancelReasons: Readonly<{ caller: 0; deadline: 1; closed: 2 }> = Ob
   closed: 2,
 });
 
-/** The length field. */
+/** The size of the length field. */
 export const lengthBytes = 4;
-/** What every frame has after its length field. */
+/** The size of the header after the length field. */
 export const headerBytes = 8;
-/** The time budget of a REQUEST. */
-export const budgetBytes = 4;
+/** The size of a REQUEST's remaining-time field. */
+export const timeoutFieldBytes = 4;
 
 export const noBytes: Uint8Array = new Uint8Array(0);
 

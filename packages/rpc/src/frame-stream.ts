@@ -6,26 +6,27 @@ import type { OutgoingFrame } from "./frame-encoder.js";
 import { rpcStreamCodes } from "./frame-format.js";
 import { FrameWriter, type FrameWriterOwner } from "./frame-writer.js";
 
-/** Hears from a {@link FrameStream}. */
+/** Callbacks of a {@link FrameStream}. */
 export interface FrameStreamOwner extends FrameSink {
-  /** The peer will send nothing more. */
+  /** Called when the peer has ended its sending side. */
   onPeerEnded(): void;
-  /** Everything queued has left. */
+  /** Called when the write queue becomes empty. */
   onFlushed(): void;
-  /** The stream is gone, for the reason given; called once, and nothing is called after it. */
+  /** Called once when the stream is closed or lost. No callback follows it. */
   onLost(reason: string): void;
 }
 
 /** Options of {@link FrameStream}. */
 export interface FrameStreamOptions {
   /**
-   * Reading stops while this much waits to be written: so that a peer that sends requests and does not take the answers is slowed
-   * down. Infinity for the side that reads answers; if both sides stopped, neither would go on.
+   * Reading pauses while this many bytes are queued for writing. This applies back-pressure to a
+   * peer that sends requests without reading the responses. Clients pass Infinity, because pausing
+   * on both sides would deadlock.
    */
   readonly readWhileBelowBytes: number;
 }
 
-/** One stream of this protocol: bytes in, frames out, and the other way. */
+/** Reads and writes RPC frames on one stream. */
 export class FrameStream implements FrameWriterOwner {
   readonly #stream: Stream;
   readonly #endpoint: Endpoint;
@@ -52,20 +53,20 @@ export class FrameStream implements FrameWriterOwner {
     this.#writer = new FrameWriter(stream, endpoint, this);
     endpoint.counters.openStreams += 1;
     stream.onReadable = () => this.read();
-    stream.onDrain = () => this.#drained();
-    stream.onClose = (close) => this.#lose(describeClose(close));
+    stream.onDrain = () => this.#onDrain();
+    stream.onClose = (close) => this.#markLost(describeClose(close));
   }
 
   get open(): boolean {
     return this.#open;
   }
 
-  /** How much waits to be written. */
+  /** The bytes queued for writing. */
   get queuedBytes(): number {
     return this.#writer.queuedBytes;
   }
 
-  /** Whether nothing does. */
+  /** Whether the write queue is empty. */
   get idle(): boolean {
     return this.#writer.queuedBytes === 0;
   }
@@ -78,17 +79,19 @@ export class FrameStream implements FrameWriterOwner {
     if (this.#open && !this.#ending) this.#writer.send(frame);
   }
 
-  /** Writes what waits now, and not at the end of the turn. */
+  /** Writes the queued frames now instead of at the end of the event loop turn. */
   flush(): void {
     this.#writer.flush();
   }
 
-  /** Takes a frame back. @returns whether it will never be sent. */
+  /** Removes a frame from the queue. Returns true if none of it will be sent. */
   drop(frame: OutgoingFrame): boolean {
     return this.#writer.drop(frame);
   }
 
-  /** Reads what is there. Needed once by hand, for bytes that came before the callbacks were set. */
+  /**
+   * Reads all available bytes. Call it once for bytes that arrived before the callbacks were set.
+   */
   read(): void {
     if (this.#reading) return;
     this.#reading = true;
@@ -97,7 +100,7 @@ export class FrameStream implements FrameWriterOwner {
       if (bytes === null) break;
       this.#endpoint.counters.bytesReceived += bytes.length;
       const problem = this.#decoder.push(bytes);
-      if (problem !== null) this.#malformed(problem);
+      if (problem !== null) this.#abortMalformed(problem);
     }
     this.#reading = false;
     if (this.#open && this.#stream.ended && !this.#peerEnded) this.#endOfInput();
@@ -106,25 +109,26 @@ export class FrameStream implements FrameWriterOwner {
       this.abort(rpcStreamCodes.closed, describeClose({ error: { by: "reset", code: resetCode } }));
   }
 
-  /** Ends our direction once everything queued has left. */
+  /** Ends the sending side once the write queue is empty. */
   end(): void {
     if (!this.#open || this.#ending) return;
     this.#ending = true;
     if (this.idle) this.#stream.end();
   }
 
-  /** Ends our direction as {@link end} does, and asks the peer to send no more. */
+  /** Like {@link end}, but also stops the receiving side. */
   finish(): void {
     this.end();
-    if (this.#open && !this.#peerEnded) attempt(() => this.#stream.stop(rpcStreamCodes.closed));
+    if (this.#open && !this.#peerEnded)
+      ignoreErrors(() => this.#stream.stop(rpcStreamCodes.closed));
   }
 
-  /** Gives both directions up at once. */
+  /** Aborts both directions immediately. */
   abort(code: number, reason: string): void {
     if (!this.#open) return;
-    this.#lose(reason);
-    attempt(() => this.#stream.reset(code));
-    attempt(() => this.#stream.stop(code));
+    this.#markLost(reason);
+    ignoreErrors(() => this.#stream.reset(code));
+    ignoreErrors(() => this.#stream.stop(code));
   }
 
   onFlushed(): void {
@@ -135,34 +139,34 @@ export class FrameStream implements FrameWriterOwner {
 
   onWriteFailed(error: unknown): void {
     const reason = getErrorMessage(error);
-    this.abort(rpcStreamCodes.closed, `The stream did not take bytes: ${reason}`);
+    this.abort(rpcStreamCodes.closed, `Failed to write to the stream: ${reason}`);
   }
 
-  #drained(): void {
+  #onDrain(): void {
     this.#writer.onDrain();
     this.read();
   }
 
   #endOfInput(): void {
     this.#peerEnded = true;
-    if (this.#decoder.carriedBytes > 0) {
-      this.#malformed({
+    if (this.#decoder.bufferedBytes > 0) {
+      this.#abortMalformed({
         code: rpcStreamCodes.malformedFrame,
-        reason: "The stream ended within a frame.",
+        reason: "The stream ended in the middle of a frame.",
       });
     } else this.#owner.onPeerEnded();
   }
 
-  #malformed(problem: FrameProblem): void {
+  #abortMalformed(problem: FrameProblem): void {
     this.#endpoint.counters.malformedStreams += 1;
     this.#endpoint.logger?.warn(
-      { code: problem.code, protocol: this.#stream.protocol },
-      problem.reason,
+      { code: problem.code, protocol: this.#stream.protocol, reason: problem.reason },
+      "RPC stream reset after a protocol violation",
     );
     this.abort(problem.code, problem.reason);
   }
 
-  #lose(reason: string): void {
+  #markLost(reason: string): void {
     if (!this.#open) return;
     this.#open = false;
     this.#stream.onReadable = null;
@@ -175,8 +179,11 @@ export class FrameStream implements FrameWriterOwner {
   }
 }
 
-/** For giving up: a transport may refuse on a stream that is over already, and that is just as well. */
-export function attempt(action: () => void): void {
+/**
+ * Runs a teardown action and ignores errors, because a transport may throw if the stream is already
+ * closed.
+ */
+export function ignoreErrors(action: () => void): void {
   try {
     action();
   } catch {
@@ -188,8 +195,8 @@ function describeClose(close: StreamClose): string {
   if (close.error === null) return "The stream has ended.";
   const { by, code } = close.error;
   if (by === "connection") return "The connection was closed.";
-  if (by === "local") return "The stream was closed on this side.";
+  if (by === "local") return "The stream was closed locally.";
   return code === rpcStreamCodes.closed
-    ? "The peer has closed."
-    : `The peer gave the stream up with code ${code}.`;
+    ? "The peer closed the stream."
+    : `The peer aborted the stream with code ${code}.`;
 }

@@ -1,25 +1,31 @@
 import type { Stream } from "@octopii/interfaces";
 import type { Endpoint } from "./endpoint.js";
-import { encodePrefix, type OutgoingFrame, prefixSize } from "./frame-encoder.js";
+import { encodePrefix, getPrefixSize, type OutgoingFrame } from "./frame-encoder.js";
 
-/** Frames are copied into one buffer up to this size, so that back-pressure is noticed in time. */
+/**
+ * Frames are batched into one buffer up to this size, so that back-pressure takes effect promptly.
+ */
 const maxBatchBytes = 262_144;
-/** Payloads from this size on are handed to the stream as they are: the copy would cost more than the write it saves. */
+/**
+ * Payloads of at least this size are written without copying, because the copy would cost more than
+ * an extra write.
+ */
 const largePayloadBytes = 16_384;
-/** Dropped frames are swept out of a queue that does not move once there are this many, and more than live ones. */
-const sweepAt = 64;
+/** The queue is compacted once dropped frames exceed both this number and the live frames. */
+const compactionThreshold = 64;
 
-/** Hears from a {@link FrameWriter}. */
+/** Callbacks of a {@link FrameWriter}. */
 export interface FrameWriterOwner {
-  /** Nothing waits any more. */
+  /** Called when the write queue becomes empty. */
   onFlushed(): void;
-  /** The stream refused to take bytes; it is of no use any more. */
+  /** Called when `Stream.write` throws. The stream is unusable afterwards. */
   onWriteFailed(error: unknown): void;
 }
 
 /**
- * Gathers the frames of one event-loop turn and gives them to the stream in one write. Frames are encoded when they leave, so one
- * that was dropped before costs nothing, a time budget is that of the moment, and what was never sent is known never to have been.
+ * Batches the frames of one event loop turn into one write. Frames are encoded only when they are
+ * written. A dropped frame therefore costs nothing, a request carries its current remaining time,
+ * and the client knows exactly which requests were never sent.
  */
 export class FrameWriter {
   readonly #stream: Stream;
@@ -50,12 +56,12 @@ export class FrameWriter {
     return this.#queuedBytes;
   }
 
-  /** Whether `bytes` more may be queued. Makes room first where the stream still takes something. */
+  /** Returns whether `bytes` more fit in the queue. Flushes first if they do not. */
   hasRoom(bytes: number): boolean {
-    const most = this.#endpoint.config.maxQueuedBytes;
-    if (this.#queuedBytes + bytes <= most) return true;
+    const { maxQueuedBytes } = this.#endpoint.config;
+    if (this.#queuedBytes + bytes <= maxQueuedBytes) return true;
     this.flush();
-    return this.#queuedBytes + bytes <= most;
+    return this.#queuedBytes + bytes <= maxQueuedBytes;
   }
 
   /** Queues a frame for this turn's write. */
@@ -63,20 +69,23 @@ export class FrameWriter {
     if (this.#closed) return;
     frame.frameState = "queued";
     this.#queue.push(frame);
-    this.#account(prefixSize(frame) + frame.payload.length);
+    this.#addQueuedBytes(getPrefixSize(frame) + frame.payload.length);
     if (this.#scheduled || this.#blocked) return;
     this.#scheduled = true;
     this.#endpoint.scheduler.nextTurn(this.#flushLater);
   }
 
-  /** Takes a frame back. @returns whether it will never be sent; false if some of it has left already. */
+  /** Removes a frame from the queue. Returns false if any of it was already written. */
   drop(frame: OutgoingFrame): boolean {
     if (frame.frameState === "idle") return true;
     if (frame.frameState !== "queued") return frame.frameState === "dropped";
     frame.frameState = "dropped";
-    this.#account(-prefixSize(frame) - frame.payload.length);
+    this.#addQueuedBytes(-getPrefixSize(frame) - frame.payload.length);
     this.#dropped += 1;
-    if (this.#dropped > sweepAt && this.#dropped * 2 > this.#queue.length - this.#head) {
+    if (
+      this.#dropped > compactionThreshold &&
+      this.#dropped * 2 > this.#queue.length - this.#head
+    ) {
       this.#queue = this.#queue.slice(this.#head).filter((other) => other.frameState !== "dropped");
       this.#head = 0;
       this.#dropped = 0;
@@ -84,7 +93,7 @@ export class FrameWriter {
     return true;
   }
 
-  /** Writes what waits, as far as the stream takes it. */
+  /** Writes queued frames until the stream applies back-pressure. */
   flush(): void {
     if (this.#closed || this.#blocked || this.#queuedBytes === 0) return;
     try {
@@ -96,16 +105,15 @@ export class FrameWriter {
     if (this.#queuedBytes === 0) this.#owner.onFlushed();
   }
 
-  /** The stream has room again. */
   onDrain(): void {
     this.#blocked = false;
     this.flush();
   }
 
-  /** Forgets everything that waits. */
+  /** Discards all queued frames. */
   close(): void {
     this.#closed = true;
-    this.#account(-this.#queuedBytes);
+    this.#addQueuedBytes(-this.#queuedBytes);
     this.#queue = [];
     this.#head = 0;
     this.#unfinished = null;
@@ -123,12 +131,12 @@ export class FrameWriter {
     const { size, to, large } = this.#gather(from);
     if (size > 0) {
       this.#write(this.#encode(from, to, size));
-      this.#settle(from, to, large);
+      this.#markWritten(from, to, large);
     }
     this.#advance(to);
   }
 
-  /** Chooses the frames of one write: as many as fit, up to the first large payload. */
+  /** Selects the frames of one write: as many as fit, up to the first large payload. */
   #gather(from: number): {
     readonly size: number;
     readonly to: number;
@@ -140,7 +148,7 @@ export class FrameWriter {
       const frame = this.#queue[to];
       to += 1;
       if (frame === undefined || frame.frameState !== "queued") continue;
-      size += prefixSize(frame);
+      size += getPrefixSize(frame);
       if (frame.payload.length >= largePayloadBytes) return { size, to, large: frame };
       size += frame.payload.length;
     }
@@ -163,7 +171,7 @@ export class FrameWriter {
     return target;
   }
 
-  #settle(from: number, to: number, large: OutgoingFrame | null): void {
+  #markWritten(from: number, to: number, large: OutgoingFrame | null): void {
     for (let index = from; index < to; index++) {
       const frame = this.#queue[index];
       if (frame === undefined || frame.frameState !== "queued") continue;
@@ -173,7 +181,7 @@ export class FrameWriter {
     this.#unfinished = large;
   }
 
-  /** Gives up the queue's places before `to`, without moving the rest each time. */
+  /** Advances the head of the queue to `to`, compacting the array only occasionally. */
   #advance(to: number): void {
     if (to === this.#queue.length) {
       this.#queue = [];
@@ -192,10 +200,10 @@ export class FrameWriter {
     const { counters } = this.#endpoint;
     counters.writes += 1;
     counters.bytesSent += bytes.length;
-    this.#account(-bytes.length);
+    this.#addQueuedBytes(-bytes.length);
   }
 
-  #account(bytes: number): void {
+  #addQueuedBytes(bytes: number): void {
     this.#queuedBytes += bytes;
     this.#endpoint.counters.queuedBytes += bytes;
   }

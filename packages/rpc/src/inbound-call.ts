@@ -9,21 +9,21 @@ import type { RpcMetadata } from "./metadata.js";
 import type { RequestBody } from "./request-body.js";
 import { isThenable } from "./thenable.js";
 
-/** Hears from an {@link InboundCall}. */
+/** Callbacks of an {@link InboundCall}. */
 export interface InboundCallOwner {
   readonly endpoint: Endpoint;
   readonly connection: Connection;
-  /** The handler gave bytes. Called once, unless the handler failed. */
+  /** Called once if the handler succeeds. */
   onResult(call: InboundCall, result: Uint8Array): void;
-  /** The handler failed. */
+  /** Called once if the handler fails. */
   onFailure(call: InboundCall, error: unknown): void;
-  /** The deadline passed while the handler ran. */
+  /** Called if the deadline expires while the handler is running. */
   onExpired(call: InboundCall): void;
 }
 
 /**
- * One handler that runs, for a request or a one-way message. It is also the frame of its own answer and its own entry in the
- * deadline queue.
+ * A running handler for a request or one-way message. It also serves as its response frame and its
+ * deadline queue entry.
  */
 export class InboundCall implements OutgoingFrame, DeadlineEntry {
   frameType: number = frameTypes.response;
@@ -41,10 +41,12 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
   readonly method: string;
   readonly metadata: RpcMetadata;
   readonly owner: InboundCallOwner;
-  /** What the call holds of its connection's limit on payload bytes. */
+  /** The bytes counted against the connection's `maxInboundBytes`. */
   readonly heldBytes: number;
-  /** The caller has been answered, or does not wait any more; what the handler gives is dropped. */
-  over = false;
+  /**
+   * Whether the call was cancelled, timed out or closed. The handler's result is then discarded.
+   */
+  isAborted = false;
   #controller: AbortController | null = null;
   #abortReason: RpcError | null = null;
 
@@ -64,7 +66,7 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
     this.heldBytes = body.payload.length;
   }
 
-  /** Most handlers never ask for their signal, so it is made when they do. */
+  /** Created lazily, because most handlers never use it. */
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();
@@ -73,9 +75,9 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
     return this.#controller.signal;
   }
 
-  /** Tells the handler that nobody waits any more. */
+  /** Aborts the handler's signal. */
   abort(reason: RpcError): void {
-    this.over = true;
+    this.isAborted = true;
     this.#abortReason = reason;
     this.#controller?.abort(reason);
   }
@@ -84,7 +86,7 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
     this.owner.onExpired(this);
   }
 
-  /** Runs the handler; its result comes to the owner, at once or later. */
+  /** Runs the handler and reports its result to the owner, possibly synchronously. */
   run(handler: (payload: Uint8Array, context: RpcContext) => unknown, payload: Uint8Array): void {
     let result: unknown;
     try {
@@ -108,13 +110,13 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
       this.owner.onFailure(
         this,
         new TypeError(
-          `The handler of "${this.method}" must answer with a Uint8Array, not ${typeof result}.`,
+          `The handler of "${this.method}" must return a Uint8Array, not ${typeof result}.`,
         ),
       );
   }
 }
 
-/** The side of a call that its handler sees. */
+/** The handler's view of an {@link InboundCall}. */
 class CallContext implements RpcContext {
   readonly #call: InboundCall;
 

@@ -1,6 +1,6 @@
 /**
- * Calls over any Octopii transport: requests with deadlines and cancellation that reach the other side, one-way messages, typed
- * errors with gRPC's status codes, and a limit on everything.
+ * RPC over any Octopii transport, with deadlines, cancellation, one-way messages, gRPC status codes
+ * and bounded resource use.
  *
  * @packageDocumentation
  */
@@ -20,6 +20,6 @@ export {
 } from "./method.js";
 export { type RpcConfig, type RpcOptions, resolveRpcOptions, rpcDefaults } from "./options.js";
 export { createRouter, type OneWayHandler, type RpcHandler, type RpcRouter } from "./router.js";
-export { createRpc, type Rpc, type RpcPorts } from "./rpc.js";
+export { createRpc, type Rpc, type RpcDependencies } from "./rpc.js";
 export type { RpcStats } from "./stats.js";
 export { type RpcStatus, rpcStatusNumbers } from "./status.js";

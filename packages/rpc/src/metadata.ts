@@ -1,6 +1,6 @@
 import { noBytes, readUint16 } from "./frame-format.js";
 
-/** Small facts that travel beside a call's payload, such as a trace id. Keys: 1 to 255 bytes of UTF-8; values: any string. */
+/** Key-value pairs sent with a call, such as a trace ID. A key is 1 to 255 bytes of UTF-8. */
 export type RpcMetadata = Readonly<Record<string, string>>;
 
 export const noMetadata: RpcMetadata = Object.freeze(Object.create(null) as Record<string, string>);
@@ -8,12 +8,12 @@ export const noMetadata: RpcMetadata = Object.freeze(Object.create(null) as Reco
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The u16 that a block starts with; it does not count itself. */
+/** The size of a block's length prefix, which does not count itself. */
 const blockLengthBytes = 2;
 
 /**
- * The block that goes into a frame; empty for no entries.
- * @throws {RangeError} if a key is empty or too long, or the block is over `maxBytes`.
+ * Encodes a metadata block. Returns no bytes if there are no entries.
+ * @throws {RangeError} if a key is empty or too long, or the block exceeds `maxBytes`.
  */
 export function encodeMetadata(metadata: RpcMetadata, maxBytes: number): Uint8Array {
   const parts: { readonly key: Uint8Array; readonly value: Uint8Array }[] = [];
@@ -25,9 +25,7 @@ export function encodeMetadata(metadata: RpcMetadata, maxBytes: number): Uint8Ar
       throw new RangeError(`The metadata key "${name}" must have 1 to 255 bytes of UTF-8.`);
     size += 3 + key.length + value.length;
     if (size > maxBytes)
-      throw new RangeError(
-        `The metadata is over maxMetadataBytes, which is ${maxBytes}; send less.`,
-      );
+      throw new RangeError(`The metadata is too large (maxMetadataBytes is ${maxBytes}).`);
     parts.push({ key, value });
   }
   if (parts.length === 0) return noBytes;
@@ -47,33 +45,32 @@ export function encodeMetadata(metadata: RpcMetadata, maxBytes: number): Uint8Ar
 }
 
 /**
- * Reads the block at `bytes[start, end)`, which may have more behind it.
- * @returns the entries and where the block ends, or one sentence that says what is wrong.
+ * Decodes the metadata block at the start of `bytes[start, end)`.
+ * @returns the entries and the offset after the block, or an error message.
  */
 export function decodeMetadata(
   bytes: Uint8Array,
   start: number,
   end: number,
 ): { readonly metadata: RpcMetadata; readonly next: number } | string {
-  if (end - start < blockLengthBytes) return "A frame ends within its metadata.";
+  if (end - start < blockLengthBytes) return "A frame's metadata is truncated.";
   const next = start + blockLengthBytes + readUint16(bytes, start);
-  if (next > end) return "A frame ends within its metadata.";
+  if (next > end) return "A frame's metadata is truncated.";
   const metadata = Object.create(null) as Record<string, string>;
   try {
     for (let at = start + blockLengthBytes; at < next; ) {
       const keyEnd = at + 1 + (bytes[at] ?? 0);
       const valueStart = keyEnd + 2;
-      if (keyEnd === at + 1 || valueStart > next)
-        return "An entry of a frame's metadata is malformed.";
+      if (keyEnd === at + 1 || valueStart > next) return "A frame has a malformed metadata entry.";
       const valueEnd = valueStart + readUint16(bytes, keyEnd);
-      if (valueEnd > next) return "An entry of a frame's metadata is malformed.";
+      if (valueEnd > next) return "A frame has a malformed metadata entry.";
       metadata[decoder.decode(bytes.subarray(at + 1, keyEnd))] = decoder.decode(
         bytes.subarray(valueStart, valueEnd),
       );
       at = valueEnd;
     }
   } catch {
-    return "A frame's metadata is not UTF-8.";
+    return "A frame's metadata is not valid UTF-8.";
   }
   return { metadata: Object.freeze(metadata), next };
 }

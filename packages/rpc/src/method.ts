@@ -1,19 +1,21 @@
 import type { Codec } from "./codec.js";
 
-/** A method with the codecs of its request and response; both sides share it. Made by {@link defineMethod}. */
+/** A method's name and codecs, shared by client and server. See {@link defineMethod}. */
 export interface Method<Request, Response> {
   readonly name: string;
   readonly request: Codec<Request>;
   readonly response: Codec<Response>;
 }
 
-/** A one-way method with the codec of its message. Made by {@link defineOneWay}. */
+/** A one-way method's name and codec. See {@link defineOneWay}. */
 export interface OneWayMethod<Message> {
   readonly name: string;
   readonly message: Codec<Message>;
 }
 
-/** Methods are short names in ASCII, so that they can be compared, logged and counted as they are. */
+/**
+ * Names are short and ASCII, so they can be compared, logged and used as labels without escaping.
+ */
 const validName = /^[\x21-\x7e]{1,255}$/;
 
 /** @throws {RangeError} if `name` is not 1 to 255 printable ASCII characters without spaces. */
@@ -32,7 +34,7 @@ export interface MethodCodecs<Request, Response> {
 }
 
 /**
- * Describes a method once for both sides.
+ * Defines a request-response method for both client and server.
  * @param name - 1 to 255 printable ASCII characters without spaces, such as `accounts.transfer`.
  * @throws {RangeError} for any other name.
  */
@@ -45,7 +47,7 @@ export function defineMethod<Request, Response>(
 }
 
 /**
- * Describes a one-way method once for both sides.
+ * Defines a one-way method for both client and server.
  * @throws {RangeError} as {@link defineMethod} does.
  */
 export function defineOneWay<Message>(
@@ -56,22 +58,26 @@ export function defineOneWay<Message>(
   return Object.freeze({ name, message });
 }
 
-/** Names are sent with every call; the encoded forms of the latest ones are kept. */
-const maxKeptNames = 1_024;
-const keptNames = new Map<string, Uint8Array>();
+/** Every call sends its method name, so the encoded names are cached. */
+const maxCachedNames = 1_024;
+const nameCache = new Map<string, Uint8Array>();
 
-/** The bytes of a method name, shared between calls. @throws {RangeError} as {@link checkMethodName} does. */
-export function methodNameBytes(name: string): Uint8Array {
-  const kept = keptNames.get(name);
-  if (kept !== undefined) return kept;
+/**
+ * Returns the encoded name, which is shared between calls. @throws {RangeError} if it is invalid.
+ */
+export function encodeMethodName(name: string): Uint8Array {
+  const cached = nameCache.get(name);
+  if (cached !== undefined) return cached;
   checkMethodName(name);
   const bytes = new TextEncoder().encode(name);
-  if (keptNames.size >= maxKeptNames) keptNames.clear();
-  keptNames.set(name, bytes);
+  if (nameCache.size >= maxCachedNames) nameCache.clear();
+  nameCache.set(name, bytes);
   return bytes;
 }
 
-/** The name at `bytes[start, end)`. Bytes beyond ASCII give a name that no handler has. */
+/**
+ * Decodes the name at `bytes[start, end)`. Non-ASCII bytes yield a name that matches no handler.
+ */
 export function readMethodName(bytes: Uint8Array, start: number, end: number): string {
   let name = "";
   for (let index = start; index < end; index++) name += String.fromCharCode(bytes[index] ?? 0);

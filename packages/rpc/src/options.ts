@@ -1,60 +1,89 @@
 import { integer, maxTimerMs, OptionValidator, type Rules, withDefaults } from "@octopii/common";
 
-/** Options of `createRpc`. Every limit is finite; `undefined` means the default. */
+/** Options of `createRpc`. Every limit is finite, and `undefined` selects the default. */
 export interface RpcOptions {
-  /** How long a call may take when it does not say, and how long a one-way handler gets. */
+  /** The timeout of calls that do not set one, and of one-way handlers. Default: 10 s. */
   readonly defaultTimeoutMs?: number;
-  /** The longest timeout: a call that asks for more is refused here, and a peer's request is cut to it. */
+  /**
+   * The longest timeout. A local call above it fails with a RangeError, and a peer's timeout is
+   * capped to it. Default: 10 minutes.
+   */
   readonly maxTimeoutMs?: number;
-  /** How long `close` waits for running handlers and pending calls. */
+  /** How long `close()` waits for running handlers and pending calls. Default: 5 s. */
   readonly closeTimeoutMs?: number;
-  /** The largest frame, in both directions: payload, method name, metadata and up to 16 bytes more. Both ends must agree on it. */
+  /**
+   * The largest frame in either direction, counting payload, method name, metadata and up to 16
+   * bytes of header. Use the same value on both ends. Default: 4 MiB.
+   */
   readonly maxFrameBytes?: number;
   /**
-   * How much may wait on one stream while the peer does not drain it. Calls and answers beyond it are refused; and while a quarter
-   * of it waits to be answered, no further requests are read.
+   * The limit on each stream's write queue. Calls and responses beyond it fail with
+   * `RESOURCE_EXHAUSTED`. A server stops reading requests while its queue is a quarter full.
+   * Default: 64 MiB.
    */
   readonly maxQueuedBytes?: number;
-  /** Calls of one client that wait for their answer. More are refused. */
+  /** The limit on pending calls per client. Further calls are rejected. Default: 4,096. */
   readonly maxOutboundCalls?: number;
-  /** Handlers that run for one connection. More requests are refused. */
+  /**
+   * The limit on running handlers per connection. Further requests are rejected. Default: 8,192.
+   */
   readonly maxInboundCalls?: number;
-  /** Payload bytes of the handlers that run for one connection. More requests are refused. */
+  /**
+   * The limit on the total payload size of a connection's running handlers. Further requests are
+   * rejected. Default: 64 MiB.
+   */
   readonly maxInboundBytes?: number;
-  /** Streams of this protocol that one connection may open to us. More are reset. */
+  /** The limit on incoming RPC streams per connection. Further streams are reset. Default: 8. */
   readonly maxInboundStreams?: number;
-  /** Handlers that run for all connections together, those included whose connection is gone. More requests are refused. */
+  /**
+   * The limit on running handlers across all connections, including closed ones. Further requests
+   * are rejected. Default: 32,768.
+   */
   readonly maxHandlers?: number;
-  /** The metadata of one call, encoded. */
+  /** The limit on the encoded metadata of a call. Default: 8 KiB. */
   readonly maxMetadataBytes?: number;
 }
 
-/** {@link RpcOptions} with every default filled in and every value checked. */
+/** {@link RpcOptions} after defaults and validation. */
 export type RpcConfig = Readonly<Required<RpcOptions>>;
 
 /** The defaults of {@link RpcOptions}. */
 export const rpcDefaults: RpcConfig = Object.freeze({
-  /** Ten elections at Raft's usual timing: a call outlives a change of leader, and a dead peer is noticed while somebody still cares. */
+  /**
+   * About ten Raft election timeouts: a call survives a leader change, and still detects a dead
+   * peer promptly.
+   */
   defaultTimeoutMs: 10_000,
-  /** Long enough for an operator's slowest request, short enough that a forgotten one gives its memory back. */
+  /**
+   * Long enough for the slowest admin request, and short enough that an abandoned call frees its
+   * memory.
+   */
   maxTimeoutMs: 600_000,
-  /** Half of the default timeout, and well under the 10 s that most supervisors allow between SIGTERM and SIGKILL. */
+  /**
+   * Half the default timeout, and well under the 10 s that many supervisors allow between SIGTERM
+   * and SIGKILL.
+   */
   closeTimeoutMs: 5_000,
-  /** What gRPC accepts by default. Larger things belong on a bulk-transfer stream. */
+  /** gRPC's default. Larger payloads should use the shipping lane. */
   maxFrameBytes: 4_194_304,
-  /** Sixteen of the largest frames: room for a burst, and a stuck peer costs no more than this. */
+  /** Sixteen maximum-size frames. This absorbs a burst and bounds the cost of a stalled peer. */
   maxQueuedBytes: 67_108_864,
-  /** Ten times what saturates one core over loopback. */
+  /** Ten times the concurrency that saturates one core over loopback. */
   maxOutboundCalls: 4_096,
-  /** Twice the caller's limit, since a caller's slot is free again before our handler has seen its cancellation. */
+  /**
+   * Twice `maxOutboundCalls`, because a caller frees its slot before the handler sees the
+   * cancellation.
+   */
   maxInboundCalls: 8_192,
-  /** Sixteen of the largest frames. */
+  /** Sixteen maximum-size frames. */
   maxInboundBytes: 67_108_864,
-  /** One per client that the peer makes on the connection; more than a few is a mistake or an attack. */
+  /**
+   * Each of the peer's clients uses one stream, so more than a few indicates a bug or an attack.
+   */
   maxInboundStreams: 8,
   /** Four connections at their limit. */
   maxHandlers: 32_768,
-  /** What gRPC and most HTTP servers allow for headers. */
+  /** The header size limit of gRPC and many HTTP servers. */
   maxMetadataBytes: 8_192,
 });
 
@@ -84,8 +113,7 @@ export function resolveRpcOptions(options: RpcOptions = {}): RpcConfig {
   if (config.defaultTimeoutMs > config.maxTimeoutMs)
     validator.add("defaultTimeoutMs", "must not exceed maxTimeoutMs");
   for (const name of ["maxQueuedBytes", "maxInboundBytes"] as const)
-    if (config[name] < config.maxFrameBytes)
-      validator.add(name, "must hold a frame of maxFrameBytes");
+    if (config[name] < config.maxFrameBytes) validator.add(name, "must be at least maxFrameBytes");
   if (config.maxMetadataBytes > config.maxFrameBytes / 2)
     validator.add("maxMetadataBytes", "must not exceed half of maxFrameBytes");
   validator.throwIfInvalid("RPC");

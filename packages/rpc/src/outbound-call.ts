@@ -2,13 +2,13 @@ import type { DeadlineEntry } from "./deadline-queue.js";
 import type { FrameState, OutgoingFrame } from "./frame-encoder.js";
 import { frameTypes, noBytes } from "./frame-format.js";
 
-/** Hears from an {@link OutboundCall}. */
+/** Callbacks of an {@link OutboundCall}. */
 export interface OutboundCallOwner {
   onAborted(call: OutboundCall): void;
   onExpired(call: OutboundCall): void;
 }
 
-/** What an {@link OutboundCall} is made from. */
+/** The fields of an {@link OutboundCall}. */
 export interface OutboundCallFields {
   readonly method: string;
   readonly methodBytes: Uint8Array;
@@ -19,7 +19,9 @@ export interface OutboundCallFields {
   readonly signal: AbortSignal | undefined;
 }
 
-/** A call that waits for its answer. It is also the frame of its request and its own entry in the deadline queue. */
+/**
+ * A call awaiting its response. It also serves as its request frame and its deadline queue entry.
+ */
 export class OutboundCall implements OutgoingFrame, DeadlineEntry {
   readonly frameType: number = frameTypes.request;
   readonly flags = 0;
@@ -35,9 +37,9 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
   readonly method: string;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
-  readonly answer: Promise<Uint8Array>;
+  readonly response: Promise<Uint8Array>;
   readonly #owner: OutboundCallOwner;
-  #resolve: (answer: Uint8Array) => void = () => undefined;
+  #resolve: (response: Uint8Array) => void = () => undefined;
   #reject: (error: unknown) => void = () => undefined;
 
   constructor(fields: OutboundCallFields, owner: OutboundCallOwner) {
@@ -49,13 +51,16 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
     this.deadline = fields.deadline;
     this.signal = fields.signal;
     this.#owner = owner;
-    this.answer = new Promise((resolve, reject) => {
+    this.response = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
     });
   }
 
-  /** Whether the request is not complete at the stream yet: then nobody can have executed it, and no answer is its own. */
+  /**
+   * Whether the request is not fully written yet. If so, the peer cannot have executed it or
+   * responded to it.
+   */
   get unsent(): boolean {
     return this.frameState !== "written";
   }
@@ -68,9 +73,9 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
     this.#owner.onAborted(this);
   }
 
-  resolve(answer: Uint8Array): void {
+  resolve(response: Uint8Array): void {
     this.#releasePayload();
-    this.#resolve(answer);
+    this.#resolve(response);
   }
 
   reject(error: unknown): void {
@@ -78,7 +83,7 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
     this.#reject(error);
   }
 
-  /** A frame that is on its way out still needs its payload; in every other state nobody does. */
+  /** Frees the payload, unless the writer still needs it. */
   #releasePayload(): void {
     if (this.frameState !== "started" && this.frameState !== "queued") this.payload = noBytes;
   }

@@ -1,21 +1,21 @@
 import { readU32 } from "@octopii/common";
-import { budgetBytes, frameFlags, frameTypes } from "./frame-format.js";
+import { frameFlags, frameTypes, timeoutFieldBytes } from "./frame-format.js";
 import { decodeMetadata, noMetadata, type RpcMetadata } from "./metadata.js";
 import { readMethodName } from "./method.js";
 
 /** The body of a REQUEST or ONE_WAY frame. */
 export interface RequestBody {
-  /** What is left of the caller's time; 0 in ONE_WAY. */
-  readonly budgetMs: number;
+  /** The caller's remaining time. 0 in ONE_WAY. */
+  readonly remainingMs: number;
   readonly method: string;
   readonly metadata: RpcMetadata;
-  /** The size of the metadata block, its length field included. */
+  /** The size of the metadata block, including its length field. */
   readonly metadataBytes: number;
   /** A view of the frame. */
   readonly payload: Uint8Array;
 }
 
-/** Reads `bytes[start, end)`. @returns the body, or one sentence that says what is wrong with it. */
+/** Decodes `bytes[start, end)`. Returns an error message if the body is malformed. */
 export function decodeRequestBody(
   frameType: number,
   flags: number,
@@ -24,11 +24,11 @@ export function decodeRequestBody(
   start: number,
   end: number,
 ): RequestBody | string {
-  const methodStart = frameType === frameTypes.request ? start + budgetBytes : start;
+  const methodStart = frameType === frameTypes.request ? start + timeoutFieldBytes : start;
   const methodEnd = methodStart + methodLength;
-  if (methodLength === 0) return "A frame names no method.";
-  if (methodEnd > end) return "A frame ends within its method name.";
-  const budgetMs = frameType === frameTypes.request ? readU32(bytes, start) : 0;
+  if (methodLength === 0) return "A frame has an empty method name.";
+  if (methodEnd > end) return "A frame's method name is truncated.";
+  const remainingMs = frameType === frameTypes.request ? readU32(bytes, start) : 0;
   const method = readMethodName(bytes, methodStart, methodEnd);
   let payloadStart = methodEnd;
   let metadata = noMetadata;
@@ -38,7 +38,7 @@ export function decodeRequestBody(
     payloadStart = block.next;
     metadata = block.metadata;
   }
-  // Not `subarray`, which would hand a Buffer on to handlers, whose `slice` does not copy.
+  // `subarray` could return a Buffer, whose `slice` does not copy as handlers would expect.
   const payload = new Uint8Array(bytes.buffer, bytes.byteOffset + payloadStart, end - payloadStart);
-  return { budgetMs, method, metadata, metadataBytes: payloadStart - methodEnd, payload };
+  return { remainingMs, method, metadata, metadataBytes: payloadStart - methodEnd, payload };
 }

@@ -4,25 +4,26 @@ import { checkMethodName, type Method, type OneWayMethod } from "./method.js";
 import { isThenable } from "./thenable.js";
 
 /**
- * Answers a call with bytes, at once or later. An `RpcError` that it throws goes to the caller with its status, message, outcome
- * and details; anything else is logged here and reaches the caller as `INTERNAL` without its text.
+ * Handles a call and returns the response, synchronously or as a promise. A thrown `RpcError`
+ * reaches the caller with its status, message, outcome and details. Any other error is logged, and
+ * the caller gets `INTERNAL` without its text.
  *
- * `payload` belongs to the handler and may be a view of a larger buffer: copy what is kept for long. The bytes it returns belong to
- * the endpoint from then on.
+ * The handler owns `payload`, which may be a view of a larger buffer: copy it to keep it. The
+ * endpoint takes ownership of the returned bytes.
  */
 export type RpcHandler = (
   payload: Uint8Array,
   context: RpcContext,
 ) => Uint8Array | Promise<Uint8Array>;
 
-/** Takes a one-way message. What it throws is logged. */
+/** Handles a one-way message. Errors are logged. */
 export type OneWayHandler = (payload: Uint8Array, context: RpcContext) => void | Promise<void>;
 
-/** The handlers of an endpoint, by method. They may be added and removed while it serves. */
+/** Maps method names to handlers. Handlers may be added and removed at any time. */
 export interface RpcRouter {
   /**
-   * Answers calls of a method.
-   * @throws {RangeError} if the name is malformed or taken.
+   * Registers the handler for calls to a method.
+   * @throws {RangeError} if the name is invalid or already registered.
    */
   handle(method: string, handler: RpcHandler): void;
   handle<Request, Response>(
@@ -30,23 +31,27 @@ export interface RpcRouter {
     handler: (request: Request, context: RpcContext) => Response | Promise<Response>,
   ): void;
   /**
-   * Takes one-way messages of a method. Calls and one-way messages have separate names.
-   * @throws {RangeError} if the name is malformed or taken.
+   * Registers the handler for a one-way method. Calls and one-way messages have separate
+   * namespaces.
+   * @throws {RangeError} if the name is invalid or already registered.
    */
   onOneWay(method: string, handler: OneWayHandler): void;
   onOneWay<Message>(
     method: OneWayMethod<Message>,
     handler: (message: Message, context: RpcContext) => void | Promise<void>,
   ): void;
-  /** Forgets the handlers of a name; those that run go on. @returns whether there were any. */
+  /**
+   * Removes both kinds of handler for a name, and returns whether there were any. Running handlers
+   * continue.
+   */
   remove(method: string): boolean;
-  /** The handler for calls of a method, if there is one. */
+  /** Returns the call handler of a method, if any. */
   find(method: string): RpcHandler | undefined;
-  /** The handler for one-way messages of a method, if there is one. */
+  /** Returns the one-way handler of a method, if any. */
   findOneWay(method: string): OneWayHandler | undefined;
 }
 
-/** An empty router. */
+/** Creates an empty router. */
 export function createRouter(): RpcRouter {
   const handlers = new Map<string, RpcHandler>();
   const oneWayHandlers = new Map<string, OneWayHandler>();
@@ -89,7 +94,7 @@ export function createRouter(): RpcRouter {
 function register<Handler>(handlers: Map<string, Handler>, method: string, handler: Handler): void {
   checkMethodName(method);
   if (handlers.has(method))
-    throw new RangeError(`The method "${method}" has a handler already; remove it first.`);
+    throw new RangeError(`The method "${method}" already has a handler. Remove it first.`);
   handlers.set(method, handler);
 }
 
@@ -118,7 +123,7 @@ function withMessageCodec<Message>(
     );
 }
 
-/** Whatever is wrong with an argument, the handler has not run. */
+/** Decodes a request. Any error gets outcome `failed`, because the handler has not run. */
 function decodeArgument<T>(decode: () => T, method: string): T {
   try {
     return decode();
@@ -127,7 +132,7 @@ function decodeArgument<T>(decode: () => T, method: string): T {
       ? cause
       : {
           status: "INVALID_ARGUMENT" as const,
-          message: `The payload for "${method}" could not be decoded.`,
+          message: `Failed to decode the payload for "${method}".`,
           details: undefined,
         };
     throw new RpcError(status, message, {

@@ -1,59 +1,66 @@
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { type CloseOptions, ConnectionClient, closeDeadline, type RpcClient } from "./client.js";
+import { type CloseOptions, ConnectionClient, getCloseDeadline, type RpcClient } from "./client.js";
 import { DeadlineQueue } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";
 import { rpcStreamCodes } from "./frame-format.js";
 import { type RpcOptions, resolveRpcOptions } from "./options.js";
 import { createRouter, type RpcRouter } from "./router.js";
-import { RpcServer, refuseStream } from "./server.js";
+import { RpcServer, rejectStream } from "./server.js";
 import { createCounters, type RpcStats } from "./stats.js";
 
-/** What `createRpc` runs on. */
-export interface RpcPorts {
-  /** Default: the system's. */
+/** The dependencies of an RPC endpoint. */
+export interface RpcDependencies {
+  /** Default: the system clock. */
   readonly clock?: Clock;
   /** Default: Node's timers and event loop. */
   readonly scheduler?: Scheduler;
-  /** Default: silence. */
+  /** Default: no logging. */
   readonly logger?: Logger;
-  /** The handlers. Default: an empty router of its own. */
+  /** Default: a new, empty router. */
   readonly router?: RpcRouter;
 }
 
-/** One endpoint: it answers calls on any number of connections, and makes them. It holds one timer and no threads or handles. */
+/**
+ * An RPC endpoint, which serves and makes calls on any number of connections. It holds one timer
+ * and no threads or handles.
+ */
 export interface Rpc {
-  /** Where handlers are registered. */
+  /** The registry of this endpoint's handlers. */
   readonly router: RpcRouter;
   /**
-   * Answers the calls that come on a stream, if it is of this package's protocol; for whoever owns the connection's `onStream`.
-   * @returns false if the stream is of another protocol; it was not touched then.
+   * Serves calls on `stream` if it uses the RPC protocol. Call this from `onStream` when the
+   * connection carries several protocols.
+   * @returns false, without touching the stream, if it uses another protocol.
    */
   acceptStream(stream: Stream, connection: Connection): boolean;
-  /** Answers the calls that come on a connection which carries nothing else: takes its `onStream`, and refuses other protocols. */
+  /**
+   * Serves calls on a dedicated connection. Sets its `onStream` and rejects streams of other
+   * protocols.
+   */
   serve(connection: Connection): void;
-  /** Makes a client for calls to the peer of a connection. It opens its stream at the first call. */
+  /** Creates a client for the connection's peer. The client opens its stream on the first call. */
   client(connection: Connection): RpcClient;
   stats(): RpcStats;
   /**
-   * Refuses new requests, waits for running handlers, then closes all clients the same way. What is not done in time is aborted.
-   * Connections stay open: they are their owner's. Repeating the call waits for the same end.
+   * Rejects new requests, waits for running handlers, then closes all clients. Work that is
+   * unfinished at the timeout is aborted. Does not close connections. Idempotent.
    */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
- * Makes an endpoint. It does nothing until it is given a connection.
- * @throws {RangeError} if options are wrong; it names all that are.
+ * Creates an RPC endpoint. It is idle until it is given a connection.
+ * @throws {RangeError} listing every invalid option.
  */
-export function createRpc(ports: RpcPorts = {}, options: RpcOptions = {}): Rpc {
+export function createRpc(dependencies: RpcDependencies = {}, options: RpcOptions = {}): Rpc {
   const {
     clock = systemClock,
     scheduler = systemScheduler,
     logger = null,
     router = createRouter(),
-  } = ports;
+  } = dependencies;
   const config = resolveRpcOptions(options);
   const deadlines = new DeadlineQueue(clock, scheduler);
   return new RpcEndpoint(
@@ -88,7 +95,7 @@ class RpcEndpoint implements Rpc {
 
   serve(connection: Connection): void {
     connection.onStream = (stream) => {
-      if (!this.acceptStream(stream, connection)) refuseStream(stream, rpcStreamCodes.closed);
+      if (!this.acceptStream(stream, connection)) rejectStream(stream, rpcStreamCodes.closed);
     };
   }
 
@@ -97,7 +104,7 @@ class RpcEndpoint implements Rpc {
       this.#clients.delete(closed),
     );
     this.#clients.add(client);
-    // After the end: a client that refuses every call says so better than a throw here.
+    // After close(), return a closed client instead of throwing, so that its calls reject normally.
     if (this.#closed !== null) void client.closeBy(this.#endpoint.clock.now());
     return client;
   }
@@ -107,7 +114,7 @@ class RpcEndpoint implements Rpc {
   }
 
   async close(options: CloseOptions = {}): Promise<void> {
-    const deadline = closeDeadline(this.#endpoint, options);
+    const deadline = getCloseDeadline(this.#endpoint, options);
     this.#closed ??= this.#close(deadline);
     await this.#closed;
   }
@@ -116,7 +123,7 @@ class RpcEndpoint implements Rpc {
     return this.close();
   }
 
-  /** Handlers that run may need the clients, so those come second. */
+  /** Closes the clients last, because running handlers may still use them. */
   async #close(deadline: number): Promise<void> {
     await this.#server.close(deadline);
     await Promise.all([...this.#clients].map((client) => client.closeBy(deadline)));

@@ -2,15 +2,15 @@ import type { Connection, Stream } from "@octopii/interfaces";
 import { Drain } from "./drain.js";
 import type { Endpoint } from "./endpoint.js";
 import { rpcProtocol, rpcStreamCodes } from "./frame-format.js";
-import { attempt } from "./frame-stream.js";
+import { ignoreErrors } from "./frame-stream.js";
 import type { RpcRouter } from "./router.js";
-import { type ConnectionLoad, ServedStream, type ServedStreamOwner } from "./served-stream.js";
+import { type ConnectionLoad, ServerStream, type ServerStreamOwner } from "./server-stream.js";
 
-/** The side of an endpoint that answers: all streams that peers opened to call us. */
-export class RpcServer implements ServedStreamOwner {
+/** The server side of an endpoint. Owns all incoming RPC streams. */
+export class RpcServer implements ServerStreamOwner {
   readonly endpoint: Endpoint;
   readonly router: RpcRouter;
-  readonly #streams = new Set<ServedStream>();
+  readonly #streams = new Set<ServerStream>();
   readonly #loads = new WeakMap<Connection, ConnectionLoad>();
   #drain: Drain | null = null;
 
@@ -23,36 +23,35 @@ export class RpcServer implements ServedStreamOwner {
     return this.#drain !== null;
   }
 
-  /** Takes a stream over if it is of this protocol. @returns whether it is. */
+  /** Takes over a stream if it uses the RPC protocol, and returns whether it does. */
   accept(stream: Stream, connection: Connection): boolean {
     if (stream.protocol !== rpcProtocol) return false;
-    const load = this.#loadOf(connection);
-    if (this.closing) refuseStream(stream, rpcStreamCodes.closed);
+    const load = this.#getLoad(connection);
+    if (this.closing) rejectStream(stream, rpcStreamCodes.closed);
     else if (load.streams >= this.endpoint.config.maxInboundStreams) {
       this.endpoint.logger?.warn(
         { peer: connection.peer.name, limit: this.endpoint.config.maxInboundStreams },
-        "A stream was refused: the connection is at maxInboundStreams.",
+        "RPC stream rejected: maxInboundStreams reached",
       );
-      refuseStream(stream, rpcStreamCodes.tooManyStreams);
+      rejectStream(stream, rpcStreamCodes.tooManyStreams);
     } else {
-      const served = new ServedStream(this, stream, connection, load);
-      this.#streams.add(served);
-      served.start();
+      const serverStream = new ServerStream(this, stream, connection, load);
+      this.#streams.add(serverStream);
+      serverStream.start();
     }
     return true;
   }
 
-  forget(stream: ServedStream): void {
+  forget(stream: ServerStream): void {
     this.#streams.delete(stream);
     this.onProgress();
   }
 
-  /** Some handler has settled, or some answer has left. */
   onProgress(): void {
     this.#drain?.check();
   }
 
-  /** Refuses what is new, and waits for what runs. */
+  /** Rejects new requests and waits for running handlers until `deadline`. */
   close(deadline: number): Promise<void> {
     this.#drain ??= new Drain(
       this.endpoint,
@@ -65,7 +64,7 @@ export class RpcServer implements ServedStreamOwner {
     return this.#drain.finished;
   }
 
-  #loadOf(connection: Connection): ConnectionLoad {
+  #getLoad(connection: Connection): ConnectionLoad {
     let load = this.#loads.get(connection);
     if (load === undefined) {
       load = { calls: 0, bytes: 0, streams: 0 };
@@ -75,8 +74,8 @@ export class RpcServer implements ServedStreamOwner {
   }
 }
 
-/** Gives both directions of a stream up. */
-export function refuseStream(stream: Stream, code: number): void {
-  attempt(() => stream.reset(code));
-  attempt(() => stream.stop(code));
+/** Aborts both directions of a stream. */
+export function rejectStream(stream: Stream, code: number): void {
+  ignoreErrors(() => stream.reset(code));
+  ignoreErrors(() => stream.stop(code));
 }

@@ -1,51 +1,58 @@
-/** Counts of one endpoint since it was made, and what is going on now. */
+/** Counters and gauges of an endpoint. Counters start when the endpoint is created. */
 export interface RpcStats {
-  /** Calls that were begun, those refused at once included. */
+  /** Calls started, including those rejected immediately. */
   readonly callsStarted: number;
   readonly callsSucceeded: number;
-  /** Calls that the peer answered with an error, and calls whose stream was lost. */
+  /** Calls that got an error response or lost their stream. */
   readonly callsFailed: number;
-  /** Calls whose deadline passed on this side. */
+  /** Calls whose deadline expired locally. */
   readonly callsTimedOut: number;
-  /** Calls that their caller aborted. */
+  /** Calls cancelled by their signal. */
   readonly callsCancelled: number;
-  /** Calls that never left: a limit was reached, or the client or its connection was closed. */
-  readonly callsRefused: number;
+  /** Calls rejected before being queued, for example because of a limit or a closed connection. */
+  readonly callsRejected: number;
   readonly oneWaySent: number;
-  readonly oneWayRefused: number;
-  /** Answers that came after their call was over; dropped. */
+  /** One-way messages for which `notify()` returned false. */
+  readonly oneWayRejected: number;
+  /** Responses discarded because their call had already ended. */
   readonly lateResponses: number;
   readonly requestsReceived: number;
-  /** Requests that were answered without running a handler. */
-  readonly requestsRefused: number;
-  /** Requests whose deadline passed while their handler ran. */
+  /** Requests rejected without running a handler. */
+  readonly requestsRejected: number;
+  /** Requests whose deadline expired while their handler was running. */
   readonly requestsTimedOut: number;
-  /** Requests that the caller cancelled while their handler ran. */
+  /** Requests cancelled by the caller while their handler was running. */
   readonly requestsCancelled: number;
   readonly oneWayReceived: number;
-  /** One-way messages without a handler, or over a limit; dropped. */
+  /** One-way messages dropped because they had no handler or exceeded a limit. */
   readonly oneWayDropped: number;
-  /** Handlers that threw something other than an RpcError or answered something other than bytes; of one-way messages, all that threw. */
+  /**
+   * Call handlers that threw anything but an RpcError or did not return bytes, and one-way handlers
+   * that threw.
+   */
   readonly handlersFailed: number;
-  /** Results of handlers whose caller no longer waited; dropped. */
+  /** Handler results discarded because the call had already ended. */
   readonly lateResults: number;
-  /** Frames of an unknown type or of the wrong direction, with an id that is in use or was never given out; skipped. */
+  /**
+   * Frames skipped because of an unknown type, the wrong direction, or a duplicate or unknown call
+   * ID.
+   */
   readonly ignoredFrames: number;
-  /** Streams that were reset because the peer broke the protocol. */
+  /** Streams reset because the peer violated the protocol. */
   readonly malformedStreams: number;
   readonly framesSent: number;
   readonly framesReceived: number;
   readonly bytesSent: number;
   readonly bytesReceived: number;
-  /** Calls of `Stream.write`; frames per write is how well batching works. */
+  /** Calls to `Stream.write`. `framesSent / writes` is the average batch size. */
   readonly writes: number;
-  /** Calls of ours that wait for their answer now. */
+  /** Gauge: outgoing calls awaiting a response. */
   readonly pendingCalls: number;
-  /** Handlers that run now. */
+  /** Gauge: running handlers. */
   readonly runningHandlers: number;
-  /** Bytes that wait now because streams do not drain. */
+  /** Gauge: bytes in write queues. */
   readonly queuedBytes: number;
-  /** Streams that are open now, both ways. */
+  /** Gauge: open streams, incoming and outgoing. */
   readonly openStreams: number;
 }
 
@@ -58,12 +65,12 @@ export function createCounters(): RpcCounters {
     callsFailed: 0,
     callsTimedOut: 0,
     callsCancelled: 0,
-    callsRefused: 0,
+    callsRejected: 0,
     oneWaySent: 0,
-    oneWayRefused: 0,
+    oneWayRejected: 0,
     lateResponses: 0,
     requestsReceived: 0,
-    requestsRefused: 0,
+    requestsRejected: 0,
     requestsTimedOut: 0,
     requestsCancelled: 0,
     oneWayReceived: 0,

@@ -1,6 +1,4 @@
-/**
- * The status codes of gRPC, OK left out: a call that went well has no status. Source: the gRPC status code specification.
- */
+/** The status codes of the gRPC specification, except `OK`: a successful call has no status. */
 export type RpcStatus =
   | "CANCELLED"
   | "UNKNOWN"
@@ -19,7 +17,7 @@ export type RpcStatus =
   | "DATA_LOSS"
   | "UNAUTHENTICATED";
 
-/** Each status with gRPC's number for it, which is what travels. */
+/** The gRPC number of each status, as sent on the wire. */
 export const rpcStatusNumbers: Readonly<Record<RpcStatus, number>> = {
   CANCELLED: 1,
   UNKNOWN: 2,
@@ -45,7 +43,7 @@ const byNumber = new Map<number, RpcStatus>(
   ),
 );
 
-/** The status for a number from the wire; `UNKNOWN` for one that this version does not know, as gRPC asks. */
+/** Returns the status for a wire number. Unknown numbers map to `UNKNOWN`, as gRPC specifies. */
 export function statusFromNumber(number: number): RpcStatus {
   return byNumber.get(number) ?? "UNKNOWN";
 }

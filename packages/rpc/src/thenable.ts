@@ -1,4 +1,4 @@
-/** Whether a handler answers later. By shape, since promises of other realms and libraries count as well. */
+/** Tests for a promise by its shape, to include promises from other realms and libraries. */
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return (
     typeof value === "object" &&

@@ -15,33 +15,33 @@ import { bytes, createHarness, defer, rejection, text } from "./support/harness.
 import { ManualTime } from "./support/manual-time.js";
 
 describe("calls", () => {
-  it("bring the handler's answer back, at once or later", async () => {
+  it("returns the response of synchronous and asynchronous handlers", async () => {
     const { client, server, time } = createHarness();
     server.router.handle("now", (payload) => bytes(`${text(payload)}!`));
     server.router.handle("later", async (payload) => bytes(`${text(payload)}?`));
-    const answers = Promise.all([
+    const responses = Promise.all([
       client.call("now", bytes("a")),
       client.call("later", bytes("b")),
       client.call("now", new Uint8Array(0)),
     ]);
     await time.settle();
-    expect((await answers).map(text)).toEqual(["a!", "b?", "!"]);
+    expect((await responses).map(text)).toEqual(["a!", "b?", "!"]);
   });
 
-  it("work in both directions on one connection, each on a stream of its own", async () => {
+  it("works in both directions on one connection, with one stream each", async () => {
     const { client, server, caller, near, far, time } = createHarness();
     caller.serve(near);
     caller.router.handle("name", () => bytes("near"));
-    server.router.handle("ask-back", async (_, context) =>
+    server.router.handle("call-back", async (_, context) =>
       server.client(context.connection).call("name", new Uint8Array(0)),
     );
-    const answer = client.call("ask-back", new Uint8Array(0));
+    const response = client.call("call-back", new Uint8Array(0));
     await time.settle();
-    expect(text(await answer)).toBe("near");
+    expect(text(await response)).toBe("near");
     expect(far.streams.map((stream) => stream.protocol)).toEqual([rpcProtocol, rpcProtocol]);
   });
 
-  it("tell the handler who calls, what for and until when", async () => {
+  it("gives the handler the peer, method, metadata and deadline", async () => {
     const { client, server, far, time } = createHarness();
     let seen: RpcContext | undefined;
     let remaining = 0;
@@ -50,12 +50,12 @@ describe("calls", () => {
       remaining = context.remainingMs();
       return payload;
     });
-    const answer = client.call("look", bytes("x"), {
+    const response = client.call("look", bytes("x"), {
       timeoutMs: 700,
       metadata: { trace: "17", schlüssel: "wört" },
     });
     await time.settle();
-    await answer;
+    await response;
     expect(seen?.peer).toEqual({ name: "left", cluster: "test", nodeId: 1 });
     expect(seen?.connection).toBe(far);
     expect(seen?.method).toBe("look");
@@ -65,7 +65,7 @@ describe("calls", () => {
     expect(seen?.signal.aborted).toBe(false);
   });
 
-  it("are not held up by a slow one in front of them", async () => {
+  it("does not block fast calls behind a slow handler", async () => {
     const { client, server, time } = createHarness();
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
@@ -79,7 +79,7 @@ describe("calls", () => {
       slowDone = true;
     });
     await time.settle();
-    expect((await fast).map((answer) => answer[0])).toEqual(
+    expect((await fast).map((response) => response[0])).toEqual(
       Array.from({ length: 100 }, (_, index) => index),
     );
     expect(slowDone).toBe(false);
@@ -88,37 +88,37 @@ describe("calls", () => {
     expect(text(await slow)).toBe("done");
   });
 
-  it("of one turn leave in one write, and so do their answers", async () => {
+  it("batches the requests and the responses of one turn into one write each", async () => {
     const { client, server, near, far, time } = createHarness();
     server.router.handle("echo", (payload) => payload);
-    const answers = Promise.all(
+    const responses = Promise.all(
       Array.from({ length: 500 }, (_, index) => client.call("echo", bytes(`message ${index}`))),
     );
     await time.settle();
-    expect((await answers).map(text)).toEqual(
+    expect((await responses).map(text)).toEqual(
       Array.from({ length: 500 }, (_, index) => `message ${index}`),
     );
     expect(near.streams[0]?.written).toHaveLength(1);
     expect(far.streams[0]?.written).toHaveLength(1);
   });
 
-  it("hand large payloads to the stream without copying them, in order with the small ones", async () => {
+  it("writes large payloads without copying, in order with small ones", async () => {
     const { client, server, near, time } = createHarness();
     server.router.handle("size", (payload) => bytes(`${payload.length}:${payload[0]}`));
     const large = new Uint8Array(100_000).fill(7);
-    const answers = Promise.all([
+    const responses = Promise.all([
       client.call("size", bytes("abc")),
       client.call("size", large),
       client.call("size", bytes("d")),
       client.call("size", new Uint8Array(16_384).fill(9)),
     ]);
     await time.settle();
-    expect((await answers).map(text)).toEqual(["3:97", "100000:7", "1:100", "16384:9"]);
+    expect((await responses).map(text)).toEqual(["3:97", "100000:7", "1:100", "16384:9"]);
     expect(near.streams[0]?.written).toHaveLength(4);
     expect(near.streams[0]?.written[1]).toBe(large);
   });
 
-  it("survive a stream that delivers byte by byte through a window of one byte", async () => {
+  it("works over one-byte reads and a one-byte window", async () => {
     const { client, server, time } = createHarness({ chunkBytes: 1, windowBytes: 1 });
     server.router.handle("echo", (payload) => payload);
     const payloads = [
@@ -127,12 +127,12 @@ describe("calls", () => {
       new Uint8Array(20_000).fill(3),
       bytes("four"),
     ];
-    const answers = Promise.all(payloads.map((payload) => client.call("echo", payload)));
+    const responses = Promise.all(payloads.map((payload) => client.call("echo", payload)));
     await time.settle();
-    expect(await answers).toEqual(payloads);
+    expect(await responses).toEqual(payloads);
   });
 
-  it("by the thousand leave in several writes, in order, as the stream takes them", async () => {
+  it("splits thousands of calls into ordered batches under back-pressure", async () => {
     const { client, server, near, time } = createHarness({ windowBytes: 1 });
     const order: number[] = [];
     server.router.handle("order", (payload) => {
@@ -140,7 +140,7 @@ describe("calls", () => {
       return new Uint8Array(0);
     });
     const numbers = Array.from({ length: 4_000 }, (_, index) => index);
-    const answers = Promise.all(
+    const responses = Promise.all(
       numbers.map((number) => {
         const payload = new Uint8Array(200);
         new DataView(payload.buffer).setUint16(0, number);
@@ -148,24 +148,24 @@ describe("calls", () => {
       }),
     );
     await time.settle();
-    expect(await answers).toHaveLength(4_000);
+    expect(await responses).toHaveLength(4_000);
     expect(order).toEqual(numbers);
     expect(near.streams[0]?.written).toHaveLength(Math.ceil((4_000 * 221) / 262_144));
   });
 
-  it("cost no timer each", async () => {
+  it("shares one timer between all calls", async () => {
     const { client, server, time } = createHarness();
     server.router.handle("echo", (payload) => payload);
     for (let round = 0; round < 50; round++) {
-      const answer = client.call("echo", new Uint8Array(1));
+      const response = client.call("echo", new Uint8Array(1));
       await time.settle();
-      await answer;
+      await response;
     }
     // One for the caller's endpoint and one for the server's.
     expect(time.timersSet).toBe(2);
   });
 
-  it("carry values by the codecs of their method", async () => {
+  it("encodes values with the method's codecs", async () => {
     const { client, server, time } = createHarness();
     const add = defineMethod("math.add", {
       request: cborCodec<{ a: number; b: number }>(),
@@ -178,36 +178,36 @@ describe("calls", () => {
     server.router.handle(shout, async (value) => value.toUpperCase());
     server.router.handle(touch, () => undefined);
     server.router.handle(raw, (value) => value);
-    const answers = Promise.all([
+    const responses = Promise.all([
       client.call(add, { a: 2, b: 3 }),
       client.call(shout, "grün"),
       client.call(touch, undefined),
       client.call(raw, bytes("r")),
     ]);
     await time.settle();
-    expect(await answers).toEqual([5, "GRÜN", undefined, bytes("r")]);
+    expect(await responses).toEqual([5, "GRÜN", undefined, bytes("r")]);
   });
 
-  it("run on the system's clock and scheduler by default", async () => {
+  it("uses the system clock and scheduler by default", async () => {
     const time = new ManualTime();
     const { near, far } = createHarness();
     const server = createRpc();
     server.router.handle("echo", (payload) => payload);
     server.serve(far);
     const rpc = createRpc();
-    const answer = rpc.client(near).call("echo", bytes("x"));
+    const response = rpc.client(near).call("echo", bytes("x"));
     expect(rpc.stats().pendingCalls).toBe(1);
     expect(time.timersSet).toBe(0);
     await rpc.close({ timeoutMs: 0 });
-    expect(await rejection(answer)).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE" });
+    expect(await rejection(response)).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE" });
     expect(rpc.stats().pendingCalls).toBe(0);
   });
 
-  it("find handlers by exact name, and names are checked where they are given", async () => {
+  it("rejects invalid and duplicate method names, and removes handlers", async () => {
     const { client, server } = createHarness();
     server.router.handle("a", (payload) => payload);
     expect(() => server.router.handle("a", (payload) => payload)).toThrow(
-      /"a" has a handler already/,
+      /"a" already has a handler/,
     );
     for (const name of ["", "has space", "grün", "x".repeat(256)]) {
       expect(() => server.router.handle(name, (payload) => payload)).toThrow(RangeError);
@@ -224,7 +224,7 @@ describe("calls", () => {
 });
 
 describe("one-way messages", () => {
-  it("reach their handler in order, with the peer's identity, and nothing comes back", async () => {
+  it("delivers messages in order with the peer's identity and sends no response", async () => {
     const { client, server, far, time } = createHarness();
     const seen: string[] = [];
     server.router.onOneWay(
@@ -242,7 +242,7 @@ describe("one-way messages", () => {
     });
   });
 
-  it("carry values and metadata", async () => {
+  it("carries values and metadata", async () => {
     const { client, server, time } = createHarness();
     const seen: unknown[] = [];
     const log = defineOneWay("log", cborCodec<{ line: string }>());
@@ -255,21 +255,21 @@ describe("one-way messages", () => {
     expect(seen).toEqual([["hello", "info"]]);
   });
 
-  it("without a handler, or with one that fails, disturb nobody", async () => {
+  it("isolates missing and failing handlers from other calls", async () => {
     const { client, server, time, log } = createHarness();
     server.router.handle("echo", (payload) => payload);
     server.router.onOneWay("broken", async () => {
       throw new Error("broken on purpose");
     });
-    client.notify("echo", bytes("a call's name is not a message's"));
-    server.router.onOneWay("refusing", () => {
-      throw new RpcError("ABORTED", "Nobody gets to see this but the log.");
+    client.notify("echo", bytes("call handlers do not receive one-way messages"));
+    server.router.onOneWay("rejecting", () => {
+      throw new RpcError("ABORTED", "This error is only logged.");
     });
     client.notify("broken", bytes("x"));
-    client.notify("refusing", bytes("x"));
-    const answer = client.call("echo", bytes("y"));
+    client.notify("rejecting", bytes("x"));
+    const response = client.call("echo", bytes("y"));
     await time.settle();
-    expect(text(await answer)).toBe("y");
+    expect(text(await response)).toBe("y");
     expect(server.stats()).toMatchObject({
       oneWayDropped: 1,
       handlersFailed: 2,
@@ -280,11 +280,11 @@ describe("one-way messages", () => {
       .map(({ fields }) => [fields.method, fields.peer]);
     expect(failed.sort()).toEqual([
       ["broken", "left"],
-      ["refusing", "left"],
+      ["rejecting", "left"],
     ]);
   });
 
-  it("give their handlers the default timeout, then a signal", async () => {
+  it("aborts the handler's signal after the default timeout", async () => {
     const { client, server, time } = createHarness({ server: { defaultTimeoutMs: 100 } });
     let signal: AbortSignal | undefined;
     const gate = defer<void>();

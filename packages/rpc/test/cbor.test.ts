@@ -5,18 +5,18 @@ import { cborCodec, isRpcError } from "../src/index.js";
 const codec = cborCodec<unknown>();
 const hex = (digits: string) => new Uint8Array(Buffer.from(digits.replaceAll(" ", ""), "hex"));
 
-function refusal(bytes: Uint8Array, options = {}): string {
+function getDecodeError(bytes: Uint8Array, options = {}): string {
   try {
     cborCodec(options).decode(bytes);
   } catch (error) {
     if (isRpcError(error, "OCTOPII_RPC_INVALID_ARGUMENT")) return error.message;
     throw error;
   }
-  throw new Error("The bytes should have been refused.");
+  throw new Error("Expected decoding to fail.");
 }
 
 describe("cborCodec", () => {
-  it("gives back the values that it says it carries", () => {
+  it("round-trips all supported value types", () => {
     const scalar = fc.oneof(
       fc.string({ unit: "grapheme" }),
       fc.maxSafeInteger(),
@@ -51,7 +51,7 @@ describe("cborCodec", () => {
     })).value;
     fc.assert(
       fc.property(value, (original) => {
-        // Zero has one form only, as documented.
+        // Negative zero is documented to become zero.
         fc.pre(
           !Object.is(original, -0) &&
             !JSON.stringify(original, negativeZero)?.includes("negative zero"),
@@ -69,7 +69,7 @@ describe("cborCodec", () => {
     expect(codec.encode([]).constructor).toBe(Uint8Array);
   });
 
-  it("decodes bytes as copies, and leaves its input as it was", () => {
+  it("copies decoded bytes and leaves the input unchanged", () => {
     const encoded = codec.encode({ bytes: new Uint8Array([1, 2, 3]) });
     const decoded = codec.decode(encoded) as { readonly bytes: Uint8Array };
     encoded.fill(0);
@@ -80,7 +80,7 @@ describe("cborCodec", () => {
     expect(fromBuffer.constructor).toBe(Uint8Array);
   });
 
-  it("does not touch the prototype of what it builds", () => {
+  it("prevents prototype pollution", () => {
     const decoded = codec.decode(hex("a1 69 5f5f70726f746f5f5f a1 61 78 01")) as Record<
       string,
       unknown
@@ -92,7 +92,7 @@ describe("cborCodec", () => {
   it.each([
     ["a regular expression", "d81b 83 66526567457870 612b 6167", /tag 27/],
     ["an error", "d81b 82 654572726f72 6161", /tag 27/],
-    ["a value to share", "d81c 80", /tag 28/],
+    ["a shareable value", "d81c 80", /tag 28/],
     ["a shared value", "d81d 00", /tag 29/],
     ["a cycle", "d81c 81 d81d 00", /tag 28/],
     ["a record definition", "d9dfff 83 19e000 81 6161 01", /tag 57343/],
@@ -100,50 +100,50 @@ describe("cborCodec", () => {
     ["bundled strings", "d9dff9 82 00 6161", /tag 57337/],
     ["a packed table", "d833 84 80 80 80 00", /tag 51/],
     ["a packed reference", "c6 00", /tag 6/],
-    ["a record of an older kind", "d869 83 19e000 81 6161 01", /tag 105/],
+    ["a legacy record", "d869 83 19e000 81 6161 01", /tag 105/],
     ["a tag on the wrong kind of item", "c1 6161", /tag 1 /],
     ["a tag on a tag", "c1 c1 00", /tag 1 /],
     ["a set that is not an array", "d90102 01", /tag 258/],
-    ["a big integer that would take minutes", `c2 590401 ${"ff".repeat(1_025)}`, /tag 2 /],
-    ["a map of unknown length", "bf 6161 01 ff", /unknown length/],
-    ["a string in pieces", "7f 6161 ff", /malformed|cut short/],
+    ["an oversized bigint", `c2 590401 ${"ff".repeat(1_025)}`, /tag 2 /],
+    ["an indefinite-length map", "bf 6161 01 ff", /Indefinite-length/],
+    ["an indefinite-length string", "7f 6161 ff", /malformed|truncated/],
     ["a stray break", "ff", /malformed/],
     ["a packed simple value", "e0", /simple value/],
     ["a long simple value", "f820", /simple value/],
     ["reserved bits", "1c", /malformed/],
-    ["nothing", "", /cut short/],
-    ["something behind", "00 00", /behind/],
-    ["an array longer than the input", "9affffffff", /cut short/],
-    ["an array of impossible length", "9bffffffffffffffff 00", /cut short/],
-    ["a map longer than the input", "baffffffff 00", /cut short/],
-    ["a string longer than the input", "5affffffff", /cut short/],
-    ["an array without its end", "9f 01", /cut short|malformed/],
-  ])("refuses %s", (_, digits, reason) => {
-    expect(refusal(hex(digits))).toMatch(reason);
+    ["empty input", "", /truncated/],
+    ["trailing bytes", "00 00", /trailing bytes/],
+    ["an array longer than the input", "9affffffff", /truncated/],
+    ["an array of impossible length", "9bffffffffffffffff 00", /truncated/],
+    ["a map longer than the input", "baffffffff 00", /truncated/],
+    ["a string longer than the input", "5affffffff", /truncated/],
+    ["an unterminated array", "9f 01", /truncated|malformed/],
+  ])("rejects %s", (_, digits, reason) => {
+    expect(getDecodeError(hex(digits))).toMatch(reason);
   });
 
-  it("refuses what is cut at any byte", () => {
+  it("rejects input truncated at any byte", () => {
     const whole = codec.encode({
       list: [1, "two", new Uint8Array(3), new Map([["k", 2n ** 70n]])],
       at: new Date(1_500),
     });
-    for (let end = 0; end < whole.length; end++) refusal(whole.slice(0, end));
+    for (let end = 0; end < whole.length; end++) getDecodeError(whole.slice(0, end));
   });
 
-  it("refuses what nests too deep, and takes what nests just as deep as it may", () => {
+  it("accepts nesting up to maxDepth and rejects deeper nesting", () => {
     const nested = (depth: number) => new Uint8Array([...new Uint8Array(depth).fill(0x81), 0]);
-    expect(refusal(nested(65))).toMatch(/deeper than 64/);
+    expect(getDecodeError(nested(65))).toMatch(/deeper than 64/);
     expect(() => codec.decode(nested(64))).not.toThrow();
-    expect(refusal(nested(100_000))).toMatch(/deeper than 64/);
-    expect(refusal(nested(3), { maxDepth: 2 })).toMatch(/deeper than 2/);
+    expect(getDecodeError(nested(100_000))).toMatch(/deeper than 64/);
+    expect(getDecodeError(nested(3), { maxDepth: 2 })).toMatch(/deeper than 2/);
     expect(() => cborCodec({ maxDepth: 0 })).toThrow(RangeError);
   });
 
-  it("takes arrays of unknown length, which some encoders write", () => {
+  it("accepts indefinite-length arrays", () => {
     expect(codec.decode(hex("9f 01 9f 02 ff 81 03 ff"))).toEqual([1, [2], [3]]);
   });
 
-  it("either decodes random bytes or refuses them with its own error", () => {
+  it("throws only INVALID_ARGUMENT on random bytes", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
         try {
@@ -156,9 +156,9 @@ describe("cborCodec", () => {
     );
   });
 
-  it("refuses to encode what nobody could decode", () => {
-    expect(() => codec.encode(new Error("x"))).toThrow(/does not carry errors/);
-    expect(() => codec.encode({ nested: [/x/] })).toThrow(/does not carry regular expressions/);
+  it("fails to encode unsupported values", () => {
+    expect(() => codec.encode(new Error("x"))).toThrow(/does not support errors/);
+    expect(() => codec.encode({ nested: [/x/] })).toThrow(/does not support regular expressions/);
     expect(() => codec.encode(() => 1)).toThrow();
     const cycle: { self?: unknown } = {};
     cycle.self = cycle;
@@ -166,7 +166,7 @@ describe("cborCodec", () => {
     expect(codec.decode(codec.encode({ fine: true }))).toEqual({ fine: true });
   });
 
-  it("has its check look at what was decoded", () => {
+  it("validates decoded values with the check option", () => {
     const checked = cborCodec<number>({
       check: (value) => {
         if (typeof value !== "number") throw new TypeError("not a number");

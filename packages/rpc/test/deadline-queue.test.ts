@@ -20,7 +20,7 @@ class Entry implements DeadlineEntry {
 }
 
 describe("DeadlineQueue", () => {
-  it("expires what was not removed, in order and on time, and nothing else", async () => {
+  it("expires exactly the remaining entries at their deadlines", async () => {
     const step = fc.record({ delayMs: fc.integer({ min: 1, max: 500 }), removed: fc.boolean() });
     await fc.assert(
       fc.asyncProperty(
@@ -78,7 +78,7 @@ describe("DeadlineQueue", () => {
     expect(late.expiredAt).toBe(late.deadline);
   });
 
-  it("gives its timer up only when nothing waits", () => {
+  it("cancels its timer only when it is empty", () => {
     const time = new ManualTime();
     const queue = new DeadlineQueue(time, time);
     const entry = new Entry(time, 1_000);

@@ -26,7 +26,7 @@ describe("RpcError", () => {
     expect(new RpcError("ABORTED", "x").outcome).toBe("unknown");
   });
 
-  it("is told from others by its shape", () => {
+  it("is recognised by its shape", () => {
     const foreign = Object.assign(new Error("x"), {
       status: "ABORTED",
       code: "OCTOPII_RPC_ABORTED",
@@ -50,7 +50,7 @@ describe("RpcError", () => {
     expect(isRpcError(undefined)).toBe(false);
   });
 
-  it("has gRPC's sixteen statuses under gRPC's numbers", () => {
+  it("uses the 16 gRPC statuses and their numbers", () => {
     expect(Object.values(rpcStatusNumbers)).toEqual(
       Array.from({ length: 16 }, (_, index) => index + 1),
     );
@@ -65,7 +65,7 @@ describe("error bodies", () => {
   const encode = (message: string, details?: Record<string, unknown>, lost: unknown[] = []) =>
     encodeErrorBody({ message, details }, (reason) => lost.push(reason));
 
-  it("come back as they were", () => {
+  it("round-trips the message and details", () => {
     const bytes = encode("Es war nichts – niemand da.", { leader: 3, address: "n3:1" });
     expect(decodeErrorBody(bytes, 0, bytes.length)).toEqual({
       message: "Es war nichts – niemand da.",
@@ -73,14 +73,14 @@ describe("error bodies", () => {
     });
   });
 
-  it("have long messages cut between characters, and stay within their limit", () => {
+  it("truncates long messages at a character boundary", () => {
     const bytes = encode("€".repeat(5_000));
     expect(bytes.length).toBeLessThanOrEqual(maxErrorBodyBytes);
     const body = decodeErrorBody(bytes, 0, bytes.length);
     expect(body?.message).toBe("€".repeat(1_365));
   });
 
-  it("leave out details that are too large or cannot be encoded, and say so", () => {
+  it("omits and reports details that are too large or not encodable", () => {
     const lost: unknown[] = [];
     const large = encode("x", { blob: new Uint8Array(20_000) }, lost);
     const impossible = encode("x", { run: () => 1 }, lost);
@@ -89,7 +89,7 @@ describe("error bodies", () => {
       expect(decodeErrorBody(bytes, 0, bytes.length)).toEqual({ message: "x", details: undefined });
   });
 
-  it("survive details that are not a map, or no CBOR at all", () => {
+  it("ignores details that are not a CBOR map, and rejects truncated bodies", () => {
     for (const tail of [[0x01], [0x81, 0x01], [0xff], [0xd8, 0x1b]]) {
       const bytes = new Uint8Array([1, 0, 0x78, ...tail]);
       expect(decodeErrorBody(bytes, 0, bytes.length)).toEqual({ message: "x", details: undefined });
@@ -100,20 +100,22 @@ describe("error bodies", () => {
 });
 
 describe("resolveRpcOptions", () => {
-  it("fills in the defaults and takes undefined for them", () => {
+  it("applies the defaults and rejects null", () => {
     expect(resolveRpcOptions()).toEqual(rpcDefaults);
     expect(resolveRpcOptions({ maxHandlers: 7 }).maxHandlers).toBe(7);
     const given = JSON.parse('{"maxHandlers":null}') as { maxHandlers?: number };
     expect(() => resolveRpcOptions(given)).toThrow(/maxHandlers must be an integer/);
   });
 
-  it("names everything that is wrong at once", () => {
+  it("reports all invalid options in one error", () => {
     const wrong = { maxFrameBytes: 5, defaultTimeoutMs: 1.5, typo: 1 };
     expect(() => resolveRpcOptions(wrong)).toThrow(
       /typo is not an option.*defaultTimeoutMs must.*maxFrameBytes must/,
     );
     expect(() =>
       resolveRpcOptions({ defaultTimeoutMs: 20_000, maxTimeoutMs: 10_000, maxQueuedBytes: 40_000 }),
-    ).toThrow(/defaultTimeoutMs must not exceed maxTimeoutMs; maxQueuedBytes must hold a frame/);
+    ).toThrow(
+      /defaultTimeoutMs must not exceed maxTimeoutMs; maxQueuedBytes must be at least maxFrameBytes/,
+    );
   });
 });

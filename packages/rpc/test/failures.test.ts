@@ -5,7 +5,7 @@ import { bytes, createHarness, defer, rejection, text } from "./support/harness.
 const none = new Uint8Array(0);
 
 describe("errors", () => {
-  it("that a handler throws reach the caller with status, message, outcome and details", async () => {
+  it("passes a handler's RpcError on with its status, message, outcome and details", async () => {
     const { client, server, time } = createHarness();
     server.router.handle("sync", () => {
       throw new RpcError("NOT_FOUND", "There is no such key.", {
@@ -13,7 +13,7 @@ describe("errors", () => {
       });
     });
     server.router.handle("async", async () => {
-      throw new RpcError("FAILED_PRECONDITION", "This node does not lead.", {
+      throw new RpcError("FAILED_PRECONDITION", "This node is not the leader.", {
         outcome: "failed",
         details: { leader: 3 },
       });
@@ -39,7 +39,7 @@ describe("errors", () => {
     expect(server.stats().handlersFailed).toBe(0);
   });
 
-  it("of a codec that a handler uses do not say that the handler did nothing", async () => {
+  it("reports an unknown outcome if a codec fails inside a handler", async () => {
     const { client, server, time } = createHarness();
     server.router.handle("pay", () => cborCodec<Uint8Array>().decode(bytes("paid, and no CBOR")));
     const error = rejection(client.call("pay", none));
@@ -47,16 +47,16 @@ describe("errors", () => {
     expect(await error).toMatchObject({ outcome: "unknown" });
   });
 
-  it("of other kinds become INTERNAL without a word of their text, and are logged", async () => {
+  it("logs other errors and returns INTERNAL without their text", async () => {
     const { client, server, time, log } = createHarness();
     const secret = new Error("password is 1234");
     server.router.handle("throws", () => {
       throw secret;
     });
     server.router.handle("rejects", () => Promise.reject("a string"));
-    server.router.handle("answers-wrong", () => "text" as unknown as Uint8Array);
+    server.router.handle("returns-string", () => "text" as unknown as Uint8Array);
     const errors = Promise.all(
-      ["throws", "rejects", "answers-wrong"].map((method) => rejection(client.call(method, none))),
+      ["throws", "rejects", "returns-string"].map((method) => rejection(client.call(method, none))),
     );
     await time.settle();
     for (const error of await errors) {
@@ -66,14 +66,14 @@ describe("errors", () => {
     const logged = log.filter(({ level }) => level === "error");
     expect(logged.map(({ fields }) => fields.method)).toEqual([
       "throws",
-      "answers-wrong",
+      "returns-string",
       "rejects",
     ]);
     expect(logged[0]?.fields.err).toBe(secret);
     expect(server.stats()).toMatchObject({ handlersFailed: 3, runningHandlers: 0 });
   });
 
-  it("tell who sends what is no bytes, which would arrive as zeros", async () => {
+  it("rejects a payload that is not a Uint8Array", async () => {
     const { client, server, time } = createHarness();
     let received = 0;
     server.router.handle("raw", (payload) => payload.subarray(received++));
@@ -86,7 +86,7 @@ describe("errors", () => {
     expect(received).toBe(0);
   });
 
-  it("say UNIMPLEMENTED and failed where no handler is", async () => {
+  it("fails with UNIMPLEMENTED if there is no handler", async () => {
     const { client, time } = createHarness();
     const error = rejection(client.call("nowhere", none));
     await time.settle();
@@ -97,7 +97,7 @@ describe("errors", () => {
     });
   });
 
-  it("of a call inside a handler never claim that the handler did nothing", async () => {
+  it("reports an unknown outcome if a nested call fails", async () => {
     const { client, server, caller, near, time } = createHarness();
     caller.serve(near);
     server.router.handle("outer", async (_, context) =>
@@ -112,7 +112,7 @@ describe("errors", () => {
     });
   });
 
-  it("of codecs name the side that is wrong and whether the handler ran", async () => {
+  it("maps codec errors to a status and outcome by where they occur", async () => {
     const { client, server, time } = createHarness();
     let runs = 0;
     const number = cborCodec<number>({
@@ -154,7 +154,7 @@ describe("errors", () => {
 });
 
 describe("deadlines", () => {
-  it("end the wait on the caller's side and abort the handler on the other", async () => {
+  it("fails the call and aborts the handler at the deadline", async () => {
     const { client, server, time } = createHarness();
     let signal: AbortSignal | undefined;
     server.router.handle("hang", (_, context) => {
@@ -172,12 +172,12 @@ describe("deadlines", () => {
       outcome: "unknown",
       method: "hang",
     });
-    expect(String(await error)).toMatch(/right did not answer "hang" within 250 ms/);
+    expect(String(await error)).toMatch(/right did not respond to "hang" within 250 ms/);
     expect(signal?.reason).toMatchObject({ status: "DEADLINE_EXCEEDED" });
     expect(server.stats()).toMatchObject({ runningHandlers: 0, handlersFailed: 0, lateResults: 1 });
   });
 
-  it("have a default that is finite", async () => {
+  it("applies the default timeout", async () => {
     const { client, server, time } = createHarness({ caller: { defaultTimeoutMs: 40 } });
     server.router.handle("hang", () => new Promise(() => undefined));
     const error = rejection(client.call("hang", none));
@@ -185,7 +185,7 @@ describe("deadlines", () => {
     expect(await error).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED" });
   });
 
-  it("travel as what is left when the request leaves", async () => {
+  it("sends the time that remains when the request is written", async () => {
     const { client, server, far, time } = createHarness({ windowBytes: 10 });
     const left: number[] = [];
     server.router.handle("left", (payload, context) => {
@@ -202,11 +202,12 @@ describe("deadlines", () => {
     expect(server.acceptStream(stream, far)).toBe(true);
     await time.settle();
     await Promise.all([first, second]);
-    // The first left at once, and how long it lay on the way is not known; the second waited here.
+    // The first request was written immediately, and transit time is not deducted. The second was
+    // queued for 300 ms.
     expect(left).toEqual([1_000, 700]);
   });
 
-  it("that pass before the request could leave leave no doubt", async () => {
+  it("reports outcome 'failed' if the deadline expires before sending", async () => {
     const { client, server, far, time } = createHarness({
       windowBytes: 10,
       caller: { maxTimeoutMs: 20_000 },
@@ -221,11 +222,11 @@ describe("deadlines", () => {
       code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
       outcome: "failed",
     });
-    expect(String(await unsent)).toMatch(/could not be sent/);
+    expect(String(await unsent)).toMatch(/before it could be sent/);
     expect(server.stats().requestsReceived).toBe(0);
   });
 
-  it("of zero or less fail at once, and those out of range are a mistake", async () => {
+  it("fails immediately for a timeout of zero or less, and rejects invalid timeouts", async () => {
     const { client, caller } = createHarness();
     for (const timeoutMs of [0, -5]) {
       expect(await rejection(client.call("x", none, { timeoutMs }))).toMatchObject({
@@ -236,10 +237,10 @@ describe("deadlines", () => {
     for (const timeoutMs of [Number.NaN, Number.POSITIVE_INFINITY, 600_001]) {
       expect(await rejection(client.call("x", none, { timeoutMs }))).toBeInstanceOf(RangeError);
     }
-    expect(caller.stats()).toMatchObject({ callsRefused: 5, pendingCalls: 0 });
+    expect(caller.stats()).toMatchObject({ callsRejected: 5, pendingCalls: 0 });
   });
 
-  it("are cut to the server's limit, and the caller hears of it", async () => {
+  it("caps the timeout at the server's maxTimeoutMs", async () => {
     const { client, server, time } = createHarness({ server: { maxTimeoutMs: 10_000 } });
     server.router.handle("hang", () => new Promise(() => undefined));
     const error = rejection(client.call("hang", none, { timeoutMs: 60_000 }));
@@ -248,7 +249,7 @@ describe("deadlines", () => {
       code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
       outcome: "unknown",
     });
-    expect(String(await error)).toMatch(/passed while its handler ran/);
+    expect(String(await error)).toMatch(/expired while its handler was running/);
     expect(server.stats()).toMatchObject({ requestsTimedOut: 1, runningHandlers: 1 });
   });
 });
@@ -278,7 +279,7 @@ describe("cancellation", () => {
     expect(caller.stats().lateResponses).toBe(0);
   });
 
-  it("before the request has left sends nothing at all", async () => {
+  it("sends nothing if the call is cancelled before it is written", async () => {
     const { client, server, near, time } = createHarness();
     const controller = new AbortController();
     const error = rejection(client.call("x", none, { signal: controller.signal }));
@@ -292,7 +293,7 @@ describe("cancellation", () => {
     expect(server.stats().requestsReceived).toBe(0);
   });
 
-  it("is seen by a handler that asks for its signal only afterwards", async () => {
+  it("aborts a signal that the handler reads after the cancellation", async () => {
     const { client, server, time } = createHarness();
     const gate = defer<void>();
     const aborted = defer<boolean>();
@@ -330,7 +331,7 @@ describe("cancellation", () => {
     const calls = Promise.allSettled([
       ...Array.from({ length: 20 }, () => client.call("echo", none, { signal })),
       client.call("missing", none, { signal }),
-      // A call to many peers: Node.js takes more than ten listeners for a leak.
+      // Simulates a fan-out to many peers. Node.js warns about more than ten listeners.
       ...Array.from({ length: 4 }, () => caller.client(near).call("echo", none, { signal })),
     ]);
     expect(listeners).toBe(1);
@@ -339,12 +340,12 @@ describe("cancellation", () => {
     expect(listeners).toBe(0);
   });
 
-  it("counts each call once where the first to end has its program close the client", async () => {
+  it("counts each call once if onDrain closes the client during cancellation", async () => {
     const { client, caller, far, time } = createHarness({
       windowBytes: 100,
       caller: { maxFrameBytes: 32_768, maxQueuedBytes: 40_000 },
     });
-    far.onStream = () => undefined; // Nobody reads there.
+    far.onStream = () => undefined; // The peer never reads.
     const controller = new AbortController();
     const call = (size: number) =>
       rejection(client.call("hang", new Uint8Array(size), { signal: controller.signal }));
@@ -364,14 +365,14 @@ describe("cancellation", () => {
     });
   });
 
-  it("that crosses the answer drops the answer and counts it", async () => {
+  it("discards and counts a response that races with the cancellation", async () => {
     const { client, server, caller, time } = createHarness();
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
     const controller = new AbortController();
     const error = rejection(client.call("slow", none, { signal: controller.signal }));
     await time.settle();
-    gate.resolve(bytes("answer"));
+    gate.resolve(bytes("response"));
     await Promise.resolve();
     controller.abort();
     await error;
@@ -386,7 +387,7 @@ describe("cancellation", () => {
 });
 
 describe("isRpcError", () => {
-  it("holds for what calls reject with", async () => {
+  it("recognises the error of a failed call", async () => {
     const { client, time } = createHarness();
     const error = rejection(client.call("nowhere", none));
     await time.settle();

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FrameDecoder, type FrameProblem, type FrameSink } from "../src/frame-decoder.js";
-import { encodePrefix, PlainFrame, prefixSize } from "../src/frame-encoder.js";
+import { encodePrefix, getPrefixSize, PlainFrame } from "../src/frame-encoder.js";
 import { frameTypes, rpcStreamCodes } from "../src/frame-format.js";
 import { decodeMetadata, encodeMetadata } from "../src/metadata.js";
 import { decodeRequestBody } from "../src/request-body.js";
@@ -32,7 +32,7 @@ class Recorder implements FrameSink {
 }
 
 function encode(frame: PlainFrame): Uint8Array {
-  const bytes = new Uint8Array(prefixSize(frame) + frame.payload.length);
+  const bytes = new Uint8Array(getPrefixSize(frame) + frame.payload.length);
   bytes.set(frame.payload, encodePrefix(frame, bytes, new DataView(bytes.buffer), 0, 0));
   return bytes;
 }
@@ -63,7 +63,7 @@ function feed(
 }
 
 describe("frames", () => {
-  it("come out as they went in, wherever the stream is cut", () => {
+  it("round-trips frames across arbitrary chunk boundaries", () => {
     fc.assert(
       fc.property(frames, fc.array(fc.nat(400), { maxLength: 12 }), (list, rawCuts) => {
         const stream = new Uint8Array(
@@ -80,12 +80,12 @@ describe("frames", () => {
             body: [...payload],
           })),
         );
-        expect(decoder.carriedBytes).toBe(0);
+        expect(decoder.bufferedBytes).toBe(0);
       }),
     );
   });
 
-  it("come out when cut at every single byte, and at every pair of places", () => {
+  it("decodes byte by byte and for every pair of split points", () => {
     const list = [
       new PlainFrame({ frameType: 3, callId: 7, payload: new Uint8Array([1, 2, 3]) }),
       new PlainFrame({ frameType: 5, callId: 9 }),
@@ -106,7 +106,7 @@ describe("frames", () => {
     expect(bytewise.seen).toEqual(whole.seen);
   });
 
-  it("never make the decoder throw or hold more than came, whatever the bytes", () => {
+  it("never throws or over-buffers on arbitrary bytes", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 64 }), { maxLength: 20 }), (chunks) => {
         const decoder = new FrameDecoder(65_536, new Recorder());
@@ -117,13 +117,13 @@ describe("frames", () => {
           const problem = decoder.push(chunk);
           if (first !== null) expect(problem).toBe(first);
           first ??= problem;
-          expect(decoder.carriedBytes).toBeLessThanOrEqual(sum);
+          expect(decoder.bufferedBytes).toBeLessThanOrEqual(sum);
         }
       }),
     );
   });
 
-  it("that claim a gigabyte cost what has come, not what they claim", () => {
+  it("does not allocate an announced gigabyte before it arrives", () => {
     const decoder = new FrameDecoder(1_073_741_824, new Recorder());
     const head = new Uint8Array(12);
     new DataView(head.buffer).setUint32(0, 1_000_000_000, true);
@@ -131,29 +131,29 @@ describe("frames", () => {
     for (let count = 0; count < 8; count++)
       expect(decoder.push(count === 0 ? head : new Uint8Array(1_000))).toBeNull();
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(16_777_216);
-    expect(decoder.carriedBytes).toBe(7_012);
+    expect(decoder.bufferedBytes).toBe(7_012);
   });
 
   it.each([
     [
-      "over the limit",
+      "an oversized frame",
       [101, 0, 0, 0],
       rpcStreamCodes.frameTooLarge,
-      /101 bytes is over the limit of 100.*maxFrameBytes/,
+      /101 bytes exceeds the limit of 100.*maxFrameBytes/,
     ],
     [
-      "shorter than a header",
+      "a frame shorter than its header",
       [7, 0, 0, 0],
       rpcStreamCodes.malformedFrame,
       /shorter than its header/,
     ],
     [
-      "of another version",
+      "an unknown version",
       [8, 0, 0, 0, 0x23, 0, 0, 0, 1, 0, 0, 0],
       rpcStreamCodes.unsupportedVersion,
-      /version 2.*knows only 1/,
+      /version 2; expected 1/,
     ],
-  ])("%s are refused with a code and a sentence, whole or in pieces", (_, bytes, code, reason) => {
+  ])("rejects %s with a code and a reason, however it is split", (_, bytes, code, reason) => {
     for (const cuts of [[], [1], [2, 3], [4]]) {
       const recorder = new Recorder();
       const problem = feed(new FrameDecoder(100, recorder), new Uint8Array(bytes), cuts);
@@ -163,7 +163,7 @@ describe("frames", () => {
     }
   });
 
-  it("keep their exact bytes: the format on the wire does not change by accident", () => {
+  it("keeps the wire format stable", () => {
     const request = new PlainFrame({
       frameType: frameTypes.oneWay,
       methodBytes: new Uint8Array([0x61, 0x62]),
@@ -190,13 +190,13 @@ describe("metadata", () => {
     },
   );
 
-  it("comes back as it was, whatever stands behind it", () => {
+  it("round-trips and ignores trailing bytes", () => {
     fc.assert(
-      fc.property(metadata, fc.uint8Array({ maxLength: 5 }), (entries, behind) => {
+      fc.property(metadata, fc.uint8Array({ maxLength: 5 }), (entries, trailing) => {
         const block = encodeMetadata(entries, 8_192);
         expect(block.length === 0).toBe(Object.keys(entries).length === 0);
         if (block.length === 0) return;
-        const bytes = new Uint8Array([...block, ...behind]);
+        const bytes = new Uint8Array([...block, ...trailing]);
         const decoded = decodeMetadata(bytes, 0, bytes.length);
         if (typeof decoded === "string") throw new Error(decoded);
         expect(decoded.next).toBe(block.length);
@@ -205,7 +205,7 @@ describe("metadata", () => {
     );
   });
 
-  it("that is cut or random gives a sentence, never a throw", () => {
+  it("returns a message instead of throwing for truncated or random input", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         const decoded = decodeMetadata(bytes, 0, bytes.length);
@@ -217,17 +217,15 @@ describe("metadata", () => {
       expect(typeof decodeMetadata(block, 0, end)).toBe("string");
   });
 
-  it("is refused when a key or the whole is too long", () => {
+  it("rejects an invalid key or an oversized block", () => {
     expect(() => encodeMetadata({ "": "x" }, 100)).toThrow(/1 to 255 bytes/);
     expect(() => encodeMetadata({ ["k".repeat(256)]: "x" }, 1_000)).toThrow(/1 to 255 bytes/);
-    expect(() => encodeMetadata({ k: "x".repeat(100) }, 100)).toThrow(
-      /maxMetadataBytes, which is 100/,
-    );
+    expect(() => encodeMetadata({ k: "x".repeat(100) }, 100)).toThrow(/maxMetadataBytes is 100/);
   });
 });
 
 describe("request bodies", () => {
-  it("are read or refused, whatever the bytes", () => {
+  it("decodes or rejects arbitrary bytes without throwing", () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 40 }),
@@ -244,7 +242,7 @@ describe("request bodies", () => {
     );
   });
 
-  it("give payloads that are plain Uint8Arrays even when a Buffer arrived", () => {
+  it("returns a plain Uint8Array payload for Buffer input", () => {
     const body = decodeRequestBody(frameTypes.oneWay, 0, 1, Buffer.from("abc"), 0, 3);
     if (typeof body === "string") throw new Error(body);
     expect(body.payload.constructor).toBe(Uint8Array);

@@ -15,7 +15,7 @@ const none = new Uint8Array(0);
 const frame = (...body: number[]) => new Uint8Array([body.length, 0, 0, 0, ...body]);
 
 describe("when the connection is lost", () => {
-  it("calls settle with what is known of their outcome, and handlers are aborted", async () => {
+  it("fails pending calls with the right outcome and aborts their handlers", async () => {
     const { client, server, caller, near, time } = createHarness();
     let signal: AbortSignal | undefined;
     server.router.handle("hang", (_, context) => {
@@ -43,30 +43,30 @@ describe("when the connection is lost", () => {
     expect(server.stats()).toMatchObject({ openStreams: 0, queuedBytes: 0 });
   });
 
-  it("later calls fail at once and say why, messages are not taken, and close is quick", async () => {
+  it("rejects later calls and messages immediately and closes promptly", async () => {
     const { client, near, time } = createHarness();
     near.close(0, "maintenance");
     await time.settle();
     const error = await rejection(client.call("x", none));
     expect(error).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
-    expect(String(error)).toMatch(/closed by local \(maintenance\)/);
+    expect(String(error)).toMatch(/was closed \(local: maintenance\)/);
     expect(client.notify("x", none)).toBe(false);
     await client.close();
   });
 
-  it("no timer keeps the process alive", async () => {
+  it("leaves no timer running", async () => {
     const { client, server, near, time } = createHarness();
     server.router.handle("echo", (payload) => payload);
-    const answer = client.call("echo", none);
+    const response = client.call("echo", none);
     await time.settle();
-    await answer;
+    await response;
     expect(time.liveTimers).toBe(2);
     near.close(0, "");
     await time.settle();
     expect(time.liveTimers).toBe(0);
   });
 
-  it("a handler that goes on all the same gives its slot back when it settles, and its answer is dropped", async () => {
+  it("frees a running handler's slot when it settles and discards its result", async () => {
     const { client, server, near, time } = createHarness();
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
@@ -83,7 +83,7 @@ describe("when the connection is lost", () => {
 });
 
 describe("when only the stream is lost", () => {
-  it("pending calls settle, and the next call opens another", async () => {
+  it("fails pending calls and opens a new stream for the next call", async () => {
     const { client, server, far, near, time } = createHarness();
     server.router.handle("hang", () => new Promise(() => undefined));
     server.router.handle("echo", (payload) => payload);
@@ -100,7 +100,7 @@ describe("when only the stream is lost", () => {
     expect(near.streams).toHaveLength(2);
   });
 
-  it("a stream that takes no more bytes fails what is pending, without doubt for what it did not take", async () => {
+  it("fails pending calls after a write error, with outcome 'failed' if unsent", async () => {
     const { client, server, caller, near, time } = createHarness();
     server.router.handle("hang", () => new Promise(() => undefined));
     const sent = rejection(client.call("hang", none));
@@ -114,11 +114,11 @@ describe("when only the stream is lost", () => {
     await time.settle();
     expect(await sent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown" });
     expect(await unsent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
-    expect(String(await unsent)).toMatch(/did not take bytes: over its limit/);
+    expect(String(await unsent)).toMatch(/Failed to write to the stream: over its limit/);
     expect(caller.stats()).toMatchObject({ pendingCalls: 0, openStreams: 0, queuedBytes: 0 });
   });
 
-  it("a peer that refuses the protocol makes calls fail, not wait", async () => {
+  it("fails calls promptly if the peer rejects the protocol", async () => {
     const { client, far, time } = createHarness();
     far.onStream = null;
     const error = rejection(client.call("x", none));
@@ -126,7 +126,7 @@ describe("when only the stream is lost", () => {
     expect(await error).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE" });
   });
 
-  it("a peer that ends its side fails what is pending and no more", async () => {
+  it("fails only the pending calls if the peer ends its side", async () => {
     const { client, server, far, time } = createHarness();
     far.onStream = (stream) => stream.end();
     const unsent = rejection(client.call("x", none));
@@ -147,7 +147,7 @@ describe("when only the stream is lost", () => {
 });
 
 describe("close", () => {
-  it("of an endpoint lets running handlers finish and refuses new requests without doubt", async () => {
+  it("lets running handlers finish and rejects new requests with outcome 'failed'", async () => {
     const { client, server, time } = createHarness();
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
@@ -158,9 +158,9 @@ describe("close", () => {
     void closing.then(() => {
       closed = true;
     });
-    const refused = rejection(client.call("slow", none));
+    const rejected = rejection(client.call("slow", none));
     await time.settle();
-    expect(await refused).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
+    expect(await rejected).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
     expect(closed).toBe(false);
     gate.resolve(bytes("finished"));
     await time.settle();
@@ -170,7 +170,7 @@ describe("close", () => {
     expect(server.stats()).toMatchObject({ openStreams: 0, runningHandlers: 0 });
   });
 
-  it("of an endpoint aborts what is not done in time, and tells the callers", async () => {
+  it("aborts handlers at the timeout and notifies their callers", async () => {
     const { client, server, time } = createHarness();
     let signal: AbortSignal | undefined;
     server.router.handle("hang", (_, context) => {
@@ -187,32 +187,32 @@ describe("close", () => {
     expect(await error).toMatchObject({
       code: "OCTOPII_RPC_UNAVAILABLE",
       outcome: "unknown",
-      message: "This side closed while the handler ran.",
+      message: "The server closed while the handler was running.",
     });
     expect(signal?.reason).toMatchObject({ status: "UNAVAILABLE" });
     expect(server.stats().openStreams).toBe(0);
   });
 
-  it("of an endpoint closes its clients after its handlers, since those may need them", async () => {
+  it("closes the endpoint's clients after its handlers finish", async () => {
     const { client, server, caller, near, time } = createHarness();
     caller.serve(near);
     const gate = defer<void>();
     caller.router.handle("name", () => bytes("near"));
-    server.router.handle("ask-back", async (_, context) => {
+    server.router.handle("call-back", async (_, context) => {
       const back = server.client(context.connection);
       await gate.promise;
       return back.call("name", none);
     });
-    const answer = client.call("ask-back", none);
+    const response = client.call("call-back", none);
     await time.settle();
     const closing = server.close();
     gate.resolve();
     await time.settle();
     await closing;
-    expect(text(await answer)).toBe("near");
+    expect(text(await response)).toBe("near");
   });
 
-  it("of a client waits for its pending calls and refuses new ones", async () => {
+  it("waits for a client's pending calls and rejects new ones", async () => {
     const { client, server, caller, time } = createHarness();
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
@@ -234,7 +234,7 @@ describe("close", () => {
     expect(time.liveTimers).toBe(0);
   });
 
-  it("of a client gives up what is not answered in time, and the handler hears of it", async () => {
+  it("cancels a client's pending calls at the timeout and aborts their handlers", async () => {
     const { client, server, time } = createHarness();
     let signal: AbortSignal | undefined;
     server.router.handle("hang", (_, context) => {
@@ -252,7 +252,7 @@ describe("close", () => {
     expect(server.stats().requestsReceived).toBe(1);
   });
 
-  it("leaves an endpoint that refuses everything with a reason", async () => {
+  it("rejects all later calls and streams", async () => {
     const { server, caller, near, far, time } = createHarness();
     await Promise.all([server.close(), caller.close()]);
     expect(await rejection(caller.client(near).call("x", none))).toMatchObject({
@@ -270,22 +270,22 @@ describe("close", () => {
 });
 
 describe("streams of other protocols", () => {
-  it("are left to their owner by acceptStream, and refused by serve", async () => {
+  it("are ignored by acceptStream() and rejected by serve()", async () => {
     const { server, near, far, time } = createHarness();
     const stream = near.openStream("octopii/raft/1");
     await time.settle();
-    expect(stream.over).toBe(true);
+    expect(stream.isClosed).toBe(true);
     far.onStream = null;
     const untouched = near.openStream("octopii/lane/1");
     const end = far.streams.at(-1);
     if (end === undefined) throw new Error("No stream was opened.");
     expect(server.acceptStream(end, far)).toBe(false);
     expect(end.onReadable).toBeNull();
-    expect(untouched.over).toBe(false);
+    expect(untouched.isClosed).toBe(false);
   });
 });
 
-describe("a peer that breaks the protocol", () => {
+describe("protocol violations", () => {
   it.each([
     [
       "a frame without a method",
@@ -309,7 +309,7 @@ describe("a peer that breaks the protocol", () => {
     ],
     ["another version", frame(0x21, 0, 0, 0, 0, 0, 0, 0), rpcStreamCodes.unsupportedVersion],
     ["a huge frame", new Uint8Array([0xff, 0xff, 0xff, 0xff]), rpcStreamCodes.frameTooLarge],
-  ])("by %s has its stream reset with a code; the others go on", async (_, bytesSent, code) => {
+  ])("resets only the offending stream after %s", async (_, bytesSent, code) => {
     const { client, server, near, time, log } = createHarness();
     server.router.handle("echo", (payload) => payload);
     const raw = openRawStream(near);
@@ -322,12 +322,12 @@ describe("a peer that breaks the protocol", () => {
       openStreams: 0,
       requestsReceived: 0,
     });
-    const answer = client.call("echo", bytes("fine"));
+    const response = client.call("echo", bytes("fine"));
     await time.settle();
-    expect(text(await answer)).toBe("fine");
+    expect(text(await response)).toBe("fine");
   });
 
-  it("by ending within a frame has its stream reset", async () => {
+  it("resets a stream that ends in the middle of a frame", async () => {
     const { near, server, time } = createHarness();
     const raw = openRawStream(near);
     raw.write(new Uint8Array([20, 0, 0]));
@@ -337,7 +337,7 @@ describe("a peer that breaks the protocol", () => {
     expect(server.stats().malformedStreams).toBe(1);
   });
 
-  it("as a server has its stream reset, and the calls on it settle", async () => {
+  it("resets the stream and fails its calls if the server sends a malformed frame", async () => {
     const { client, far, caller, time } = createHarness();
     far.onStream = (stream) => {
       stream.onReadable = () => void stream.write(frame(0x14, 0, 5, 0, 1, 0, 0, 0, 99));
@@ -348,7 +348,7 @@ describe("a peer that breaks the protocol", () => {
     expect(caller.stats()).toMatchObject({ malformedStreams: 1, pendingCalls: 0, openStreams: 0 });
   });
 
-  it("by frames of unknown type, wrong direction or a used id is ignored and counted", async () => {
+  it("ignores and counts frames with an unknown type, wrong direction or duplicate ID", async () => {
     const { near, server, time } = createHarness();
     const gate = defer<Uint8Array>();
     let runs = 0;
@@ -375,25 +375,25 @@ describe("a peer that breaks the protocol", () => {
     expect([...drainBytes(raw)]).toEqual([9, 0, 0, 0, 0x13, 0, 0, 0, 5, 0, 0, 0, 0x6b]);
   });
 
-  it("by a request with a flag from the future gets UNIMPLEMENTED for that request", async () => {
+  it("responds with UNIMPLEMENTED to a request with an unknown flag", async () => {
     const { near, server, time } = createHarness();
     server.router.handle("a", (payload) => payload);
     const raw = openRawStream(near);
     raw.write(frame(0x11, 0x80, 1, 0, 5, 0, 0, 0, 0xff, 0, 0, 0, 0x61));
     await time.settle();
-    const answer = drainBytes(raw);
-    expect([...answer.slice(4, 12)]).toEqual([0x14, 2, 12, 0, 5, 0, 0, 0]);
-    expect(server.stats()).toMatchObject({ requestsRefused: 1, malformedStreams: 0 });
+    const response = drainBytes(raw);
+    expect([...response.slice(4, 12)]).toEqual([0x14, 2, 12, 0, 5, 0, 0, 0]);
+    expect(server.stats()).toMatchObject({ requestsRejected: 1, malformedStreams: 0 });
   });
 
-  it("by answers to calls that were never made or not yet sent is ignored and counted", async () => {
+  it("ignores and counts responses to unknown or unsent calls", async () => {
     const { client, far, caller, time } = createHarness();
-    const answer = (id: number) => frame(0x13, 0, 0, 0, id, 0, 0, 0, 0x6b);
+    const response = (id: number) => frame(0x13, 0, 0, 0, id, 0, 0, 0, 0x6b);
     far.onStream = (stream) => {
-      // The first call is made but has not left: this cannot be its answer.
-      stream.write(answer(1));
+      // Call 1 exists but its request is not written yet, so this cannot be its response.
+      stream.write(response(1));
       stream.onReadable = () => {
-        for (const id of [1, 1, 2, 0]) stream.write(answer(id));
+        for (const id of [1, 1, 2, 0]) stream.write(response(id));
       };
     };
     const call = client.call("x", none);
@@ -407,7 +407,7 @@ describe("a peer that breaks the protocol", () => {
     });
   });
 
-  it("cannot make either side throw, whatever it sends", async () => {
+  it("never throws on arbitrary input to either side", async () => {
     const head = fc.tuple(
       fc.constantFrom(0x11, 0x12, 0x13, 0x14, 0x15, 0x16, 0x21),
       fc.nat(3),

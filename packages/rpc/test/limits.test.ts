@@ -13,8 +13,8 @@ import {
 const none = new Uint8Array(0);
 const small = { maxFrameBytes: 32_768, maxQueuedBytes: 131_072, maxInboundBytes: 32_768 };
 
-describe("limits of the caller", () => {
-  it("refuse calls beyond maxOutboundCalls, without doubt, and take them again when there is room", async () => {
+describe("client limits", () => {
+  it("rejects calls above maxOutboundCalls until a slot is free", async () => {
     const { client, server, caller, time } = createHarness({ caller: { maxOutboundCalls: 2 } });
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
@@ -30,24 +30,26 @@ describe("limits of the caller", () => {
     const next = client.call("slow", none);
     await time.settle();
     expect(text(await next)).toBe("x");
-    expect(caller.stats()).toMatchObject({ callsStarted: 4, callsSucceeded: 3, callsRefused: 1 });
+    expect(caller.stats()).toMatchObject({ callsStarted: 4, callsSucceeded: 3, callsRejected: 1 });
   });
 
-  it("refuse what is over maxFrameBytes, and take what is just within", async () => {
+  it("accepts a request of exactly maxFrameBytes and rejects a larger one", async () => {
     const { client, server, caller, time } = createHarness({ caller: small, server: small });
     server.router.handle("size", (payload) => bytes(String(payload.length)));
-    // 8 bytes of header, 4 of budget, 4 of method name.
-    const most = small.maxFrameBytes - 16;
-    const fits = client.call("size", new Uint8Array(most));
-    const error = await rejection(client.call("size", new Uint8Array(most + 1)));
+    // 8 bytes of header, 4 of timeout, 4 of method name.
+    const maxPayloadBytes = small.maxFrameBytes - 16;
+    const fits = client.call("size", new Uint8Array(maxPayloadBytes));
+    const error = await rejection(client.call("size", new Uint8Array(maxPayloadBytes + 1)));
     expect(error).toMatchObject({ code: "OCTOPII_RPC_RESOURCE_EXHAUSTED", outcome: "failed" });
-    expect(() => client.notify("size", new Uint8Array(most + 5))).toThrow(/maxFrameBytes is 32768/);
+    expect(() => client.notify("size", new Uint8Array(maxPayloadBytes + 5))).toThrow(
+      /maxFrameBytes is 32768/,
+    );
     await time.settle();
-    expect(text(await fits)).toBe(String(most));
-    expect(caller.stats().callsRefused).toBe(1);
+    expect(text(await fits)).toBe(String(maxPayloadBytes));
+    expect(caller.stats().callsRejected).toBe(1);
   });
 
-  it("refuse calls and messages when too much waits, and say when there is room again", async () => {
+  it("rejects calls and messages while the queue is full, then calls onDrain", async () => {
     const { client, server, caller, far, time } = createHarness({
       windowBytes: 1_000,
       caller: small,
@@ -79,10 +81,10 @@ describe("limits of the caller", () => {
     expect(drained).toBe(1);
     expect(received).toBe(taken);
     expect(client.notify("fill", none)).toBe(true);
-    expect(caller.stats()).toMatchObject({ oneWaySent: taken + 1, callsRefused: 1 });
+    expect(caller.stats()).toMatchObject({ oneWaySent: taken + 1, callsRejected: 1 });
   });
 
-  it("do not let calls that time out in a stuck queue pile up", async () => {
+  it("removes timed-out calls from a stalled queue", async () => {
     const { client, caller, far, time } = createHarness({
       windowBytes: 10,
       caller: { maxOutboundCalls: 100 },
@@ -99,7 +101,7 @@ describe("limits of the caller", () => {
     );
     expect(outcomes.filter((outcome) => outcome === "unknown")).toHaveLength(100);
     expect(outcomes.filter((outcome) => outcome === "failed")).toHaveLength(1_900);
-    // What is left are the cancellations of the first hundred.
+    // Only the CANCEL frames of the first 100 calls remain queued.
     expect(caller.stats()).toMatchObject({
       pendingCalls: 0,
       queuedBytes: 1_200,
@@ -107,7 +109,7 @@ describe("limits of the caller", () => {
     });
   });
 
-  it("refuse metadata that is too large", async () => {
+  it("rejects metadata that is too large", async () => {
     const { client } = createHarness({ caller: { maxMetadataBytes: 50 } });
     const options = { metadata: { key: "v".repeat(50) } };
     expect(await rejection(client.call("x", none, options))).toBeInstanceOf(RangeError);
@@ -115,8 +117,8 @@ describe("limits of the caller", () => {
   });
 });
 
-describe("limits of the server", () => {
-  it("refuse requests beyond maxInboundCalls, and count handlers until they settle", async () => {
+describe("server limits", () => {
+  it("rejects requests above maxInboundCalls, counting handlers until they settle", async () => {
     const { client, server, time } = createHarness({ server: { maxInboundCalls: 2 } });
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
@@ -144,7 +146,7 @@ describe("limits of the server", () => {
     await second;
     expect(server.stats()).toMatchObject({
       requestsReceived: 4,
-      requestsRefused: 2,
+      requestsRejected: 2,
       runningHandlers: 0,
     });
     const fifth = client.call("slow", none);
@@ -152,7 +154,7 @@ describe("limits of the server", () => {
     await fifth;
   });
 
-  it("refuse requests beyond maxInboundBytes and maxHandlers", async () => {
+  it("rejects requests above maxInboundBytes and maxHandlers", async () => {
     const { client, server, time } = createHarness({ server: { ...small, maxHandlers: 2 } });
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
@@ -161,14 +163,14 @@ describe("limits of the server", () => {
     const little = client.call("slow", none);
     const tooMany = rejection(client.call("slow", none));
     await time.settle();
-    expect(String(await tooMuch)).toMatch(/maxInboundBytes, which is 32768/);
-    expect(String(await tooMany)).toMatch(/maxHandlers, which is 2/);
+    expect(String(await tooMuch)).toMatch(/maxInboundBytes is 32768/);
+    expect(String(await tooMany)).toMatch(/maxHandlers is 2/);
     gate.resolve(none);
     await time.settle();
     await Promise.all([large, little]);
   });
 
-  it("refuse one-way messages beyond them by dropping and counting", async () => {
+  it("drops and counts one-way messages above the limits", async () => {
     const { client, server, time } = createHarness({ server: { maxInboundCalls: 1 } });
     const gate = defer<void>();
     server.router.onOneWay("slow", () => gate.promise);
@@ -184,7 +186,7 @@ describe("limits of the server", () => {
     expect(server.stats().runningHandlers).toBe(0);
   });
 
-  it("refuse streams beyond maxInboundStreams, but not for good", async () => {
+  it("rejects streams above maxInboundStreams until one closes", async () => {
     const { near, server, time } = createHarness({ server: { maxInboundStreams: 2 } });
     const streams = [openRawStream(near), openRawStream(near), openRawStream(near)];
     await time.settle();
@@ -197,7 +199,7 @@ describe("limits of the server", () => {
     expect(server.stats().openStreams).toBe(2);
   });
 
-  it("turn answers that are too large into an error", async () => {
+  it("replaces an oversized response with an error", async () => {
     const { client, server, time } = createHarness({ server: small });
     server.router.handle("large", () => new Uint8Array(small.maxFrameBytes));
     const error = rejection(client.call("large", none));
@@ -208,7 +210,7 @@ describe("limits of the server", () => {
     });
   });
 
-  it("stop reading from a peer that does not take its answers, and go on when it does", async () => {
+  it("pauses reading while the peer does not read its responses", async () => {
     const { near, server, time } = createHarness({ windowBytes: 4_096, server: small });
     let runs = 0;
     server.router.handle("e", () => {
@@ -235,12 +237,12 @@ describe("limits of the server", () => {
     expect(server.stats().queuedBytes).toBe(0);
   });
 
-  it("do not cost a peer that has said all the answer which has to make room for itself", async () => {
+  it("delivers a response that forces a flush after the peer has ended its side", async () => {
     const { near, server, time } = createHarness({ server: small });
     const gate = defer<Uint8Array>();
     server.router.handle("e", () => gate.promise);
     const raw = openRawStream(near);
-    // Sixteen answers fit into maxQueuedBytes; the last has the others written first.
+    // Sixteen responses fit in maxQueuedBytes, so the seventeenth forces a flush.
     for (let id = 1; id <= 17; id++)
       raw.write(new Uint8Array([13, 0, 0, 0, 0x11, 0, 1, 0, id, 0, 0, 0, 0xff, 0xff, 0, 0, 0x65]));
     raw.end();

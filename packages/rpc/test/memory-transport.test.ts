@@ -1,7 +1,7 @@
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { createMemoryNetwork, createMemoryTransport } from "@octopii/testing";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import {
   cborCodec,
   createRpc,
@@ -17,13 +17,15 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
+const waitUntil = (assertion: () => void): Promise<void> =>
+  vi.waitFor(assertion, { timeout: 4_000, interval: 5 });
 const identity = (name: string, nodeId: number | null): PeerIdentity => ({
   name,
   cluster: "test",
   nodeId,
 });
 
-/** Two endpoints on two transports that really queue, window and schedule. */
+/** Connects two endpoints over the in-memory transport, with real flow control and timers. */
 async function connectPair() {
   const network = createMemoryNetwork(systemScheduler, systemClock);
   const serverTransport = createMemoryTransport(network, { identity: identity("server", 1) });
@@ -49,21 +51,21 @@ async function connectPair() {
 }
 
 describe("over a transport", () => {
-  it("typed calls, errors and one-way messages work as the README shows", async () => {
+  it("supports typed calls, errors and one-way messages as the README shows", async () => {
     const { server, client } = await connectPair();
     const greet = defineMethod("greeter.greet", {
       request: cborCodec<{ name: string }>(),
       response: cborCodec<{ text: string; from: string }>(),
     });
-    const heard: string[] = [];
+    const received: string[] = [];
     server.router.handle(greet, ({ name }, context) => {
       if (name === "")
         throw new RpcError("INVALID_ARGUMENT", "A name is needed.", { outcome: "failed" });
       return { text: `Hello, ${name}!`, from: context.peer.name };
     });
-    const told = new Promise<void>((resolve) => {
+    const delivered = new Promise<void>((resolve) => {
       server.router.onOneWay(defineOneWay("log", textCodec), (line) => {
-        heard.push(line);
+        received.push(line);
         resolve();
       });
     });
@@ -76,21 +78,21 @@ describe("over a transport", () => {
       outcome: "failed",
     });
     expect(client.notify(defineOneWay("log", textCodec), "done")).toBe(true);
-    await told;
-    expect(heard).toEqual(["done"]);
+    await delivered;
+    expect(received).toEqual(["done"]);
   });
 
-  it("many calls at once, with payloads far beyond every window, come back whole", async () => {
+  it("echoes many concurrent payloads, some larger than the flow control window", async () => {
     const { server, caller, client } = await connectPair();
     server.router.handle("echo", (payload) => payload);
     const sizes = Array.from({ length: 400 }, (_, index) =>
       index % 40 === 0 ? 1_000_000 : index * 7,
     );
     const payloads = sizes.map((size, index) => new Uint8Array(size).fill(index));
-    const answers = await Promise.all(payloads.map((payload) => client.call("echo", payload)));
-    for (const [index, answer] of answers.entries()) {
-      expect(answer.length).toBe(sizes[index]);
-      expect(answer.every((byte) => byte === index % 256)).toBe(true);
+    const responses = await Promise.all(payloads.map((payload) => client.call("echo", payload)));
+    for (const [index, response] of responses.entries()) {
+      expect(response.length).toBe(sizes[index]);
+      expect(response.every((byte) => byte === index % 256)).toBe(true);
     }
     expect(caller.stats()).toMatchObject({ callsSucceeded: 400, pendingCalls: 0, queuedBytes: 0 });
     expect(server.stats()).toMatchObject({
@@ -100,7 +102,7 @@ describe("over a transport", () => {
     });
   });
 
-  it("a deadline, an abort and a lost connection each end their call", async () => {
+  it("ends a call on a deadline, an abort or a lost connection", async () => {
     const { server, caller, client, accepted } = await connectPair();
     server.router.handle(
       "hang",
@@ -117,9 +119,10 @@ describe("over a transport", () => {
     const aborted = rejection(client.call("hang", nothing, { signal: controller.signal }));
     controller.abort(new Error("enough"));
     expect(await aborted).toMatchObject({ message: "enough" });
-    const lost = rejection(client.call("hang", nothing));
-    await new Promise((resolve) => setTimeout(resolve, 20));
-    expect(server.stats().runningHandlers).toBe(1);
+    // The server starts the first call's deadline later than the client does, so wait for it too.
+    await waitUntil(() => expect(server.stats().runningHandlers).toBe(0));
+    const lost = rejection(client.call("hang", nothing, { timeoutMs: 60_000 }));
+    await waitUntil(() => expect(server.stats().runningHandlers).toBe(1));
     accepted[0]?.close(3, "on purpose");
     expect(await lost).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown" });
     expect(caller.stats()).toMatchObject({ pendingCalls: 0, openStreams: 0 });
@@ -127,16 +130,17 @@ describe("over a transport", () => {
     expect(server.stats().runningHandlers).toBe(0);
   });
 
-  it("closing both ends leaves nothing open", async () => {
+  it("leaves no stream open after both ends close", async () => {
     const { server, caller, client, connection } = await connectPair();
     server.router.handle("echo", (payload) => payload);
     await client.call("echo", new Uint8Array(1));
     await client.close();
     await server.close();
     await caller.close();
-    await new Promise((resolve) => setTimeout(resolve, 20));
-    expect(caller.stats().openStreams).toBe(0);
-    expect(server.stats().openStreams).toBe(0);
-    expect(connection.stats().openStreams).toBe(0);
+    await waitUntil(() => {
+      expect(caller.stats().openStreams).toBe(0);
+      expect(server.stats().openStreams).toBe(0);
+      expect(connection.stats().openStreams).toBe(0);
+    });
   });
 });

@@ -4,18 +4,19 @@ import { describe, expect, it } from "vitest";
 import { createRpc, isRpcError, type Rpc, type RpcClient, textCodec } from "../src/index.js";
 import { rejection } from "./support/harness.js";
 
-/** What the tests of Octopii in Rust do to transport and RPC, at their numbers and above, over a network that loses, doubles and delays. */
+// Ports the transport and RPC tests of the Rust Octopii, at the same scale or larger, to a
+// simulated network that can drop, duplicate and delay packets.
 
 const bytes = (text: string): Uint8Array => textCodec.encode(text);
 const text = (payload: Uint8Array): string => textCodec.decode(payload);
 
-interface Station {
+interface Server {
   readonly rpc: Rpc;
   readonly accepted: Connection[];
 }
 
-/** A server at `server:1`. */
-async function serve(world: World): Promise<Station> {
+/** Starts a server at `server:1`. */
+async function serve(world: World): Promise<Server> {
   const { transport, clock, scheduler } = world.process("server");
   const rpc = createRpc({ clock, scheduler });
   const accepted: Connection[] = [];
@@ -33,8 +34,8 @@ async function connect(world: World, name: string): Promise<RpcClient> {
   return rpc.client(await transport.connect("server:1", { timeoutMs: 60_000 }));
 }
 
-describe("transport and RPC, as Octopii tests them", () => {
-  it("carry any number of calls on one connection, which is accepted once", async () => {
+describe("scenarios from the Rust Octopii", () => {
+  it("reuses one connection for many calls", async () => {
     const world = createSimulation({ seed: 1 });
     const { rpc, accepted } = await serve(world);
     rpc.router.handle("echo", (payload) => payload);
@@ -44,7 +45,7 @@ describe("transport and RPC, as Octopii tests them", () => {
     expect(accepted).toHaveLength(1);
   });
 
-  it("time out after 300 ms where the handler does not answer, and recover: later calls are answered, the late answer is nobody's", async () => {
+  it("times out after 300 ms, discards the late response and recovers", async () => {
     const world = createSimulation({ seed: 2 });
     const { rpc } = await serve(world);
     let isSlow = true;
@@ -69,25 +70,25 @@ describe("transport and RPC, as Octopii tests them", () => {
     ).toBe("quick");
     await world.runFor(1_500);
     expect(
-      text(await world.runUntilSettled(client.call("work", bytes("after the late answer")))),
-    ).toBe("after the late answer");
+      text(await world.runUntilSettled(client.call("work", bytes("after the late response")))),
+    ).toBe("after the late response");
   });
 
-  it("deliver one-way messages to their handler, with who sent them", async () => {
+  it("delivers one-way messages with the sender's identity", async () => {
     const world = createSimulation({ seed: 3 });
     const { rpc } = await serve(world);
-    const heard: string[] = [];
+    const received: string[] = [];
     rpc.router.onOneWay(
       "heartbeat",
-      (payload, { peer }) => void heard.push(`${peer.name}: ${text(payload)}`),
+      (payload, { peer }) => void received.push(`${peer.name}: ${text(payload)}`),
     );
     const client = await world.runUntilSettled(connect(world, "client"));
     for (let i = 0; i < 100; i++) expect(client.notify("heartbeat", bytes(`${i}`))).toBe(true);
-    await world.runUntil(() => heard.length === 100);
-    expect(heard).toEqual(Array.from({ length: 100 }, (_, i) => `client: ${i}`));
+    await world.runUntil(() => received.length === 100);
+    expect(received).toEqual(Array.from({ length: 100 }, (_, i) => `client: ${i}`));
   });
 
-  it("answer 1,000 calls while one is stuck, on the same connection", async () => {
+  it("completes 1,000 calls while another on the same connection is stuck", async () => {
     const world = createSimulation({ seed: 4 });
     const { rpc } = await serve(world);
     rpc.router.handle("stuck", () => new Promise<never>(() => undefined));
@@ -106,14 +107,17 @@ describe("transport and RPC, as Octopii tests them", () => {
   });
 });
 
-/** One call of the storm, and what became of it. */
+/** The result of one call in the stress test. */
 interface Outcome {
   readonly id: string;
-  readonly outcome: "answered" | "failed" | "unknown";
+  readonly outcome: "succeeded" | "failed" | "unknown";
 }
 
-/** 8 clients × 30 calls, 20 % of all messages lost, every tenth call ending in a cut, and a handler that comes and goes. */
-async function storm(
+/**
+ * Runs 8 clients × 30 calls. Every tenth call closes a connection, and the handler is repeatedly
+ * added and removed.
+ */
+async function runStressTest(
   seed: number,
   network: LinkOptions,
 ): Promise<{ outcomes: Outcome[]; executed: Map<string, number>; rpc: Rpc }> {
@@ -126,13 +130,13 @@ async function storm(
     return payload;
   };
   const { scheduler } = world.process("server");
-  let isOver = false;
-  let isThere = false;
+  let isFinished = false;
+  let isRegistered = false;
   const flap = (): void => {
-    if (isThere) rpc.router.remove("work");
+    if (isRegistered) rpc.router.remove("work");
     else rpc.router.handle("work", handler);
-    isThere = !isThere;
-    if (!isOver) scheduler.setTimer(isThere ? 40 : 10, flap);
+    isRegistered = !isRegistered;
+    if (!isFinished) scheduler.setTimer(isRegistered ? 40 : 10, flap);
   };
   flap();
   const outcomes: Outcome[] = [];
@@ -143,14 +147,14 @@ async function storm(
       const call = client.call("work", bytes(id), { timeoutMs: 300 });
       if (i % 10 === 9) accepted[i % accepted.length]?.close(1, "dropped on purpose");
       const outcome = await call.then(
-        (answer) => {
-          expect(text(answer)).toBe(id);
-          return "answered" as const;
+        (response) => {
+          expect(text(response)).toBe(id);
+          return "succeeded" as const;
         },
         (error: unknown) => (isRpcError(error) ? error.outcome : "unknown"),
       );
       outcomes.push({ id, outcome });
-      if (outcome !== "answered") {
+      if (outcome !== "succeeded") {
         client.connection.close(0, "again");
         client = await connect(world, `${name}-${i}`);
       }
@@ -158,25 +162,25 @@ async function storm(
   };
   const clients = Array.from({ length: 8 }, (_, i) => run(`client-${i}`));
   await world.runUntilSettled(Promise.all(clients), { withinMs: 600_000, maxEvents: 5_000_000 });
-  isOver = true;
+  isFinished = true;
   await world.runFor(5_000);
   return { outcomes, executed, rpc };
 }
 
-describe("a storm of 8 × 30 calls", () => {
+describe("a stress test of 8 × 30 calls", () => {
   it.each([1, 2, 3])(
-    "with a fifth lost, cuts and a handler that comes and goes: each call ends, and as it says (seed %i)",
+    "reports accurate outcomes with 20% loss, disconnects and handler churn (seed %i)",
     async (seed) => {
-      const { outcomes, executed, rpc } = await storm(seed, {
+      const { outcomes, executed, rpc } = await runStressTest(seed, {
         minDelayMs: 1,
         meanDelayMs: 5,
         lossPerMillion: 200_000,
         duplicatePerMillion: 50_000,
       });
       expect(outcomes).toHaveLength(240);
-      const answered = outcomes.filter(({ outcome }) => outcome === "answered");
-      expect(answered.length).toBeGreaterThanOrEqual(50);
-      for (const { id } of answered) expect(executed.get(id)).toBe(1);
+      const succeeded = outcomes.filter(({ outcome }) => outcome === "succeeded");
+      expect(succeeded.length).toBeGreaterThanOrEqual(50);
+      for (const { id } of succeeded) expect(executed.get(id)).toBe(1);
       for (const { id, outcome } of outcomes)
         if (outcome === "failed") expect(executed.get(id)).toBeUndefined();
       for (const times of executed.values()) expect(times).toBe(1);

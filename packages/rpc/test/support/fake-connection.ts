@@ -9,13 +9,13 @@ import type {
 import type { ManualTime } from "./manual-time.js";
 
 export interface FakeOptions {
-  /** Bytes that the peer has not read before `write` gives false. Default: 1 MiB. */
+  /** `write()` returns false once the peer has more unread bytes than this. Default: 1 MiB. */
   readonly windowBytes?: number;
-  /** Cuts what is written into pieces of this size. Default: as written. */
+  /** Splits writes into chunks of this size. Default: no splitting. */
   readonly chunkBytes?: number;
 }
 
-/** Two ends of a connection that delivers in order, one event at a time, never from inside a call. */
+/** Creates both ends of a connection that delivers events in order, and never synchronously. */
 export function createConnectionPair(
   time: ManualTime,
   options: FakeOptions = {},
@@ -68,19 +68,19 @@ export class FakeConnection implements Connection {
   }
 
   close(code: number, reason: string): void {
-    this.#over({ by: "local", code, reason });
+    this.#markClosed({ by: "local", code, reason });
     this.#time.deliver(() => this.other?.lose({ by: "remote", code, reason }));
   }
 
   lose(close: ConnectionClose): void {
-    this.#over(close);
+    this.#markClosed(close);
   }
 
   stats(): ConnectionStats {
     return { bytesSent: 0, bytesReceived: 0, roundTripMs: null, openStreams: this.streams.length };
   }
 
-  #over(close: ConnectionClose): void {
+  #markClosed(close: ConnectionClose): void {
     if (!this.#open) return;
     this.#open = false;
     for (const stream of this.streams) stream.cut({ by: "connection", code: close.code });
@@ -103,8 +103,8 @@ export class FakeStream implements Stream {
   #unread = 0;
   #wantsDrain = false;
   #finArrived = false;
-  #readOver = false;
-  #writeOver = false;
+  #readClosed = false;
+  #writeClosed = false;
   #error: StreamClose["error"] = null;
   #closed = false;
 
@@ -122,12 +122,12 @@ export class FakeStream implements Stream {
     return this.#error;
   }
 
-  get over(): boolean {
+  get isClosed(): boolean {
     return this.#closed;
   }
 
   write(bytes: Uint8Array): boolean {
-    if (this.#writeOver) throw new Error("The stream takes no more bytes.");
+    if (this.#writeClosed) throw new Error("The stream is not writable.");
     this.written.push(bytes);
     const size = this.#options.chunkBytes ?? Math.max(1, bytes.length);
     for (let offset = 0; offset < bytes.length; offset += size) {
@@ -148,22 +148,22 @@ export class FakeStream implements Stream {
   }
 
   end(): void {
-    if (this.#writeOver) return;
-    this.#writeOver = true;
+    if (this.#writeClosed) return;
+    this.#writeClosed = true;
     this.#time.deliver(() => this.other?.receiveFin());
-    this.#closeIfOver();
+    this.#closeIfFinished();
   }
 
   reset(code: number): void {
-    if (this.#writeOver) return;
-    this.#writeOver = true;
+    if (this.#writeClosed) return;
+    this.#writeClosed = true;
     this.#error ??= { by: "local", code };
     this.#time.deliver(() => this.other?.receiveReset(code));
-    this.#closeIfOver();
+    this.#closeIfFinished();
   }
 
   stop(code: number): void {
-    if (this.#readOver) return;
+    if (this.#readClosed) return;
     this.#error ??= { by: "local", code };
     this.#endReading();
     this.#time.deliver(() => this.other?.endWritingBy({ by: "stopped", code }));
@@ -171,25 +171,25 @@ export class FakeStream implements Stream {
 
   cut(error: StreamClose["error"]): void {
     this.#error ??= error;
-    this.#writeOver = true;
+    this.#writeClosed = true;
     this.#endReading();
   }
 
   receive(chunk: Uint8Array): void {
-    if (this.#readOver) return;
+    if (this.#readClosed) return;
     this.#inbox.push(chunk);
     this.onReadable?.();
   }
 
   receiveFin(): void {
-    if (this.#readOver) return;
+    if (this.#readClosed) return;
     this.#finArrived = true;
     if (this.ended) this.#endReading();
     this.onReadable?.();
   }
 
   receiveReset(code: number): void {
-    if (this.#readOver) return;
+    if (this.#readClosed) return;
     this.resetCode = code;
     this.#error ??= { by: "reset", code };
     this.#endReading();
@@ -197,10 +197,10 @@ export class FakeStream implements Stream {
   }
 
   endWritingBy(error: StreamClose["error"]): void {
-    if (this.#writeOver) return;
+    if (this.#writeClosed) return;
     this.#error ??= error;
-    this.#writeOver = true;
-    this.#closeIfOver();
+    this.#writeClosed = true;
+    this.#closeIfFinished();
   }
 
   taken(bytes: number): void {
@@ -211,13 +211,13 @@ export class FakeStream implements Stream {
   }
 
   #endReading(): void {
-    this.#readOver = true;
+    this.#readClosed = true;
     if (!this.#finArrived) this.#inbox.length = 0;
-    this.#closeIfOver();
+    this.#closeIfFinished();
   }
 
-  #closeIfOver(): void {
-    if (this.#closed || !this.#readOver || !this.#writeOver) return;
+  #closeIfFinished(): void {
+    if (this.#closed || !this.#readClosed || !this.#writeClosed) return;
     this.#closed = true;
     this.#time.deliver(() => this.onClose?.({ error: this.#error }));
   }

@@ -35,13 +35,13 @@ export interface HarnessOptions extends FakeOptions {
   readonly caller?: RpcOptions;
 }
 
-/** A caller and a server, each with an endpoint of its own, on the two ends of one fake connection. */
+/** Creates a client endpoint and a server endpoint, joined by a fake connection. */
 export function createHarness(options: HarnessOptions = {}): Harness {
   const time = new ManualTime();
   const log: LogLine[] = [];
-  const ports = { clock: time, scheduler: time, logger: collectLog(log) };
-  const server = createRpc(ports, options.server);
-  const caller = createRpc(ports, options.caller);
+  const dependencies = { clock: time, scheduler: time, logger: collectLog(log) };
+  const server = createRpc(dependencies, options.server);
+  const caller = createRpc(dependencies, options.caller);
   const [near, far] = createConnectionPair(time, options);
   server.serve(far);
   return { time, server, caller, client: caller.client(near), near, far, log };
@@ -59,19 +59,19 @@ function collectLog(log: LogLine[]): Logger {
   };
 }
 
-/** A raw stream of our protocol on which a test plays one of the two sides byte by byte. */
+/** Opens an RPC stream on which a test reads and writes raw bytes. */
 export function openRawStream(connection: FakeConnection): FakeStream {
   return connection.openStream(rpcProtocol);
 }
 
-/** Everything that a stream has received and nobody has read. */
+/** Reads all bytes that are available on a stream. */
 export function drainBytes(stream: FakeStream): Uint8Array {
   const chunks: Uint8Array[] = [];
   for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) chunks.push(chunk);
   return new Uint8Array(Buffer.concat(chunks));
 }
 
-/** What a promise rejects with; fails if it resolves. */
+/** Returns a promise's rejection reason. Throws if it resolves. */
 export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
     () => {
@@ -81,7 +81,7 @@ export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-/** A promise and its ends. */
+/** Like `Promise.withResolvers()`, which Node.js 20 lacks. */
 export function defer<T>(): {
   readonly promise: Promise<T>;
   readonly resolve: (value: T) => void;

@@ -6,7 +6,10 @@ interface PendingTimer {
   cancelled: boolean;
 }
 
-/** Time that moves only when a test says so. Deliveries stand for input and output; turns run when none are left. */
+/**
+ * A manually advanced clock and scheduler. Deliveries simulate I/O, and `nextTurn` callbacks run
+ * once none are left.
+ */
 export class ManualTime implements Clock, Scheduler {
   #now = 1_000;
   #deliveries: (() => void)[] = [];
@@ -45,16 +48,16 @@ export class ManualTime implements Clock, Scheduler {
     return this.#timers.filter((timer) => !timer.cancelled).length;
   }
 
-  /** Runs what is due, promises included, until nothing is. */
+  /** Runs deliveries, turns and promise callbacks until none are left. */
   async settle(): Promise<void> {
     for (let round = 0; round < 10_000; round++) {
       await new Promise((resolve) => setImmediate(resolve));
       if (!this.#runBatch()) return;
     }
-    throw new Error("The work never ends.");
+    throw new Error("settle() did not become idle after 10,000 rounds.");
   }
 
-  /** Lets time pass, stopping at each timer on the way. */
+  /** Advances the clock, running each timer at its due time. */
   async advance(ms: number): Promise<void> {
     await this.settle();
     const end = this.#now + ms;

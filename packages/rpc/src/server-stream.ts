@@ -3,7 +3,7 @@ import type { Endpoint } from "./endpoint.js";
 import { encodeErrorBody } from "./error-body.js";
 import { isRpcError, RpcError } from "./errors.js";
 import type { FrameProblem } from "./frame-decoder.js";
-import { PlainFrame, prefixSize } from "./frame-encoder.js";
+import { getPrefixSize, PlainFrame } from "./frame-encoder.js";
 import { cancelReasons, frameFlags, frameTypes, rpcStreamCodes } from "./frame-format.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import { InboundCall, type InboundCallOwner } from "./inbound-call.js";
@@ -11,46 +11,52 @@ import { decodeRequestBody, type RequestBody } from "./request-body.js";
 import type { RpcRouter } from "./router.js";
 import { type RpcStatus, rpcStatusNumbers } from "./status.js";
 
-/** What the handlers of one connection hold together, however many streams it opened. */
+/** The resources used by one connection across all its streams. */
 export interface ConnectionLoad {
   calls: number;
   bytes: number;
   streams: number;
 }
 
-/** What a {@link ServedStream} belongs to. */
-export interface ServedStreamOwner {
+/** The server that owns a {@link ServerStream}. */
+export interface ServerStreamOwner {
   readonly endpoint: Endpoint;
   readonly router: RpcRouter;
-  /** Whether new requests are refused. */
+  /** Whether new requests are rejected. */
   readonly closing: boolean;
-  /** The stream is gone. */
-  forget(stream: ServedStream): void;
-  /** A handler has settled, or an answer has left. */
+  /** Called when the stream is closed or lost. */
+  forget(stream: ServerStream): void;
+  /** Called when a handler settles or the write queue empties. */
   onProgress(): void;
 }
 
-/** A refusal: the handler has not run and will not. */
-interface Refusal {
+/** The reason for rejecting a request without running its handler. */
+interface Rejection {
   readonly status: RpcStatus;
   readonly message: string;
 }
 
-/** One stream that a peer opened to call us: requests in, answers out, each handler on its own. */
-export class ServedStream implements FrameStreamOwner, InboundCallOwner {
+/**
+ * The server side of an RPC stream. Receives requests, runs their handlers concurrently and sends
+ * the responses.
+ */
+export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   readonly endpoint: Endpoint;
   readonly connection: Connection;
-  readonly #server: ServedStreamOwner;
+  readonly #server: ServerStreamOwner;
   readonly #router: RpcRouter;
   readonly #load: ConnectionLoad;
-  readonly #link: FrameStream;
-  /** Requests whose handler runs, those that are over included: an id is free again only when its handler has settled. */
+  readonly #frames: FrameStream;
+  /**
+   * Requests with a running handler, including aborted ones. An ID stays in use until its handler
+   * settles.
+   */
   readonly #requests = new Map<number, InboundCall>();
   readonly #oneWays = new Set<InboundCall>();
   #peerEnded = false;
 
   constructor(
-    server: ServedStreamOwner,
+    server: ServerStreamOwner,
     stream: Stream,
     connection: Connection,
     load: ConnectionLoad,
@@ -61,19 +67,19 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     this.#router = server.router;
     this.#load = load;
     this.#load.streams += 1;
-    this.#link = new FrameStream(stream, server.endpoint, this, {
+    this.#frames = new FrameStream(stream, server.endpoint, this, {
       readWhileBelowBytes: server.endpoint.config.maxQueuedBytes / 4,
     });
   }
 
-  /** Reads what came before the stream was handed over. */
+  /** Reads the bytes that arrived before the stream was accepted. */
   start(): void {
-    this.#link.read();
+    this.#frames.read();
   }
 
-  /** Whether no handler runs and everything answered has left. */
+  /** Whether no handler is running and the write queue is empty. */
   get idle(): boolean {
-    return this.#requests.size === 0 && this.#oneWays.size === 0 && this.#link.idle;
+    return this.#requests.size === 0 && this.#oneWays.size === 0 && this.#frames.idle;
   }
 
   onFrame(
@@ -86,7 +92,7 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     end: number,
   ): FrameProblem | null {
     const { counters } = this.endpoint;
-    if (!this.#link.open) return null;
+    if (!this.#frames.open) return null;
     counters.framesReceived += 1;
     if (type === frameTypes.cancel) this.#onCancel(callId, extra);
     else if (type !== frameTypes.request && type !== frameTypes.oneWay) counters.ignoredFrames += 1;
@@ -96,7 +102,7 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
       if ((type === frameTypes.oneWay) !== (callId === 0)) {
         return {
           code: rpcStreamCodes.malformedFrame,
-          reason: `A frame of type ${type} has call id ${callId}.`,
+          reason: `A frame of type ${type} has the invalid call ID ${callId}.`,
         };
       }
       if (type === frameTypes.oneWay) this.#onOneWay(body, flags);
@@ -117,19 +123,22 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
 
   onLost(reason: string): void {
     this.#load.streams -= 1;
-    const error = new RpcError("CANCELLED", `Nobody waits for the call any more. ${reason}`);
+    const error = new RpcError(
+      "CANCELLED",
+      `The call was cancelled because its stream closed. ${reason}`,
+    );
     this.#abortAll(error);
     this.#server.forget(this);
   }
 
   onResult(call: InboundCall, result: Uint8Array): void {
-    if (call.over) {
+    if (call.isAborted) {
       this.endpoint.counters.lateResults += call.oneWay ? 0 : 1;
     } else if (!call.oneWay) {
       call.payload = result;
-      const problem = this.#checkAnswer(call);
-      if (problem !== null) this.#answerError(call, problem);
-      else this.#link.send(call);
+      const problem = this.#checkResponse(call);
+      if (problem !== null) this.#sendError(call, problem);
+      else this.#frames.send(call);
     }
     this.#release(call);
   }
@@ -137,21 +146,16 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
   onFailure(call: InboundCall, error: unknown): void {
     const { counters, logger } = this.endpoint;
     const expected = isRpcError(error);
-    // A handler that stops because its signal aborted has done what it should.
-    if ((call.oneWay || !expected) && !call.over) {
+    // A handler that throws after its signal aborted is behaving correctly.
+    if ((call.oneWay || !expected) && !call.isAborted) {
       counters.handlersFailed += 1;
       const fields = { err: error, method: call.method, peer: this.connection.peer.name };
-      logger?.error(
-        fields,
-        call.oneWay
-          ? "The handler of a one-way message failed."
-          : "A handler failed; its caller got INTERNAL.",
-      );
+      logger?.error(fields, call.oneWay ? "One-way handler failed" : "RPC handler failed");
     }
-    if (call.over) counters.lateResults += call.oneWay ? 0 : 1;
+    if (call.isAborted) counters.lateResults += call.oneWay ? 0 : 1;
     else if (!call.oneWay) {
-      const internal = `The handler of "${call.method}" failed; the log of the node that ran it says why.`;
-      this.#answerError(call, expected ? error : new RpcError("INTERNAL", internal));
+      const internal = `The handler of "${call.method}" failed. See the server's log for the cause.`;
+      this.#sendError(call, expected ? error : new RpcError("INTERNAL", internal));
     }
     this.#release(call);
   }
@@ -159,26 +163,26 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
   onExpired(call: InboundCall): void {
     const error = new RpcError(
       "DEADLINE_EXCEEDED",
-      `The time for "${call.method}" passed while its handler ran.`,
+      `The deadline of "${call.method}" expired while its handler was running.`,
     );
     if (!call.oneWay) {
       this.endpoint.counters.requestsTimedOut += 1;
-      this.#answerError(call, error);
+      this.#sendError(call, error);
     }
     call.abort(error);
   }
 
-  /** Ends the stream. Handlers that still run are aborted, and their callers told. */
+  /** Ends the stream. Aborts running handlers and sends `UNAVAILABLE` to their callers. */
   close(): void {
-    const error = new RpcError("UNAVAILABLE", "This side closed while the handler ran.");
-    for (const call of this.#requests.values()) if (!call.over) this.#answerError(call, error);
+    const error = new RpcError("UNAVAILABLE", "The server closed while the handler was running.");
+    for (const call of this.#requests.values()) if (!call.isAborted) this.#sendError(call, error);
     this.#abortAll(error);
-    this.#link.flush();
-    if (this.#link.idle) this.#link.finish();
+    this.#frames.flush();
+    if (this.#frames.idle) this.#frames.finish();
     else
-      this.#link.abort(
+      this.#frames.abort(
         rpcStreamCodes.closed,
-        "This side closed, and the peer did not take what was left.",
+        "The server closed before the peer read all responses.",
       );
   }
 
@@ -190,10 +194,10 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     }
     counters.requestsReceived += 1;
     const handler = this.#router.find(body.method);
-    const refusal = this.#findRefusal(body, flags, handler !== undefined, body.budgetMs);
-    if (refusal !== null || handler === undefined) {
-      counters.requestsRefused += 1;
-      if (refusal !== null) this.#refuse(callId, refusal);
+    const rejection = this.#checkAdmission(body, flags, handler !== undefined, body.remainingMs);
+    if (rejection !== null || handler === undefined) {
+      counters.requestsRejected += 1;
+      if (rejection !== null) this.#reject(callId, rejection);
       return;
     }
     const call = new InboundCall(
@@ -201,7 +205,7 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
       false,
       callId,
       body,
-      clock.now() + Math.min(body.budgetMs, config.maxTimeoutMs),
+      clock.now() + Math.min(body.remainingMs, config.maxTimeoutMs),
     );
     this.#requests.set(callId, call);
     this.#begin(call);
@@ -212,12 +216,17 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     const { counters, clock, config, logger } = this.endpoint;
     counters.oneWayReceived += 1;
     const handler = this.#router.findOneWay(body.method);
-    const refusal = this.#findRefusal(body, flags, handler !== undefined, config.defaultTimeoutMs);
-    if (refusal !== null || handler === undefined) {
+    const rejection = this.#checkAdmission(
+      body,
+      flags,
+      handler !== undefined,
+      config.defaultTimeoutMs,
+    );
+    if (rejection !== null || handler === undefined) {
       counters.oneWayDropped += 1;
       logger?.debug(
-        { method: body.method, peer: this.connection.peer.name, why: refusal?.message },
-        "A one-way message was dropped.",
+        { method: body.method, peer: this.connection.peer.name, reason: rejection?.message },
+        "One-way message dropped",
       );
       return;
     }
@@ -227,51 +236,56 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     call.run(handler, body.payload);
   }
 
-  #onCancel(callId: number, why: number): void {
+  #onCancel(callId: number, reason: number): void {
     const call = this.#requests.get(callId);
-    // A cancellation that crosses the answer is nothing unusual.
-    if (call === undefined || call.over) return;
+    // A cancellation can race with the response.
+    if (call === undefined || call.isAborted) return;
     this.endpoint.counters.requestsCancelled += 1;
     this.endpoint.deadlines.remove(call);
-    const late = why === cancelReasons.deadline;
     call.abort(
-      late
-        ? new RpcError("DEADLINE_EXCEEDED", `The caller of "${call.method}" ran out of time.`)
-        : new RpcError("CANCELLED", `The caller of "${call.method}" cancelled.`),
+      reason === cancelReasons.deadline
+        ? new RpcError("DEADLINE_EXCEEDED", `The caller of "${call.method}" timed out.`)
+        : new RpcError("CANCELLED", `The caller of "${call.method}" cancelled the call.`),
     );
   }
 
-  #findRefusal(body: RequestBody, flags: number, known: boolean, budgetMs: number): Refusal | null {
+  #checkAdmission(
+    body: RequestBody,
+    flags: number,
+    hasHandler: boolean,
+    remainingMs: number,
+  ): Rejection | null {
     const { config, counters } = this.endpoint;
     const load = this.#load;
     if ((flags & ~frameFlags.metadata) !== 0) {
       return {
         status: "UNIMPLEMENTED",
-        message: "The request uses a feature that this version does not know; upgrade it.",
+        message:
+          "The request uses a feature that this server does not support. Upgrade the server.",
       };
     }
     if (this.#server.closing)
       return {
         status: "UNAVAILABLE",
-        message: "This side is closing; call another node, or later.",
+        message: "The server is closing. Retry later or on another node.",
       };
-    if (!known)
+    if (!hasHandler)
       return { status: "UNIMPLEMENTED", message: `There is no handler for "${body.method}".` };
-    if (budgetMs === 0)
+    if (remainingMs === 0)
       return {
         status: "DEADLINE_EXCEEDED",
-        message: `The time for "${body.method}" passed before its handler ran.`,
+        message: `The deadline of "${body.method}" expired before its handler started.`,
       };
     if (load.calls >= config.maxInboundCalls)
-      return overLimit("maxInboundCalls", config.maxInboundCalls);
+      return createLimitRejection("maxInboundCalls", config.maxInboundCalls);
     if (load.bytes + body.payload.length > config.maxInboundBytes)
-      return overLimit("maxInboundBytes", config.maxInboundBytes);
+      return createLimitRejection("maxInboundBytes", config.maxInboundBytes);
     if (counters.runningHandlers >= config.maxHandlers)
-      return overLimit("maxHandlers", config.maxHandlers);
+      return createLimitRejection("maxHandlers", config.maxHandlers);
     if (body.metadataBytes <= config.maxMetadataBytes) return null;
     return {
       status: "RESOURCE_EXHAUSTED",
-      message: `The metadata is over maxMetadataBytes, which is ${config.maxMetadataBytes} here.`,
+      message: `The metadata is too large (the server's maxMetadataBytes is ${config.maxMetadataBytes}).`,
     };
   }
 
@@ -282,7 +296,10 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     this.endpoint.deadlines.add(call);
   }
 
-  /** The handler has settled and its answer is queued: its slot is free, and who waits for the end may look. */
+  /**
+   * Frees a settled handler's slot. Call it after queuing the response, because it may end the
+   * stream.
+   */
   #release(call: InboundCall): void {
     this.#load.calls -= 1;
     this.#load.bytes -= call.heldBytes;
@@ -294,36 +311,36 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     this.#server.onProgress();
   }
 
-  #checkAnswer(call: InboundCall): RpcError | null {
-    const bytes = prefixSize(call) + call.payload.length;
+  #checkResponse(call: InboundCall): RpcError | null {
+    const bytes = getPrefixSize(call) + call.payload.length;
     const { maxFrameBytes, maxQueuedBytes } = this.endpoint.config;
     if (bytes > maxFrameBytes) {
       return new RpcError(
         "RESOURCE_EXHAUSTED",
-        `The answer of "${call.method}" is over maxFrameBytes, which is ${maxFrameBytes}.`,
+        `The response of "${call.method}" is too large (maxFrameBytes is ${maxFrameBytes}).`,
       );
     }
-    if (this.#link.hasRoom(bytes)) return null;
+    if (this.#frames.hasRoom(bytes)) return null;
     return new RpcError(
       "RESOURCE_EXHAUSTED",
-      `Answers over maxQueuedBytes, which is ${maxQueuedBytes}, wait for the caller to read them.`,
+      `The response queue is full because the caller is not reading (maxQueuedBytes is ${maxQueuedBytes}).`,
     );
   }
 
-  #answerError(call: InboundCall, error: RpcError): void {
-    // An error that came out of a call which the handler made says nothing about what the handler itself did.
+  #sendError(call: InboundCall, error: RpcError): void {
+    // The outcome of a nested call says nothing about the effects of the handler that made it.
     const notExecuted = error.outcome === "failed" && error.method === null;
     call.frameType = frameTypes.error;
     call.flags = notExecuted ? frameFlags.notExecuted : 0;
     call.extra = rpcStatusNumbers[error.status] ?? rpcStatusNumbers.UNKNOWN;
     call.payload = this.#encodeError(error.message, error.details);
-    this.#link.send(call);
+    this.#frames.send(call);
   }
 
-  #refuse(callId: number, refusal: Refusal): void {
-    const payload = this.#encodeError(refusal.message, undefined);
-    const extra = rpcStatusNumbers[refusal.status];
-    this.#link.send(
+  #reject(callId: number, rejection: Rejection): void {
+    const payload = this.#encodeError(rejection.message, undefined);
+    const extra = rpcStatusNumbers[rejection.status];
+    this.#frames.send(
       new PlainFrame({
         frameType: frameTypes.error,
         flags: frameFlags.notExecuted,
@@ -336,29 +353,27 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
 
   #encodeError(message: string, details: RpcError["details"]): Uint8Array {
     return encodeErrorBody({ message, details }, (reason) => {
-      this.endpoint.logger?.warn(
-        { err: reason },
-        "The details of an RpcError were left out of an answer.",
-      );
+      this.endpoint.logger?.warn({ err: reason }, "Error details omitted from the response");
     });
   }
 
   #abortAll(error: RpcError): void {
     for (const call of [...this.#requests.values(), ...this.#oneWays]) {
       this.endpoint.deadlines.remove(call);
-      if (!call.over) call.abort(error);
+      if (!call.isAborted) call.abort(error);
     }
   }
 
-  /** The peer has said all, and so have we. */
+  /** Ends the stream once the peer has ended its side and all handlers have settled. */
   #endIfDone(): void {
-    if (this.#peerEnded && this.#requests.size === 0 && this.#oneWays.size === 0) this.#link.end();
+    if (this.#peerEnded && this.#requests.size === 0 && this.#oneWays.size === 0)
+      this.#frames.end();
   }
 }
 
-function overLimit(name: string, limit: number): Refusal {
+function createLimitRejection(name: string, limit: number): Rejection {
   return {
     status: "RESOURCE_EXHAUSTED",
-    message: `This side has reached ${name}, which is ${limit}; try again later.`,
+    message: `The server is overloaded (${name} is ${limit}). Retry later.`,
   };
 }

@@ -1,15 +1,14 @@
-/*
- * Walks CBOR (RFC 8949) without building anything, so that the decoder behind it only ever sees input that is well-formed, not too
- * deep, and free of tags that would make it do more than build plain values: its extensions for regular expressions, errors, shared
- * and cyclic references, packed values and record definitions are all reachable from the wire otherwise.
- */
+// Validates CBOR (RFC 8949) without building values, so that cbor-x sees only input that is
+// well-formed, limited in depth, and free of unsafe tags. Otherwise a peer could reach its
+// extensions for regular expressions, errors, shared and cyclic references, packed values and
+// record definitions.
 
-/** Byte strings that become big integers; converting one takes quadratic time. 8,192 bits. */
+/** 8,192 bits. Converting a byte string to a bigint takes quadratic time. */
 const maxBigIntegerBytes = 1_024;
 
 const majorTypes = { bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
 
-/** Typed arrays of RFC 8746 that JavaScript has: big-endian, then little-endian. */
+/** The RFC 8746 tags of JavaScript's typed arrays: big-endian, then little-endian. */
 const typedArrayTags = new Set([
   64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 77, 78, 79, 81, 82, 85, 86,
 ]);
@@ -19,20 +18,25 @@ const setTag = 258;
 const mapTag = 259;
 
 /**
- * @param maxDepth - how deep arrays, maps and tags may nest.
- * @returns null if `bytes` hold exactly one acceptable item, or one sentence that says what is wrong.
+ * Returns null if `bytes` is exactly one supported item, and an error message otherwise.
+ * @param maxDepth - The nesting limit for arrays, maps and tags.
  */
-export function checkCbor(bytes: Uint8Array, maxDepth: number): string | null {
-  return new CborWalk(bytes, maxDepth).run();
+export function validateCbor(bytes: Uint8Array, maxDepth: number): string | null {
+  return new CborValidator(bytes, maxDepth).run();
 }
 
-class CborWalk {
+class CborValidator {
   readonly #bytes: Uint8Array;
   readonly #maxDepth: number;
-  /** How many items each open array, map or tag still wants, innermost last. Infinity: until a break. */
-  readonly #wanted: number[] = [];
+  /**
+   * The items remaining in each open array, map or tag, innermost last. Infinity for an
+   * indefinite-length array.
+   */
+  readonly #remaining: number[] = [];
   #position = 0;
-  /** Set by `#head`: the major type, the low five bits, and the number that they lead to. */
+  /**
+   * Set by `#readHead`: the major type, the additional information and the argument (RFC 8949 §3).
+   */
   #major = 0;
   #info = 0;
   #argument = 0;
@@ -45,18 +49,18 @@ class CborWalk {
   run(): string | null {
     do {
       if (!this.#atBreak()) {
-        const problem = this.#item();
+        const problem = this.#readItem();
         if (problem !== null) return problem;
       }
       this.#closeFinished();
-    } while (this.#wanted.length > 0);
+    } while (this.#remaining.length > 0);
     return this.#position === this.#bytes.length
       ? null
-      : "There is something behind the CBOR item.";
+      : "The CBOR item is followed by trailing bytes.";
   }
 
-  #item(): string | null {
-    if (!this.#head()) return "The CBOR item is cut short or malformed.";
+  #readItem(): string | null {
+    if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
     switch (this.#major) {
       case majorTypes.bytes:
       case majorTypes.text:
@@ -65,21 +69,21 @@ class CborWalk {
         return this.#open(this.#info === 31 ? Number.POSITIVE_INFINITY : this.#argument);
       case majorTypes.map:
         return this.#info === 31
-          ? "CBOR maps of unknown length are not accepted."
+          ? "Indefinite-length CBOR maps are not supported."
           : this.#open(2 * this.#argument);
       case majorTypes.tag:
-        return this.#tag();
+        return this.#readTag();
       case majorTypes.simple:
         return this.#info < 20 || this.#info === 24
-          ? "The CBOR item has a simple value that is not known."
+          ? "The CBOR item has an unknown simple value."
           : null;
       default:
         return null;
     }
   }
 
-  /** Reads an item's first bytes, with the number in them. Leaves the content of strings unread. */
-  #head(): boolean {
+  /** Reads an item's head, but not the content of a string. Returns false if it is invalid. */
+  #readHead(): boolean {
     const first = this.#bytes[this.#position];
     if (first === undefined) return false;
     this.#position += 1;
@@ -102,34 +106,36 @@ class CborWalk {
 
   #skipString(): string | null {
     if (this.#info === 31 || this.#argument > this.#bytes.length - this.#position)
-      return "A CBOR string is cut short.";
+      return "A CBOR string is truncated.";
     this.#position += this.#argument;
     return null;
   }
 
   #open(items: number): string | null {
     if (items === 0) return null;
-    // Each item takes a byte at least, so a count beyond what is left cannot be met; nobody gets to allocate for it.
+    // Each item takes at least one byte. Reject a larger count before the decoder allocates for it.
     if (items !== Number.POSITIVE_INFINITY && items > this.#bytes.length - this.#position)
-      return "A CBOR array or map is cut short.";
-    if (this.#wanted.length >= this.#maxDepth)
+      return "A CBOR array or map is truncated.";
+    if (this.#remaining.length >= this.#maxDepth)
       return `The CBOR item nests deeper than ${this.#maxDepth} levels.`;
-    this.#wanted.push(items + 1);
+    this.#remaining.push(items + 1);
     return null;
   }
 
-  /** Checks a tag together with the head of its content, which is then read as an item of its own. */
-  #tag(): string | null {
+  /**
+   * Checks a tag against the head of its content, then rewinds so that the content is read as an
+   * item.
+   */
+  #readTag(): string | null {
     const tag = this.#argument;
     const contentAt = this.#position;
-    if (!this.#head()) return "The CBOR item is cut short or malformed.";
-    if (!this.#fits(tag))
-      return `The CBOR item has tag ${tag} on something that is not accepted under it.`;
+    if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
+    if (!this.#isValidContent(tag)) return `CBOR tag ${tag} is unsupported or has invalid content.`;
     this.#position = contentAt;
     return this.#open(1);
   }
 
-  #fits(tag: number): boolean {
+  #isValidContent(tag: number): boolean {
     if (typedArrayTags.has(tag)) return this.#major === majorTypes.bytes;
     if (bigIntegerTags.has(tag))
       return this.#major === majorTypes.bytes && this.#argument <= maxBigIntegerBytes;
@@ -142,21 +148,21 @@ class CborWalk {
   }
 
   #atBreak(): boolean {
-    if (this.#wanted.at(-1) !== Number.POSITIVE_INFINITY || this.#bytes[this.#position] !== 0xff)
+    if (this.#remaining.at(-1) !== Number.POSITIVE_INFINITY || this.#bytes[this.#position] !== 0xff)
       return false;
     this.#position += 1;
-    this.#wanted[this.#wanted.length - 1] = 1;
+    this.#remaining[this.#remaining.length - 1] = 1;
     return true;
   }
 
-  /** Counts the item that was just read, and every container that it completes. */
+  /** Counts the item just read, and closes every container that it completes. */
   #closeFinished(): void {
-    const wanted = this.#wanted;
-    for (let top = wanted.length - 1; top >= 0; top--) {
-      const left = (wanted[top] ?? 0) - 1;
-      wanted[top] = left;
+    const remaining = this.#remaining;
+    for (let top = remaining.length - 1; top >= 0; top--) {
+      const left = (remaining[top] ?? 0) - 1;
+      remaining[top] = left;
       if (left > 0) return;
-      wanted.pop();
+      remaining.pop();
     }
   }
 }

@@ -10,78 +10,78 @@ import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import type { OutboundCall, OutboundCallOwner } from "./outbound-call.js";
 import { statusFromNumber } from "./status.js";
 
-/** Hears from a {@link CallerStream}. */
-export interface CallerStreamOwner {
-  /** A call has settled, or everything queued has left, or the stream is gone. */
+/** Callbacks of a {@link ClientStream}. */
+export interface ClientStreamOwner {
+  /** Called when a call settles, the write queue empties, or the stream is lost. */
   onProgress(): void;
 }
 
-/** The stream on which a client calls: requests out, answers in. */
-export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
+/** The client side of an RPC stream. Sends requests and receives responses. */
+export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   readonly #endpoint: Endpoint;
-  readonly #owner: CallerStreamOwner;
+  readonly #owner: ClientStreamOwner;
   readonly #peerName: string;
-  readonly #link: FrameStream;
+  readonly #frames: FrameStream;
   readonly #pending = new Map<number, OutboundCall>();
   #lastId = 0;
-  #everyIdUsed = false;
+  #idsWrapped = false;
   #ended = false;
 
-  constructor(endpoint: Endpoint, stream: Stream, peerName: string, owner: CallerStreamOwner) {
+  constructor(endpoint: Endpoint, stream: Stream, peerName: string, owner: ClientStreamOwner) {
     this.#endpoint = endpoint;
     this.#owner = owner;
     this.#peerName = peerName;
-    this.#link = new FrameStream(stream, endpoint, this, {
+    this.#frames = new FrameStream(stream, endpoint, this, {
       readWhileBelowBytes: Number.POSITIVE_INFINITY,
     });
   }
 
-  /** Whether calls may start here. */
+  /** Whether new calls can use this stream. */
   get open(): boolean {
-    return this.#link.open && !this.#ended;
+    return this.#frames.open && !this.#ended;
   }
 
   get queuedBytes(): number {
-    return this.#link.queuedBytes;
+    return this.#frames.queuedBytes;
   }
 
-  /** How many calls wait for their answer. */
+  /** The number of calls awaiting a response. */
   get pending(): number {
     return this.#pending.size;
   }
 
-  /** Whether no call waits and everything has left. */
+  /** Whether no call is pending and the write queue is empty. */
   get idle(): boolean {
-    return this.#pending.size === 0 && this.#link.idle;
+    return this.#pending.size === 0 && this.#frames.idle;
   }
 
   hasRoom(bytes: number): boolean {
-    return this.#link.hasRoom(bytes);
+    return this.#frames.hasRoom(bytes);
   }
 
-  /** Sends a request; the call settles by itself. */
+  /** Registers a call and queues its request. */
   start(call: OutboundCall): void {
-    call.callId = this.#takeId();
+    call.callId = this.#allocateId();
     this.#pending.set(call.callId, call);
     this.#endpoint.counters.pendingCalls += 1;
     this.#endpoint.deadlines.add(call);
     if (call.signal !== undefined) addAbortListener(call.signal, call);
-    this.#link.send(call);
+    this.#frames.send(call);
   }
 
-  /** Sends a frame that nobody answers. */
+  /** Queues a frame that has no response. */
   send(frame: OutgoingFrame): void {
-    this.#link.send(frame);
+    this.#frames.send(frame);
   }
 
-  /** Gives up what is pending and ends the stream. */
+  /** Fails all pending calls and ends the stream. */
   close(): void {
-    this.#end("The client was closed before the answer came.");
+    this.#end("The client was closed before the response arrived.");
   }
 
-  /** The connection is gone. */
+  /** Aborts the stream after its connection has closed. */
   abandon(reason: string): void {
-    this.#link.abort(rpcStreamCodes.closed, reason);
+    this.#frames.abort(rpcStreamCodes.closed, reason);
   }
 
   onFrame(
@@ -94,7 +94,7 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     end: number,
   ): FrameProblem | null {
     const { counters } = this.#endpoint;
-    if (!this.#link.open) return null;
+    if (!this.#frames.open) return null;
     counters.framesReceived += 1;
     if (type !== frameTypes.response && type !== frameTypes.error) {
       counters.ignoredFrames += 1;
@@ -104,19 +104,19 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     if (type === frameTypes.error && body === null) {
       return {
         code: rpcStreamCodes.malformedFrame,
-        reason: "An error frame ends within its message.",
+        reason: "Malformed error frame: the message is truncated.",
       };
     }
     const call = this.#pending.get(callId);
     if (call === undefined || call.unsent) {
-      if (call === undefined && this.#wasGivenOut(callId)) counters.lateResponses += 1;
+      if (call === undefined && this.#wasIssued(callId)) counters.lateResponses += 1;
       else counters.ignoredFrames += 1;
       return null;
     }
     this.#forget(call);
     if (body === null) {
       counters.callsSucceeded += 1;
-      // Not `subarray`, which would hand a Buffer on to callers, whose `slice` does not copy.
+      // `subarray` could return a Buffer, whose `slice` does not copy as callers would expect.
       call.resolve(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start));
     } else {
       counters.callsFailed += 1;
@@ -135,7 +135,7 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
   }
 
   onPeerEnded(): void {
-    this.#end("The peer has closed.");
+    this.#end("The peer closed the stream.");
     this.#owner.onProgress();
   }
 
@@ -147,7 +147,7 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     for (const call of [...this.#pending.values()]) {
       this.#forget(call);
       this.#endpoint.counters.callsFailed += 1;
-      call.reject(this.#unavailable(call, reason, call.unsent ? "failed" : "unknown"));
+      call.reject(this.#createUnavailableError(call, reason, call.unsent ? "failed" : "unknown"));
     }
     this.#owner.onProgress();
   }
@@ -162,22 +162,25 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
   onExpired(call: OutboundCall): void {
     const outcome = this.#cancel(call, cancelReasons.deadline);
     this.#endpoint.counters.callsTimedOut += 1;
-    // What is left of a caller's deadline is rarely a whole number.
+    // A propagated deadline is usually fractional.
     const withinMs = Math.ceil(call.timeoutMs);
     const message =
       outcome === "failed"
-        ? `The call of "${call.method}" could not be sent to ${this.#peerName} within ${withinMs} ms; the peer does not keep up.`
-        : `${this.#peerName} did not answer "${call.method}" within ${withinMs} ms; repeat the call only if that does no harm.`;
+        ? `Call to "${call.method}" timed out after ${withinMs} ms before it could be sent to ${this.#peerName}. The peer is not reading fast enough.`
+        : `${this.#peerName} did not respond to "${call.method}" within ${withinMs} ms. Retry only if the method is idempotent.`;
     call.reject(new RpcError("DEADLINE_EXCEEDED", message, { outcome, method: call.method }));
     this.#owner.onProgress();
   }
 
-  /** Stops waiting for a call, and tells the peer if it will hear of it. @returns what became of it. */
-  #cancel(call: OutboundCall, why: number): Outcome {
+  /**
+   * Removes a pending call, sends CANCEL if its request was already written, and returns its
+   * outcome.
+   */
+  #cancel(call: OutboundCall, reason: number): Outcome {
     this.#forget(call);
-    if (this.#link.drop(call)) return "failed";
-    this.#link.send(
-      new PlainFrame({ frameType: frameTypes.cancel, extra: why, callId: call.callId }),
+    if (this.#frames.drop(call)) return "failed";
+    this.#frames.send(
+      new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId }),
     );
     return "unknown";
   }
@@ -187,9 +190,9 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     for (const call of [...this.#pending.values()]) {
       const outcome = this.#cancel(call, cancelReasons.closed);
       this.#endpoint.counters.callsFailed += 1;
-      call.reject(this.#unavailable(call, reason, outcome));
+      call.reject(this.#createUnavailableError(call, reason, outcome));
     }
-    this.#link.end();
+    this.#frames.end();
   }
 
   #forget(call: OutboundCall): void {
@@ -199,28 +202,31 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     if (call.signal !== undefined) removeAbortListener(call.signal, call);
   }
 
-  #unavailable(call: OutboundCall, reason: string, outcome: Outcome): RpcError {
+  #createUnavailableError(call: OutboundCall, reason: string, outcome: Outcome): RpcError {
     const advice =
       outcome === "failed"
-        ? "It was not sent: connect again and repeat it."
-        : "Repeat it only if that does no harm.";
-    const message = `The call of "${call.method}" to ${this.#peerName} has no answer. ${reason} ${advice}`;
+        ? "The request was not sent, so it is safe to retry."
+        : "Retry only if the method is idempotent.";
+    const message = `Call to "${call.method}" on ${this.#peerName} failed. ${reason} ${advice}`;
     return new RpcError("UNAVAILABLE", message, { outcome, method: call.method });
   }
 
-  /** The next id that no pending call has. They are used in turn, so one comes back only after all others. */
-  #takeId(): number {
+  /**
+   * Returns the next unused call ID. IDs increase and wrap around, so reuse is delayed as long as
+   * possible.
+   */
+  #allocateId(): number {
     do {
       this.#lastId += 1;
       if (this.#lastId > 0xffff_ffff) {
         this.#lastId = 1;
-        this.#everyIdUsed = true;
+        this.#idsWrapped = true;
       }
     } while (this.#pending.has(this.#lastId));
     return this.#lastId;
   }
 
-  #wasGivenOut(callId: number): boolean {
-    return callId !== 0 && (this.#everyIdUsed || callId <= this.#lastId);
+  #wasIssued(callId: number): boolean {
+    return callId !== 0 && (this.#idsWrapped || callId <= this.#lastId);
   }
 }
