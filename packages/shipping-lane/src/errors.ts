@@ -8,29 +8,33 @@ import type {
 } from "@octopii/interfaces";
 
 /**
- * - `SOURCE_MISSING`: there is no file at the path that was to be sent.
- * - `SOURCE_FAILED`: what was to be sent could not be read; the system's error is the `cause` on the sender's side.
- * - `SOURCE_CHANGED`: the file grew or shrank while it was sent. Nothing was published.
- * - `NAME_INVALID`: the name or the metadata cannot be sent, or could lead out of a directory.
- * - `REFUSED`: the receiver does not want it; the message is its own sentence.
- * - `TOO_LARGE`: it exceeds the receiver's limit. Nothing was allocated for it.
- * - `EXISTS`: a file of that name is there already, or is being received.
- * - `BUSY`: too many transfers at once, here or there.
- * - `CORRUPT`: what arrived is not what was sent. Nothing was published.
- * - `STORAGE_FAILED`: the receiver could not write, flush or publish; the system's error is the `cause` there.
- * - `TIMEOUT`: nothing moved for as long as the no-progress timeout allows.
- * - `CANCELLED`: the other side's program cancelled it. On the side that cancels, the signal's own reason is thrown.
- * - `DISCONNECTED`: the stream or its connection broke.
- * - `PROTOCOL`: the other side sent what makes no sense.
- * - `UNSUPPORTED`: the other side asks for a feature, or a hash, that this one does not have.
- * - `CLOSED`: the shipping lane was closed, here or there.
+ * The code of a {@link LaneError}, after the prefix `OCTOPII_LANE_`:
+ *
+ * - `SOURCE_MISSING`: the file to send does not exist.
+ * - `SOURCE_FAILED`: the source could not be read. On the sender, `cause` is the system error.
+ * - `SOURCE_CHANGED`: the file's size changed during the transfer. Nothing was published.
+ * - `NAME_INVALID`: the name or metadata is invalid or too long, or the name could escape its
+ *   directory.
+ * - `REJECTED`: the receiver rejected the offer. The message contains its reason.
+ * - `TOO_LARGE`: the size exceeds the receiver's limit. Nothing was allocated.
+ * - `EXISTS`: the destination file exists or is being received.
+ * - `BUSY`: either side has too many concurrent transfers.
+ * - `CORRUPT`: a checksum did not match. Nothing was published.
+ * - `STORAGE_FAILED`: the receiver could not write, fsync or rename the file. On the receiver,
+ *   `cause` is the system error.
+ * - `TIMEOUT`: the transfer made no progress for `noProgressTimeoutMs`.
+ * - `CANCELLED`: the peer cancelled the transfer. The side that cancels gets its signal's reason.
+ * - `DISCONNECTED`: the stream or its connection was lost.
+ * - `PROTOCOL`: the peer violated the protocol.
+ * - `UNSUPPORTED`: the sender requires a feature or hash that the receiver does not support.
+ * - `CLOSED`: the shipping lane on either side was closed.
  */
 export type LaneErrorCode =
   | "OCTOPII_LANE_SOURCE_MISSING"
   | "OCTOPII_LANE_SOURCE_FAILED"
   | "OCTOPII_LANE_SOURCE_CHANGED"
   | "OCTOPII_LANE_NAME_INVALID"
-  | "OCTOPII_LANE_REFUSED"
+  | "OCTOPII_LANE_REJECTED"
   | "OCTOPII_LANE_TOO_LARGE"
   | "OCTOPII_LANE_EXISTS"
   | "OCTOPII_LANE_BUSY"
@@ -46,12 +50,15 @@ export type LaneErrorCode =
 /** Constructor options of {@link LaneError}. `outcome` defaults to `failed`. */
 export type LaneErrorOptions = CodedErrorOptions;
 
-/** Why a transfer failed. Test the `code`, best by {@link isLaneError}. */
+/** The error of a failed transfer. Use {@link isLaneError} to test for it. */
 export interface LaneError extends CodedError {
   readonly code: LaneErrorCode;
-  /** `failed`: nothing was published at the receiver. `unknown`: it may have been, whole and checked; never a part of it. */
+  /**
+   * `failed`: the receiver published nothing. `unknown`: it may have published the complete,
+   * verified content. It never publishes part of it.
+   */
   readonly outcome: Outcome;
-  /** `peer`, `name`, `bytes` that had been transferred, and `durationMs`, as far as they are known. */
+  /** Where known: `peer`, `name`, `bytes` (transferred so far) and `durationMs`. */
   readonly details: Readonly<Record<string, unknown>>;
 }
 

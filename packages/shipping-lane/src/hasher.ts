@@ -1,27 +1,29 @@
 /**
- * Computes the digest of a transfer's content, here or on another thread. It is given the content chunk by chunk, so that neither side ever
- * holds more than a chunk for it; and the digest is that of the content alone, so that it can be compared with what other tools say.
+ * Computes the digest of a transfer's content, possibly on another thread. It receives the content
+ * one chunk at a time, so memory use is constant. The digest covers only the content, so it matches
+ * that of tools such as `sha256sum`.
  */
 export interface Hasher {
-  /** What stands in the offer. Both sides must have it; a receiver without it refuses the transfer. */
+  /** The algorithm named in the offer. A receiver that does not support it rejects the transfer. */
   readonly algorithm: "sha256";
-  /** Begins a digest. */
+  /** Starts a new digest. */
   begin(): RunningHash;
 }
 
-/** One digest that is being computed. Calls come one after the other: the next when the promise of the last has settled. */
+/** A digest in progress. Each call is made only after the previous one has settled. */
 export interface RunningHash {
   /**
-   * Takes the next bytes. They are lent until the promise settles: the caller leaves them alone, and the hasher neither changes nor detaches
-   * them, and keeps nothing of them. A rejection says that digests cannot be computed here, and nothing of the bytes.
+   * Adds bytes to the digest. They are borrowed until the promise settles: the caller must not
+   * modify them, and the hasher must not modify, detach or retain them. A rejection means that the
+   * hasher is unavailable, not that the input is invalid.
    */
   update(bytes: Uint8Array): Promise<void>;
-  /** The digest of everything: 32 bytes, which the caller owns. The last call. */
+  /** Finishes the digest and returns its 32 bytes, which the caller owns. Must be the last call. */
   digest(): Promise<Uint8Array>;
 }
 
-/** The digest of bytes that are all at hand. */
-export async function digestOf(hasher: Hasher, bytes: Uint8Array): Promise<Uint8Array> {
+/** Computes the digest of a single buffer. */
+export async function computeDigest(hasher: Hasher, bytes: Uint8Array): Promise<Uint8Array> {
   const hash = hasher.begin();
   await hash.update(bytes);
   return hash.digest();

@@ -1,12 +1,11 @@
 /**
- * Verified, resumable bulk transfer over any Octopii transport: files and memory, in constant memory, checked before they are published.
+ * Verified, resumable transfer of files and buffers over any Octopii transport, in constant memory.
  *
  * @packageDocumentation
  */
 
-// For those who plug something in.
 export type { Compressor } from "./compressor.js";
-// For those who send and receive.
+export type { LaneConnection, ShippingLaneDependencies } from "./dependencies.js";
 export { isLaneError, LaneError, type LaneErrorCode, type LaneErrorOptions } from "./errors.js";
 export type { Hasher, RunningHash } from "./hasher.js";
 export { createShippingLane, type ShippingLane, type ShippingLaneStats } from "./lane.js";
@@ -16,7 +15,6 @@ export {
   type ShippingLaneOptions,
   shippingLaneDefaults,
 } from "./options.js";
-export type { LaneConnection, ShippingLanePorts } from "./ports.js";
 export { laneProtocol } from "./protocol/frame-format.js";
 export type {
   IncomingOffer,

@@ -1,7 +1,13 @@
 import { onAbort, Semaphore } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
+import {
+  type LaneConnection,
+  type ResolvedDependencies,
+  resolveDependencies,
+  type ShippingLaneDependencies,
+} from "./dependencies.js";
+import { createLocalError, withDetails } from "./error-details.js";
 import { LaneError } from "./errors.js";
-import { localError, withFacts } from "./facts.js";
 import { baseName, checkName, encodeMetadata } from "./name.js";
 import {
   checkNumber,
@@ -9,43 +15,49 @@ import {
   type ShippingLaneConfig,
   type ShippingLaneOptions,
 } from "./options.js";
-import {
-  completePorts,
-  type LaneConnection,
-  type LanePorts,
-  type ShippingLanePorts,
-} from "./ports.js";
-import { failureNumber } from "./protocol/failure-codes.js";
+import { toFailureNumber } from "./protocol/failure-codes.js";
 import { idBytes, laneProtocol } from "./protocol/frame-format.js";
-import { abortFrame } from "./protocol/incoming-protocol.js";
-import { Inbox } from "./receiving/inbox.js";
-import { Partials } from "./receiving/partials.js";
-import { Reception } from "./receiving/reception.js";
-import { MemoryBudget } from "./receiving/target.js";
-import { Sender } from "./sending/sender.js";
-import { memorySource, openFileSource, type Source } from "./sending/source.js";
+import { createAbortFrame } from "./protocol/incoming-protocol.js";
+import { Inbox } from "./receiver/inbox.js";
+import { PartialFileStore } from "./receiver/partial-file-store.js";
+import { Receiver } from "./receiver/receiver.js";
+import { MemoryBudget } from "./receiver/target.js";
+import { Sender } from "./sender/sender.js";
+import { createMemorySource, openFileSource, type Source } from "./sender/source.js";
 import type { OfferHandler, OnProgress, SendOptions, TransferResult } from "./transfer.js";
 
-/** Numbers of a lane: what is under way now, and what came of the rest. */
+/** Gauges and counters of a shipping lane. Counters start when the lane is created. */
 export interface ShippingLaneStats {
+  /** Outgoing transfers in progress. */
   readonly sending: number;
-  /** Transfers that wait for their turn to be sent. */
+  /** Outgoing transfers queued behind `maxSendingPerConnection`. */
   readonly waiting: number;
+  /** Incoming transfers in progress. */
   readonly receiving: number;
+  /** Outgoing transfers that succeeded. */
   readonly sent: number;
+  /** Outgoing transfers that failed or were cancelled. */
   readonly sendFailures: number;
-  /** Streams of this protocol that were turned away unread: too many at once, nobody to receive, or closed. */
-  readonly turnedAway: number;
+  /**
+   * Incoming streams rejected without being read, because a limit was reached, `onOffer` was null
+   * or the lane was closed.
+   */
+  readonly rejectedStreams: number;
 }
 
-/** Sends and receives files and memory over any number of connections. It holds no threads, and handles only while transfers run. */
+/**
+ * Sends and receives files and buffers over any number of connections. It uses no threads, and
+ * holds handles only during transfers.
+ */
 export interface ShippingLane {
-  /** Decides about what peers offer. While it is null, everything is refused. */
+  /** Accepts or rejects incoming offers. While it is null, all offers are rejected. */
   onOffer: OfferHandler | null;
   /**
-   * Sends a file, in constant memory; resolves when the peer has checked it and published it. After `DISCONNECTED`, `TIMEOUT`, `CLOSED` or
-   * a crash, call it again: what the peer has saved of it does not travel twice.
-   * @throws {LaneError} with the codes that the README lists; the signal's reason if it aborts.
+   * Sends a file in constant memory. Resolves once the peer has verified and published it. After
+   * `DISCONNECTED`, `TIMEOUT`, `CLOSED` or a crash, call it again to resume: chunks that the peer
+   * has saved are not resent.
+   * @throws {LaneError} See the README for the codes.
+   * @throws the signal's reason if it aborts.
    */
   sendFile(
     connection: LaneConnection,
@@ -53,8 +65,8 @@ export interface ShippingLane {
     options?: SendOptions,
   ): Promise<TransferResult>;
   /**
-   * Sends bytes from memory; as {@link ShippingLane.sendFile}.
-   * @param bytes - not copied: leave them alone until the promise settles.
+   * Sends a buffer. Otherwise the same as {@link ShippingLane.sendFile}.
+   * @param bytes - Not copied: do not modify it until the promise settles.
    */
   sendBytes(
     connection: LaneConnection,
@@ -62,49 +74,55 @@ export interface ShippingLane {
     options: SendOptions & { readonly name: string },
   ): Promise<TransferResult>;
   /**
-   * Receives what comes on a stream, if it is of this package's protocol; for whoever owns the connection's `onStream`.
-   * @returns false if the stream is of another protocol; it was not touched then.
+   * Receives a transfer on `stream` if it uses the shipping lane protocol. Call this from
+   * `onStream` when the connection carries several protocols.
+   * @returns false, without touching the stream, if it uses another protocol.
    */
   acceptStream(stream: Stream, connection: LaneConnection): boolean;
-  /** Receives what comes on a connection which carries nothing else: takes its `onStream`, and refuses other protocols. */
+  /**
+   * Receives transfers on a dedicated connection. Sets its `onStream` and rejects streams of other
+   * protocols.
+   */
   serve(connection: Connection): void;
   /**
-   * Removes all that interrupted transfers have left in a directory, so that none of them resumes. Those under way are left alone.
-   * @returns how many there were. @throws what the file system throws if the directory cannot be read.
+   * Removes the partial files of interrupted transfers from a directory, so that they cannot be
+   * resumed. Transfers in progress are not affected.
+   * @returns the number of files removed.
+   * @throws the file system's error if the directory cannot be read.
    */
   cleanUp(directory: string): Promise<number>;
   stats(): ShippingLaneStats;
   /**
-   * Gives up all transfers, tells the peers, and resolves when every file is closed; what has come of files is kept, to be resumed. What is being
-   * published is finished; handlers that still run are not waited for. Connections stay open: they are their owner's. Repeating the call gives the same
-   * promise.
+   * Aborts all transfers, notifies the peers, and resolves once all files are closed. Partial files
+   * are kept for resumption, and a file that is already being published is completed. Does not wait
+   * for offer handlers or close connections. Repeated calls return the same promise.
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
- * Makes a shipping lane. It does nothing until it is given a connection.
- * @throws {RangeError} if options are wrong; it names all that are.
+ * Creates a shipping lane. It is idle until it is given a connection.
+ * @throws {RangeError} listing every invalid option.
  */
 export function createShippingLane(
-  ports: ShippingLanePorts = {},
+  dependencies: ShippingLaneDependencies = {},
   options: ShippingLaneOptions = {},
 ): ShippingLane {
-  return new Lane(completePorts(ports), resolveShippingLaneOptions(options));
+  return new Lane(resolveDependencies(dependencies), resolveShippingLaneOptions(options));
 }
 
-/** A source, and what is said of it. */
-interface Cargo {
+/** The name of a transfer, and a function that opens its source once a send slot is free. */
+interface PendingSource {
   readonly name: string;
   readonly open: () => Promise<Source>;
 }
 
 class Lane implements ShippingLane {
   onOffer: OfferHandler | null = null;
-  readonly #ports: LanePorts;
+  readonly #dependencies: ResolvedDependencies;
   readonly #config: ShippingLaneConfig;
-  readonly #partials: Partials;
+  readonly #partials: PartialFileStore;
   readonly #inbox: Inbox;
   readonly #budget: MemoryBudget;
   readonly #slots = new Map<LaneConnection, Semaphore>();
@@ -116,13 +134,13 @@ class Lane implements ShippingLane {
   #receiving = 0;
   #sent = 0;
   #sendFailures = 0;
-  #turnedAway = 0;
+  #rejectedStreams = 0;
 
-  constructor(ports: LanePorts, config: ShippingLaneConfig) {
-    this.#ports = ports;
+  constructor(dependencies: ResolvedDependencies, config: ShippingLaneConfig) {
+    this.#dependencies = dependencies;
     this.#config = config;
-    this.#partials = new Partials(ports, config);
-    this.#inbox = new Inbox(ports, this.#partials);
+    this.#partials = new PartialFileStore(dependencies, config);
+    this.#inbox = new Inbox(dependencies, this.#partials);
     this.#budget = new MemoryBudget(config.maxMemoryTotalBytes);
   }
 
@@ -131,7 +149,7 @@ class Lane implements ShippingLane {
     path: string,
     options: SendOptions = {},
   ): Promise<TransferResult> {
-    const { fileSystem, logger } = this.#ports;
+    const { fileSystem, logger } = this.#dependencies;
     return this.#send(
       connection,
       {
@@ -149,15 +167,15 @@ class Lane implements ShippingLane {
   ): Promise<TransferResult> {
     return this.#send(
       connection,
-      { name: options.name, open: async () => memorySource(bytes) },
+      { name: options.name, open: async () => createMemorySource(bytes) },
       options,
     );
   }
 
   acceptStream(stream: Stream, connection: LaneConnection): boolean {
     if (stream.protocol !== laneProtocol) return false;
-    const refusal = this.#refusal(connection.peer);
-    if (refusal !== null) this.#turnAway(stream, connection.peer, refusal);
+    const rejection = this.#checkAdmission(connection.peer);
+    if (rejection !== null) this.#rejectStream(stream, connection.peer, rejection);
     else this.#receive(stream, connection);
     return true;
   }
@@ -165,7 +183,7 @@ class Lane implements ShippingLane {
   serve(connection: Connection): void {
     connection.onStream = (stream) => {
       if (this.acceptStream(stream, connection)) return;
-      const code = failureNumber(new LaneError("OCTOPII_LANE_UNSUPPORTED", ""));
+      const code = toFailureNumber(new LaneError("OCTOPII_LANE_UNSUPPORTED", ""));
       stream.reset(code);
       stream.stop(code);
     };
@@ -185,7 +203,7 @@ class Lane implements ShippingLane {
       receiving: this.#receiving,
       sent: this.#sent,
       sendFailures: this.#sendFailures,
-      turnedAway: this.#turnedAway,
+      rejectedStreams: this.#rejectedStreams,
     };
   }
 
@@ -199,18 +217,18 @@ class Lane implements ShippingLane {
   }
 
   async #close(): Promise<void> {
-    this.#closing.abort(closedError());
+    this.#closing.abort(createClosedError());
     await Promise.allSettled(this.#running);
   }
 
   async #send(
     connection: LaneConnection,
-    cargo: Cargo,
+    pending: PendingSource,
     options: SendOptions,
   ): Promise<TransferResult> {
     options.signal?.throwIfAborted();
-    if (this.#closed !== null) throw closedError();
-    checkName(cargo.name);
+    if (this.#closed !== null) throw createClosedError();
+    checkName(pending.name);
     encodeMetadata(options.metadata ?? {});
     checkNumber(
       "noProgressTimeoutMs",
@@ -219,7 +237,7 @@ class Lane implements ShippingLane {
     );
     this.#sending += 1;
     try {
-      const result = await this.#track(this.#sendInTurn(connection, cargo, options));
+      const result = await this.#track(this.#sendWhenReady(connection, pending, options));
       this.#sent += 1;
       return result;
     } catch (error) {
@@ -230,26 +248,26 @@ class Lane implements ShippingLane {
     }
   }
 
-  async #sendInTurn(
+  async #sendWhenReady(
     connection: LaneConnection,
-    cargo: Cargo,
+    pending: PendingSource,
     options: SendOptions,
   ): Promise<TransferResult> {
     const controller = new AbortController();
-    const ends = [options.signal, this.#closing.signal].map((signal) =>
+    const unsubscribes = [options.signal, this.#closing.signal].map((signal) =>
       onAbort(signal, () => controller.abort(signal?.reason)),
     );
-    const slots = this.#slotsOf(connection);
+    const slots = this.#getSlots(connection);
     try {
       this.#checkSendQueue(slots);
       await slots.acquire(controller.signal);
       try {
-        return await this.#sendNow(connection, cargo, options, controller.signal);
+        return await this.#sendNow(connection, pending, options, controller.signal);
       } finally {
         slots.release();
       }
     } finally {
-      for (const end of ends) end();
+      for (const unsubscribe of unsubscribes) unsubscribe();
       if (slots.active === 0 && this.#slots.get(connection) === slots)
         this.#slots.delete(connection);
     }
@@ -257,31 +275,31 @@ class Lane implements ShippingLane {
 
   async #sendNow(
     connection: LaneConnection,
-    cargo: Cargo,
+    pending: PendingSource,
     options: SendOptions,
     signal: AbortSignal,
   ): Promise<TransferResult> {
     const { peer } = connection;
     const { metadata = {}, noProgressTimeoutMs = this.#config.noProgressTimeoutMs } = options;
-    const source = await cargo.open();
+    const source = await pending.open();
     try {
       signal.throwIfAborted();
       const { chunkBytes } = this.#config;
-      const shipment = {
-        id: this.#ports.random.bytes(idBytes),
-        name: cargo.name,
+      const transfer = {
+        id: this.#dependencies.random.bytes(idBytes),
+        name: pending.name,
         size: source.size,
         chunkBytes,
         metadata,
       };
-      const stream = openStream(connection, cargo.name);
-      const onProgress = this.#guarded(options.onProgress);
+      const stream = openStream(connection, pending.name);
+      const onProgress = this.#guardCallback(options.onProgress);
       const sender = new Sender({
-        ports: this.#ports,
+        dependencies: this.#dependencies,
         peer,
         stream,
         source,
-        shipment,
+        transfer,
         noProgressTimeoutMs,
         onProgress,
       });
@@ -299,7 +317,7 @@ class Lane implements ShippingLane {
     throw new LaneError("OCTOPII_LANE_BUSY", message);
   }
 
-  #slotsOf(connection: LaneConnection): Semaphore {
+  #getSlots(connection: LaneConnection): Semaphore {
     const known = this.#slots.get(connection);
     if (known !== undefined) return known;
     const slots = new Semaphore(this.#config.maxSendingPerConnection);
@@ -307,42 +325,42 @@ class Lane implements ShippingLane {
     return slots;
   }
 
-  /** Why nothing is received from a peer now; null if something is. */
-  #refusal(peer: PeerIdentity): LaneError | null {
-    if (this.#closed !== null) return closedError();
+  /** Returns the reason to reject a new transfer from `peer`, or null to admit it. */
+  #checkAdmission(peer: PeerIdentity): LaneError | null {
+    if (this.#closed !== null) return createClosedError();
     if (this.onOffer === null)
-      return new LaneError("OCTOPII_LANE_REFUSED", "Nobody receives here.");
+      return new LaneError("OCTOPII_LANE_REJECTED", "The receiver does not accept transfers.");
     const { maxReceiving, maxReceivingPerPeer } = this.#config;
     const fromPeer = this.#receivingFrom.get(peer.name) ?? 0;
     if (fromPeer < maxReceivingPerPeer && this.#receiving < maxReceiving) return null;
     return new LaneError(
       "OCTOPII_LANE_BUSY",
-      `${fromPeer} transfers from this peer are under way, and ${this.#receiving} in all; try again later.`,
+      `Too many incoming transfers: ${fromPeer} from this peer and ${this.#receiving} in total. Retry later.`,
     );
   }
 
-  #turnAway(stream: Stream, peer: PeerIdentity, refusal: LaneError): void {
-    this.#turnedAway += 1;
-    this.#ports.logger.warn(
-      { peer: peer.name, error: refusal },
-      "A transfer that a peer began was turned away.",
+  #rejectStream(stream: Stream, peer: PeerIdentity, rejection: LaneError): void {
+    this.#rejectedStreams += 1;
+    this.#dependencies.logger.warn(
+      { peer: peer.name, error: rejection },
+      "Incoming transfer rejected",
     );
     try {
-      stream.write(abortFrame(refusal));
+      stream.write(createAbortFrame(rejection));
     } catch (error) {
-      this.#ports.logger.debug(
+      this.#dependencies.logger.debug(
         { peer: peer.name, error },
-        "A peer did not wait to hear that its transfer is turned away.",
+        "Failed to send the rejection to the peer",
       );
     }
     stream.end();
-    stream.stop(failureNumber(refusal));
+    stream.stop(toFailureNumber(rejection));
   }
 
   #receive(stream: Stream, connection: LaneConnection): void {
     const { peer } = connection;
-    const reception = new Reception({
-      ports: this.#ports,
+    const receiver = new Receiver({
+      dependencies: this.#dependencies,
       config: this.#config,
       peer,
       connection,
@@ -350,14 +368,14 @@ class Lane implements ShippingLane {
       inbox: this.#inbox,
       budget: this.#budget,
       isWindows: process.platform === "win32",
-      guarded: (onProgress) => this.#guarded(onProgress),
+      guardCallback: (onProgress) => this.#guardCallback(onProgress),
       closing: this.#closing.signal,
     });
     this.#receiving += 1;
     this.#receivingFrom.set(peer.name, (this.#receivingFrom.get(peer.name) ?? 0) + 1);
     const handler: OfferHandler = (offer) => this.onOffer?.(offer);
     void this.#track(
-      reception.run(handler).then(() => {
+      receiver.run(handler).then(() => {
         this.#receiving -= 1;
         const left = (this.#receivingFrom.get(peer.name) ?? 1) - 1;
         if (left === 0) this.#receivingFrom.delete(peer.name);
@@ -375,13 +393,13 @@ class Lane implements ShippingLane {
     }
   }
 
-  #guarded(onProgress: OnProgress | undefined): OnProgress {
+  #guardCallback(onProgress: OnProgress | undefined): OnProgress {
     if (onProgress === undefined) return () => undefined;
     return (progress) => {
       try {
         onProgress(progress);
       } catch (error) {
-        this.#ports.logger.warn({ error }, "A progress callback threw.");
+        this.#dependencies.logger.warn({ error }, "Progress callback failed");
       }
     };
   }
@@ -391,8 +409,8 @@ function openStream(connection: LaneConnection, name: string): Stream {
   try {
     return connection.openStream(laneProtocol);
   } catch (error) {
-    const message = `No stream to ${connection.peer.name} could be opened; connect again.`;
-    throw withFacts(new LaneError("OCTOPII_LANE_DISCONNECTED", message, { cause: error }), {
+    const message = `Failed to open a stream to ${connection.peer.name}. Reconnect and retry.`;
+    throw withDetails(new LaneError("OCTOPII_LANE_DISCONNECTED", message, { cause: error }), {
       peer: connection.peer.name,
       name,
       bytes: 0,
@@ -400,9 +418,9 @@ function openStream(connection: LaneConnection, name: string): Stream {
   }
 }
 
-const closedError = (): LaneError =>
-  localError(
+const createClosedError = (): LaneError =>
+  createLocalError(
     "OCTOPII_LANE_CLOSED",
-    "The shipping lane was closed; make another one.",
+    "The shipping lane is closed. Create a new one.",
     "its shipping lane was closed",
   );

@@ -1,48 +1,50 @@
 import { posix, win32 } from "node:path";
 import { LaneError } from "./errors.js";
-import {
-  metadataBytesLimit,
-  metadataFieldsLimit,
-  nameBytesLimit,
-} from "./protocol/frame-format.js";
+import { maxMetadataBytes, maxMetadataFields, maxNameBytes } from "./protocol/frame-format.js";
 
-/** Names of files that are being received begin so; no transfer may be called so. */
+/** The file name prefix of partial files. Transfer names must not start with it. */
 export const temporaryPrefix = ".octopii-lane-";
 
-/** Control characters, and those that change how a name looks without being seen: a terminal must show what is there. */
-const unseen = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
-/** What Windows does not allow in a name, or takes for a device. */
-const windowsOnly = /[<>:"|?*]|[. ]$|^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/i;
+/** Control and invisible characters, which could disguise a name in a terminal. */
+const invisibleCharacters = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
+/** Characters and device names that Windows does not allow in file names. */
+const invalidOnWindows = /[<>:"|?*]|[. ]$|^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/i;
 
 const encoder = new TextEncoder();
 
 /**
- * What is wrong with the name of a transfer; null if nothing is. A name is one component of a path: joined to a directory, it stays in it.
- * @param isWindows - whether the name is to be that of a file on Windows.
+ * Returns the reason why a transfer name is invalid, or null if it is valid. A valid name is a
+ * single path component, so joining it to a directory cannot escape that directory.
+ * @param isWindows - Whether to apply the Windows file name rules too.
  */
-export function nameProblem(name: unknown, isWindows: boolean): string | null {
+export function findNameProblem(name: unknown, isWindows: boolean): string | null {
   if (typeof name !== "string") return "it is not a string";
   if (name === "") return "it is empty";
-  if (encoder.encode(name).length > nameBytesLimit)
-    return `it has more than ${nameBytesLimit} bytes`;
-  if (/[/\\]/.test(name)) return "it contains a separator";
-  if (name === "." || name === "..") return "it names a directory";
-  if (unseen.test(name)) return "it contains characters that cannot be seen";
+  if (encoder.encode(name).length > maxNameBytes) return `it is longer than ${maxNameBytes} bytes`;
+  if (/[/\\]/.test(name)) return "it contains a path separator";
+  if (name === "." || name === "..") return "it refers to a directory";
+  if (invisibleCharacters.test(name)) return "it contains control or invisible characters";
   if (name.startsWith(temporaryPrefix))
-    return `names that begin with ${temporaryPrefix} are for unfinished files`;
-  if (isWindows && windowsOnly.test(name)) return "Windows does not allow it";
+    return `the prefix ${temporaryPrefix} is reserved for partial files`;
+  if (isWindows && invalidOnWindows.test(name)) return "it is not a valid Windows file name";
   return null;
 }
 
-/** @throws {LaneError} `NAME_INVALID` */
+/**
+ * Returns `name`.
+ * @throws {LaneError} `NAME_INVALID` if it is invalid.
+ */
 export function checkName(name: string): string {
-  const problem = nameProblem(name, false);
+  const problem = findNameProblem(name, false);
   if (problem === null) return name;
-  const message = `A transfer cannot be called ${JSON.stringify(name)}: ${problem}; give it another name.`;
+  const message = `Invalid transfer name ${JSON.stringify(name)}: ${problem}. Choose another name.`;
   throw new LaneError("OCTOPII_LANE_NAME_INVALID", message, { details: { name } });
 }
 
-/** The metadata as fields in bytes. @throws {LaneError} `NAME_INVALID` if it is too much. */
+/**
+ * Encodes metadata as key-value pairs.
+ * @throws {LaneError} `NAME_INVALID` if a value is not a string or a limit is exceeded.
+ */
 export function encodeMetadata(
   metadata: Readonly<Record<string, string>>,
 ): (readonly [Uint8Array, Uint8Array])[] {
@@ -50,28 +52,25 @@ export function encodeMetadata(
     if (typeof value !== "string")
       throw new LaneError(
         "OCTOPII_LANE_NAME_INVALID",
-        `Metadata is text: ${key} is a ${typeof value}.`,
+        `Metadata values must be strings, but ${key} is of type ${typeof value}.`,
       );
     return [encoder.encode(key), encoder.encode(value)] as const;
   });
   let bytes = 0;
   for (const [key, value] of fields) bytes += 4 + key.length + value.length;
-  if (fields.length > metadataFieldsLimit || bytes > metadataBytesLimit) {
-    const message = `The metadata has ${fields.length} fields and ${bytes} bytes; at most ${metadataFieldsLimit} and ${metadataBytesLimit} travel with a transfer.`;
+  if (fields.length > maxMetadataFields || bytes > maxMetadataBytes) {
+    const message = `Metadata is too large: ${fields.length} fields and ${bytes} bytes, but the limits are ${maxMetadataFields} fields and ${maxMetadataBytes} bytes.`;
     throw new LaneError("OCTOPII_LANE_NAME_INVALID", message);
   }
   return fields;
 }
 
-/** The last component of a path. */
+/** Returns the last component of a path. */
 export function baseName(path: string, isWindows: boolean = process.platform === "win32"): string {
   return (isWindows ? win32 : posix).basename(path);
 }
 
-/** The directory that a path is in. */
-export function directoryOf(
-  path: string,
-  isWindows: boolean = process.platform === "win32",
-): string {
+/** Returns the parent directory of a path. */
+export function dirName(path: string, isWindows: boolean = process.platform === "win32"): string {
   return (isWindows ? win32 : posix).dirname(path);
 }

@@ -1,67 +1,103 @@
 import { integer, maxTimerMs, OptionValidator, type Rules, withDefaults } from "@octopii/common";
-import { chunkBytesLimit } from "./protocol/frame-format.js";
+import { maxChunkBytes } from "./protocol/frame-format.js";
 
-/** Options of `createShippingLane`. Every limit is finite; `undefined` means the default. */
+/** Options of `createShippingLane`. Every limit is finite, and `undefined` selects the default. */
 export interface ShippingLaneOptions {
-  /** How much of a transfer is read, checked and written at a time; with what the stream holds back, it bounds a transfer's memory. */
+  /**
+   * The number of bytes read, checksummed and written at a time. Together with the stream's
+   * buffers, it bounds the memory of a transfer. Default: 256 KiB.
+   */
   readonly chunkBytes?: number;
-  /** A transfer in which nothing moves for so long is given up, on either side. Has no bearing on how long a transfer may take. */
+  /**
+   * Either side aborts a transfer that makes no progress for this long. It does not limit the total
+   * duration. Default: 30 s.
+   */
   readonly noProgressTimeoutMs?: number;
-  /** The largest file that is received, unless `saveTo` says otherwise. */
+  /** The largest file to receive. `saveTo()` can override it. Default: 64 GiB. */
   readonly maxFileBytes?: number;
-  /** The largest transfer that is received into memory, unless `toMemory` says otherwise. */
+  /** The largest transfer to receive into memory. `toMemory()` can override it. Default: 64 MiB. */
   readonly maxMemoryBytes?: number;
-  /** What all transfers that are received into memory may take together. More are refused. */
+  /**
+   * The limit on the total size of concurrent transfers into memory. Further ones fail with `BUSY`.
+   * Default: 256 MiB.
+   */
   readonly maxMemoryTotalBytes?: number;
-  /** Transfers that are sent at once on one connection. More wait for their turn. */
+  /**
+   * The limit on concurrent outgoing transfers per connection. Further ones are queued. Default:
+   * 16.
+   */
   readonly maxSendingPerConnection?: number;
-  /** Transfers that wait for their turn on one connection. More are refused. */
+  /**
+   * The limit on queued outgoing transfers per connection. Further ones fail with `BUSY`. Default:
+   * 1,024.
+   */
   readonly maxWaitingPerConnection?: number;
-  /** Transfers that are received at once from one peer. More are refused. */
+  /**
+   * The limit on concurrent incoming transfers per peer. Further ones fail with `BUSY`. Default:
+   * 32.
+   */
   readonly maxReceivingPerPeer?: number;
-  /** Transfers that are received at once from all peers. More are refused. */
+  /**
+   * The limit on concurrent incoming transfers from all peers. Further ones fail with `BUSY`.
+   * Default: 128.
+   */
   readonly maxReceiving?: number;
-  /** Partial files of interrupted transfers that are kept in one directory, to be resumed; the oldest go first. 0 keeps none. */
+  /**
+   * The number of partial files kept per directory for resumption. The oldest are removed first,
+   * and 0 keeps none. Default: 128.
+   */
   readonly maxPartialFiles?: number;
-  /** What the partial files of one directory may take together. */
+  /** The limit on the total size of partial files per directory. Default: 64 GiB. */
   readonly maxPartialBytes?: number;
-  /** An older partial file is not resumed, and goes when the next file is received into its directory. */
+  /**
+   * Older partial files are not resumed. They are removed when the next file is received into their
+   * directory. Default: 3 days.
+   */
   readonly maxPartialAgeMs?: number;
 }
 
-/** {@link ShippingLaneOptions} with every default filled in and every value checked. */
+/** {@link ShippingLaneOptions} after defaults and validation. */
 export type ShippingLaneConfig = Readonly<Required<ShippingLaneOptions>>;
 
 /** The defaults of {@link ShippingLaneOptions}. */
 export const shippingLaneDefaults: ShippingLaneConfig = Object.freeze({
-  /** Large enough that a chunk's fixed costs vanish, small enough that hashing it does not hold up whoever else is in the process. */
+  /**
+   * Large enough to amortise per-chunk costs, and small enough that hashing a chunk does not block
+   * the event loop.
+   */
   chunkBytes: 262_144,
-  /** Three times the idle timeout of the transports: a link that only stalls lives on, and one that is dead is found by the transport first. */
+  /**
+   * Three times the transports' idle timeout, so that a brief stall is tolerated and the transport
+   * detects a dead link first.
+   */
   noProgressTimeoutMs: 30_000,
-  /** Beyond every snapshot and image that we know of, and still no disk is filled by one mistake. */
+  /**
+   * Larger than typical snapshots and images, but small enough that one mistake does not fill a
+   * disk.
+   */
   maxFileBytes: 68_719_476_736,
-  /** What a small process can bear. Larger things belong into a file. */
+  /** Affordable for a small process. Larger content should be saved to a file. */
   maxMemoryBytes: 67_108_864,
-  /** Four of the largest. */
+  /** Four times `maxMemoryBytes`. */
   maxMemoryTotalBytes: 268_435_456,
-  /** More at once do not make a connection faster; they only make each of them slower. */
+  /** More concurrency does not increase a connection's throughput; it only slows each transfer. */
   maxSendingPerConnection: 16,
-  /** Room for a burst of a thousand files; each costs its options and a promise. */
+  /** Allows a burst of a thousand files. A queued transfer holds only its options and a promise. */
   maxWaitingPerConnection: 1_024,
-  /** Twice what one lane sends: a peer's slot is free again before we have seen the end of its transfer. */
+  /** Twice `maxSendingPerConnection`, because the sender frees a slot before the receiver does. */
   maxReceivingPerPeer: 32,
-  /** Four peers at their limit; at 256 KiB a chunk, some 64 MiB. */
+  /** Four peers at their limit: about 64 MiB with 256 KiB chunks. */
   maxReceiving: 128,
-  /** All that can be under way when the receiver stops. */
+  /** Equals `maxReceiving`, so that every transfer in progress at shutdown can be resumed. */
   maxPartialFiles: 128,
-  /** One of the largest files. */
+  /** Equals `maxFileBytes`. */
   maxPartialBytes: 68_719_476_736,
-  /** Three days: what broke off on Friday is resumed on Monday. */
+  /** Three days, so that a transfer interrupted on Friday can be resumed on Monday. */
   maxPartialAgeMs: 259_200_000,
 });
 
 const rules: Rules<ShippingLaneConfig> = {
-  chunkBytes: integer(1_024, chunkBytesLimit),
+  chunkBytes: integer(1_024, maxChunkBytes),
   noProgressTimeoutMs: integer(1, maxTimerMs),
   maxFileBytes: integer(0),
   maxMemoryBytes: integer(0, 4_294_967_296),
@@ -88,8 +124,10 @@ export function resolveShippingLaneOptions(options: ShippingLaneOptions = {}): S
   return Object.freeze(config);
 }
 
-/** @throws {RangeError} if a number that one transfer was given cannot be one. */
-export function checkNumber(name: string, value: number, least: number): void {
-  if (Number.isSafeInteger(value) && value >= least) return;
-  throw new RangeError(`${name} must be an integer of at least ${least}, not ${String(value)}.`);
+/**
+ * Validates a per-transfer option. @throws {RangeError} unless it is an integer of at least `min`.
+ */
+export function checkNumber(name: string, value: number, min: number): void {
+  if (Number.isSafeInteger(value) && value >= min) return;
+  throw new RangeError(`${name} must be an integer of at least ${min}, not ${String(value)}.`);
 }

@@ -2,8 +2,9 @@ import { createHash } from "node:crypto";
 import type { Hasher } from "./hasher.js";
 
 /**
- * OpenSSL's SHA-256, on this thread: with the processor's own instructions it outruns every transport here, it needs no dependency, and
- * `sha256sum` says the same. A chunk of 256 KiB holds the event loop up for about a seventh of a millisecond.
+ * OpenSSL's SHA-256 on the calling thread. With CPU acceleration it is faster than any Octopii
+ * transport, it needs no dependency, and it matches `sha256sum`. A 256 KiB chunk blocks the event
+ * loop for about 0.14 ms.
  */
 export const sha256Hasher: Hasher = {
   algorithm: "sha256",

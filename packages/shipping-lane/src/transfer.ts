@@ -1,87 +1,118 @@
 import type { PeerIdentity } from "@octopii/interfaces";
 
-/** How far a transfer has come. */
+/** The progress of a transfer. */
 export interface TransferProgress {
-  /** Bytes that the receiver has checked, and written to its file or memory; those that it had from an earlier attempt count. */
+  /** The bytes that the receiver has verified and written, including resumed bytes. */
   readonly transferredBytes: number;
   readonly totalBytes: number;
 }
 
-/** Told how far a transfer has come: once per chunk, synchronously. What it throws is logged. */
+/** Called synchronously once per chunk. Exceptions are logged. */
 export type OnProgress = (progress: TransferProgress) => void;
 
-/** A transfer that is complete: checked and published at the receiver. */
+/** A completed transfer, which the receiver has verified and published. */
 export interface TransferResult {
-  /** The transfer's id, the same on both sides: 32 hexadecimal digits. */
+  /** The transfer ID: 32 hexadecimal digits, the same on both sides. */
   readonly id: string;
   readonly name: string;
-  /** Who is at the other end, as its certificate says. */
+  /** The authenticated identity of the other side. */
   readonly peer: PeerIdentity;
+  /** The size of the content. */
   readonly bytes: number;
-  /** Those of `bytes` that did not travel, because the receiver had them from an attempt that was interrupted. */
+  /**
+   * The part of `bytes` that was not sent because the receiver had it from an interrupted attempt.
+   */
   readonly resumedBytes: number;
-  /** SHA-256 of the content, in hexadecimal digits: what `sha256sum` says of the file. */
+  /** The SHA-256 of the content in hexadecimal, as printed by `sha256sum`. */
   readonly checksum: string;
-  /** From the offer to the receiver's confirmation. */
+  /** The time from the offer to the receiver's confirmation. */
   readonly durationMs: number;
 }
 
-/** What a sender may say of a transfer. */
+/** Options of `sendFile()` and `sendBytes()`. */
 export interface SendOptions {
-  /** What the receiver is told; one component of a path. Default: the last component of the file's path. */
+  /** The name shown to the receiver: a single path component. Default: the file's base name. */
   readonly name?: string;
-  /** Short texts that travel with the offer, for the receiver's decision; at most 64, and 16 KiB in all. */
+  /** Key-value pairs sent with the offer: at most 64 fields and 16 KiB in total. */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Cancels: the promise rejects with the signal's reason, and the receiver drops what it has. */
+  /**
+   * Cancels the transfer. The promise rejects with the signal's reason, and the receiver discards
+   * its data.
+   */
   readonly signal?: AbortSignal;
   readonly onProgress?: OnProgress;
-  /** Default: the lane's. */
+  /** Default: the lane's `noProgressTimeoutMs`. */
   readonly noProgressTimeoutMs?: number;
 }
 
 /** Options of {@link IncomingOffer.saveTo} and {@link IncomingOffer.toMemory}. */
 export interface ReceiveOptions {
-  /** Takes no more than this, whatever the lane's limit is. */
+  /** The largest size to accept. Overrides the lane's `maxFileBytes` or `maxMemoryBytes`. */
   readonly maxBytes?: number;
-  /** Cancels: the promise rejects with the signal's reason, and the sender is told. Without effect once the whole is being published. */
+  /**
+   * Cancels the transfer. The promise rejects with the signal's reason, and the sender is notified.
+   * Ignored once publishing has started.
+   */
   readonly signal?: AbortSignal;
   readonly onProgress?: OnProgress;
 }
 
 /** Options of {@link IncomingOffer.saveTo}. */
 export interface SaveOptions extends ReceiveOptions {
-  /** Puts the file in the place of one that is there. Default false: then the offer is refused with `EXISTS`. */
+  /**
+   * Whether to replace an existing file. Default: false, which fails the transfer with `EXISTS`.
+   */
   readonly replace?: boolean;
 }
 
-/** A transfer that a peer offers. Nothing of it travels until it is taken; one of the three methods decides, once. */
+/**
+ * A transfer offered by a peer. No content is sent until it is accepted. Call exactly one of
+ * `saveTo()`, `toMemory()` and `reject()`.
+ */
 export interface IncomingOffer {
   readonly id: string;
-  /** As the sender calls it: one component of a path, without separators, `..` or anything that cannot be seen. */
+  /**
+   * The name chosen by the sender: a single path component, without separators or invisible
+   * characters, and never `..`.
+   */
   readonly name: string;
-  /** Bytes. The sender can send neither more nor fewer. */
+  /** The exact size of the content in bytes. */
   readonly size: number;
   readonly metadata: Readonly<Record<string, string>>;
   readonly peer: PeerIdentity;
-  /** Aborts when the transfer is over without having succeeded: the sender gave up, nothing moves, or the lane closes. */
+  /**
+   * Aborts when the transfer fails, for example because the sender cancels, it times out or the
+   * lane closes.
+   */
   readonly signal: AbortSignal;
   /**
-   * Receives into the file at `path`, in constant memory. Until all of it has come, been checked and flushed, it lies under a temporary name
-   * beside `path`; then it is renamed, and the directory flushed; then the sender hears of it and the promise resolves.
-   * If the same peer's last transfer to `path` was interrupted, only what is missing or different travels.
-   * @param path - its directory must exist. Take care with paths that come from a peer; `offer.name` is safe to join to a directory.
-   * @throws {LaneError} `EXISTS`, `TOO_LARGE`, `CORRUPT`, `STORAGE_FAILED`, `TIMEOUT`, `CANCELLED`, `DISCONNECTED`, …; or the signal's reason.
-   * Nothing is at `path` then that was not there before, unless `outcome` is `unknown`.
+   * Receives the content into the file at `path`, in constant memory. The content is written to a
+   * temporary file in the same directory, verified and fsynced. The file is then renamed and the
+   * directory fsynced, before the sender is notified and the promise resolves.
+   *
+   * If the same peer's last transfer to `path` was interrupted, only missing or changed chunks are
+   * sent. A failed transfer leaves `path` unchanged, unless the error's `outcome` is `unknown`.
+   * @param path - Its directory must exist. Do not build it from peer input other than
+   *   `offer.name`, which is safe to join to a directory.
+   * @throws {LaneError} `EXISTS`, `TOO_LARGE`, `CORRUPT`, `STORAGE_FAILED`, `TIMEOUT`, `CANCELLED`,
+   *   `DISCONNECTED` and others.
+   * @throws the signal's reason if it aborts.
    */
   saveTo(path: string, options?: SaveOptions): Promise<TransferResult & { readonly path: string }>;
-  /** Receives into memory. The bytes are the caller's. @throws as {@link IncomingOffer.saveTo} */
+  /**
+   * Receives the content into a buffer that the caller owns. Fails like
+   * {@link IncomingOffer.saveTo}.
+   */
   toMemory(options?: ReceiveOptions): Promise<TransferResult & { readonly data: Uint8Array }>;
-  /** Does not take it. @param reason - a sentence that the sender sees. */
-  refuse(reason: string): void;
+  /**
+   * Rejects the offer.
+   * @param reason - A message for the sender.
+   */
+  reject(reason: string): void;
 }
 
 /**
- * Decides about offers, and is done when it settles. An offer that it did not decide about is refused. What it throws is logged; the sender
- * is only told that it was refused.
+ * Accepts or rejects an offer. An offer that is still undecided when the handler settles is
+ * rejected. Exceptions are logged, and their text is not sent to the peer.
  */
 export type OfferHandler = (offer: IncomingOffer) => void | Promise<void>;

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { LaneError } from "../src/errors.js";
 import { FrameStream } from "../src/stream/frame-stream.js";
 
-it("frames that may be left out do not pile up for a peer that does not read", () => {
+it("drops optional frames while the peer is not reading", () => {
   const written: number[] = [];
   const stream = { write: (bytes: Uint8Array) => written.push(...bytes) < 2 } as Stream;
   const frames = new FrameStream(

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { failureCode, failureNumber } from "../src/protocol/failure-codes.js";
+import { toFailureCode, toFailureNumber } from "../src/protocol/failure-codes.js";
 import {
   decodeAbort,
   decodeChunk,
@@ -11,11 +11,11 @@ import {
   encodeCount,
   encodeOffer,
   encodeTotal,
-  totalFits,
+  matchesTotal,
 } from "../src/protocol/frames.js";
 
 const utf8 = new TextEncoder();
-// A byte order mark is text like any other.
+// A leading byte order mark must be preserved.
 const text = fc
   .tuple(fc.constantFrom("", "\uFEFF"), fc.string({ unit: "grapheme", maxLength: 60 }))
   .map((parts) => parts.join(""));
@@ -24,8 +24,8 @@ const size = fc.maxSafeNat();
 const digest = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const body = (frame: Uint8Array): Uint8Array => frame.subarray(4);
 
-describe("frames", () => {
-  it("of offers come back as they were", () => {
+describe("frame encoding", () => {
+  it("round-trips offers", () => {
     const offer = fc.record({
       id: fc.uint8Array({ minLength: 16, maxLength: 16 }),
       name: text,
@@ -52,7 +52,7 @@ describe("frames", () => {
     );
   });
 
-  it("of chunks come back as they were, and not at all with any bit flipped", () => {
+  it("round-trips chunks and detects any flipped bit", () => {
     const data = fc.uint8Array({ minLength: 1, maxLength: 300 });
     fc.assert(
       fc.property(size, data, fc.nat(), (offset, bytes, flip) => {
@@ -65,19 +65,19 @@ describe("frames", () => {
     );
   });
 
-  it("of counts, totals and aborts come back as they were", () => {
+  it("round-trips counts, totals and aborts", () => {
     fc.assert(
       fc.property(size, digest, fc.nat(65_535), fc.boolean(), (count, bytes, number, isUnknown) => {
-        expect(decodeCount(body(encodeCount("taken", count)))).toBe(BigInt(count));
+        expect(decodeCount(body(encodeCount("ack", count)))).toBe(BigInt(count));
         expect(
-          totalFits(body(encodeTotal("end", { size: count, digest: bytes })), {
+          matchesTotal(body(encodeTotal("end", { size: count, digest: bytes })), {
             size: count,
             digest: bytes,
           }),
         ).toBe(true);
         const other = bytes.map((byte, at) => (at === count % 32 ? byte ^ 1 : byte));
         expect(
-          totalFits(body(encodeTotal("end", { size: count, digest: bytes })), {
+          matchesTotal(body(encodeTotal("end", { size: count, digest: bytes })), {
             size: count,
             digest: other,
           }),
@@ -85,41 +85,41 @@ describe("frames", () => {
         const abort = {
           number,
           outcome: isUnknown ? "unknown" : "failed",
-          sentence: "it was not to be.",
+          reason: "not today.",
         } as const;
         expect(decodeAbort(body(encodeAbort(abort)))).toEqual(abort);
       }),
     );
   });
 
-  it("that are anything at all throw nothing", () => {
+  it("never throws on arbitrary bytes", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         for (const decode of [decodeOffer, decodeChunk, decodeCount, decodeAbort])
           expect(() => decode(bytes)).not.toThrow();
-        expect(() => totalFits(bytes, { size: 0, digest: new Uint8Array(32) })).not.toThrow();
+        expect(() => matchesTotal(bytes, { size: 0, digest: new Uint8Array(32) })).not.toThrow();
       }),
     );
   });
 
-  it("say nothing that a terminal would obey", () => {
+  it("strips control characters from abort reasons and truncates them", () => {
     const frame = encodeAbort({
       number: 1,
       outcome: "failed",
-      sentence: `\x1b[2J${"x".repeat(9_000)}`,
+      reason: `\x1b[2J${"x".repeat(9_000)}`,
     });
     expect(frame.length).toBeLessThan(600);
-    expect(decodeAbort(body(frame))?.sentence).toMatch(/^ \[2Jx+$/);
+    expect(decodeAbort(body(frame))?.reason).toMatch(/^ \[2Jx+$/);
   });
 });
 
-describe("numbers of failures", () => {
-  it("are as docs/LANE-FORMAT.md has them, and one that is unknown is a refusal", () => {
+describe("error numbers", () => {
+  it("match docs/LANE-FORMAT.md and default to REJECTED", () => {
     expect(
-      Array.from({ length: 16 }, (_, at) => failureCode(at + 1).replace("OCTOPII_LANE_", "")),
+      Array.from({ length: 16 }, (_, at) => toFailureCode(at + 1).replace("OCTOPII_LANE_", "")),
     ).toEqual([
       ...[
-        "REFUSED",
+        "REJECTED",
         "TOO_LARGE",
         "EXISTS",
         "BUSY",
@@ -139,7 +139,7 @@ describe("numbers of failures", () => {
         "SOURCE_MISSING",
       ],
     ]);
-    expect(failureCode(999)).toBe("OCTOPII_LANE_REFUSED");
-    expect(failureNumber("somebody's own reason")).toBe(8);
+    expect(toFailureCode(999)).toBe("OCTOPII_LANE_REJECTED");
+    expect(toFailureNumber("a caller's abort reason")).toBe(8);
   });
 });

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { baseName, directoryOf } from "../src/name.js";
+import { baseName, dirName } from "../src/name.js";
 
 it.each([
   ["D:\\in\\a.bin", true, "D:\\in", "a.bin"],
@@ -8,6 +8,6 @@ it.each([
   ["in/new\\a.bin", false, "in", "new\\a.bin"],
   ["/a.bin", false, "/", "a.bin"],
   ["a.bin", false, ".", "a.bin"],
-])("the path %s is split as its system does (Windows: %s)", (path, isWindows, directory, name) => {
-  expect([directoryOf(path, isWindows), baseName(path, isWindows)]).toEqual([directory, name]);
+])("splits %s into directory and name (Windows: %s)", (path, isWindows, directory, name) => {
+  expect([dirName(path, isWindows), baseName(path, isWindows)]).toEqual([directory, name]);
 });

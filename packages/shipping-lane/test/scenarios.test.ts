@@ -1,28 +1,29 @@
-/** What Octopii's tests of bulk transfer do, at their numbers: chunk_transfer, error, large, mixed, parallel, shipping_lane and chaos. */
+// Ports the bulk transfer tests of the Rust Octopii, with the same sizes: chunk_transfer, error,
+// large, mixed, parallel, shipping_lane and chaos.
 import { createReadStream } from "node:fs";
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import type { TransferResult } from "../src/index.js";
-import { Harbour, type Kind } from "./support/harbour.js";
-import { content, errorOf, sha256 } from "./support/lane-lab.js";
+import { captureError, content, sha256 } from "./support/harness.js";
+import { type Kind, TransportHarness } from "./support/transport-harness.js";
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-let harbour: Harbour | null = null;
+let current: TransportHarness | null = null;
 afterEach(async () => {
-  await harbour?.close();
-  harbour = null;
+  await current?.close();
+  current = null;
 });
 
-async function open(kind: Kind): Promise<Harbour> {
-  harbour = await Harbour.open(kind);
-  return harbour;
+async function open(kind: Kind): Promise<TransportHarness> {
+  current = await TransportHarness.open(kind);
+  return current;
 }
 
-/** Receives everything into memory. @returns what came, by name. */
-function intoMemory({ receiver }: Harbour): Map<string, Uint8Array> {
+/** Receives all offers into memory, and returns the content by name. */
+function intoMemory({ receiver }: TransportHarness): Map<string, Uint8Array> {
   const received = new Map<string, Uint8Array>();
   receiver.onOffer = async (offer) => {
     received.set(offer.name, (await offer.toMemory({ maxBytes: 200 * MiB })).data);
@@ -30,23 +31,23 @@ function intoMemory({ receiver }: Harbour): Map<string, Uint8Array> {
   return received;
 }
 
-function intoFiles({ receiver, directory }: Harbour): void {
+function intoFiles({ receiver, directory }: TransportHarness): void {
   receiver.onOffer = async (offer) => {
     await offer.saveTo(join(directory, offer.name));
   };
 }
 
-const sea = new Uint8Array(101 * MiB);
+const randomPool = new Uint8Array(101 * MiB);
 const block = content(MiB + 13);
-for (let at = 0; at < sea.length; at += block.length)
-  sea.set(block.subarray(0, sea.length - at), at);
+for (let at = 0; at < randomPool.length; at += block.length)
+  randomPool.set(block.subarray(0, randomPool.length - at), at);
 
-/** Bytes of any length up to 100 MiB that differ from place to place and by seed, which is less than 10,000. They are a view, and are not copied. */
-function filled(length: number, seed: number): Uint8Array {
-  return sea.subarray(seed * 101, seed * 101 + length);
+/** Returns a view of up to 100 MiB of pseudo-random bytes. `seed` must be below 10,000. */
+function randomView(length: number, seed: number): Uint8Array {
+  return randomPool.subarray(seed * 101, seed * 101 + length);
 }
 
-/** Compares in place: to hash both took longer than to send them. */
+/** Compares the bytes directly, because hashing them is slower than the transfer. */
 function expectSame(bytes: Uint8Array | undefined, expected: Uint8Array): void {
   expect(bytes?.length).toBe(expected.length);
   expect(Buffer.compare(bytes ?? new Uint8Array(0), expected)).toBe(0);
@@ -62,12 +63,12 @@ async function expectFile(path: string, expected: Uint8Array): Promise<void> {
   expect(at).toBe(expected.length);
 }
 
-const large = filled(100 * MiB, 1);
+const large = randomView(100 * MiB, 1);
 const largeDigest = sha256(large);
 
 describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
-  it("100 MiB from file to file", { timeout: 120_000 }, async () => {
-    const { directory, ...rest } = await prepared(kind);
+  it("transfers 100 MiB from file to file", { timeout: 120_000 }, async () => {
+    const { directory, ...rest } = await setUp(kind);
     await writeFile(join(directory, "source"), large);
     const result = await rest.lane.sendFile(rest.connection, join(directory, "source"), {
       name: "large",
@@ -77,31 +78,32 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expect(await readdir(directory)).toEqual(["large", "source"]);
   });
 
-  it("10 MiB of memory, a file into memory, and sizes around 64 KiB and below 512 bytes", {
+  it("receives buffers of up to 10 MiB and a file into memory", {
     timeout: 60_000,
   }, async () => {
-    const { lane, connection, harbour: here } = await prepared(kind);
-    const received = intoMemory(here);
+    const { lane, connection, current: harness } = await setUp(kind);
+    const received = intoMemory(harness);
     const sizes = [10 * MiB, 1, 2, 100, 256, 511, 64 * KiB - 1, 64 * KiB, 64 * KiB + 1];
     for (const [i, size] of sizes.entries())
-      await lane.sendBytes(connection, filled(size, i), { name: `m${size}` });
-    for (const [i, size] of sizes.entries()) expectSame(received.get(`m${size}`), filled(size, i));
-    await writeFile(join(here.directory, "f"), filled(MiB, 5));
-    await lane.sendFile(connection, join(here.directory, "f"));
-    expectSame(received.get("f"), filled(MiB, 5));
+      await lane.sendBytes(connection, randomView(size, i), { name: `m${size}` });
+    for (const [i, size] of sizes.entries())
+      expectSame(received.get(`m${size}`), randomView(size, i));
+    await writeFile(join(harness.directory, "f"), randomView(MiB, 5));
+    await lane.sendFile(connection, join(harness.directory, "f"));
+    expectSame(received.get("f"), randomView(MiB, 5));
   });
 
-  it("10 reconnections, each with a transfer", { timeout: 60_000 }, async () => {
-    const here = await open(kind);
-    const received = intoMemory(here);
-    const lane = here.lane();
+  it("transfers after each of 10 reconnections", { timeout: 60_000 }, async () => {
+    const harness = await open(kind);
+    const received = intoMemory(harness);
+    const lane = harness.lane();
     for (let i = 0; i < 10; i++) {
-      const connection = await here.dial();
-      await lane.sendBytes(connection, filled(32 * KiB, i), { name: `r${i}` });
+      const connection = await harness.dial();
+      await lane.sendBytes(connection, randomView(32 * KiB, i), { name: `r${i}` });
       connection.close(0, "next");
       await connection.closed;
       expect(
-        await errorOf(lane.sendBytes(connection, filled(1, 1), { name: "late" })),
+        await captureError(lane.sendBytes(connection, randomView(1, 1), { name: "late" })),
       ).toMatchObject({
         code: "OCTOPII_LANE_DISCONNECTED",
       });
@@ -109,22 +111,25 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expect(received.size).toBe(10);
   });
 
-  it("a connection that is dropped within a transfer: both sides know, nothing is published, and the next one succeeds", {
+  it("publishes nothing after a dropped connection, and recovers", {
     timeout: 60_000,
   }, async () => {
-    const here = await open(kind);
-    intoFiles(here);
-    const lane = here.lane();
-    // More than all windows and buffers hold, so that a transfer that is dropped at its first progress was not over.
-    const bytes = filled(3 * MiB, 3);
+    const harness = await open(kind);
+    intoFiles(harness);
+    const lane = harness.lane();
+    // Larger than all windows and buffers, so the transfer is incomplete at its first progress
+    // event.
+    const bytes = randomView(3 * MiB, 3);
     let results = 0;
-    // One in three is dropped, within it.
+    // Drop the connection during every third transfer.
     for (let i = 0; i < 6; i++) {
-      const connection = await here.dial();
+      const connection = await harness.dial();
       const onProgress = (): void => {
-        if (i % 3 === 1) here.accepted.at(-1)?.close(7, "dropped");
+        if (i % 3 === 1) harness.accepted.at(-1)?.close(7, "dropped");
       };
-      const error = await errorOf(lane.sendBytes(connection, bytes, { name: `d${i}`, onProgress }));
+      const error = await captureError(
+        lane.sendBytes(connection, bytes, { name: `d${i}`, onProgress }),
+      );
       if (error === null) results += 1;
       else
         expect(error).toMatchObject({
@@ -134,21 +139,23 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
       connection.close(0, "next");
     }
     expect(results).toBe(4);
-    while (here.receiver.stats().receiving > 0)
+    while (harness.receiver.stats().receiving > 0)
       await new Promise((resolve) => setTimeout(resolve, 10));
-    await here.receiver.cleanUp(here.directory);
-    expect(await readdir(here.directory)).toEqual(["d0", "d2", "d3", "d5"]);
+    await harness.receiver.cleanUp(harness.directory);
+    expect(await readdir(harness.directory)).toEqual(["d0", "d2", "d3", "d5"]);
   });
 
-  it("a peer that nobody reaches, a file that is not there, and an empty one", {
+  it("handles an unreachable peer, a missing file and an empty file", {
     timeout: 60_000,
   }, async () => {
-    const { lane, connection, directory, harbour: here } = await prepared(kind);
-    const transport = await here.transport();
+    const { lane, connection, directory, current: harness } = await setUp(kind);
+    const transport = await harness.transport();
     const startedAt = performance.now();
-    expect(await errorOf(transport.connect("127.0.0.1:1", { timeoutMs: 2_000 }))).not.toBeNull();
+    expect(
+      await captureError(transport.connect("127.0.0.1:1", { timeoutMs: 2_000 })),
+    ).not.toBeNull();
     expect(performance.now() - startedAt).toBeLessThan(8_000);
-    expect(await errorOf(lane.sendFile(connection, join(directory, "none")))).toMatchObject({
+    expect(await captureError(lane.sendFile(connection, join(directory, "none")))).toMatchObject({
       code: "OCTOPII_LANE_SOURCE_MISSING",
     });
     await writeFile(join(directory, "empty"), "");
@@ -156,15 +163,15 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expect((await stat(join(directory, "empty too"))).size).toBe(0);
   });
 
-  it("five peers with ten transfers each, at once, into files", { timeout: 60_000 }, async () => {
-    const here = await open(kind);
-    intoFiles(here);
+  it("receives ten concurrent files from each of five peers", { timeout: 60_000 }, async () => {
+    const harness = await open(kind);
+    intoFiles(harness);
     const results: Promise<TransferResult>[] = [];
     for (let peer = 0; peer < 5; peer++) {
-      const [connection, lane] = [await here.dial(), here.lane()];
+      const [connection, lane] = [await harness.dial(), harness.lane()];
       for (let i = 0; i < 10; i++)
         results.push(
-          lane.sendBytes(connection, filled(32 * KiB, peer * 10 + i), { name: `${peer}-${i}` }),
+          lane.sendBytes(connection, randomView(32 * KiB, peer * 10 + i), { name: `${peer}-${i}` }),
         );
     }
     const names = (await Promise.all(results)).map(({ name }) => name);
@@ -172,47 +179,47 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     for (let peer = 0; peer < 5; peer++) {
       for (let i = 0; i < 10; i++) {
         expectSame(
-          await readFile(join(here.directory, `${peer}-${i}`)),
-          filled(32 * KiB, peer * 10 + i),
+          await readFile(join(harness.directory, `${peer}-${i}`)),
+          randomView(32 * KiB, peer * 10 + i),
         );
       }
     }
   });
 });
 
-async function prepared(kind: Kind) {
-  const here = await open(kind);
-  intoFiles(here);
+async function setUp(kind: Kind) {
+  const harness = await open(kind);
+  intoFiles(harness);
   return {
-    harbour: here,
-    directory: here.directory,
-    lane: here.lane(),
-    connection: await here.dial(),
+    current: harness,
+    directory: harness.directory,
+    lane: harness.lane(),
+    connection: await harness.dial(),
   };
 }
 
-describe("in memory", () => {
+describe("over the in-memory transport", () => {
   const cases: readonly (readonly [string, readonly number[], number])[] = [
     ["50 MiB", [50 * MiB], 1],
-    ["five of 10 MiB, at once", Array.from({ length: 5 }, () => 10 * MiB), 5],
+    ["5 × 10 MiB concurrently", Array.from({ length: 5 }, () => 10 * MiB), 5],
     ["28 MiB in mixed sizes", [1 * MiB, 10 * MiB, 512 * KiB, 16 * MiB, 64 * KiB, 448 * KiB], 2],
-    ["1 KiB to 10 MiB, one after the other", [1 * KiB, 10 * KiB, 100 * KiB, 1 * MiB, 10 * MiB], 1],
-    ["a hundred of 64 KiB, at once", Array.from({ length: 100 }, () => 64 * KiB), 100],
-    ["ten of 5 MiB, at once", Array.from({ length: 10 }, () => 5 * MiB), 10],
-    ["twenty of 2 MiB, at once", Array.from({ length: 20 }, () => 2 * MiB), 20],
+    ["1 KiB to 10 MiB sequentially", [1 * KiB, 10 * KiB, 100 * KiB, 1 * MiB, 10 * MiB], 1],
+    ["100 × 64 KiB concurrently", Array.from({ length: 100 }, () => 64 * KiB), 100],
+    ["10 × 5 MiB concurrently", Array.from({ length: 10 }, () => 5 * MiB), 10],
+    ["20 × 2 MiB concurrently", Array.from({ length: 20 }, () => 2 * MiB), 20],
   ];
 
-  it.each(cases)("%s", { timeout: 60_000 }, async (_what, sizes, atOnce) => {
-    const here = await open("memory");
-    const received = intoMemory(here);
-    const [connection, lane] = [await here.dial(), here.lane()];
-    const left = sizes.map((size, at) => ({ name: `n${at}`, bytes: filled(size, at + 1) }));
+  it.each(cases)("transfers %s", { timeout: 60_000 }, async (_what, sizes, concurrency) => {
+    const harness = await open("memory");
+    const received = intoMemory(harness);
+    const [connection, lane] = [await harness.dial(), harness.lane()];
+    const left = sizes.map((size, at) => ({ name: `n${at}`, bytes: randomView(size, at + 1) }));
     const originals = [...left];
     const send = async (): Promise<void> => {
       for (let next = left.shift(); next !== undefined; next = left.shift())
         await lane.sendBytes(connection, next.bytes, next);
     };
-    await Promise.all(Array.from({ length: atOnce }, send));
+    await Promise.all(Array.from({ length: concurrency }, send));
     expect(received.size).toBe(sizes.length);
     for (const { name, bytes } of originals) expectSame(received.get(name), bytes);
     expect(lane.stats()).toMatchObject({
@@ -223,41 +230,41 @@ describe("in memory", () => {
     });
   });
 
-  it("three bursts, each of five times 3 MiB", { timeout: 60_000 }, async () => {
-    const here = await open("memory");
-    const received = intoMemory(here);
-    const [connection, lane] = [await here.dial(), here.lane()];
+  it("transfers three bursts of 5 × 3 MiB", { timeout: 60_000 }, async () => {
+    const harness = await open("memory");
+    const received = intoMemory(harness);
+    const [connection, lane] = [await harness.dial(), harness.lane()];
     for (let burst = 0; burst < 3; burst++) {
       const names = Array.from({ length: 5 }, (_, i) => `${burst}-${i}`);
       await Promise.all(
         names.map((name, i) =>
-          lane.sendBytes(connection, filled(3 * MiB, burst * 5 + i), { name }),
+          lane.sendBytes(connection, randomView(3 * MiB, burst * 5 + i), { name }),
         ),
       );
       for (const [i, name] of names.entries())
-        expectSame(received.get(name), filled(3 * MiB, burst * 5 + i));
+        expectSame(received.get(name), randomView(3 * MiB, burst * 5 + i));
     }
   });
 
-  it("both ways at once on one connection", async () => {
-    const here = await open("memory");
-    const received = intoMemory(here);
-    const [connection, lane] = [await here.dial(), here.lane()];
+  it("transfers in both directions at once on one connection", async () => {
+    const harness = await open("memory");
+    const received = intoMemory(harness);
+    const [connection, lane] = [await harness.dial(), harness.lane()];
     const back: Uint8Array[] = [];
     lane.onOffer = async (offer) => {
       back.push((await offer.toMemory()).data);
     };
     lane.serve(connection);
-    // The other end is there once something has come.
-    await lane.sendBytes(connection, filled(1, 1), { name: "first" });
-    const [server] = here.accepted;
+    // After one transfer, the listener has certainly accepted the connection.
+    await lane.sendBytes(connection, randomView(1, 1), { name: "first" });
+    const [server] = harness.accepted;
     if (server === undefined) throw new Error("Nothing was accepted.");
     await Promise.all([
-      lane.sendBytes(connection, filled(3 * MiB, 1), { name: "there" }),
-      here.receiver.sendBytes(server, filled(4 * MiB, 2), { name: "back" }),
+      lane.sendBytes(connection, randomView(3 * MiB, 1), { name: "there" }),
+      harness.receiver.sendBytes(server, randomView(4 * MiB, 2), { name: "back" }),
     ]);
-    expectSame(received.get("there"), filled(3 * MiB, 1));
+    expectSame(received.get("there"), randomView(3 * MiB, 1));
     expect(back).toHaveLength(1);
-    expectSame(back[0], filled(4 * MiB, 2));
+    expectSame(back[0], randomView(4 * MiB, 2));
   });
 });

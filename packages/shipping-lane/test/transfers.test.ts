@@ -1,15 +1,22 @@
 import type { File, FileSystem } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { createShippingLane, type TransferProgress } from "../src/index.js";
-import { content, errorOf, LaneLab, Pair, print, sha256 } from "./support/lane-lab.js";
+import {
+  captureError,
+  content,
+  fingerprint,
+  LaneHarness,
+  Pair,
+  sha256,
+} from "./support/harness.js";
 
 describe("a transfer", () => {
-  it("takes a file to a file, and both sides know what came", async () => {
-    const lab = await LaneLab.open();
+  it("copies a file and reports the same result on both sides", async () => {
+    const harness = await LaneHarness.open();
     const bytes = content(1_000_000);
-    await lab.put("/out/data.bin", bytes);
+    await harness.put("/out/data.bin", bytes);
     let received: unknown = null;
-    lab.receiver.onOffer = async (offer) => {
+    harness.receiver.onOffer = async (offer) => {
       expect(offer).toMatchObject({
         name: "data.bin",
         size: 1_000_000,
@@ -17,9 +24,9 @@ describe("a transfer", () => {
       });
       received = await offer.saveTo(`/in/${offer.name}`);
     };
-    const connection = await lab.connect();
-    const sent = await lab.wait(
-      lab.sender.sendFile(connection, "/out/data.bin", { metadata: { kind: "test" } }),
+    const connection = await harness.connect();
+    const sent = await harness.wait(
+      harness.sender.sendFile(connection, "/out/data.bin", { metadata: { kind: "test" } }),
     );
     expect(sent).toMatchObject({
       name: "data.bin",
@@ -35,34 +42,34 @@ describe("a transfer", () => {
       path: "/in/data.bin",
     });
     expect(sent.durationMs).toBeGreaterThan(0);
-    expect(print(lab.cached("/in/data.bin"))).toBe(print(bytes));
-    // It was durable before anybody was told.
-    expect(print(lab.disk.readDurable("/in/data.bin"))).toBe(print(bytes));
-    expect(await lab.names()).toEqual(["data.bin"]);
-    expect(lab.warnings).toEqual([]);
+    expect(fingerprint(harness.cached("/in/data.bin"))).toBe(fingerprint(bytes));
+    // The file is durable by the time the send resolves.
+    expect(fingerprint(harness.disk.readDurable("/in/data.bin"))).toBe(fingerprint(bytes));
+    expect(await harness.names()).toEqual(["data.bin"]);
+    expect(harness.warnings).toEqual([]);
   });
 
-  it("takes memory to memory, memory to a file, and a file to memory", async () => {
-    const lab = await LaneLab.open();
-    const connection = await lab.connect();
+  it("copies memory to memory, memory to a file and a file to memory", async () => {
+    const harness = await LaneHarness.open();
+    const connection = await harness.connect();
     const bytes = content(300_001);
     const data: Uint8Array[] = [];
-    lab.receiver.onOffer = async (offer) => {
+    harness.receiver.onOffer = async (offer) => {
       data.push((await offer.toMemory()).data);
     };
-    await lab.wait(lab.sender.sendBytes(connection, bytes, { name: "m" }));
-    await lab.put("/out/f", bytes);
-    await lab.wait(lab.sender.sendFile(connection, "/out/f"));
-    expect(data.map(print)).toEqual([print(bytes), print(bytes)]);
-    lab.receiver.onOffer = async (offer) => {
+    await harness.wait(harness.sender.sendBytes(connection, bytes, { name: "m" }));
+    await harness.put("/out/f", bytes);
+    await harness.wait(harness.sender.sendFile(connection, "/out/f"));
+    expect(data.map(fingerprint)).toEqual([fingerprint(bytes), fingerprint(bytes)]);
+    harness.receiver.onOffer = async (offer) => {
       await offer.saveTo("/in/elsewhere");
     };
-    await lab.wait(lab.sender.sendBytes(connection, bytes, { name: "m" }));
-    expect(print(lab.cached("/in/elsewhere"))).toBe(print(bytes));
+    await harness.wait(harness.sender.sendBytes(connection, bytes, { name: "m" }));
+    expect(fingerprint(harness.cached("/in/elsewhere"))).toBe(fingerprint(bytes));
   });
 
   it.each([0, 1, 2, 3, 255, 256, 511, 512, 65_535, 65_536, 65_537, 262_143, 262_144, 262_145])(
-    "may have %i bytes",
+    "transfers %i bytes",
     async (size) => {
       const pair = await Pair.open();
       const bytes = content(size, size + 1);
@@ -73,116 +80,128 @@ describe("a transfer", () => {
       const connection = await pair.connect();
       const result = await pair.settle(pair.sender.sendBytes(connection, bytes, { name: "edge" }));
       expect(result).toMatchObject({ bytes: size, checksum: sha256(bytes) });
-      expect(print(data)).toBe(print(bytes));
+      expect(fingerprint(data)).toBe(fingerprint(bytes));
     },
   );
 
-  it("of nothing is a file, too", async () => {
-    const lab = await LaneLab.open();
-    await lab.put("/out/empty", new Uint8Array(0));
-    const connection = await lab.connect();
+  it("creates an empty file for empty content", async () => {
+    const harness = await LaneHarness.open();
+    await harness.put("/out/empty", new Uint8Array(0));
+    const connection = await harness.connect();
     const progress: TransferProgress[] = [];
-    await lab.wait(
-      lab.sender.sendFile(connection, "/out/empty", { onProgress: (one) => progress.push(one) }),
+    await harness.wait(
+      harness.sender.sendFile(connection, "/out/empty", {
+        onProgress: (one) => progress.push(one),
+      }),
     );
-    expect(lab.disk.readDurable("/in/empty")).toEqual(new Uint8Array(0));
+    expect(harness.disk.readDurable("/in/empty")).toEqual(new Uint8Array(0));
     expect(progress).toEqual([{ transferredBytes: 0, totalBytes: 0 }]);
   });
 
-  it("tells both sides how far it has come, and survives callbacks that throw", async () => {
-    const lab = await LaneLab.open(1, { chunkBytes: 10_000 });
-    const there: number[] = [];
-    const here: number[] = [];
-    lab.receiver.onOffer = async (offer) => {
+  it("reports progress on both sides and survives a throwing callback", async () => {
+    const harness = await LaneHarness.open(1, { chunkBytes: 10_000 });
+    const onReceiver: number[] = [];
+    const onSender: number[] = [];
+    harness.receiver.onOffer = async (offer) => {
       const onProgress = ({ transferredBytes }: TransferProgress): void => {
-        there.push(transferredBytes);
-        throw new Error("not my day");
+        onReceiver.push(transferredBytes);
+        throw new Error("callback failed");
       };
       await offer.saveTo("/in/x", { onProgress });
     };
-    const connection = await lab.connect();
+    const connection = await harness.connect();
     const onProgress = ({ transferredBytes }: TransferProgress): number =>
-      here.push(transferredBytes);
-    await lab.wait(lab.sender.sendBytes(connection, content(45_000), { name: "x", onProgress }));
-    expect(there).toEqual([10_000, 20_000, 30_000, 40_000, 45_000]);
-    expect(here.at(-1)).toBe(45_000);
-    expect(here.every((bytes, at) => at === 0 || bytes > (here[at - 1] as number))).toBe(true);
-    expect(lab.warnings).toEqual(Array.from({ length: 5 }, () => "A progress callback threw."));
+      onSender.push(transferredBytes);
+    await harness.wait(
+      harness.sender.sendBytes(connection, content(45_000), { name: "x", onProgress }),
+    );
+    expect(onReceiver).toEqual([10_000, 20_000, 30_000, 40_000, 45_000]);
+    expect(onSender.at(-1)).toBe(45_000);
+    expect(onSender.every((bytes, at) => at === 0 || bytes > (onSender[at - 1] as number))).toBe(
+      true,
+    );
+    expect(harness.warnings).toEqual(Array.from({ length: 5 }, () => "Progress callback failed"));
   });
 
-  it("of what does not tell its length, such as a pipe, fails: it would arrive empty", async () => {
-    const lab = await LaneLab.open();
-    const connection = await lab.connect();
-    const refused = Object.assign(new Error("ESPIPE"), { code: "ESPIPE" });
-    const reads: File["read"][] = [async () => 1, () => Promise.reject(refused)];
+  it("rejects a source of unknown size, such as a pipe", async () => {
+    const harness = await LaneHarness.open();
+    const connection = await harness.connect();
+    const espipe = Object.assign(new Error("ESPIPE"), { code: "ESPIPE" });
+    const reads: File["read"][] = [async () => 1, () => Promise.reject(espipe)];
     for (const read of reads) {
       const pipe = { size: async () => 0, read, close: async () => undefined } as File;
       const fileSystem = { open: async () => pipe } as unknown as FileSystem;
-      const lane = createShippingLane({ ...lab.a, fileSystem });
-      const error = await errorOf(lab.wait(lane.sendFile(connection, "/dev/fd/63")));
+      const lane = createShippingLane({ ...harness.a, fileSystem });
+      const error = await captureError(harness.wait(lane.sendFile(connection, "/dev/fd/63")));
       expect(error).toMatchObject({
         code: "OCTOPII_LANE_SOURCE_FAILED",
-        message: expect.stringContaining("send a copy of it"),
+        message: expect.stringContaining("Copy it to a regular file"),
       });
     }
-    expect(await lab.names()).toEqual([]);
+    expect(await harness.names()).toEqual([]);
   });
 
-  it("of a file that is not there, or whose disk fails, says so", async () => {
-    const lab = await LaneLab.open();
-    const connection = await lab.connect();
-    expect(await errorOf(lab.wait(lab.sender.sendFile(connection, "/out/none")))).toMatchObject({
+  it("fails if the source file is missing or unreadable", async () => {
+    const harness = await LaneHarness.open();
+    const connection = await harness.connect();
+    expect(
+      await captureError(harness.wait(harness.sender.sendFile(connection, "/out/none"))),
+    ).toMatchObject({
       code: "OCTOPII_LANE_SOURCE_MISSING",
       outcome: "failed",
     });
-    await lab.put("/out/bad", content(1_000_000));
-    lab.a.disk.failNext("read", { code: "EIO", skip: 2 });
-    expect(await errorOf(lab.wait(lab.sender.sendFile(connection, "/out/bad")))).toMatchObject({
+    await harness.put("/out/bad", content(1_000_000));
+    harness.a.disk.failNext("read", { code: "EIO", skip: 2 });
+    expect(
+      await captureError(harness.wait(harness.sender.sendFile(connection, "/out/bad"))),
+    ).toMatchObject({
       code: "OCTOPII_LANE_SOURCE_FAILED",
       details: { name: "bad", peer: "b" },
     });
-    await lab.world.runFor(1_000);
-    expect(await lab.names()).toEqual([]);
-    expect(lab.receiver.stats().receiving).toBe(0);
-    expect(lab.warnings).toContain("Whoever decides about transfers failed.");
+    await harness.world.runFor(1_000);
+    expect(await harness.names()).toEqual([]);
+    expect(harness.receiver.stats().receiving).toBe(0);
+    expect(harness.warnings).toContain("Offer handler failed");
   });
 });
 
-describe("a file that changes while it is sent", () => {
+describe("a source file that changes size", () => {
   it.each([
     ["grows", 4_000_000],
     ["shrinks", 100_000],
-    ["vanishes to nothing", 0],
-  ])("%s: nothing of it is published", async (_what, size) => {
-    const lab = await LaneLab.open(1, { chunkBytes: 50_000 });
-    await lab.put("/out/log", content(3_000_000));
-    const connection = await lab.connect();
+    ["is truncated to zero", 0],
+  ])("publishes nothing if the file %s", async (_what, size) => {
+    const harness = await LaneHarness.open(1, { chunkBytes: 50_000 });
+    await harness.put("/out/log", content(3_000_000));
+    const connection = await harness.connect();
     let changed: Promise<void> | null = null;
-    const writer = await lab.wait(lab.a.fileSystem.open("/out/log", { mode: "readWrite" }));
+    const writer = await harness.wait(harness.a.fileSystem.open("/out/log", { mode: "readWrite" }));
     const onProgress = (): void => {
       changed ??= writer.truncate(size);
     };
-    const error = await errorOf(
-      lab.wait(lab.sender.sendFile(connection, "/out/log", { onProgress })),
+    const error = await captureError(
+      harness.wait(harness.sender.sendFile(connection, "/out/log", { onProgress })),
     );
     expect(changed).not.toBeNull();
     expect(error).toMatchObject({ code: "OCTOPII_LANE_SOURCE_CHANGED", outcome: "failed" });
-    await lab.world.runFor(1_000);
-    expect(await lab.names()).toEqual([]);
+    await harness.world.runFor(1_000);
+    expect(await harness.names()).toEqual([]);
   });
 
-  it("the receiver hears why", async () => {
-    const lab = await LaneLab.open(1, { chunkBytes: 50_000 });
-    await lab.put("/out/log", content(3_000_000));
-    let heard: unknown = null;
-    lab.receiver.onOffer = async (offer) => {
-      heard = await errorOf(offer.saveTo("/in/log"));
+  it("reports SOURCE_CHANGED to the receiver", async () => {
+    const harness = await LaneHarness.open(1, { chunkBytes: 50_000 });
+    await harness.put("/out/log", content(3_000_000));
+    let received: unknown = null;
+    harness.receiver.onOffer = async (offer) => {
+      received = await captureError(offer.saveTo("/in/log"));
     };
-    const writer = await lab.wait(lab.a.fileSystem.open("/out/log", { mode: "readWrite" }));
+    const writer = await harness.wait(harness.a.fileSystem.open("/out/log", { mode: "readWrite" }));
     const onProgress = (): void => void writer.truncate(400_000);
-    await errorOf(lab.wait(lab.sender.sendFile(await lab.connect(), "/out/log", { onProgress })));
-    await lab.world.runFor(1_000);
-    expect(heard).toMatchObject({
+    await captureError(
+      harness.wait(harness.sender.sendFile(await harness.connect(), "/out/log", { onProgress })),
+    );
+    await harness.world.runFor(1_000);
+    expect(received).toMatchObject({
       code: "OCTOPII_LANE_SOURCE_CHANGED",
       message: expect.stringContaining("its file changed"),
     });

@@ -2,11 +2,11 @@ import type { Outcome } from "@octopii/interfaces";
 import { LaneError, type LaneErrorCode } from "../errors.js";
 
 /**
- * The numbers by which a side tells the other why it gives up: the code of the stream when the sender resets it, and of the frame `abort`. They
- * are part of the format: none changes its meaning.
+ * The wire number of each error code, used in `abort` frames and as the stream reset code. The
+ * numbers are part of the format and must not change.
  */
 const numbers: Readonly<Record<LaneErrorCode, number>> = {
-  OCTOPII_LANE_REFUSED: 1,
+  OCTOPII_LANE_REJECTED: 1,
   OCTOPII_LANE_TOO_LARGE: 2,
   OCTOPII_LANE_EXISTS: 3,
   OCTOPII_LANE_BUSY: 4,
@@ -28,27 +28,32 @@ const codes = new Map(
   Object.entries(numbers).map(([code, number]) => [number, code as LaneErrorCode]),
 );
 
-/** What the other side is told of an error that ended a transfer here. What is no {@link LaneError} is somebody's own reason to cancel. */
-export function failureNumber(error: unknown): number {
+/**
+ * Returns the wire number for an error. Anything but a {@link LaneError} is a caller's abort
+ * reason, and maps to `CANCELLED`.
+ */
+export function toFailureNumber(error: unknown): number {
   return error instanceof LaneError ? numbers[error.code] : numbers.OCTOPII_LANE_CANCELLED;
 }
 
-/** The code that a number stands for. A later version may have more: those are refusals here. */
-export function failureCode(number: number): LaneErrorCode {
-  return codes.get(number) ?? "OCTOPII_LANE_REFUSED";
+/**
+ * Returns the error code for a wire number. Unknown numbers from later versions map to `REJECTED`.
+ */
+export function toFailureCode(number: number): LaneErrorCode {
+  return codes.get(number) ?? "OCTOPII_LANE_REJECTED";
 }
 
-const sentences: Partial<Record<LaneErrorCode, string>> = {
+const descriptions: Partial<Record<LaneErrorCode, string>> = {
   OCTOPII_LANE_CANCELLED: "cancelled the transfer",
-  OCTOPII_LANE_SOURCE_CHANGED: "gave the transfer up, because its file changed while it was sent",
-  OCTOPII_LANE_SOURCE_FAILED: "gave the transfer up, because it could not read on",
-  OCTOPII_LANE_TIMEOUT: "gave the transfer up, because nothing moved any more",
-  OCTOPII_LANE_CLOSED: "gave the transfer up, because its shipping lane was closed",
-  OCTOPII_LANE_PROTOCOL: "gave the transfer up, because it could not make sense of what we sent",
+  OCTOPII_LANE_SOURCE_CHANGED: "aborted the transfer because its file changed size",
+  OCTOPII_LANE_SOURCE_FAILED: "aborted the transfer because it could not read the source",
+  OCTOPII_LANE_TIMEOUT: "aborted the transfer because it made no progress",
+  OCTOPII_LANE_CLOSED: "aborted the transfer because its shipping lane was closed",
+  OCTOPII_LANE_PROTOCOL: "aborted the transfer because it received an invalid frame",
 };
 
-/** The error for a stream that the peer cut short with a number of ours, or that broke. */
-export function cutShort(
+/** Creates the error for a stream that the peer aborted, or that was lost. */
+export function createStreamError(
   peer: string,
   close: { readonly by: string; readonly code: number } | null,
   outcome: Outcome,
@@ -57,13 +62,13 @@ export function cutShort(
     close !== null && (close.by === "reset" || close.by === "stopped")
       ? codes.get(close.code)
       : undefined;
-  const sentence = code === undefined ? undefined : sentences[code];
-  if (code !== undefined && sentence !== undefined)
-    return new LaneError(code, `${peer} ${sentence}.`, { outcome });
-  const how = close === null ? "it ended" : `${close.by}, code ${close.code}`;
+  const description = code === undefined ? undefined : descriptions[code];
+  if (code !== undefined && description !== undefined)
+    return new LaneError(code, `${peer} ${description}.`, { outcome });
+  const how = close === null ? "end of stream" : `${close.by}, code ${close.code}`;
   return new LaneError(
     "OCTOPII_LANE_DISCONNECTED",
-    `The stream with ${peer} broke (${how}) before the transfer was over.`,
+    `The stream with ${peer} closed before the transfer completed (${how}).`,
     { outcome },
   );
 }

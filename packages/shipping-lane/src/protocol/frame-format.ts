@@ -1,16 +1,16 @@
 /**
- * Names the streams that carry transfers, and this version of what is on them. One bidirectional stream carries one transfer: its opener sends,
- * its acceptor receives. Everything is a frame: a u32 length, not counting itself, then a kind in one byte, then what it holds. Numbers are
- * little-endian. docs/LANE-FORMAT.md has the whole of it.
+ * The protocol name of transfer streams, including the format version. Each transfer uses one
+ * bidirectional stream, opened by the sender. A frame is a u32 length (not counting itself), a kind
+ * byte and a body. Integers are little-endian. See docs/LANE-FORMAT.md.
  */
 export const laneProtocol = "octopii/shipping-lane/1";
 
-/** The kinds of frames. Which side may send which, and when, is up to `OutgoingProtocol` and `IncomingProtocol`. */
+/** The frame kinds. `OutgoingProtocol` and `IncomingProtocol` enforce their direction and order. */
 export const frameKinds = {
   offer: 1,
   accept: 2,
   chunk: 3,
-  taken: 4,
+  ack: 4,
   end: 5,
   done: 6,
   abort: 7,
@@ -18,32 +18,37 @@ export const frameKinds = {
   copy: 9,
 } as const;
 
-/** More than any chunk with what stands before it; a frame that claims to be longer is refused before anything is allocated. */
-export const chunkBytesLimit = 4_194_304;
-/** What stands before a chunk's data: kind, encoding, offset, checksum. */
-export const chunkHeadBytes = 14;
-/** The longest offer: with a name of 255 bytes there is room for 16 KiB of metadata. */
-export const offerBytesLimit = 32_768;
-/** The longest frame that a receiver sends. */
-export const answerBytesLimit = 4_096;
-/** All metadata of a transfer, as it stands on the wire. */
-export const metadataBytesLimit = 16_384;
-/** How many fields of metadata there may be. */
-export const metadataFieldsLimit = 64;
-/** As long as the usual file systems allow. */
-export const nameBytesLimit = 255;
+/**
+ * The largest chunk size that an offer may declare. Longer frames are rejected before any
+ * allocation.
+ */
+export const maxChunkBytes = 4_194_304;
+/** The size of a chunk's header: kind, encoding, offset and checksum. */
+export const chunkHeaderBytes = 14;
+/** The largest `offer` frame. It fits a 255-byte name and 16 KiB of metadata. */
+export const maxOfferBytes = 32_768;
+/** The largest frame that a receiver may send. */
+export const maxResponseBytes = 4_096;
+/** The limit on the encoded metadata of a transfer. */
+export const maxMetadataBytes = 16_384;
+export const maxMetadataFields = 64;
+/** The file name limit of common file systems. */
+export const maxNameBytes = 255;
 
 export const idBytes = 16;
 export const digestBytes = 32;
 
-/** The one hash of this version, SHA-256, by its number in an offer. */
+/** The hash number of SHA-256, the only hash in this version. */
 export const hashSha256 = 1;
-/** The one encoding of this version, by its number in a chunk: data as it is. */
+/** The encoding number of uncompressed data, the only encoding in this version. */
 export const encodingPlain = 0;
 /**
- * The bit by which an offer says that its sender understands `have`, and answers with `copy`. It is the only feature so far; a receiver refuses
- * an offer with a bit that it does not know.
+ * The feature bit for resumption: the sender understands `have` and responds with `copy`. It is the
+ * only feature so far. A receiver rejects offers with unknown bits.
  */
 export const featureResume = 1;
-/** So many `have` may be unanswered: with the default chunks 16 MiB are compared per round trip, and a sender holds 2 KiB for it. */
-export const havesAheadLimit = 64;
+/**
+ * The limit on `have` frames awaiting a response. With the default chunk size, 16 MiB are compared
+ * per round trip and the sender buffers 2 KiB of digests.
+ */
+export const maxOutstandingHaves = 64;

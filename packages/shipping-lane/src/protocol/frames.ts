@@ -1,50 +1,56 @@
 import { crc32 } from "node:zlib";
 import { sanitizeText, toDataView } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
-import { chunkHeadBytes, digestBytes, encodingPlain, frameKinds, idBytes } from "./frame-format.js";
+import {
+  chunkHeaderBytes,
+  digestBytes,
+  encodingPlain,
+  frameKinds,
+  idBytes,
+} from "./frame-format.js";
 
 const prefixBytes = 4;
-/** A peer wrote or caused the sentence; it goes into logs and onto terminals. */
-const maxSentenceChars = 512;
+/** Abort reasons are peer-controlled text that ends up in logs and terminals. */
+const maxReasonChars = 512;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** What a sender says of a transfer before anything of it travels. */
+/** Describes a transfer before any content is sent. */
 export interface Offer {
   /** 16 random bytes. */
   readonly id: Uint8Array;
   readonly name: string;
   readonly size: number;
-  /** No chunk is longer. */
+  /** The maximum length of a chunk. */
   readonly chunkBytes: number;
-  /** The number of the hash by which the whole is checked. */
+  /** The number of the hash that verifies the content. */
   readonly hash: number;
-  /** Bits of what the receiver must know. */
+  /** The feature bits that the receiver must support. */
   readonly features: number;
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-/** What {@link encodeOffer} takes: texts are bytes already. */
+/** An {@link Offer} whose strings are already encoded. */
 export interface OfferToEncode extends Omit<Offer, "name" | "metadata"> {
   readonly name: Uint8Array;
   readonly fields: readonly (readonly [Uint8Array, Uint8Array])[];
 }
 
-/** Why a receiver gives up. */
+/** The body of an `abort` frame: why the receiver aborted the transfer. */
 export interface Abort {
   readonly number: number;
   readonly outcome: Outcome;
-  readonly sentence: string;
+  readonly reason: string;
 }
 
-/** The whole, as its sender or its receiver counted it. */
+/** The size and digest of the whole content, as computed by the sender or the receiver. */
 export interface Total {
   readonly size: number;
   readonly digest: Uint8Array;
 }
 
-/** A frame with room for `bytes` after its kind; `at` is where they begin. */
+/** Allocates a frame with a body of `bytes` bytes, which starts at offset `at`. */
 function frame(
   kind: number,
   bytes: number,
@@ -56,7 +62,10 @@ function frame(
   return { frame: whole, view, at: prefixBytes + 1 };
 }
 
-/** `offer`: features u32, hash u8, chunkBytes u32, size u64, id, name and fields of metadata, each text after its length in a u16. */
+/**
+ * Encodes `offer`: features u32, hash u8, chunkBytes u32, size u64, ID, field count u16, then the
+ * name and the metadata fields, each with a u16 length prefix.
+ */
 export function encodeOffer(offer: OfferToEncode): Uint8Array {
   const texts = [offer.name, ...offer.fields.flat()];
   let bytes = 4 + 1 + 4 + 8 + idBytes + 2;
@@ -77,13 +86,13 @@ export function encodeOffer(offer: OfferToEncode): Uint8Array {
   return whole;
 }
 
-/** The offer in a frame; a sentence if it makes no sense. */
+/** Decodes an `offer` frame. Returns a reason string if it is malformed. */
 export function decodeOffer(bytes: Uint8Array): Offer | string {
   const view = toDataView(bytes);
   const fixed = 1 + 19 + idBytes;
   if (bytes.length < fixed) return "it is too short";
   const size = view.getBigUint64(10, true);
-  if (size > BigInt(Number.MAX_SAFE_INTEGER)) return `it claims ${size} bytes`;
+  if (size > BigInt(Number.MAX_SAFE_INTEGER)) return `the size ${size} is too large`;
   const texts = decodeTexts(bytes, fixed, 1 + 2 * view.getUint16(18 + idBytes, true));
   if (typeof texts === "string") return texts;
   const [name = "", ...fields] = texts;
@@ -106,24 +115,27 @@ function decodeTexts(bytes: Uint8Array, from: number, count: number): string[] |
   const texts: string[] = [];
   let at = from;
   for (let left = count; left > 0; left -= 1) {
-    if (at + 2 > bytes.length) return "it ends within its texts";
+    if (at + 2 > bytes.length) return "a string is truncated";
     const end = at + 2 + view.getUint16(at, true);
-    if (end > bytes.length) return "it ends within its texts";
+    if (end > bytes.length) return "a string is truncated";
     try {
       texts.push(decoder.decode(bytes.subarray(at + 2, end)));
     } catch {
-      return "it holds what is not UTF-8";
+      return "a string is not valid UTF-8";
     }
     at = end;
   }
-  return at === bytes.length ? texts : "it goes on after its end";
+  return at === bytes.length ? texts : "it has trailing bytes";
 }
 
-/** `chunk`: encoding u8, offset u64, CRC-32 u32 of what stands before it in the frame and of the data, then the data, which is referenced. */
+/**
+ * Encodes `chunk`: encoding u8, offset u64, CRC-32 u32 (over the kind, encoding, offset and data),
+ * then the data. Returns the header and `data`, which is not copied.
+ */
 export function encodeChunk(offset: number, data: Uint8Array): [Uint8Array, Uint8Array] {
-  const head = new Uint8Array(prefixBytes + chunkHeadBytes);
+  const head = new Uint8Array(prefixBytes + chunkHeaderBytes);
   const view = new DataView(head.buffer);
-  view.setUint32(0, chunkHeadBytes + data.length, true);
+  view.setUint32(0, chunkHeaderBytes + data.length, true);
   view.setUint8(prefixBytes, frameKinds.chunk);
   view.setUint8(prefixBytes + 1, encodingPlain);
   view.setBigUint64(prefixBytes + 2, BigInt(offset), true);
@@ -135,44 +147,47 @@ export function encodeChunk(offset: number, data: Uint8Array): [Uint8Array, Uint
   return [head, data];
 }
 
-/** A chunk in a frame; a sentence if it makes no sense, null if its checksum does not fit. Its data is a view of the frame. */
+/**
+ * Decodes a `chunk` frame; `data` is a view of the frame. Returns a reason string if the frame is
+ * malformed, or null on a checksum mismatch.
+ */
 export function decodeChunk(
   bytes: Uint8Array,
 ): { readonly offset: bigint; readonly data: Uint8Array } | string | null {
-  if (bytes.length <= chunkHeadBytes) return "a chunk is empty";
+  if (bytes.length <= chunkHeaderBytes) return "a chunk is empty";
   const view = toDataView(bytes);
-  const data = bytes.subarray(chunkHeadBytes);
+  const data = bytes.subarray(chunkHeaderBytes);
   if (crc32(data, crc32(bytes.subarray(0, 10))) !== view.getUint32(10, true)) return null;
   if (view.getUint8(1) !== encodingPlain)
     return `a chunk has the unknown encoding ${view.getUint8(1)}`;
   return { offset: view.getBigUint64(2, true), data };
 }
 
-/** `accept`, `taken` and `copy`: one u64. */
-export function encodeCount(kind: "accept" | "taken" | "copy", count: number): Uint8Array {
+/** Encodes `accept`, `ack` or `copy`: one u64. */
+export function encodeCount(kind: "accept" | "ack" | "copy", count: number): Uint8Array {
   const { frame: whole, view, at } = frame(frameKinds[kind], 8);
   view.setBigUint64(at, BigInt(count), true);
   return whole;
 }
 
-/** The u64 of a frame that holds nothing else; null if it does not. */
+/** Decodes a frame whose body is one u64. Returns null if its length is wrong. */
 export function decodeCount(bytes: Uint8Array): bigint | null {
   return bytes.length === 9 ? toDataView(bytes).getBigUint64(1, true) : null;
 }
 
-/** `have`: the digest of the next chunk that the receiver has kept. */
+/** Encodes `have`: the digest of the next chunk of the receiver's partial file. */
 export function encodeHave(digest: Uint8Array): Uint8Array {
   const { frame: whole, at } = frame(frameKinds.have, digestBytes);
   whole.set(digest, at);
   return whole;
 }
 
-/** A copy of the digest in a frame of kind `have`; null if it holds none. */
+/** Returns a copy of the digest in a `have` frame, or null if its length is wrong. */
 export function decodeHave(bytes: Uint8Array): Uint8Array | null {
   return bytes.length === 1 + digestBytes ? new Uint8Array(bytes.subarray(1)) : null;
 }
 
-/** `end` and `done`: size u64, then the digest. */
+/** Encodes `end` or `done`: size u64, then the digest. */
 export function encodeTotal(kind: "end" | "done", { size, digest }: Total): Uint8Array {
   const { frame: whole, view, at } = frame(frameKinds[kind], 8 + digestBytes);
   view.setBigUint64(at, BigInt(size), true);
@@ -180,16 +195,19 @@ export function encodeTotal(kind: "end" | "done", { size, digest }: Total): Uint
   return whole;
 }
 
-/** Whether a frame of kind `end` or `done` says the same as we do; null if it is none. */
-export function totalFits(bytes: Uint8Array, { size, digest }: Total): boolean | null {
+/**
+ * Returns whether an `end` or `done` frame has the given size and digest, or null if its length is
+ * wrong.
+ */
+export function matchesTotal(bytes: Uint8Array, { size, digest }: Total): boolean | null {
   if (bytes.length !== 9 + digestBytes) return null;
   if (toDataView(bytes).getBigUint64(1, true) !== BigInt(size)) return false;
   return digest.every((byte, at) => byte === bytes[9 + at]);
 }
 
-/** `abort`: number u16, outcome u8 (0 failed, 1 unknown), then a sentence in UTF-8. */
-export function encodeAbort({ number, outcome, sentence }: Abort): Uint8Array {
-  const text = encoder.encode(printable(sentence));
+/** Encodes `abort`: number u16, outcome u8 (0 failed, 1 unknown), then the reason in UTF-8. */
+export function encodeAbort({ number, outcome, reason }: Abort): Uint8Array {
+  const text = encoder.encode(sanitizeReason(reason));
   const { frame: whole, view, at } = frame(frameKinds.abort, 3 + text.length);
   view.setUint16(at, number, true);
   view.setUint8(at + 2, outcome === "unknown" ? 1 : 0);
@@ -197,19 +215,19 @@ export function encodeAbort({ number, outcome, sentence }: Abort): Uint8Array {
   return whole;
 }
 
-/** The abort in a frame; null if it is none. */
+/** Decodes an `abort` frame. Returns null if it is too short. */
 export function decodeAbort(bytes: Uint8Array): Abort | null {
   if (bytes.length < 4) return null;
   const view = toDataView(bytes);
-  const sentence = printable(new TextDecoder().decode(bytes.subarray(4)));
-  // What a later version may say instead of 0 is not sure to be a failure.
+  const reason = sanitizeReason(new TextDecoder().decode(bytes.subarray(4)));
+  // Later versions may add outcomes, so only 0 counts as a definite failure.
   return {
     number: view.getUint16(1, true),
     outcome: view.getUint8(3) === 0 ? "failed" : "unknown",
-    sentence,
+    reason,
   };
 }
 
-function printable(sentence: string): string {
-  return sanitizeText(sentence, maxSentenceChars);
+function sanitizeReason(reason: string): string {
+  return sanitizeText(reason, maxReasonChars);
 }

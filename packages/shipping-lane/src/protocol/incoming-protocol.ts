@@ -1,12 +1,12 @@
 import { LaneError, type LaneErrorCode } from "../errors.js";
-import { nameProblem } from "../name.js";
-import { failureNumber } from "./failure-codes.js";
+import { findNameProblem } from "../name.js";
+import { toFailureNumber } from "./failure-codes.js";
 import {
-  chunkBytesLimit,
   featureResume,
   frameKinds,
   hashSha256,
-  havesAheadLimit,
+  maxChunkBytes,
+  maxOutstandingHaves,
 } from "./frame-format.js";
 import {
   decodeChunk,
@@ -16,115 +16,122 @@ import {
   encodeCount,
   encodeHave,
   encodeTotal,
+  matchesTotal,
   type Offer,
   type Total,
-  totalFits,
 } from "./frames.js";
 
-/** Where a chunk is in the content. */
+/** The position of a chunk in the content. */
 export interface Span {
   readonly offset: number;
   readonly length: number;
 }
 
-/** What a sender's frame means. */
-export type Arrival =
-  /** The next bytes, whose checksum fits. A view of the frame. */
+/** A decoded frame from the sender. */
+export type SenderFrame =
+  /** The next chunk, with a valid checksum. `data` is a view of the frame. */
   | { readonly type: "chunk"; readonly data: Uint8Array }
-  /** The next bytes are those that were kept. */
+  /** The next chunk must be copied from the basis file. */
   | ({ readonly type: "copy" } & Span)
-  /** That was all. Whether it is what was sent, {@link IncomingProtocol.check} says. */
+  /** The end of the content. {@link IncomingProtocol.verify} checks its digest. */
   | { readonly type: "end" };
 
 /**
- * The receiver's side of a transfer: offer → accept → chunks → end → done. It knows nothing of streams, files or time: frames go in and come
- * out. Everything throws {@link LaneError}.
+ * The receiver's protocol state machine: offer → accept → chunks → end → done. It consumes and
+ * produces frames and does no I/O. Invalid input throws {@link LaneError}.
  */
 export class IncomingProtocol {
   readonly #peer: string;
   #offer: Offer | null = null;
   #received = 0;
   #resumed = 0;
-  /** Up to here chunks were kept, and up to here the sender has been told their digests. */
+  /** The offset up to which the basis file can be reused. */
   #kept = 0;
-  #told = 0;
+  /** The offset up to which `have` frames have been sent. */
+  #announced = 0;
   #end: Uint8Array | null = null;
 
   constructor(peer: string) {
     this.#peer = peer;
   }
 
-  /** Bytes that have arrived and whose checksums fitted, or that did not have to. */
+  /** The bytes received with a valid checksum or copied from the basis file. */
   get received(): number {
     return this.#received;
   }
 
-  /** Those of them that did not travel. */
+  /** The bytes copied from the basis file. */
   get resumed(): number {
     return this.#resumed;
   }
 
-  /** Takes the first frame. @throws `PROTOCOL`, `UNSUPPORTED`, `NAME_INVALID` */
+  /**
+   * Handles the first frame.
+   * @throws `PROTOCOL`, `UNSUPPORTED`, `NAME_INVALID`
+   */
   offer(frame: Uint8Array, isWindows: boolean): Offer {
     if (frame[0] !== frameKinds.offer)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer does not begin with its offer");
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "the first frame is not an offer");
     const offer = decodeOffer(frame);
     if (typeof offer === "string")
-      throw this.#error("OCTOPII_LANE_PROTOCOL", `the offer makes no sense: ${offer}`);
+      throw this.#error("OCTOPII_LANE_PROTOCOL", `malformed offer: ${offer}`);
     const unknown = (offer.features & ~featureResume) >>> 0;
     if (unknown !== 0)
       throw this.#error(
         "OCTOPII_LANE_UNSUPPORTED",
-        `it needs features that this version does not have (bits ${unknown})`,
+        `the offer requires unsupported features (bits ${unknown})`,
       );
     if (offer.hash !== hashSha256)
       throw this.#error(
         "OCTOPII_LANE_UNSUPPORTED",
-        `it is checked by a hash that is unknown here (${offer.hash})`,
+        `the offer uses unsupported hash ${offer.hash}`,
       );
-    if (offer.chunkBytes < 1 || offer.chunkBytes > chunkBytesLimit) {
-      throw this.#error(
-        "OCTOPII_LANE_PROTOCOL",
-        `chunks of ${offer.chunkBytes} bytes are not allowed`,
-      );
+    if (offer.chunkBytes < 1 || offer.chunkBytes > maxChunkBytes) {
+      throw this.#error("OCTOPII_LANE_PROTOCOL", `invalid chunk size ${offer.chunkBytes}`);
     }
-    const problem = nameProblem(offer.name, isWindows);
+    const problem = findNameProblem(offer.name, isWindows);
     if (problem !== null)
-      throw this.#error(
-        "OCTOPII_LANE_NAME_INVALID",
-        `the name cannot be that of a file: ${problem}`,
-      );
+      throw this.#error("OCTOPII_LANE_NAME_INVALID", `invalid name: ${problem}`);
     this.#offer = offer;
     return offer;
   }
 
-  /** @param keptBytes - how much an earlier attempt has left; whole chunks of it count. */
+  /**
+   * Builds the `accept` frame.
+   * @param keptBytes - The size of the basis file. Only complete chunks of it are reused.
+   */
   accept(keptBytes: number): Uint8Array {
-    const { features, size, chunkBytes } = this.#expectOffer();
+    const { features, size, chunkBytes } = this.#requireOffer();
     if ((features & featureResume) !== 0)
       this.#kept = keptBytes >= size ? size : keptBytes - (keptBytes % chunkBytes);
     return encodeCount("accept", this.#kept);
   }
 
-  /** The kept chunk whose digest is to be told now; null if there is none, or the sender has to answer first. */
-  dueHave(): Span | null {
+  /**
+   * Returns the chunk whose digest should be sent next, or null if none is left or too many `have`
+   * frames are outstanding.
+   */
+  nextHave(): Span | null {
     const isDue =
-      this.#told < this.#kept &&
-      this.#told - this.#received < havesAheadLimit * this.#expectOffer().chunkBytes;
-    return isDue ? this.#keptAt(this.#told) : null;
+      this.#announced < this.#kept &&
+      this.#announced - this.#received < maxOutstandingHaves * this.#requireOffer().chunkBytes;
+    return isDue ? this.#keptAt(this.#announced) : null;
   }
 
-  /** The frame for the chunk that is due. */
+  /** Builds the `have` frame for the chunk that {@link nextHave} returned. */
   have(digest: Uint8Array): Uint8Array {
-    this.#told += this.#keptAt(this.#told).length;
+    this.#announced += this.#keptAt(this.#announced).length;
     return encodeHave(digest);
   }
 
-  /** Takes a frame after the offer. @throws `CORRUPT`, `PROTOCOL` */
-  arrival(frame: Uint8Array): Arrival {
-    const offer = this.#expectOffer();
+  /**
+   * Handles a frame after the offer.
+   * @throws `CORRUPT`, `PROTOCOL`
+   */
+  handleFrame(frame: Uint8Array): SenderFrame {
+    const offer = this.#requireOffer();
     if (this.#end !== null)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer goes on after its end");
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "unexpected frame after the end frame");
     if (frame[0] === frameKinds.end) {
       this.#end = frame;
       return { type: "end" };
@@ -133,66 +140,69 @@ export class IncomingProtocol {
     if (frame[0] !== frameKinds.chunk)
       throw this.#error(
         "OCTOPII_LANE_PROTOCOL",
-        `a frame makes no sense (kind ${frame[0] ?? "missing"})`,
+        `unexpected frame (kind ${frame[0] ?? "missing"})`,
       );
     const chunk = decodeChunk(frame);
     if (chunk === null)
       throw this.#error(
         "OCTOPII_LANE_CORRUPT",
-        `the checksum of the chunk at byte ${this.#received} does not fit`,
+        `checksum mismatch in the chunk at offset ${this.#received}`,
       );
     if (typeof chunk === "string") throw this.#error("OCTOPII_LANE_PROTOCOL", chunk);
     if (chunk.offset !== BigInt(this.#received)) {
       throw this.#error(
         "OCTOPII_LANE_PROTOCOL",
-        `a chunk for byte ${chunk.offset} came where that for ${this.#received} was due`,
+        `expected a chunk at offset ${this.#received}, but got offset ${chunk.offset}`,
       );
     }
     const { data } = chunk;
     if (data.length > offer.chunkBytes)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "a chunk is longer than the offer said");
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "a chunk exceeds the offered chunk size");
     if (data.length > offer.size - this.#received)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "more came than was offered");
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "the content exceeds the offered size");
     this.#received += data.length;
     return { type: "chunk", data };
   }
 
-  /** So much is written. */
-  taken(bytes: number): Uint8Array {
-    return encodeCount("taken", bytes);
+  /** Builds the `ack` frame, which reports the bytes written so far. */
+  ack(bytes: number): Uint8Array {
+    return encodeCount("ack", bytes);
   }
 
-  /** Holds what arrived against what the sender says that it sent. @throws `CORRUPT`, `PROTOCOL` */
-  check(digest: Uint8Array): Total {
-    const { size } = this.#expectOffer();
-    if (this.#end === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer has no end");
+  /**
+   * Verifies the received size and digest against the offer and the `end` frame.
+   * @throws `CORRUPT`, `PROTOCOL`
+   */
+  verify(digest: Uint8Array): Total {
+    const { size } = this.#requireOffer();
+    if (this.#end === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "the end frame is missing");
     if (this.#received !== size)
       throw this.#error(
         "OCTOPII_LANE_PROTOCOL",
-        `${size} bytes were offered, and ${this.#received} came`,
+        `expected ${size} bytes, but received ${this.#received}`,
       );
     const total: Total = { size, digest };
-    const fits = totalFits(this.#end, total);
-    if (fits === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "the last frame makes no sense");
-    if (!fits) throw this.#error("OCTOPII_LANE_CORRUPT", "the checksum of the whole does not fit");
+    const matches = matchesTotal(this.#end, total);
+    if (matches === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "malformed end frame");
+    if (!matches) throw this.#error("OCTOPII_LANE_CORRUPT", "content checksum mismatch");
     return total;
   }
 
-  /** The last frame: the whole is checked and published. */
+  /** Builds the `done` frame, which reports that the content is verified and published. */
   done(total: Total): Uint8Array {
     return encodeTotal("done", total);
   }
 
-  /** The last frame: this is why not. */
+  /** Builds the `abort` frame. */
   abort(error: unknown): Uint8Array {
-    return abortFrame(error);
+    return createAbortFrame(error);
   }
 
-  #copy(frame: Uint8Array): Arrival {
-    if (this.#received >= this.#told || decodeCount(frame) !== BigInt(this.#received)) {
+  #copy(frame: Uint8Array): SenderFrame {
+    if (this.#received >= this.#announced || decodeCount(frame) !== BigInt(this.#received)) {
       throw this.#error(
         "OCTOPII_LANE_PROTOCOL",
-        "a chunk is to be copied that was not kept, or is not due",
+        "a copy frame is out of order or has no matching have frame",
       );
     }
     const span = this.#keptAt(this.#received);
@@ -202,31 +212,34 @@ export class IncomingProtocol {
   }
 
   #keptAt(offset: number): Span {
-    return { offset, length: Math.min(this.#expectOffer().chunkBytes, this.#kept - offset) };
+    return { offset, length: Math.min(this.#requireOffer().chunkBytes, this.#kept - offset) };
   }
 
-  #expectOffer(): Offer {
-    if (this.#offer === null) throw new Error("The offer comes first.");
+  #requireOffer(): Offer {
+    if (this.#offer === null) throw new Error("The offer has not been received yet.");
     return this.#offer;
   }
 
-  #error(code: LaneErrorCode, what: string): LaneError {
-    return new LaneError(code, `What ${this.#peer} sent was not taken: ${what}.`, {
-      details: { reason: what },
+  #error(code: LaneErrorCode, reason: string): LaneError {
+    return new LaneError(code, `Transfer from ${this.#peer} failed: ${reason}.`, {
+      details: { reason },
     });
   }
 }
 
-/** The frame that tells a sender why its transfer is not taken. What is no {@link LaneError} stays on this side. */
-export function abortFrame(error: unknown): Uint8Array {
+/**
+ * Builds the `abort` frame for an error. Anything but a {@link LaneError} is reported as a
+ * cancellation, without its text.
+ */
+export function createAbortFrame(error: unknown): Uint8Array {
   const { message, outcome, details } =
     error instanceof LaneError
       ? error
       : { message: "the receiver cancelled it.", outcome: "failed" as const, details: {} };
   const { reason } = details as { reason?: unknown };
   return encodeAbort({
-    number: failureNumber(error),
+    number: toFailureNumber(error),
     outcome,
-    sentence: typeof reason === "string" ? `${reason}.` : message,
+    reason: typeof reason === "string" ? `${reason}.` : message,
   });
 }

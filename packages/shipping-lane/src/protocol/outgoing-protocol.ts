@@ -1,8 +1,8 @@
 import type { Outcome } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import { checkName, encodeMetadata } from "../name.js";
-import { failureCode } from "./failure-codes.js";
-import { featureResume, frameKinds, hashSha256, havesAheadLimit } from "./frame-format.js";
+import { toFailureCode } from "./failure-codes.js";
+import { featureResume, frameKinds, hashSha256, maxOutstandingHaves } from "./frame-format.js";
 import {
   decodeAbort,
   decodeCount,
@@ -11,12 +11,12 @@ import {
   encodeCount,
   encodeOffer,
   encodeTotal,
+  matchesTotal,
   type Total,
-  totalFits,
 } from "./frames.js";
 
-/** What a transfer is, from its sender's side. */
-export interface Shipment {
+/** Describes an outgoing transfer. */
+export interface OutgoingTransfer {
   readonly id: Uint8Array;
   readonly name: string;
   readonly size: number;
@@ -24,30 +24,30 @@ export interface Shipment {
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-/** What a receiver's frame means. */
-export type Answer =
+/** A decoded frame from the receiver. */
+export type ReceiverFrame =
   | { readonly type: "accepted" }
-  /** The digest of a chunk that the receiver has kept. */
+  /** The digest of a chunk in the receiver's basis file. */
   | { readonly type: "have" }
-  /** So many bytes have been checked and written at the receiver. */
-  | { readonly type: "taken"; readonly bytes: number }
-  /** The whole is published, and is what was sent. */
+  /** The number of bytes that the receiver has verified and written. */
+  | { readonly type: "ack"; readonly bytes: number }
+  /** The receiver has verified and published the content. */
   | { readonly type: "done" };
 
 /**
- * The sender's side of a transfer: offer → accept → chunks → end → done. It knows nothing of streams, files or time: frames go in and come
- * out. Everything throws {@link LaneError}.
+ * The sender's protocol state machine: offer → accept → chunks → end → done. It consumes and
+ * produces frames and does no I/O. Invalid input throws {@link LaneError}.
  */
 export class OutgoingProtocol {
   readonly #peer: string;
   readonly #size: number;
   #state: "offered" | "accepted" | "ended" | "done" = "offered";
   #sent = 0;
-  #taken = 0;
+  #acked = 0;
   #resumed = 0;
-  /** Up to here the receiver has kept chunks of an earlier attempt. */
+  /** The offset up to which the receiver has chunks from an earlier attempt. */
   #kept = 0;
-  /** The digests of those that come next. */
+  /** The receiver's digests of the next chunks. */
   readonly #haves: Uint8Array[] = [];
   #total: Total | null = null;
 
@@ -56,33 +56,39 @@ export class OutgoingProtocol {
     this.#size = size;
   }
 
-  /** What a failure from now on means: once everything has been sent, the receiver may have published it. */
+  /**
+   * The outcome if the transfer failed now. Once `end` is sent, the receiver may have published the
+   * content.
+   */
   get outcome(): Outcome {
     return this.#state === "ended" ? "unknown" : "failed";
   }
 
-  /** Bytes that the receiver has checked and written, as it says. */
-  get taken(): number {
-    return this.#taken;
+  /** The bytes that the receiver has acknowledged as verified and written. */
+  get acked(): number {
+    return this.#acked;
   }
 
-  /** Bytes that did not have to be sent. */
+  /** The bytes skipped because the receiver already had them. */
   get resumed(): number {
     return this.#resumed;
   }
 
-  /** Whether the receiver has kept something in the place of the next chunk. */
+  /** Whether the receiver's basis file covers the next chunk. */
   get isNextKept(): boolean {
     return this.#sent < this.#kept;
   }
 
-  /** Whether the receiver has to speak before the next chunk can go: to accept, or to say what it has in its place. */
+  /** Whether the next chunk must wait for an `accept` or `have` frame. */
   get mustWait(): boolean {
     return this.#state === "offered" || (this.isNextKept && this.#haves.length === 0);
   }
 
-  /** The first frame. @throws `NAME_INVALID` */
-  offer({ id, name, chunkBytes, metadata }: Shipment): Uint8Array {
+  /**
+   * Builds the `offer` frame.
+   * @throws `NAME_INVALID`
+   */
+  offer({ id, name, chunkBytes, metadata }: OutgoingTransfer): Uint8Array {
     const fields = encodeMetadata(metadata);
     const bytes = new TextEncoder().encode(checkName(name));
     return encodeOffer({
@@ -96,14 +102,17 @@ export class OutgoingProtocol {
     });
   }
 
-  /** The frame for the next bytes, which are referenced. */
+  /** Builds the next `chunk` frame without copying `data`. */
   chunk(data: Uint8Array): [Uint8Array, Uint8Array] {
     const frame = encodeChunk(this.#sent, data);
     this.#sent += data.length;
     return frame;
   }
 
-  /** The frame for the next bytes, in whose place the receiver has kept something: they travel only if that is something else. */
+  /**
+   * Builds a `copy` frame if the receiver's digest of the next chunk matches, and a `chunk` frame
+   * otherwise.
+   */
   chunkOrCopy(data: Uint8Array, digest: Uint8Array): Uint8Array[] {
     const theirs = this.#haves.shift();
     if (!digest.every((byte, at) => byte === theirs?.[at])) return this.chunk(data);
@@ -113,17 +122,20 @@ export class OutgoingProtocol {
     return [frame];
   }
 
-  /** The last frame. */
+  /** Builds the `end` frame. */
   end(digest: Uint8Array): Uint8Array {
     this.#total = { size: this.#sent, digest };
     this.#state = "ended";
     return encodeTotal("end", this.#total);
   }
 
-  /** Takes a frame of the receiver. @throws what the receiver gave up with; `PROTOCOL` if the frame makes no sense here. */
-  answer(frame: Uint8Array): Answer {
+  /**
+   * Handles a frame from the receiver.
+   * @throws the receiver's error for an `abort` frame, or `PROTOCOL` for an unexpected frame.
+   */
+  handleFrame(frame: Uint8Array): ReceiverFrame {
     const kind = frame[0];
-    if (kind === frameKinds.abort) throw this.#aborted(frame);
+    if (kind === frameKinds.abort) throw this.#decodeAbort(frame);
     if (kind === frameKinds.accept && this.#state === "offered") {
       const kept = decodeCount(frame);
       if (kept !== null && kept <= BigInt(this.#size)) {
@@ -132,55 +144,49 @@ export class OutgoingProtocol {
         return { type: "accepted" };
       }
     }
-    if (kind === frameKinds.have && this.isNextKept && this.#haves.length < havesAheadLimit) {
+    if (kind === frameKinds.have && this.isNextKept && this.#haves.length < maxOutstandingHaves) {
       const digest = decodeHave(frame);
       if (digest !== null) {
         this.#haves.push(digest);
         return { type: "have" };
       }
     }
-    if (kind === frameKinds.taken && this.#state !== "offered") {
+    if (kind === frameKinds.ack && this.#state !== "offered") {
       const count = decodeCount(frame);
-      if (count !== null && count >= BigInt(this.#taken) && count <= BigInt(this.#sent)) {
-        this.#taken = Number(count);
-        return { type: "taken", bytes: this.#taken };
+      if (count !== null && count >= BigInt(this.#acked) && count <= BigInt(this.#sent)) {
+        this.#acked = Number(count);
+        return { type: "ack", bytes: this.#acked };
       }
     }
     if (kind === frameKinds.done && this.#total !== null) return this.#done(frame, this.#total);
     throw this.#error(
       "OCTOPII_LANE_PROTOCOL",
-      `${this.#peer} sent a frame that makes no sense there (kind ${kind ?? "missing"}).`,
+      `${this.#peer} sent an unexpected or malformed frame (kind ${kind ?? "missing"}).`,
     );
   }
 
-  #done(frame: Uint8Array, total: Total): Answer {
-    const fits = totalFits(frame, total);
-    if (fits === null)
-      throw this.#error(
-        "OCTOPII_LANE_PROTOCOL",
-        `${this.#peer} ended the transfer with a frame that makes no sense.`,
-      );
-    if (!fits)
+  #done(frame: Uint8Array, total: Total): ReceiverFrame {
+    const matches = matchesTotal(frame, total);
+    if (matches === null)
+      throw this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} sent a malformed done frame.`);
+    if (!matches)
       throw this.#error(
         "OCTOPII_LANE_CORRUPT",
-        `${this.#peer} says that it published something else than was sent.`,
+        `${this.#peer} published content whose size or checksum differs from the source.`,
       );
     this.#state = "done";
-    this.#taken = total.size;
+    this.#acked = total.size;
     return { type: "done" };
   }
 
-  #aborted(frame: Uint8Array): LaneError {
+  #decodeAbort(frame: Uint8Array): LaneError {
     const abort = decodeAbort(frame);
     if (abort === null)
-      return this.#error(
-        "OCTOPII_LANE_PROTOCOL",
-        `${this.#peer} gave up with a frame that makes no sense.`,
-      );
-    const message = `${this.#peer} did not take the transfer: ${abort.sentence}`;
-    return new LaneError(failureCode(abort.number), message, {
+      return this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} sent a malformed abort frame.`);
+    const message = `${this.#peer} rejected the transfer: ${abort.reason}`;
+    return new LaneError(toFailureCode(abort.number), message, {
       outcome: abort.outcome,
-      details: { reason: abort.sentence },
+      details: { reason: abort.reason },
     });
   }
 

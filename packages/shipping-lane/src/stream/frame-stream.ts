@@ -3,50 +3,55 @@ import type { Stream, StreamClose } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 
 /**
- * Frames on a stream, at the pace of both ends: what nobody asked for stays in the stream's window and holds its sender up, and a writer waits
- * for room. At most one frame and one piece of the stream are kept here. For one reader and one writer, who may be two.
+ * Reads and writes frames with back-pressure in both directions. Unread bytes stay in the stream's
+ * flow control window, and a writer waits for buffer space. Buffers at most one frame and one
+ * stream read. Supports one reader and one writer concurrently.
  */
 export class FrameStream {
-  /** Called whenever bytes have moved, in either direction. */
-  onMoved: (() => void) | null = null;
-  /** Called when both directions are over before the stream was let go. */
+  /** Called whenever bytes are sent or received. */
+  onProgress: (() => void) | null = null;
+  /** Called if the stream closes before it is released. */
   onClosed: ((reason: LaneError) => void) | null = null;
   readonly #stream: Stream;
   readonly #reader: FrameReader;
-  readonly #closedBy: (close: StreamClose["error"]) => LaneError;
+  readonly #createCloseError: (close: StreamClose["error"]) => LaneError;
   #rest: Uint8Array | null = null;
   #failure: { readonly reason: unknown } | null = null;
   #closure: { readonly reason: unknown } | null = null;
-  /** The writer found the direction closed by the peer. */
+  /** Whether a write failed because the peer stopped reading. */
   #isStopped = false;
-  /** What the stream said at the last write, until it has drained. */
+  /** The result of the last write. Becomes true again when the stream drains. */
   #hasRoom = true;
   #isReleased = false;
   #wakeReader: (() => void) | null = null;
   #wakeWriter: (() => void) | null = null;
 
-  /** @param closedBy - the error for whoever waits when the stream closes. */
+  /**
+   * @param createCloseError - Creates the error that pending operations reject with when the stream
+   *   closes.
+   */
   constructor(
     stream: Stream,
     maxFrameBytes: number,
-    closedBy: (close: StreamClose["error"]) => LaneError,
+    createCloseError: (close: StreamClose["error"]) => LaneError,
   ) {
     this.#stream = stream;
     this.#reader = new FrameReader(maxFrameBytes, { minFrameBytes: 1 });
-    this.#closedBy = closedBy;
+    this.#createCloseError = createCloseError;
     stream.onReadable = () => {
       if (this.#wakeReader === null) return;
-      // Now, not when the reader has woken: by then the connection may be closed, and the peer's last word gone with it.
+      // Read immediately. By the time the reader resumes, the connection may have closed and
+      // discarded the peer's last frame.
       this.#rest = this.#read();
       this.#wakeReader();
     };
     stream.onDrain = () => {
       this.#hasRoom = true;
-      this.onMoved?.();
+      this.onProgress?.();
       this.#wakeWriter?.();
     };
     stream.onClose = ({ error }) => {
-      const reason = closedBy(error);
+      const reason = createCloseError(error);
       this.#closure = { reason };
       this.onClosed?.(reason);
       this.#wakeReader?.();
@@ -54,12 +59,15 @@ export class FrameStream {
     };
   }
 
-  /** The longest frame that may come next. */
+  /** The size limit of the next frame. */
   set maxFrameBytes(bytes: number) {
     this.#reader.maxFrameBytes = bytes;
   }
 
-  /** The next frame; null when the peer has ended its direction. @throws what {@link fail} was given, or the stream's end. */
+  /**
+   * Returns the next frame, or null once the peer has ended its sending side.
+   * @throws the reason passed to {@link fail}, or the error of a closed stream.
+   */
   async next(): Promise<Uint8Array | null> {
     for (;;) {
       if (this.#failure !== null) throw this.#failure.reason;
@@ -74,58 +82,65 @@ export class FrameStream {
       else if (this.#stream.ended) return null;
       else if (this.#closure !== null) throw this.#closure.reason;
       else if (this.#stream.resetCode !== null)
-        throw this.#closedBy({ by: "reset", code: this.#stream.resetCode });
-      else await this.#more();
+        throw this.#createCloseError({ by: "reset", code: this.#stream.resetCode });
+      else await this.#waitForData();
     }
   }
 
   /**
-   * Writes the parts of a frame; resolves when there is room for the next one. They belong to the stream from then on.
-   * @returns false if the peer reads no more: what it has to say about that, {@link next} gives.
+   * Writes the parts of a frame and resolves once there is space for the next one. The stream takes
+   * ownership of the parts.
+   * @returns false if the peer has stopped reading. {@link next} then reports the reason.
    */
   async write(parts: readonly Uint8Array[]): Promise<boolean> {
-    if (!this.#put(parts)) return this.#isStopped ? false : this.#room();
+    if (!this.#put(parts)) return this.#isStopped ? false : this.#waitForDrain();
     return true;
   }
 
-  /** Writes a frame if there is room for it, and drops it otherwise. */
+  /** Writes a frame if there is buffer space, and drops it otherwise. */
   tryWrite(frame: Uint8Array): void {
     if (this.#hasRoom && !this.#isStopped && this.#failure === null) this.#put([frame]);
   }
 
-  /** Ends every wait, the present ones and all that come, with `reason`. The first one holds. */
+  /** Rejects all pending and future operations with `reason`. The first reason wins. */
   fail(reason: unknown): void {
     this.#failure ??= { reason };
     this.#wakeReader?.();
     this.#wakeWriter?.();
   }
 
-  /** Lets go of the stream, which comes to its ordinary end, or with a `code` is cut short. Only the first call of this and {@link finish} counts. */
+  /**
+   * Releases the stream: ends it normally, or resets it if `code` is given. Only the first call of
+   * this method or {@link finish} has an effect.
+   */
   release(code: number | null): void {
-    if (!this.#letGo()) return;
+    if (!this.#detach()) return;
     if (code === null) this.#stream.end();
     else this.#stream.reset(code);
     this.#stream.stop(code ?? 0);
   }
 
-  /** Says one last thing, ends our direction after it, stops the other one with `code`, and lets go. */
+  /**
+   * Writes a final frame, ends the sending side, stops the receiving side with `code`, and releases
+   * the stream.
+   */
   finish(frame: Uint8Array, code: number): void {
-    if (!this.#letGo()) return;
+    if (!this.#detach()) return;
     this.#put([frame]);
     this.#stream.end();
     this.#stream.stop(code);
   }
 
-  /** Ends our direction after what was written. */
+  /** Ends the sending side after the queued bytes. */
   end(): void {
     this.#stream.end();
   }
 
-  #letGo(): boolean {
+  #detach(): boolean {
     if (this.#isReleased) return false;
     this.#isReleased = true;
-    this.fail(this.#closedBy(null));
-    this.onMoved = null;
+    this.fail(this.#createCloseError(null));
+    this.onProgress = null;
     this.onClosed = null;
     this.#stream.onReadable = null;
     this.#stream.onDrain = null;
@@ -135,11 +150,11 @@ export class FrameStream {
 
   #read(): Uint8Array | null {
     const bytes = this.#stream.read();
-    if (bytes !== null) this.onMoved?.();
+    if (bytes !== null) this.onProgress?.();
     return bytes;
   }
 
-  /** @returns false if there is no more room now, or never again. */
+  /** Returns false if the send buffer is full or the peer has stopped reading. */
   #put(parts: readonly Uint8Array[]): boolean {
     try {
       for (const part of parts) this.#hasRoom = this.#stream.write(part);
@@ -147,11 +162,11 @@ export class FrameStream {
       this.#isStopped = true;
       return false;
     }
-    this.onMoved?.();
+    this.onProgress?.();
     return this.#hasRoom;
   }
 
-  #more(): Promise<void> {
+  #waitForData(): Promise<void> {
     return new Promise((resolve) => {
       this.#wakeReader = () => {
         this.#wakeReader = null;
@@ -160,7 +175,7 @@ export class FrameStream {
     });
   }
 
-  async #room(): Promise<boolean> {
+  async #waitForDrain(): Promise<boolean> {
     await new Promise<void>((resolve) => {
       if (this.#failure !== null || this.#closure !== null) return resolve();
       this.#wakeWriter = () => {

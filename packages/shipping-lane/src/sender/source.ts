@@ -1,20 +1,20 @@
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
+import { getSystemCode } from "../error-details.js";
 import { LaneError } from "../errors.js";
-import { systemCode } from "../facts.js";
 
-/** What is sent. */
+/** The content of an outgoing transfer. */
 export interface Source {
   readonly size: number;
-  /** The bytes at `offset`: all `length` of them, or it throws. They belong to the caller, to read them. */
+  /** Reads exactly `length` bytes at `offset`, or throws. The caller must not modify them. */
   read(offset: number, length: number): Promise<Uint8Array>;
-  /** @throws {LaneError} `SOURCE_CHANGED` if it is not as long as it was at first. */
+  /** @throws {LaneError} `SOURCE_CHANGED` if the size has changed since the source was opened. */
   checkSize(): Promise<void>;
   /** Never rejects. */
   close(): Promise<void>;
 }
 
-/** Bytes in memory, sent in place. */
-export function memorySource(bytes: Uint8Array): Source {
+/** Creates a source that reads from `bytes` without copying. */
+export function createMemorySource(bytes: Uint8Array): Source {
   return {
     size: bytes.length,
     read: async (offset, length) => bytes.subarray(offset, offset + length),
@@ -23,18 +23,20 @@ export function memorySource(bytes: Uint8Array): Source {
   };
 }
 
-/** A file. @throws {LaneError} `SOURCE_MISSING`, `SOURCE_FAILED` */
+/**
+ * Opens a file as a source.
+ * @throws {LaneError} `SOURCE_MISSING`, `SOURCE_FAILED`
+ */
 export async function openFileSource(
   fileSystem: FileSystem,
   path: string,
   logger: Logger,
 ): Promise<Source> {
   const file = await fileSystem.open(path, { mode: "read" }).catch((error: unknown) => {
-    const isMissing = systemCode(error) === "ENOENT";
-    const what = isMissing ? "There is no file" : `Nothing can be read (${systemCode(error)})`;
+    const isMissing = getSystemCode(error) === "ENOENT";
     throw new LaneError(
       `OCTOPII_LANE_SOURCE_${isMissing ? "MISSING" : "FAILED"}`,
-      `${what} at ${path}; check the path.`,
+      `Failed to open ${path} (${getSystemCode(error)}). Check the path.`,
       { cause: error },
     );
   });
@@ -53,7 +55,7 @@ class FileSource implements Source {
   readonly #file: File;
   readonly #path: string;
   readonly #logger: Logger;
-  /** A handle must not be closed while it is read. */
+  /** The last file operation, which must finish before the handle is closed. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(file: File, path: string, logger: Logger) {
@@ -63,27 +65,29 @@ class FileSource implements Source {
   }
 
   async measure(): Promise<void> {
-    this.size = await this.#do(() => this.#file.size());
-    if (this.size === 0) await this.#expectEmpty();
+    this.size = await this.#run(() => this.#file.size());
+    if (this.size === 0) await this.#assertEmpty();
   }
 
-  /** Pipes, and files that the system makes as they are read, say that they are empty; they would arrive so. */
-  async #expectEmpty(): Promise<void> {
-    const count = await this.#file.read(new Uint8Array(1), 0).catch(systemCode);
+  /**
+   * Pipes and generated files, such as those in /proc, report a size of 0 and would arrive empty.
+   */
+  async #assertEmpty(): Promise<void> {
+    const count = await this.#file.read(new Uint8Array(1), 0).catch(getSystemCode);
     if (count === 0) return;
-    const message = `${this.#path} does not tell how much there is to send, as a pipe does not; send a copy of it.`;
+    const message = `Cannot determine the size of ${this.#path}; it may be a pipe. Copy it to a regular file first.`;
     throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", message);
   }
 
   async read(offset: number, length: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(length);
-    const count = await this.#do(() => this.#file.read(bytes, offset));
+    const count = await this.#run(() => this.#file.read(bytes, offset));
     if (count < length) throw this.#changed(offset + count);
     return bytes;
   }
 
   async checkSize(): Promise<void> {
-    const size = await this.#do(() => this.#file.size());
+    const size = await this.#run(() => this.#file.size());
     if (size !== this.size) throw this.#changed(size);
   }
 
@@ -92,23 +96,23 @@ class FileSource implements Source {
       await this.#last;
       await this.#file.close();
     } catch (error) {
-      this.#logger.warn({ path: this.#path, error }, "A file that was sent could not be closed.");
+      this.#logger.warn({ path: this.#path, error }, "Failed to close a source file");
     }
   }
 
-  async #do<Value>(operation: () => Promise<Value>): Promise<Value> {
+  async #run<Value>(operation: () => Promise<Value>): Promise<Value> {
     const result = operation();
     this.#last = result.catch(() => undefined);
     try {
       return await result;
     } catch (error) {
-      const message = `${this.#path} could not be read (${systemCode(error)}); check the disk.`;
+      const message = `Failed to read ${this.#path} (${getSystemCode(error)}). Check the disk.`;
       throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", message, { cause: error });
     }
   }
 
   #changed(size: number): LaneError {
-    const message = `${this.#path} had ${this.size} bytes when its transfer began, and has ${size} now; send it when nobody writes to it.`;
+    const message = `${this.#path} changed size from ${this.size} to ${size} bytes during the transfer. Retry when it is not being written.`;
     return new LaneError("OCTOPII_LANE_SOURCE_CHANGED", message);
   }
 }

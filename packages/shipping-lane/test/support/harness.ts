@@ -18,10 +18,10 @@ import {
   type ShippingLaneOptions,
 } from "../../src/index.js";
 
-/** What an unfinished file is called. */
+/** Matches the name of a partial file. */
 export const partialName: RegExp = /^\.octopii-lane-1-[0-9a-f]{32}-\d+-[0-9a-f]{24}$/;
 
-/** Bytes that differ from place to place, and from those of another seed. */
+/** Returns deterministic pseudo-random bytes. */
 export function content(length: number, seed = 1): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let at = 0, state = seed * 2_654_435_761; at < length; at++) {
@@ -35,29 +35,29 @@ export function sha256(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex");
 }
 
-/** What bytes are told apart by, quickly. */
-export function print(bytes: Uint8Array | null | undefined): string {
+/** Returns the length and hash of `bytes`, for fast comparisons. */
+export function fingerprint(bytes: Uint8Array | null | undefined): string {
   return bytes === null || bytes === undefined ? "none" : `${bytes.length}:${sha256(bytes)}`;
 }
 
-export async function errorOf(work: Promise<unknown>): Promise<unknown> {
+export async function captureError(work: Promise<unknown>): Promise<unknown> {
   return work.then(
     () => null,
     (error: unknown) => error,
   );
 }
 
-/** A logger that keeps its warnings. */
-function noting(warnings: string[]): Logger {
+/** Creates a logger that collects warnings and errors. */
+function createWarningLogger(warnings: string[]): Logger {
   const nothing = (): void => undefined;
   const note = (_fields: object, message: string): number => warnings.push(message);
   return { trace: nothing, debug: nothing, info: nothing, warn: note, error: note } as Logger;
 }
 
-/** Sees, and may change, each piece that a stream writes. */
+/** Inspects or replaces each write to a stream. */
 export type Tamper = (bytes: Uint8Array, index: number, stream: Stream) => Uint8Array;
 
-/** A connection whose streams are tampered with on the way out. */
+/** Wraps a connection so that `tamper` intercepts the writes to its streams. */
 export function tampered(
   connection: Connection,
   tamper: Tamper,
@@ -75,7 +75,7 @@ export function tampered(
   });
 }
 
-/** @param isCut - whether the stream's end must not get through any more. */
+/** @param isCut - Returns whether to suppress `end()`. */
 function tamperedStream(
   stream: Stream,
   tamper: Tamper,
@@ -94,8 +94,8 @@ function tamperedStream(
   });
 }
 
-/** Two machines of a simulated world, `a` and `b`, each with a disk and a lane; `b` listens. */
-export class LaneLab {
+/** Two simulated machines, each with a disk and a lane: `a` sends and `b` listens. */
+export class LaneHarness {
   readonly world: World;
   readonly warnings: string[] = [];
   readonly options: ShippingLaneOptions;
@@ -103,9 +103,9 @@ export class LaneLab {
   b: SimulatedProcess;
   sender: ShippingLane;
   receiver: ShippingLane;
-  /** What tampers with the streams that `b` accepts. */
-  answerTamper: Tamper | null = null;
-  /** `b`'s ends of connections, oldest first. */
+  /** Intercepts the writes to the streams that `b` accepts. */
+  responseTamper: Tamper | null = null;
+  /** The connections that `b` has accepted, oldest first. */
   readonly accepted: Connection[] = [];
 
   constructor(seed: number | string = 1, options: ShippingLaneOptions = {}) {
@@ -120,14 +120,14 @@ export class LaneLab {
   static async open(
     seed: number | string = 1,
     options: ShippingLaneOptions = {},
-  ): Promise<LaneLab> {
-    const lab = new LaneLab(seed, options);
-    await lab.wait(lab.a.fileSystem.makeDirectory("/out"));
-    await lab.wait(lab.b.fileSystem.makeDirectory("/in"));
-    await lab.wait(lab.b.fileSystem.syncDirectory("/"));
-    await lab.listen();
-    lab.receiver.onOffer = saveAll;
-    return lab;
+  ): Promise<LaneHarness> {
+    const harness = new LaneHarness(seed, options);
+    await harness.wait(harness.a.fileSystem.makeDirectory("/out"));
+    await harness.wait(harness.b.fileSystem.makeDirectory("/in"));
+    await harness.wait(harness.b.fileSystem.syncDirectory("/"));
+    await harness.listen();
+    harness.receiver.onOffer = saveAll;
+    return harness;
   }
 
   get disk(): SimulatedDisk {
@@ -137,7 +137,7 @@ export class LaneLab {
   lane(process: SimulatedProcess): ShippingLane {
     const { fileSystem, clock, scheduler, random } = process;
     return createShippingLane(
-      { fileSystem, clock, scheduler, random, logger: noting(this.warnings) },
+      { fileSystem, clock, scheduler, random, logger: createWarningLogger(this.warnings) },
       this.options,
     );
   }
@@ -147,7 +147,7 @@ export class LaneLab {
       this.accepted.push(connection);
       connection.onStream = (stream) => {
         const seen =
-          this.answerTamper === null ? stream : tamperedStream(stream, this.answerTamper);
+          this.responseTamper === null ? stream : tamperedStream(stream, this.responseTamper);
         this.receiver.acceptStream(seen, connection);
       };
     };
@@ -170,12 +170,12 @@ export class LaneLab {
     await this.wait(file.close());
   }
 
-  /** The names in `b`'s inbox, as processes see them. */
+  /** Lists the files in `b`'s inbox, including those that are not durable yet. */
   names(): Promise<string[]> {
     return this.wait(this.b.fileSystem.readDirectory("/in"));
   }
 
-  /** Those of them that are not partial files. */
+  /** Lists the files in `b`'s inbox, without partial files. */
   async published(): Promise<string[]> {
     return (await this.names()).filter((name) => !partialName.test(name));
   }
@@ -184,7 +184,10 @@ export class LaneLab {
     return this.disk.readCached(path);
   }
 
-  /** Power is lost at `b`, or with `null` only its process is killed; it starts again, with a lane and a listener. */
+  /**
+   * Cuts the power of `b` (or kills its process if `loss` is null), then restarts it with a new
+   * lane and listener.
+   */
   async restart(loss: Parameters<SimulatedProcess["crash"]>[0] | null): Promise<void> {
     if (loss === null) this.b.kill();
     else this.b.crash(loss);
@@ -195,12 +198,12 @@ export class LaneLab {
   }
 }
 
-/** Saves everything into `/in`, and leaves errors to the lane. */
+/** Saves every offer into `/in`. The lane logs any errors. */
 const saveAll: OfferHandler = async (offer) => {
   await offer.saveTo(`/in/${offer.name}`);
 };
 
-/** A lane on each side of a connection in memory, and time that a test moves by hand. */
+/** Two lanes on the in-memory transport, with a manual clock. */
 export class Pair {
   readonly time: ManualTime = createManualTime();
   readonly warnings: string[] = [];
@@ -213,13 +216,13 @@ export class Pair {
 
   constructor(options: ShippingLaneOptions = {}, limits: MemoryTransportLimits = {}) {
     this.#limits = limits;
-    const ports = {
+    const dependencies = {
       clock: this.time.clock,
       scheduler: this.time.scheduler,
-      logger: noting(this.warnings),
+      logger: createWarningLogger(this.warnings),
     };
-    this.sender = createShippingLane(ports, options);
-    this.receiver = createShippingLane(ports, options);
+    this.sender = createShippingLane(dependencies, options);
+    this.receiver = createShippingLane(dependencies, options);
   }
 
   static async open(
@@ -241,7 +244,7 @@ export class Pair {
     return this.settle(this.#transport(name).connect(this.#address));
   }
 
-  /** Lets everything happen that can without time going on, until `work` settles. */
+  /** Runs pending work without advancing the clock, until `work` settles. */
   async settle<Value>(work: Promise<Value>): Promise<Value> {
     let isSettled = false;
     const settled = (): void => {
@@ -249,13 +252,13 @@ export class Pair {
     };
     work.then(settled, settled);
     for (let quiet = 0; !isSettled; quiet += 1) {
-      if (quiet > 200_000) throw new Error("Nothing happens any more.");
+      if (quiet > 200_000) throw new Error("The promise did not settle.");
       await this.step();
     }
     return work;
   }
 
-  async rest(): Promise<void> {
+  async idle(): Promise<void> {
     for (let i = 0; i < 60; i++) await this.step();
   }
 

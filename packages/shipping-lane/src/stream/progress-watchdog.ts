@@ -1,29 +1,32 @@
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 
-/** Calls back once nothing has moved for too long. One timer, however often something moves. */
-export class ProgressWatch {
+/**
+ * Calls back after `timeoutMs` without progress. Recording progress does not reset the timer, so it
+ * is cheap.
+ */
+export class ProgressWatchdog {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #timeoutMs: number;
   readonly #expired: () => void;
-  #movedAt: number;
+  #lastProgressAt: number;
   #timer: Timer | null;
 
   constructor(
-    ports: { readonly clock: Clock; readonly scheduler: Scheduler },
+    dependencies: { readonly clock: Clock; readonly scheduler: Scheduler },
     timeoutMs: number,
     expired: () => void,
   ) {
-    this.#clock = ports.clock;
-    this.#scheduler = ports.scheduler;
+    this.#clock = dependencies.clock;
+    this.#scheduler = dependencies.scheduler;
     this.#timeoutMs = timeoutMs;
     this.#expired = expired;
-    this.#movedAt = ports.clock.now();
+    this.#lastProgressAt = dependencies.clock.now();
     this.#timer = this.#arm(timeoutMs);
   }
 
-  moved(): void {
-    this.#movedAt = this.#clock.now();
+  recordProgress(): void {
+    this.#lastProgressAt = this.#clock.now();
   }
 
   stop(): void {
@@ -33,8 +36,8 @@ export class ProgressWatch {
 
   #arm(delayMs: number): Timer {
     return this.#scheduler.setTimer(delayMs, () => {
-      const left = this.#movedAt + this.#timeoutMs - this.#clock.now();
-      // A timer may come a little early on a clock of its own.
+      const left = this.#lastProgressAt + this.#timeoutMs - this.#clock.now();
+      // Progress was recorded since the timer was set, or the timer fired early.
       if (left > 0) this.#timer = this.#arm(left);
       else this.#expired();
     });

@@ -1,15 +1,16 @@
 import type { FileSystem } from "@octopii/interfaces";
 
-/** A flush that failed. */
+/** Wraps the error so that two failures with the same error can be distinguished. */
 interface Failure {
   readonly error: unknown;
 }
 
 /**
- * Flushes directories for all transfers of a lane. One that fails may drop the new names of other transfers with it, and their own flushes then
- * succeed without them. Directories are not told apart: one may go by several paths.
+ * Fsyncs directories for all transfers of a lane, and records failures. A failed fsync may also
+ * discard other transfers' new directory entries, and their own fsyncs would then succeed without
+ * them. Failures are not tracked per directory, because one directory can have several paths.
  */
-export class DirectoryFlushes {
+export class DirectorySyncer {
   readonly #fileSystem: FileSystem;
   #lastFailure: Failure | null = null;
 
@@ -17,7 +18,7 @@ export class DirectoryFlushes {
     this.#fileSystem = fileSystem;
   }
 
-  /** @returns what throws the error of a flush that has failed since this call, if one has. */
+  /** Returns a function that throws if any directory fsync has failed since this call. */
   watch(): () => void {
     const before = this.#lastFailure;
     return () => {
@@ -25,7 +26,7 @@ export class DirectoryFlushes {
     };
   }
 
-  async flush(directory: string): Promise<void> {
+  async sync(directory: string): Promise<void> {
     try {
       await this.#fileSystem.syncDirectory(directory);
     } catch (error) {

@@ -17,8 +17,8 @@ export type Kind = "memory" | "tcp" | "quic";
 
 let authority: ReturnType<typeof createAuthority> | null = null;
 
-/** A lane that listens, on a real transport, in real time and with real files; and any number that dial it. */
-export class Harbour {
+/** A listening lane and any number of senders, with a real transport, clock and file system. */
+export class TransportHarness {
   readonly kind: Kind;
   readonly directory: string;
   readonly receiver: ShippingLane;
@@ -36,20 +36,24 @@ export class Harbour {
     this.receiver = this.lane();
   }
 
-  static async open(kind: Kind, options: ShippingLaneOptions = {}): Promise<Harbour> {
-    const harbour = new Harbour(kind, await mkdtemp(join(tmpdir(), "octopii-lane-")), options);
-    const transport = await harbour.transport();
+  static async open(kind: Kind, options: ShippingLaneOptions = {}): Promise<TransportHarness> {
+    const harness = new TransportHarness(
+      kind,
+      await mkdtemp(join(tmpdir(), "octopii-lane-")),
+      options,
+    );
+    const transport = await harness.transport();
     const onConnection = (connection: Connection): void => {
-      harbour.accepted.push(connection);
-      harbour.receiver.serve(connection);
+      harness.accepted.push(connection);
+      harness.receiver.serve(connection);
     };
-    harbour.#address = (
+    harness.#address = (
       await transport.listen({
         address: kind === "memory" ? "localhost:0" : "127.0.0.1:0",
         onConnection,
       })
     ).address;
-    return harbour;
+    return harness;
   }
 
   lane(): ShippingLane {
@@ -73,18 +77,18 @@ export class Harbour {
     const name = `peer-${nodeId}`;
     if (this.kind === "memory")
       return createMemoryTransport(this.#network, {
-        identity: { name, cluster: "harbour", nodeId },
+        identity: { name, cluster: "test", nodeId },
       });
-    authority ??= createAuthority({ cluster: "harbour" });
+    authority ??= createAuthority({ cluster: "test" });
     const { certificate } = await authority;
     const issued = await issueNodeCertificate(await authority, {
-      cluster: "harbour",
+      cluster: "test",
       nodeId,
       name,
     });
     const credentials = { ...issued, authorities: certificate };
-    const options = { credentials, identify: identifyForCluster({ cluster: "harbour" }) };
-    // Loopback carries datagrams of any size; with those of the default, most of the time went into sending and receiving each.
+    const options = { credentials, identify: identifyForCluster({ cluster: "test" }) };
+    // Loopback allows large datagrams. With the default size, per-datagram costs dominate the test.
     return this.kind === "tcp"
       ? createTcpTransport(options)
       : createQuicTransport({ ...options, udpPayloadBytes: 16_383 });

@@ -1,0 +1,46 @@
+import { noopLogger } from "@octopii/common";
+import type { Clock, Connection, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
+import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import type { Hasher } from "./hasher.js";
+import { sha256Hasher } from "./sha256-hasher.js";
+
+/**
+ * The dependencies of a shipping lane. Each defaults to the system implementation; tests and
+ * simulations inject their own.
+ */
+export interface ShippingLaneDependencies {
+  /** Reads the files to send and writes the received files. */
+  readonly fileSystem?: FileSystem;
+  /** Measures durations, the time since the last progress, and the age of partial files. */
+  readonly clock?: Clock;
+  /** Runs the no-progress timer. */
+  readonly scheduler?: Scheduler;
+  /** Generates transfer IDs and the names of partial files. */
+  readonly random?: Random;
+  /** Default: a logger that discards all messages. */
+  readonly logger?: Logger;
+  /** Computes content digests. Default: SHA-256 from `node:crypto`. */
+  readonly hasher?: Hasher;
+}
+
+/** {@link ShippingLaneDependencies} after defaults. */
+export type ResolvedDependencies = Readonly<Required<ShippingLaneDependencies>>;
+
+/**
+ * The part of a connection that transfers use. Each transfer has its own stream, so the connection
+ * may carry other protocols too. The connection's owner passes incoming streams to the lane and
+ * closes the connection.
+ */
+export type LaneConnection = Pick<Connection, "peer" | "openStream" | "closed">;
+
+/** Replaces missing dependencies with their defaults. */
+export function resolveDependencies(dependencies: ShippingLaneDependencies): ResolvedDependencies {
+  return {
+    fileSystem: dependencies.fileSystem ?? nodeFileSystem,
+    clock: dependencies.clock ?? systemClock,
+    scheduler: dependencies.scheduler ?? systemScheduler,
+    random: dependencies.random ?? systemRandom,
+    logger: dependencies.logger ?? noopLogger,
+    hasher: dependencies.hasher ?? sha256Hasher,
+  };
+}

@@ -1,0 +1,151 @@
+import type { File, FileSystem, Logger } from "@octopii/interfaces";
+import { getSystemCode } from "../error-details.js";
+import { LaneError, type LaneErrorCode } from "../errors.js";
+import { dirName } from "../name.js";
+import type { BasisFile } from "./basis-file.js";
+import type { DirectorySyncer } from "./directory-syncer.js";
+import type { PartialFileStore } from "./partial-file-store.js";
+import { createStorageError } from "./storage-error.js";
+import type { Target } from "./target.js";
+
+/**
+ * The bytes written between fsyncs. This keeps the final fsync, which the sender waits for, short.
+ */
+const maxUnsyncedBytes = 8 * 1024 * 1024;
+/**
+ * Errors after which the partial file is kept: its data is not suspect, and the sender is likely to
+ * retry.
+ */
+const interruptions: readonly LaneErrorCode[] = [
+  "OCTOPII_LANE_DISCONNECTED",
+  "OCTOPII_LANE_TIMEOUT",
+  "OCTOPII_LANE_CLOSED",
+];
+
+/** Constructor options of {@link FileTarget}. */
+export interface FileTargetOptions {
+  readonly file: File;
+  /** The file's path until it is published. */
+  readonly temporary: string;
+  readonly path: string;
+  /** The key under which the partial file is kept after an interruption. */
+  readonly key: string;
+  readonly basis: BasisFile | null;
+  readonly partials: PartialFileStore;
+  readonly fileSystem: FileSystem;
+  readonly directories: DirectorySyncer;
+  readonly logger: Logger;
+  /** Throws if `path` exists. Null if `path` may be replaced. */
+  readonly assertPathFree: (() => Promise<void>) | null;
+  /** Releases the lock on `path`. */
+  readonly unlock: () => void;
+}
+
+/** Writes a transfer to a temporary file, and renames the file once it is complete and fsynced. */
+export class FileTarget implements Target {
+  readonly #options: FileTargetOptions;
+  #position = 0;
+  #unsynced = 0;
+  #isFinished = false;
+  /** The last file operation, which must finish before the handle is closed. */
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(options: FileTargetOptions) {
+    this.#options = options;
+  }
+
+  get basis(): BasisFile | null {
+    return this.#options.basis;
+  }
+
+  write(data: Uint8Array, isCopy: boolean): Promise<void> {
+    return this.#run("write", async () => {
+      const { file, basis, directories, temporary } = this.#options;
+      await file.write([data], this.#position);
+      this.#position += data.length;
+      this.#unsynced += data.length;
+      // This file now has data that the basis lacks. Keeping a longer but outdated basis instead
+      // would stop short attempts from making progress.
+      if (!isCopy) await basis?.remove();
+      // Closing the unlinked basis frees its disk space.
+      if (basis !== null && this.#position >= basis.size) await basis.close();
+      if (this.#unsynced < maxUnsyncedBytes) return;
+      await file.sync();
+      // After the first fsync, persist the directory entry too, or a power failure loses the file.
+      if (this.#unsynced === this.#position) await directories.sync(dirName(temporary));
+      this.#unsynced = 0;
+    });
+  }
+
+  async publish(): Promise<void> {
+    const {
+      file,
+      fileSystem,
+      directories,
+      temporary,
+      path,
+      basis,
+      partials,
+      assertPathFree,
+      unlock,
+    } = this.#options;
+    await this.#run("fsync", async () => {
+      await file.sync();
+      await file.close();
+    });
+    await basis?.close();
+    await basis?.remove();
+    // Another program may have created the path in the meantime.
+    await assertPathFree?.();
+    const throwIfSyncFailed = directories.watch();
+    await this.#run("rename", () => fileSystem.rename(temporary, path));
+    this.#isFinished = true;
+    partials.release(temporary);
+    unlock();
+    try {
+      await directories.sync(dirName(path));
+      throwIfSyncFailed();
+    } catch (error) {
+      // The file is complete and renamed, but the rename may not survive a crash.
+      throw createStorageError(path, "fsync the directory of", error, "unknown");
+    }
+  }
+
+  async abandon(reason: unknown): Promise<void> {
+    if (this.#isFinished) return;
+    this.#isFinished = true;
+    const { file, temporary, key, basis, partials, logger, unlock } = this.#options;
+    await this.#last;
+    try {
+      await file.close();
+    } catch (error) {
+      logger.warn({ path: temporary, error }, "Failed to close a partial file");
+    }
+    await basis?.close();
+    if (reason instanceof LaneError && interruptions.includes(reason.code))
+      await partials.keep(temporary, key);
+    else await this.#remove(reason);
+    unlock();
+  }
+
+  async #remove(reason: unknown): Promise<void> {
+    const { temporary, basis, partials } = this.#options;
+    await partials.remove(temporary);
+    await basis?.remove();
+    // On a full disk, new transfers take priority over partial files.
+    const isFull = reason instanceof LaneError && getSystemCode(reason.cause ?? {}) === "ENOSPC";
+    if (isFull) await partials.clear(dirName(temporary)).catch(() => undefined);
+  }
+
+  async #run(action: string, operation: () => Promise<void>): Promise<void> {
+    const work = operation();
+    this.#last = work.catch(() => undefined);
+    try {
+      await work;
+    } catch (error) {
+      throw error instanceof LaneError
+        ? error
+        : createStorageError(this.#options.path, action, error);
+    }
+  }
+}

@@ -1,0 +1,191 @@
+import { toHex } from "@octopii/common";
+import type { PeerIdentity } from "@octopii/interfaces";
+import type { ResolvedDependencies } from "../dependencies.js";
+import { getSystemCode } from "../error-details.js";
+import { computeDigest } from "../hasher.js";
+import { baseName, dirName, temporaryPrefix } from "../name.js";
+import type { ShippingLaneConfig } from "../options.js";
+
+/** The cache of sweep results is cleared at this size. Rescanning a directory is harmless. */
+const maxDirectories = 1_024;
+/** The name after {@link temporaryPrefix}: format version, key, timestamp and a random suffix. */
+const namePattern = /^1-([0-9a-f]{32})-(\d+)-[0-9a-f]+$/;
+
+/** The file of an interrupted transfer. It is never written again. */
+export interface PartialFile {
+  readonly path: string;
+  /** Identifies the sender and the destination name. */
+  readonly key: string;
+  /** Uses the wall clock, because a monotonic clock does not survive a restart. */
+  readonly interruptedAt: number;
+  readonly size: number;
+}
+
+/**
+ * Names, finds and limits the partial files in destination directories. All metadata is in the file
+ * name, so there is no index that a crash could leave inconsistent.
+ */
+export class PartialFileStore {
+  readonly #dependencies: ResolvedDependencies;
+  readonly #config: ShippingLaneConfig;
+  /** The files being written, by base name, because one directory can have several paths. */
+  readonly #inUse = new Set<string>();
+  /** The files that survived the last sweep of each directory. Some may have been removed since. */
+  readonly #known = new Map<string, Promise<readonly PartialFile[]>>();
+
+  constructor(dependencies: ResolvedDependencies, config: ShippingLaneConfig) {
+    this.#dependencies = dependencies;
+    this.#config = config;
+  }
+
+  /**
+   * The key includes the peer, because chunk digests would leak a partial file's content to other
+   * peers.
+   */
+  async computeKey({ cluster, name, nodeId }: PeerIdentity, path: string): Promise<string> {
+    const text = JSON.stringify([cluster, name, nodeId, baseName(path)]);
+    return toHex(
+      await computeDigest(this.#dependencies.hasher, new TextEncoder().encode(text)),
+    ).slice(0, 32);
+  }
+
+  /** Returns the partial file with the given key, or null. Never rejects. */
+  async find(directory: string, key: string): Promise<PartialFile | null> {
+    let kept = await this.#known.get(directory);
+    if (kept === undefined || kept.some((partial) => this.#isExpired(partial)))
+      kept = await this.#sweep(directory);
+    return kept.find((partial) => partial.key === key) ?? null;
+  }
+
+  /** Returns a path for a new file. Sweeps skip it until it is released, kept or removed. */
+  reserve(directory: string, key: string): string {
+    const path = this.#newPath(directory, key);
+    this.#inUse.add(baseName(path));
+    return path;
+  }
+
+  /** Releases a reserved path. */
+  release(path: string): void {
+    this.#inUse.delete(baseName(path));
+  }
+
+  /** Keeps a file for the sender's next attempt, subject to the limits. Never rejects. */
+  async keep(path: string, key: string): Promise<void> {
+    const { fileSystem, logger } = this.#dependencies;
+    // Rename it so that its age counts from the interruption, not from the start of the transfer.
+    await fileSystem.rename(path, this.#newPath(dirName(path), key)).catch((error: unknown) => {
+      logger.debug({ path, error }, "Failed to update the timestamp of a partial file");
+    });
+    this.release(path);
+    await this.#sweep(dirName(path));
+  }
+
+  /** Returns whether the file existed and was removed. Never rejects. */
+  async remove(path: string): Promise<boolean> {
+    this.release(path);
+    try {
+      await this.#dependencies.fileSystem.remove(path);
+      return true;
+    } catch (error) {
+      if (getSystemCode(error) === "ENOENT") return false;
+      this.#dependencies.logger.warn(
+        { path, error },
+        "Failed to remove a partial file; will retry",
+      );
+      this.#known.delete(dirName(path));
+      return false;
+    }
+  }
+
+  /**
+   * Removes all partial files that are not being written, and returns their number.
+   * @throws the file system's error if the directory cannot be read.
+   */
+  async clear(directory: string): Promise<number> {
+    let removed = 0;
+    for (const path of await this.#list(directory)) if (await this.remove(path)) removed += 1;
+    return removed;
+  }
+
+  /**
+   * Removes the files that exceed the limits and returns the rest. Sweeps of a directory run
+   * serially.
+   */
+  #sweep(directory: string): Promise<readonly PartialFile[]> {
+    const swept = (this.#known.get(directory) ?? Promise.resolve([]))
+      .then((before) => this.#sweepNow(directory, before))
+      .catch((error: unknown) => {
+        this.#known.delete(directory);
+        // If the directory is unusable, creating the new file reports the error.
+        this.#dependencies.logger.debug(
+          { directory, error },
+          "Failed to scan a directory for partial files",
+        );
+        return [];
+      });
+    if (this.#known.size >= maxDirectories) this.#known.clear();
+    this.#known.set(directory, swept);
+    return swept;
+  }
+
+  async #sweepNow(directory: string, before: readonly PartialFile[]): Promise<PartialFile[]> {
+    const paths = await this.#list(directory);
+    // If two files have the same key, the shorter is an interrupted copy of the longer.
+    const longest = new Map<string, PartialFile>();
+    for (const path of paths) {
+      const partial =
+        before.find((known) => known.path === path) ?? (await this.#stat(path).catch(() => null));
+      if (partial === null || this.#isExpired(partial)) continue;
+      if (partial.size > (longest.get(partial.key)?.size ?? 0)) longest.set(partial.key, partial);
+    }
+    const kept = selectNewestWithinLimits([...longest.values()], this.#config);
+    for (const path of paths)
+      if (!kept.some((partial) => partial.path === path)) await this.remove(path);
+    return kept;
+  }
+
+  async #list(directory: string): Promise<string[]> {
+    const names = await this.#dependencies.fileSystem.readDirectory(directory);
+    return names
+      .filter((name) => name.startsWith(temporaryPrefix) && !this.#inUse.has(name))
+      .map((name) => `${directory}/${name}`);
+  }
+
+  /** Returns null if the file name has an unknown format. */
+  async #stat(path: string): Promise<PartialFile | null> {
+    const [, key, time] = namePattern.exec(baseName(path).slice(temporaryPrefix.length)) ?? [];
+    if (key === undefined) return null;
+    const file = await this.#dependencies.fileSystem.open(path, { mode: "read" });
+    try {
+      return { path, key, interruptedAt: Number(time), size: await file.size() };
+    } finally {
+      await file.close();
+    }
+  }
+
+  #newPath(directory: string, key: string): string {
+    const { clock, random } = this.#dependencies;
+    return `${directory}/${temporaryPrefix}1-${key}-${Math.floor(clock.wallTime())}-${toHex(random.bytes(12))}`;
+  }
+
+  /** Future timestamps expire too, so that setting the clock back does not keep files for years. */
+  #isExpired({ interruptedAt }: PartialFile): boolean {
+    return (
+      Math.abs(this.#dependencies.clock.wallTime() - interruptedAt) > this.#config.maxPartialAgeMs
+    );
+  }
+}
+
+function selectNewestWithinLimits(
+  partials: PartialFile[],
+  { maxPartialFiles, maxPartialBytes }: ShippingLaneConfig,
+): PartialFile[] {
+  const kept: PartialFile[] = [];
+  let bytes = 0;
+  for (const partial of partials.sort((one, other) => other.interruptedAt - one.interruptedAt)) {
+    if (kept.length === maxPartialFiles || bytes + partial.size > maxPartialBytes) continue;
+    kept.push(partial);
+    bytes += partial.size;
+  }
+  return kept;
+}

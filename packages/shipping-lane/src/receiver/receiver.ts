@@ -1,0 +1,325 @@
+import { onAbort, toHex } from "@octopii/common";
+import type { PeerIdentity, Stream } from "@octopii/interfaces";
+import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
+import { createLocalError, withDetails } from "../error-details.js";
+import { LaneError } from "../errors.js";
+import { computeDigest } from "../hasher.js";
+import type { ShippingLaneConfig } from "../options.js";
+import { checkNumber } from "../options.js";
+import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
+import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
+import type { Offer } from "../protocol/frames.js";
+import { IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
+import { FrameStream } from "../stream/frame-stream.js";
+import { ProgressWatchdog } from "../stream/progress-watchdog.js";
+import type {
+  IncomingOffer,
+  OfferHandler,
+  OnProgress,
+  ReceiveOptions,
+  SaveOptions,
+  TransferResult,
+} from "../transfer.js";
+import type { Inbox } from "./inbox.js";
+import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
+
+/** Constructor options of {@link Receiver}. */
+export interface ReceiverOptions {
+  readonly dependencies: ResolvedDependencies;
+  readonly config: ShippingLaneConfig;
+  readonly peer: PeerIdentity;
+  readonly connection: LaneConnection;
+  readonly stream: Stream;
+  readonly inbox: Inbox;
+  readonly budget: MemoryBudget;
+  readonly isWindows: boolean;
+  /** Wraps a user callback so that its exceptions are logged. */
+  readonly guardCallback: (onProgress: OnProgress | undefined) => OnProgress;
+  /** Aborts when the lane closes. */
+  readonly closing: AbortSignal;
+}
+
+/** Runs one incoming transfer. */
+export class Receiver {
+  readonly #options: ReceiverOptions;
+  readonly #protocol: IncomingProtocol;
+  readonly #frames: FrameStream;
+  readonly #watchdog: ProgressWatchdog;
+  readonly #startedAt: number;
+  /** Controls {@link IncomingOffer.signal}. */
+  readonly #controller: AbortController = new AbortController();
+  #isPublishing = false;
+  #isDecided = false;
+  #transfer: Promise<unknown> | null = null;
+
+  constructor(options: ReceiverOptions) {
+    this.#options = options;
+    const { peer, stream, dependencies, config } = options;
+    this.#startedAt = dependencies.clock.now();
+    this.#protocol = new IncomingProtocol(peer.name);
+    this.#frames = new FrameStream(stream, maxOfferBytes, (close) =>
+      createStreamError(peer.name, close, "failed"),
+    );
+    this.#watchdog = new ProgressWatchdog(dependencies, config.noProgressTimeoutMs, () =>
+      this.#abort(this.#createTimeoutError()),
+    );
+    this.#frames.onProgress = () => this.#watchdog.recordProgress();
+    this.#frames.onClosed = (reason) => this.#abort(reason);
+  }
+
+  /**
+   * Resolves when the transfer and the handler have finished. Stops waiting for the handler once
+   * the lane closes. Never rejects.
+   */
+  async run(handler: OfferHandler): Promise<void> {
+    const { closing, dependencies, peer } = this.#options;
+    let unwatch = (): void => undefined;
+    const closed = new Promise<void>((resolve) => {
+      unwatch = onAbort(closing, () => {
+        this.#abort(closing.reason);
+        resolve();
+      });
+    });
+    try {
+      const offer = await this.#readOffer();
+      await Promise.race([this.#runHandler(offer, handler), closed]);
+      await this.#transfer;
+    } catch (error) {
+      this.#abort(error);
+      dependencies.logger.warn({ peer: peer.name, error }, "Incoming transfer failed");
+    } finally {
+      unwatch();
+      this.#watchdog.stop();
+    }
+  }
+
+  async #readOffer(): Promise<Offer> {
+    const frame = await this.#frames.next();
+    if (frame === null)
+      throw new LaneError(
+        "OCTOPII_LANE_PROTOCOL",
+        `${this.#options.peer.name} ended the stream before sending an offer.`,
+      );
+    const offer = this.#protocol.offer(frame, this.#options.isWindows);
+    this.#frames.maxFrameBytes = chunkHeaderBytes + Math.max(offer.chunkBytes, 64);
+    return offer;
+  }
+
+  async #runHandler(offer: Offer, handler: OfferHandler): Promise<void> {
+    const { dependencies, peer } = this.#options;
+    try {
+      await handler(this.#createIncomingOffer(offer));
+    } catch (error) {
+      dependencies.logger.warn(
+        { peer: peer.name, name: offer.name, error },
+        "Offer handler failed",
+      );
+    }
+    if (!this.#isDecided) this.#reject("the offer was not accepted");
+  }
+
+  #createIncomingOffer(offer: Offer): IncomingOffer {
+    const { config, inbox, budget, peer, connection } = this.#options;
+    const requester = {
+      connection,
+      signal: this.#controller.signal,
+      abort: (reason: unknown) => this.#abort(reason),
+    };
+    return {
+      id: toHex(offer.id),
+      name: offer.name,
+      size: offer.size,
+      metadata: offer.metadata,
+      peer,
+      signal: this.#controller.signal,
+      saveTo: (path, options: SaveOptions = {}) =>
+        this.#accept(async () => {
+          const open = () => inbox.open(path, options.replace === true, requester);
+          const { result } = await this.#receive(offer, options, config.maxFileBytes, open);
+          return { ...result, path };
+        }),
+      toMemory: (options: ReceiveOptions = {}) =>
+        this.#accept(async () => {
+          const open = async () => new MemoryTarget(offer.size, budget);
+          const { result, target } = await this.#receive(
+            offer,
+            options,
+            config.maxMemoryBytes,
+            open,
+          );
+          return { ...result, data: target.data };
+        }),
+      reject: (reason) => {
+        this.#assertUndecided();
+        this.#reject(reason);
+      },
+    };
+  }
+
+  #accept<Result>(receive: () => Promise<Result>): Promise<Result> {
+    this.#assertUndecided();
+    this.#isDecided = true;
+    const transfer = receive();
+    // Avoid an unhandled rejection if the handler does not await the transfer.
+    this.#transfer = transfer.catch(() => undefined);
+    return transfer;
+  }
+
+  #assertUndecided(): void {
+    if (this.#isDecided)
+      throw new Error(
+        "This offer was already accepted or rejected. Call saveTo(), toMemory() or reject() only once.",
+      );
+  }
+
+  #reject(reason: string): void {
+    this.#isDecided = true;
+    this.#abort(
+      createLocalError(
+        "OCTOPII_LANE_REJECTED",
+        `The transfer was rejected: ${reason}`,
+        reason.replace(/\.$/, ""),
+      ),
+    );
+  }
+
+  async #receive<Kind extends Target>(
+    offer: Offer,
+    options: ReceiveOptions,
+    defaultMaxBytes: number,
+    open: () => Promise<Kind>,
+  ): Promise<{ readonly result: TransferResult; readonly target: Kind }> {
+    const { signal, maxBytes = defaultMaxBytes, onProgress } = options;
+    const cancelled = (): void => this.#abort(signal?.reason);
+    const unwatch = onAbort(signal, cancelled);
+    let target: Kind | null = null;
+    try {
+      checkNumber("maxBytes", maxBytes, 0);
+      if (signal?.aborted === true) cancelled();
+      this.#controller.signal.throwIfAborted();
+      if (offer.size > maxBytes) throw createTooLargeError(offer, maxBytes);
+      target = await open();
+      const digest = await this.#receiveContent(
+        offer,
+        target,
+        this.#options.guardCallback(onProgress),
+      );
+      return { result: await this.#publish(offer, target, digest), target };
+    } catch (error) {
+      this.#abort(error, true);
+      await target?.abandon(error);
+      throw withDetails(error, this.#getDetails(offer));
+    } finally {
+      unwatch();
+      this.#watchdog.stop();
+    }
+  }
+
+  /** Receives all chunks and returns the digest of the content. */
+  async #receiveContent(offer: Offer, target: Target, onProgress: OnProgress): Promise<Uint8Array> {
+    const hash = this.#options.dependencies.hasher.begin();
+    await this.#frames.write([this.#protocol.accept(target.basis?.size ?? 0)]);
+    for (;;) {
+      await this.#sendHaves(target);
+      const frame = this.#protocol.handleFrame(await this.#nextFrame());
+      if (frame.type === "end") break;
+      const isCopy = frame.type === "copy";
+      const data = isCopy ? await readBasis(target, frame) : frame.data;
+      await Promise.all([hash.update(data), target.write(data, isCopy)]);
+      this.#controller.signal.throwIfAborted();
+      const transferredBytes = this.#protocol.received;
+      this.#frames.tryWrite(this.#protocol.ack(transferredBytes));
+      onProgress({ transferredBytes, totalBytes: offer.size });
+    }
+    if ((await this.#frames.next()) !== null)
+      throw new LaneError("OCTOPII_LANE_PROTOCOL", "Unexpected frame after the end frame.");
+    return hash.digest();
+  }
+
+  /**
+   * Sends the digests of basis chunks a little ahead of the sender, so that frames keep flowing in
+   * both directions however large the basis is.
+   */
+  async #sendHaves(target: Target): Promise<void> {
+    for (let span = this.#protocol.nextHave(); span !== null; span = this.#protocol.nextHave()) {
+      const data = await readBasis(target, span).catch(() => null);
+      // An all-zero digest matches no chunk, so the sender resends an unreadable one.
+      const digest =
+        data === null
+          ? new Uint8Array(digestBytes)
+          : await computeDigest(this.#options.dependencies.hasher, data);
+      this.#controller.signal.throwIfAborted();
+      await this.#frames.write([this.#protocol.have(digest)]);
+    }
+  }
+
+  async #publish(offer: Offer, target: Target, digest: Uint8Array): Promise<TransferResult> {
+    const { peer, dependencies } = this.#options;
+    const total = this.#protocol.verify(digest);
+    this.#controller.signal.throwIfAborted();
+    // Ignore aborts from here on, because they would leave the outcome unknown.
+    this.#isPublishing = true;
+    this.#watchdog.stop();
+    await target.publish();
+    this.#frames.finish(this.#protocol.done(total), 0);
+    const durationMs = dependencies.clock.now() - this.#startedAt;
+    return {
+      id: toHex(offer.id),
+      name: offer.name,
+      peer,
+      bytes: total.size,
+      resumedBytes: this.#protocol.resumed,
+      checksum: toHex(digest),
+      durationMs,
+    };
+  }
+
+  async #nextFrame(): Promise<Uint8Array> {
+    const frame = await this.#frames.next();
+    if (frame !== null) return frame;
+    throw new LaneError(
+      "OCTOPII_LANE_PROTOCOL",
+      `${this.#options.peer.name} ended the stream before the transfer completed.`,
+    );
+  }
+
+  /**
+   * Aborts the transfer and sends the reason to the sender. Only the first call has an effect.
+   * @param force - Whether to abort even if the content is being published.
+   */
+  #abort(reason: unknown, force = false): void {
+    if (this.#isPublishing && !force) return;
+    if (!this.#controller.signal.aborted) this.#controller.abort(reason);
+    this.#frames.fail(reason);
+    this.#frames.finish(this.#protocol.abort(reason), toFailureNumber(reason));
+  }
+
+  #createTimeoutError(): LaneError {
+    const { peer, config } = this.#options;
+    const message = `The transfer from ${peer.name} made no progress for ${config.noProgressTimeoutMs} ms (noProgressTimeoutMs).`;
+    return new LaneError("OCTOPII_LANE_TIMEOUT", message);
+  }
+
+  #getDetails(offer: Offer): Record<string, unknown> {
+    const { peer, dependencies } = this.#options;
+    const durationMs = dependencies.clock.now() - this.#startedAt;
+    return { peer: peer.name, name: offer.name, bytes: this.#protocol.received, durationMs };
+  }
+}
+
+function readBasis({ basis }: Target, { offset, length }: Span): Promise<Uint8Array> {
+  if (basis === null) throw new Error("Cannot copy a chunk without a basis file.");
+  return basis.read(offset, length);
+}
+
+function createTooLargeError({ name, size }: Offer, maxBytes: number): LaneError {
+  const message = `'${name}' is ${size} bytes, which exceeds the limit of ${maxBytes}. Raise maxBytes to accept it.`;
+  return createLocalError(
+    "OCTOPII_LANE_TOO_LARGE",
+    message,
+    `its size of ${size} bytes exceeds the limit of ${maxBytes}`,
+    {
+      details: { size, maxBytes },
+    },
+  );
+}

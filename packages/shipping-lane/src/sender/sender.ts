@@ -1,0 +1,204 @@
+import { toHex } from "@octopii/common";
+import type { PeerIdentity, Stream } from "@octopii/interfaces";
+import type { ResolvedDependencies } from "../dependencies.js";
+import { withDetails } from "../error-details.js";
+import { LaneError } from "../errors.js";
+import { computeDigest } from "../hasher.js";
+import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
+import { maxResponseBytes } from "../protocol/frame-format.js";
+import { OutgoingProtocol, type OutgoingTransfer } from "../protocol/outgoing-protocol.js";
+import { FrameStream } from "../stream/frame-stream.js";
+import { ProgressWatchdog } from "../stream/progress-watchdog.js";
+import type { OnProgress, TransferResult } from "../transfer.js";
+import type { Source } from "./source.js";
+
+/** Constructor options of {@link Sender}. */
+export interface SenderOptions {
+  readonly dependencies: ResolvedDependencies;
+  readonly peer: PeerIdentity;
+  readonly stream: Stream;
+  readonly source: Source;
+  readonly transfer: OutgoingTransfer;
+  readonly noProgressTimeoutMs: number;
+  readonly onProgress: OnProgress;
+}
+
+/** Runs one outgoing transfer. */
+export class Sender {
+  readonly #options: SenderOptions;
+  readonly #protocol: OutgoingProtocol;
+  readonly #frames: FrameStream;
+  readonly #startedAt: number;
+  #hasFailed = false;
+  #wake: () => void = () => undefined;
+  #reported = -1;
+
+  constructor(options: SenderOptions) {
+    this.#options = options;
+    const { peer, stream, transfer, dependencies } = options;
+    this.#startedAt = dependencies.clock.now();
+    this.#protocol = new OutgoingProtocol(peer.name, transfer.size);
+    this.#frames = new FrameStream(stream, maxResponseBytes, (close) =>
+      createStreamError(peer.name, close, this.#protocol.outcome),
+    );
+  }
+
+  /**
+   * Sends the content and resolves once the peer has published it. If `signal` aborts, notifies the
+   * peer and rejects with the signal's reason.
+   */
+  async run(signal: AbortSignal): Promise<TransferResult> {
+    const { dependencies, noProgressTimeoutMs, transfer, peer } = this.#options;
+    const aborted = (): void => this.#abort(this.#withOutcome(signal.reason));
+    signal.addEventListener("abort", aborted, { once: true });
+    const watchdog = new ProgressWatchdog(dependencies, noProgressTimeoutMs, () =>
+      this.#abort(this.#createTimeoutError()),
+    );
+    this.#frames.onProgress = () => watchdog.recordProgress();
+    try {
+      const digest = await this.#send();
+      this.#frames.release(null);
+      const durationMs = dependencies.clock.now() - this.#startedAt;
+      return {
+        id: toHex(transfer.id),
+        name: transfer.name,
+        peer,
+        bytes: transfer.size,
+        resumedBytes: this.#protocol.resumed,
+        checksum: toHex(digest),
+        durationMs,
+      };
+    } catch (error) {
+      this.#frames.release(toFailureNumber(error));
+      throw withDetails(error, this.#getDetails());
+    } finally {
+      watchdog.stop();
+      signal.removeEventListener("abort", aborted);
+    }
+  }
+
+  /** Returns the digest once the peer has confirmed it. */
+  async #send(): Promise<Uint8Array> {
+    const responses = this.#readResponses();
+    // Once the peer has aborted, wake a writer that is waiting for buffer space.
+    responses.catch((error: unknown) => {
+      this.#frames.fail(error);
+      this.#hasFailed = true;
+      this.#wake();
+    });
+    await this.#write([this.#protocol.offer(this.#options.transfer)], responses);
+    await this.#waitForReceiver(responses);
+    const digest = await this.#sendContent(responses);
+    await this.#write([this.#protocol.end(digest)], responses);
+    this.#frames.end();
+    await responses;
+    this.#report(this.#options.transfer.size);
+    return digest;
+  }
+
+  async #sendContent(responses: Promise<void>): Promise<Uint8Array> {
+    const { source, dependencies } = this.#options;
+    const { size } = source;
+    const hash = dependencies.hasher.begin();
+    let reading = this.#read(0);
+    for (let offset = 0; offset < size; ) {
+      const data = await reading;
+      offset += data.length;
+      // Read the next chunk while this one is hashed and sent.
+      reading = this.#read(offset);
+      await hash.update(data);
+      await this.#write(await this.#buildFrame(data, responses), responses);
+    }
+    await source.checkSize();
+    return hash.digest();
+  }
+
+  async #buildFrame(data: Uint8Array, responses: Promise<void>): Promise<Uint8Array[]> {
+    if (!this.#protocol.isNextKept) return this.#protocol.chunk(data);
+    const digest = await computeDigest(this.#options.dependencies.hasher, data);
+    await this.#waitForReceiver(responses);
+    return this.#protocol.chunkOrCopy(data, digest);
+  }
+
+  /**
+   * Waits until the next chunk can be sent. Avoids `Promise.race` with `responses`, because each
+   * race would retain memory until the transfer ends.
+   */
+  async #waitForReceiver(responses: Promise<void>): Promise<void> {
+    while (this.#protocol.mustWait && !this.#hasFailed) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    if (this.#hasFailed) await responses;
+  }
+
+  #read(offset: number): Promise<Uint8Array> {
+    const { source, transfer } = this.#options;
+    const length = Math.min(transfer.chunkBytes, source.size - offset);
+    if (length <= 0) return Promise.resolve(new Uint8Array(0));
+    const reading = source.read(offset, length);
+    // The transfer may fail before this promise is awaited.
+    reading.catch(() => undefined);
+    return reading;
+  }
+
+  async #write(parts: readonly Uint8Array[], responses: Promise<void>): Promise<void> {
+    // If the peer has stopped reading, its response carries the reason.
+    if (!(await this.#frames.write(parts))) await responses;
+  }
+
+  /** Resolves once the peer has sent `done`. */
+  async #readResponses(): Promise<void> {
+    for (;;) {
+      const frame = await this.#frames.next();
+      if (frame === null)
+        throw createStreamError(this.#options.peer.name, null, this.#protocol.outcome);
+      const response = this.#protocol.handleFrame(frame);
+      if (response.type === "done") return;
+      if (response.type === "ack") this.#report(response.bytes);
+      else this.#wake();
+    }
+  }
+
+  #report(transferredBytes: number): void {
+    if (transferredBytes === this.#reported) return;
+    this.#reported = transferredBytes;
+    this.#options.onProgress({ transferredBytes, totalBytes: this.#options.transfer.size });
+  }
+
+  #abort(reason: unknown): void {
+    this.#frames.fail(reason);
+    // Release the stream immediately, so that a hung disk read does not keep the peer waiting.
+    this.#frames.release(toFailureNumber(reason));
+  }
+
+  /**
+   * Sets this transfer's outcome on the lane's shared `CLOSED` error. A caller's abort reason
+   * passes through.
+   */
+  #withOutcome(reason: unknown): unknown {
+    if (!(reason instanceof LaneError)) return reason;
+    return new LaneError(reason.code, reason.message, {
+      outcome: this.#protocol.outcome,
+      cause: reason.cause,
+      details: reason.details,
+    });
+  }
+
+  #createTimeoutError(): LaneError {
+    const { peer, noProgressTimeoutMs, transfer } = this.#options;
+    const message = `The transfer of '${transfer.name}' to ${peer.name} made no progress for ${noProgressTimeoutMs} ms (noProgressTimeoutMs).`;
+    return new LaneError("OCTOPII_LANE_TIMEOUT", message, { outcome: this.#protocol.outcome });
+  }
+
+  #getDetails(): Record<string, unknown> {
+    const { peer, transfer, dependencies } = this.#options;
+    return {
+      peer: peer.name,
+      name: transfer.name,
+      bytes: this.#protocol.acked,
+      durationMs: dependencies.clock.now() - this.#startedAt,
+    };
+  }
+}

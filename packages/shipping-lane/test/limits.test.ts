@@ -1,0 +1,157 @@
+import type { Stream } from "@octopii/interfaces";
+import { describe, expect, it } from "vitest";
+import { shippingLaneDefaults } from "../src/index.js";
+import {
+  captureError,
+  content,
+  fingerprint,
+  LaneHarness,
+  Pair,
+  tampered,
+} from "./support/harness.js";
+
+const MiB = 1024 * 1024;
+
+describe("memory use", () => {
+  it("stops sending while the receiver does not accept or read", async () => {
+    const pair = await Pair.open(
+      { chunkBytes: 64 * 1024 },
+      { streamWindowBytes: 256 * 1024, sendBufferBytes: 128 * 1024 },
+    );
+    const connection = await pair.connect();
+    let proceed: () => void = () => undefined;
+    pair.receiver.onOffer = async (offer) => {
+      // No content is sent before the offer is accepted.
+      await new Promise<void>((resolve) => {
+        proceed = resolve;
+      });
+      await offer.toMemory();
+    };
+    let written = 0;
+    const open = connection.openStream.bind(connection);
+    connection.openStream = (protocol) => {
+      const stream = open(protocol);
+      const write = stream.write.bind(stream);
+      stream.write = (bytes) => {
+        written += bytes.length;
+        return write(bytes);
+      };
+      return stream;
+    };
+    const sending = pair.sender.sendBytes(connection, content(4 * MiB), { name: "x" });
+    await pair.idle();
+    expect(written).toBeLessThan(200);
+    proceed();
+    await pair.settle(sending);
+    expect(written).toBeGreaterThan(4 * MiB);
+
+    // Now the receiver accepts the offer and then stops reading.
+    written = 0;
+    const [server] = pair.accepted;
+    if (server === undefined) throw new Error("Nothing was accepted.");
+    server.onStream = (stream: Stream) => {
+      stream.read();
+      const accept = new Uint8Array(13);
+      accept.set([9, 0, 0, 0, 2]);
+      stream.write(accept);
+    };
+    const stuck = captureError(pair.sender.sendBytes(connection, content(8 * MiB), { name: "x" }));
+    await pair.idle();
+    await pair.idle();
+    expect(written).toBeLessThan(MiB);
+    pair.time.advance(shippingLaneDefaults.noProgressTimeoutMs);
+    expect(await pair.settle(stuck)).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
+  });
+});
+
+describe("a slow disk on the receiver", () => {
+  it("applies back-pressure to the sender", async () => {
+    const harness = await LaneHarness.open(1, { chunkBytes: 64 * 1024 });
+    let isStalled = false;
+    harness.receiver.onOffer = async (offer) => {
+      const onProgress = (): void => {
+        if (isStalled) return;
+        isStalled = true;
+        harness.disk.stall(20_000);
+      };
+      await offer.saveTo("/in/x", { onProgress });
+    };
+    let written = 0;
+    const connection = tampered(await harness.connect(), (data) => {
+      written += data.length;
+      return data;
+    });
+    const bytes = content(8 * MiB);
+    await harness.put("/out/x", bytes);
+    let chunksRead = 0;
+    harness.a.disk.faults.hook = (operation) => {
+      if (operation === "read") chunksRead += 1;
+      return null;
+    };
+    const sending = harness.sender.sendFile(connection, "/out/x");
+    await harness.world.runFor(10_000);
+    expect(isStalled).toBe(true);
+    expect(Math.abs(chunksRead - written / (64 * 1024))).toBeLessThan(3);
+    expect(written).toBeLessThan(MiB);
+    await harness.wait(sending);
+    expect(fingerprint(harness.cached("/in/x"))).toBe(fingerprint(bytes));
+  });
+});
+
+describe("limits", () => {
+  it("queues transfers above the send limit and rejects them when the queue is full", async () => {
+    const pair = await Pair.open({ maxSendingPerConnection: 2, maxWaitingPerConnection: 3 });
+    const connection = await pair.connect();
+    let running = 0;
+    let most = 0;
+    const order: string[] = [];
+    pair.receiver.onOffer = async (offer) => {
+      running += 1;
+      most = Math.max(most, running);
+      order.push(offer.name);
+      await offer.toMemory();
+      running -= 1;
+    };
+    const sending = Array.from({ length: 6 }, (_, i) =>
+      captureError(pair.sender.sendBytes(connection, content(100_000), { name: `${i}` })),
+    );
+    const errors = await pair.settle(Promise.all(sending));
+    expect(errors.filter((error) => error !== null)).toEqual([
+      expect.objectContaining({ code: "OCTOPII_LANE_BUSY", outcome: "failed" }),
+    ]);
+    expect(errors.at(5)).not.toBeNull();
+    expect(order).toEqual(["0", "1", "2", "3", "4"]);
+    expect(most).toBeLessThanOrEqual(2);
+    // The limit applies per connection.
+    const other = await pair.connect("other");
+    expect(
+      await captureError(pair.settle(pair.sender.sendBytes(other, content(10), { name: "o" }))),
+    ).toBeNull();
+  });
+
+  it("limits incoming transfers per peer and in total", async () => {
+    const pair = await Pair.open({ maxReceivingPerPeer: 2, maxReceiving: 3 });
+    const [first, second] = [await pair.connect("first"), await pair.connect("second")];
+    const resolvers: (() => void)[] = [];
+    pair.receiver.onOffer = async (offer) => {
+      await new Promise<void>((resolve) => resolvers.push(resolve));
+      await offer.toMemory();
+    };
+    const send = (connection: typeof first, name: string) =>
+      captureError(pair.sender.sendBytes(connection, content(10), { name }));
+    const a = [send(first, "1"), send(first, "2"), send(first, "3")];
+    await pair.idle();
+    const b = [send(second, "4"), send(second, "5")];
+    await pair.idle();
+    expect(resolvers).toHaveLength(3);
+    expect(pair.receiver.stats()).toMatchObject({ receiving: 3, rejectedStreams: 2 });
+    for (const resolve of resolvers) resolve();
+    const errors = await pair.settle(Promise.all([...a, ...b]));
+    const busy = expect.objectContaining({ code: "OCTOPII_LANE_BUSY" });
+    expect(errors).toEqual([null, null, busy, null, busy]);
+    pair.receiver.onOffer = async (offer) => {
+      await offer.toMemory();
+    };
+    expect(await pair.settle(send(first, "6"))).toBeNull();
+  });
+});
