@@ -22,7 +22,7 @@ receiver.onOffer = async (offer) => {
   if (offer.metadata.kind === "note") {
     const { data } = await offer.toMemory({ maxBytes: 1_000 });
     console.log(`warehouse: note from ${offer.peer.name}: ${new TextDecoder().decode(data)}`);
-  } else if (offer.name.endsWith(".exe")) offer.refuse("no programs, please.");
+  } else if (offer.name.endsWith(".exe")) offer.reject("no programs, please.");
   else await offer.saveTo(`inbox/${offer.name}`, { maxBytes: 100_000_000, replace: true });
 };
 const listener = await transport.listen({

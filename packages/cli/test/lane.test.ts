@@ -164,7 +164,7 @@ describe("octopii send and octopii receive", () => {
     const exists = await send(path("small.txt"), "--to", receiver.address);
     expect(exists).toMatchObject({ code: 1, stdout: "" });
     expect(exists.stderr).toBe(
-      `octopii: ${path("small.txt")}: node-9 did not take the transfer: a file of that name is there already.\n`,
+      `octopii: ${path("small.txt")}: node-9 rejected the transfer: a file with that name already exists.\n`,
     );
     const { stdout } = await send(path("small.txt"), "--to", receiver.address, "--json");
     expect(JSON.parse(stdout)).toEqual({
@@ -176,7 +176,7 @@ describe("octopii send and octopii receive", () => {
     expect(tooLarge.stderr).toContain(path("large.bin"));
     expect(tooLarge).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining("it has 3000000 bytes, and at most 1000 are received."),
+      stderr: expect.stringContaining("its size of 3000000 bytes exceeds the limit of 1000."),
     });
     expect((await send(path("small.txt"), "--to", receiver.address, "--name", "b")).code).toBe(0);
     expect(await receiver.ended).toBe(0);
@@ -202,7 +202,7 @@ describe("octopii send and octopii receive", () => {
     );
     expect(again).toMatchObject({ code: 1, stdout: `${sha256(small)}  small.txt\n` });
     expect(again.stderr).toContain(
-      `octopii: ${path("large.bin")}: node-9 did not take the transfer: a file of that name is there`,
+      `octopii: ${path("large.bin")}: node-9 rejected the transfer: a file with that name already exists`,
     );
     expect(await receiver.ended).toBe(0);
   });

@@ -76,7 +76,7 @@ describe("octopii send", () => {
     expect({ code, stderr }).toEqual({
       code: 1,
       stderr:
-        "octopii: node-1 did not take the transfer: this node has no inbox; start it with --inbox DIR.\n",
+        "octopii: node-1 rejected the transfer: this node has no inbox; start it with --inbox DIR.\n",
     });
     run.child.kill("SIGTERM");
     expect((await run.ended).code).toBe(0);
