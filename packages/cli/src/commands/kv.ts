@@ -33,7 +33,7 @@ export function addKvCommand(program: Command, { io }: CommandContext): void {
     .addHelpText("after", help);
   kv.command("put <key> [value]")
     .description("Store a value durably on a majority of the nodes")
-    .option("--file <file>", "read the value from a file, or from stdin if the file is -")
+    .option("--file <file>", 'read the value from a file ("-" for stdin)')
     .action((key: string, text: string | undefined, { file }: { file?: string }) => {
       if ((text === undefined) === (file === undefined))
         throw usageError("kv put requires either a value or --file, but not both");

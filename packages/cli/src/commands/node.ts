@@ -65,7 +65,7 @@ async function runNode(
   );
   const onOffer: OfferHandler =
     inbox === undefined
-      ? (offer) => offer.refuse("this node has no inbox; start it with --inbox DIR.")
+      ? (offer) => offer.reject("this node has no inbox; start it with --inbox DIR.")
       : await openInbox(inbox, { replace: false, maxBytes: null }, (update) =>
           logInboxEvent(logger, update),
         );

@@ -172,7 +172,7 @@ describe("octopii node rejects", () => {
     flipByte(second, 4_000);
     await expectRejection(
       node.configure("flipped", { directory: "flipped" }),
-      /0000000000000002\.wal is corrupt at offset \d+: .*restore/,
+      /0000000000000002\.wal is corrupt at offset \d+: .*Restore/,
     );
   });
 
@@ -193,7 +193,7 @@ describe("octopii node rejects", () => {
     rmSync(second);
     await expectRejection(
       node.configure("missing", { directory: "missing" }),
-      /0000000000000002\.wal is missing: .* follows it\. .*restore/,
+      /0000000000000002\.wal is missing: .* follows it\. .*Restore/,
     );
   });
 

@@ -144,7 +144,7 @@ describe("a client of another cluster", () => {
     expect(await spawnOctopii("kv", "get", "a", "--config", config)).toMatchObject({
       code: 2,
       stderr: expect.stringMatching(
-        new RegExp(`refused by this client: .*; ${addresses[1]} cannot be reached; `),
+        new RegExp(`This client rejected the identity of .*; ${addresses[1]} cannot be reached; `),
       ),
     });
   });
