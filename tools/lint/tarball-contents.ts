@@ -40,7 +40,6 @@ export function extractTarball(file: string, directory: string): Map<string, Buf
 export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[] {
   const text = (path: string) => Buffer.from(files.get(path) ?? []).toString("utf8");
   const manifest = JSON.parse(text("package.json")) as Manifest;
-  const scripts = [...files.keys()].filter((path) => /^dist\/.+\.js$/.test(path));
   const reachable = findReachableDeclarations(manifest, text);
   // No user's compiler loads an unreachable declaration, so it may refer to a bundled package.
   const isExempt = (path: string, specifier: string) =>
@@ -53,11 +52,13 @@ export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[
       .filter((path) => !shipped.test(path))
       .map((path) => `${path} must not be published`),
     ...checkProtocols(manifest),
-    ...[...scripts, ...findPublicDeclarations(manifest, text)].flatMap((path) =>
-      listImports(text(path))
-        .filter((specifier) => !isExempt(path, specifier))
-        .flatMap((specifier) => checkImport(path, specifier, files, manifest) ?? []),
-    ),
+    ...[...files.keys()]
+      .filter((path) => /^dist\/.+\.(js|d\.ts)$/.test(path))
+      .flatMap((path) =>
+        listImports(text(path))
+          .filter((specifier) => !isExempt(path, specifier))
+          .flatMap((specifier) => checkImport(path, specifier, files, manifest) ?? []),
+      ),
   ];
 }
 
@@ -74,19 +75,6 @@ function findReachableDeclarations(
     }
   }
   return reachable;
-}
-
-/**
- * Returns the declaration files that the entries import, transitively. Users cannot load the
- * others, so those may refer to private packages.
- */
-function findPublicDeclarations(manifest: Manifest, text: (path: string) => string): Set<string> {
-  const found = new Set(listEntryFiles(manifest).filter((path) => path.endsWith(".d.ts")));
-  for (const path of found)
-    for (const specifier of listImports(text(path)))
-      if (specifier.startsWith("."))
-        found.add(posix.join(posix.dirname(path), specifier.replace(/\.js$/, ".d.ts")));
-  return found;
 }
 
 function listEntryFiles(manifest: Manifest): string[] {

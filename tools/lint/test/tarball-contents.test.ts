@@ -58,12 +58,6 @@ describe("inspectContents", () => {
     ).toEqual(["dist/types.d.ts imports @octopii/common, which package.json does not depend on"]);
   });
 
-  it("allows a private package in a declaration that no entry imports", () => {
-    expect(problems({ "dist/internal.d.ts": `export type { A } from "@octopii/common";` })).toEqual(
-      [],
-    );
-  });
-
   it.each<[Record<string, string | null>, string]>([
     [{ LICENSE: null }, "LICENSE is missing"],
     [{ "README.md": null }, "README.md is missing"],
