@@ -44,7 +44,7 @@ describe("the table of simulation runs", () => {
 
   it("lists and explains every failed seed in docs/EVIDENCE.md", () => {
     const evidence = readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8");
-    const explained = /^### The seeds that failed$(.*?)^## /ms
+    const explained = /^### Failed seeds$(.*?)^## /ms
       .exec(evidence)?.[1]
       ?.match(/\d+/g)
       ?.map(Number);
