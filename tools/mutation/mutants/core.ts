@@ -7,9 +7,9 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/storage/log/walrus-log-storage.ts",
     patches: [
       {
-        find: "    if (hardState !== null) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));\n    await this.#wal.appendBatch(operations);\n  }\n\n  async read(",
+        find: "if (hardState !== null) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState))); await this.#wal.appendBatch(operations); }\n async read(",
         replace:
-          "    if (hardState !== null && first === undefined) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));\n    await this.#wal.appendBatch(operations);\n  }\n\n  async read(",
+          "if (hardState !== null && first === undefined) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState))); await this.#wal.appendBatch(operations); }\n async read(",
       },
     ],
     profile: "swarm",
@@ -30,9 +30,9 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/storage/log/walrus-log-storage.ts",
     patches: [
       {
-        find: "await this.#wal.appendBatch([...base, compacted, ...this.#forgetOldHardStates(group)]);",
+        find: "await this.#wal.appendBatch([...base, compacted, ...this.#truncateOldHardStates(group)]);",
         replace:
-          "void base; await this.#wal.appendBatch([compacted, ...this.#forgetOldHardStates(group)]);",
+          "void base; await this.#wal.appendBatch([compacted, ...this.#truncateOldHardStates(group)]);",
       },
     ],
     profile: "swarm",
@@ -65,8 +65,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/storage/snapshots/snapshot-writer.ts",
     patches: [
       {
-        find: "      await this.#file.sync();\n      await this.#file.close();",
-        replace: "      await this.#file.close();",
+        find: "await this.#file.sync(); await this.#file.close();",
+        replace: "await this.#file.close();",
       },
     ],
     profile: "swarm",
@@ -74,13 +74,13 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: "never release a peer's snapshot slot",
     file: "packages/core/src/network/raft/snapshot-streams.ts",
-    patches: [{ find: "      this.#forget(nodeId);\n", replace: "" }],
+    patches: [{ find: "this.#forget(nodeId);", replace: "" }],
     profile: "swarm",
   },
   {
     name: "restore a snapshot over the old state",
     file: "packages/core/src/machines/key-value/key-value-store.ts",
-    patches: [{ find: "      values.clear();\n", replace: "" }],
+    patches: [{ find: "values.clear();", replace: "" }],
     profile: "swarm",
   },
   {
@@ -94,7 +94,7 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/replication/replicated-state-machine.ts",
     patches: [
       {
-        find: "await book.restore(reader);",
+        find: "await addressBook.restore(reader);",
         replace: "await new AddressBook([]).restore(reader);",
       },
     ],
@@ -105,8 +105,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/protocol/error-mapping.ts",
     patches: [
       {
-        find: '(harmless || error.outcome === "failed")',
-        replace: "(harmless || error.outcome !== undefined)",
+        find: '(idempotent || error.outcome === "failed")',
+        replace: "(idempotent || error.outcome !== undefined)",
       },
     ],
     profile: "swarm",
@@ -136,7 +136,9 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: "do not record the log id in the data directory",
     file: "packages/core/src/replication/raft-group.ts",
-    patches: [{ find: "return recordLog();", replace: "return Promise.resolve(void recordLog);" }],
+    patches: [
+      { find: "return host.recordLog();", replace: "return Promise.resolve(void host.recordLog);" },
+    ],
     profile: "disks",
   },
   {
@@ -153,7 +155,7 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: "never redial a peer",
     file: "packages/core/src/network/peers/backoff.ts",
-    patches: [{ find: "      this.#timer = null;\n    });", replace: "    });" }],
+    patches: [{ find: "this.#timer = null; });", replace: "});" }],
     profile: "swarm",
   },
   {
@@ -161,7 +163,7 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/replication/session-table.ts",
     patches: [
       {
-        find: "if (known !== undefined) return copyOf(known);",
+        find: "if (known !== undefined) return copyResult(known);",
         replace: "if (known !== undefined) return apply();",
       },
     ],
@@ -170,7 +172,7 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: "lose session results in a snapshot",
     file: "packages/core/src/replication/session-table.ts",
-    patches: [{ find: "      session.results.set(getU64(result, 0), kept);\n", replace: "" }],
+    patches: [{ find: "session.results.set(getU64(result, 0), kept);", replace: "" }],
     profile: "swarm",
   },
   {
@@ -178,8 +180,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/replication/session-table.ts",
     patches: [
       {
-        find: "    this.#sessions.set(session.id, session);\n    for (let i",
-        replace: "    for (let i",
+        find: "this.#sessions.set(session.id, session); for (let i",
+        replace: "for (let i",
       },
     ],
     profile: "swarm",
@@ -197,7 +199,7 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/client/client.ts",
     patches: [
       {
-        find: "    if (this.#preferred === position) this.#preferred = (position + 1) % this.#options.addresses.length;\n",
+        find: "if (this.#preferred === position) this.#preferred = (position + 1) % this.#options.addresses.length;",
         replace: "",
       },
     ],
@@ -210,7 +212,7 @@ export const coreMutants: readonly Mutant[] = [
       {
         find: "const response = await reached.value.call(method, request, attempts.options);",
         replace:
-          'throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Not today.", { outcome: "failed" });',
+          'throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Mutant.", { outcome: "failed" }); const response = await reached.value.call(method, request, attempts.options);',
       },
     ],
     profile: "no-faults",

@@ -50,7 +50,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/election.ts",
     patches: [
       {
-        find: 'raft.promise({ type: "RequestVoteResponse", group, from, to: message.from',
+        find: 'raft.sendAfterAppend({ type: "RequestVoteResponse", group, from, to: message.from',
         replace: 'raft.send({ type: "RequestVoteResponse", group, from, to: message.from',
       },
     ],
@@ -61,7 +61,10 @@ export const raftElectionsMutants: readonly Mutant[] = [
     name: "request votes before the self-vote is durable",
     file: "packages/raft/src/core/election.ts",
     patches: [
-      { find: 'raft.promise({ type: "RequestVote",', replace: 'raft.send({ type: "RequestVote",' },
+      {
+        find: 'raft.sendAfterAppend({ type: "RequestVote",',
+        replace: 'raft.send({ type: "RequestVote",',
+      },
     ],
     tests: ["core/election", "property/log"],
     profile: "swarm",
@@ -83,7 +86,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/raft-state.ts",
     patches: [
       {
-        find: "this.pendingChangeIndex = 0;\n    this.votes.clear();",
+        find: "this.pendingChangeIndex = 0; this.votes.clear();",
         replace: "this.pendingChangeIndex = 0;",
       },
     ],
@@ -95,7 +98,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/raft-state.ts",
     patches: [
       {
-        find: "this.currentTerm = term;\n      this.votedFor = 0;",
+        find: "this.currentTerm = term; this.votedFor = 0;",
         replace: "this.currentTerm = term;",
       },
     ],
@@ -111,10 +114,10 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "process messages from an earlier term",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [
       {
-        find: "if (message.term < raft.currentTerm) return this.#answerFromThePast(message);",
+        find: "if (message.term < raft.currentTerm) return this.#handleStaleMessage(message);",
         replace: "",
       },
     ],
@@ -122,7 +125,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "follow a second leader in the same term",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [
       {
         find: 'if (raft.role === "leader" || (raft.leaderId !== 0 && raft.leaderId !== message.from)) {',
@@ -133,7 +136,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "raise the term on a pre-vote",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [
       {
         find: 'if (message.type === "PreVote" || (message.type === "PreVoteResponse" && message.granted)) return true;',
@@ -144,11 +147,11 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "stay leader without a quorum",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/tick.ts",
     patches: [
       {
-        find: "if (raft.config.checkQuorum && !isHeard) {",
-        replace: "if (raft.config.checkQuorum && !isHeard && raft.currentTerm < 0) {",
+        find: "if (raft.config.checkQuorum && !hasQuorum) {",
+        replace: "if (raft.config.checkQuorum && !hasQuorum && raft.currentTerm < 0) {",
       },
     ],
     tests: ["core/election", "property/log"],
@@ -166,11 +169,11 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "skip activity tracking when checkQuorum is off",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/tick.ts",
     patches: [
       {
-        find: "const isHeard = this.#hasActiveQuorum();",
-        replace: "const isHeard = !raft.config.checkQuorum || this.#hasActiveQuorum();",
+        find: "const hasQuorum = hasActiveQuorum(raft);",
+        replace: "const hasQuorum = !raft.config.checkQuorum || hasActiveQuorum(raft);",
       },
     ],
     tests: ["core"],
@@ -184,7 +187,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
   {
     name: "ignore the leader lease when voting",
     file: "packages/raft/src/core/election.ts",
-    patches: [{ find: "return shieldTicks(raft) > 0;", replace: "return false;" }],
+    patches: [{ find: "return leaseTicksRemaining(raft) > 0;", replace: "return false;" }],
     tests: ["core/election", "property/reads"],
     profile: "leases",
   },
@@ -192,7 +195,10 @@ export const raftElectionsMutants: readonly Mutant[] = [
     name: "forget the leader lease after a restart",
     file: "packages/raft/src/core/election.ts",
     patches: [
-      { find: "return Math.max(raft.olderShieldTicks, shielded);", replace: "return shielded;" },
+      {
+        find: "return Math.max(raft.carriedLeaseTicks, currentLeaseTicks);",
+        replace: "return currentLeaseTicks;",
+      },
     ],
     tests: ["property/reads"],
   },
@@ -204,7 +210,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "accept TimeoutNow from a non-leader",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [
       {
         find: 'raft.role === "follower" && message.from === raft.leaderId',
@@ -215,8 +221,8 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "never abort a leadership transfer",
-    file: "packages/raft/src/core/raft-core.ts",
-    patches: [{ find: "      abortTransfer(raft);\n", replace: "" }],
+    file: "packages/raft/src/core/tick.ts",
+    patches: [{ find: "abortTransfer(raft);", replace: "" }],
     tests: ["core/election", "property/log"],
   },
   {
@@ -232,14 +238,14 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "accept an unbounded term increase",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [{ find: "term - this.#raft.currentTerm > maxTermJump", replace: "term < 0" }],
-    tests: ["node/outsiders"],
+    tests: ["node/non-members"],
   },
   {
     name: "ignore the commit index in vote messages",
     file: "packages/raft/src/core/election.ts",
-    patches: [{ find: "  raft.commitTo(commitIndex);\n", replace: "" }],
+    patches: [{ find: "raft.commitTo(commitIndex);", replace: "" }],
     tests: ["property/known-commit"],
   },
   {
@@ -256,25 +262,25 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "let a non-member raise the term as far as a member can",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [
       {
         find: "term - this.#membersTerm <= maxNonMemberTermJump",
         replace: "term - this.#raft.currentTerm <= maxTermJump",
       },
     ],
-    tests: ["node/outsiders"],
+    tests: ["node/non-members"],
   },
   {
     name: "stay leader with a stalled disk",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/tick.ts",
     patches: [
       {
         find: "stalledPart(raft) !== null && !raft.isOnlyVoter",
         replace: "stalledPart(raft) !== null && raft.isOnlyVoter",
       },
     ],
-    tests: ["node/hangs"],
+    tests: ["node/stalls"],
   },
   {
     name: "restart an election before slow disks can respond",
@@ -289,17 +295,20 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "redirect callers to a leader that timed out",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/tick.ts",
     patches: [
       { find: 'if (raft.role === "follower" && raft.leaderId !== 0) {', replace: "if (false) {" },
     ],
-    tests: ["node/hangs"],
+    tests: ["node/stalls"],
   },
   {
     name: "accept a configuration change with an unknown format version",
     file: "packages/raft/src/core/follower.ts",
     patches: [
-      { find: '!decoded.accepted && decoded.refusal.code === "unknownVersion"', replace: "false" },
+      {
+        find: '!decoded.accepted && decoded.rejection.code === "unknownVersion"',
+        replace: "false",
+      },
     ],
     tests: ["core/membership-changes"],
   },
@@ -308,11 +317,14 @@ export const raftElectionsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/election.ts",
     patches: [
       {
-        find: 'raft.promise({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });',
+        find: 'raft.sendAfterAppend({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });',
         replace:
-          'raft.votes.set(raft.id, true);\n          raft.promise({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });',
+          'raft.votes.set(raft.id, true); raft.sendAfterAppend({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });',
       },
-      { find: 'raft.promise({ type: "RequestVote",', replace: 'raft.send({ type: "RequestVote",' },
+      {
+        find: 'raft.sendAfterAppend({ type: "RequestVote",',
+        replace: 'raft.send({ type: "RequestVote",',
+      },
     ],
     profile: "swarm",
   },

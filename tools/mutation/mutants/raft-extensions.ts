@@ -13,8 +13,8 @@ export const raftExtensionsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/quiescence.ts",
     patches: [
       {
-        find: "progress.isPresumed = progress.id !== raft.id",
-        replace: "progress.isPresumed = false",
+        find: "progress.isActivityStale = progress.id !== raft.id",
+        replace: "progress.isActivityStale = false",
       },
     ],
     tests: ["node/quiescence"],
@@ -22,7 +22,7 @@ export const raftExtensionsMutants: readonly Mutant[] = [
   {
     name: "resume a snapshot transfer after a mismatched prefix",
     file: "packages/raft/src/node/snapshots/prefix.ts",
-    patches: [{ find: " && this.#hash.copy().digest().equals(sha256)", replace: "" }],
+    patches: [{ find: "&& this.#hash.copy().digest().equals(sha256)", replace: "" }],
     tests: ["node/resumed-snapshots"],
   },
   {

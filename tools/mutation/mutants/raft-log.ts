@@ -16,7 +16,7 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/follower.ts",
     patches: [
       {
-        find: 'raft.promise({ type: "AppendEntriesResponse", group, from, to, term, rejected: false',
+        find: 'raft.sendAfterAppend({ type: "AppendEntriesResponse", group, from, to, term, rejected: false',
         replace:
           'raft.send({ type: "AppendEntriesResponse", group, from, to, term, rejected: false',
       },
@@ -29,9 +29,9 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/replication.ts",
     patches: [
       {
-        find: "own?.matchedTo(durableIndex) === true && advanceCommit(raft, durableIndex)",
+        find: "own?.updateMatchIndex(durableIndex) === true && advanceCommit(raft, durableIndex)",
         replace:
-          "own?.matchedTo(raft.log.lastIndex) === true && advanceCommit(raft, raft.log.lastIndex)",
+          "own?.updateMatchIndex(raft.log.lastIndex) === true && advanceCommit(raft, raft.log.lastIndex)",
       },
     ],
     tests: ["core/replication", "property/log"],
@@ -103,8 +103,8 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/follower.ts",
     patches: [
       {
-        find: "  acknowledge(raft, message.from, lastNewIndex);",
-        replace: "  acknowledge(raft, message.from, log.lastIndex);",
+        find: "acknowledge(raft, message.from, lastNewIndex);",
+        replace: "acknowledge(raft, message.from, log.lastIndex);",
       },
     ],
     tests: ["core/paper-replication"],
@@ -179,8 +179,8 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/output.ts",
     patches: [
       {
-        find: "const lazy = entries.length === 0 && snapshot === null && !promised",
-        replace: "const lazy = entries.length === 0 && !promised",
+        find: "const lazy = entries.length === 0 && snapshot === null && !mustSync",
+        replace: "const lazy = entries.length === 0 && !mustSync",
       },
     ],
     tests: ["core", "property/snapshots"],
@@ -232,19 +232,19 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/progress.ts",
     patches: [
       {
-        find: "this.awaitingReadFrom !== 0 && tick < this.#readLostInTick",
+        find: "this.awaitingReadFrom !== 0 && tick < this.#readDeadlineTick",
         replace: "this.awaitingReadFrom !== 0",
       },
     ],
-    tests: ["node/hanging-reads"],
+    tests: ["node/log-read-stalls"],
   },
   {
     name: "count a member with a stalled disk as active",
     file: "packages/raft/src/core/progress.ts",
     patches: [
       {
-        find: "(this.#heard || this.#heardBefore) && !this.#hangs",
-        replace: "this.#heard || this.#heardBefore",
+        find: "(this.#hadContact || this.#hadContactBefore) && !this.#isStalled",
+        replace: "this.#hadContact || this.#hadContactBefore",
       },
     ],
     tests: ["node/membership"],
@@ -252,7 +252,7 @@ export const raftLogMutants: readonly Mutant[] = [
   {
     name: "never resend a lost probe",
     file: "packages/raft/src/core/replication.ts",
-    patches: [{ find: "  progress.flowPaused = false;\n", replace: "" }],
+    patches: [{ find: "progress.flowPaused = false;", replace: "" }],
     tests: ["core", "property/log"],
   },
   {
@@ -293,7 +293,7 @@ export const raftLogMutants: readonly Mutant[] = [
   },
   {
     name: "accept a message for another group",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [
       {
         find: "if (message.group !== raft.group || message.to !== raft.id)",
@@ -304,11 +304,12 @@ export const raftLogMutants: readonly Mutant[] = [
   },
   {
     name: "accept responses from non-members",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [
       {
-        find: 'isResponse(message) && message.from !== raft.id && !this.knows(message.from)) return raft.drop(message, "unknownSender");',
-        replace: "isResponse(message) && message.from !== raft.id && !this.knows(message.from)) {}",
+        find: 'isResponse(message) && message.from !== raft.id && !this.isKnownMember(message.from)) return raft.drop(message, "unknownSender");',
+        replace:
+          "isResponse(message) && message.from !== raft.id && !this.isKnownMember(message.from)) {}",
       },
     ],
     tests: ["fuzz", "core"],
@@ -327,7 +328,7 @@ export const raftLogMutants: readonly Mutant[] = [
   {
     name: "remove a member before sending the pending commit index",
     file: "packages/raft/src/core/raft-core.ts",
-    patches: [{ find: "      sendAllDue(raft);\n", replace: "" }],
+    patches: [{ find: "sendAllDue(raft);", replace: "" }],
     tests: ["core/commit"],
   },
   {
@@ -341,7 +342,7 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/output.ts",
     patches: [
       {
-        find: "const awaited = releases.length > 0 || snapshot !== null || goesOnByOwnDisk(raft);",
+        find: "const awaited = releases.length > 0 || snapshot !== null || raft.isOnlyVoter;",
         replace: "const awaited = false;",
       },
     ],

@@ -14,7 +14,7 @@ export const raftMembershipMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/follower.ts",
     patches: [
       {
-        find: "raft.changesAhead = raft.changesAhead.filter((ahead) => ahead < index);",
+        find: "raft.unappliedChangeIndexes = raft.unappliedChangeIndexes.filter((ahead) => ahead < index);",
         replace: "",
       },
     ],
@@ -37,9 +37,9 @@ export const raftMembershipMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/raft-state.ts",
     patches: [
       {
-        find: "quorumMatchIndex(): Index {\n    return jointCommittedIndex(this.configuration.voters,",
+        find: "quorumMatchIndex(): Index { return jointCommittedIndex(this.configuration.voters,",
         replace:
-          "quorumMatchIndex(): Index {\n    return jointCommittedIndex([...this.configuration.voters, ...this.configuration.learners],",
+          "quorumMatchIndex(): Index { return jointCommittedIndex([...this.configuration.voters, ...this.configuration.learners],",
       },
     ],
     tests: ["core", "property/membership"],
@@ -62,9 +62,9 @@ export const raftMembershipMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/raft-core.ts",
     patches: [
       {
-        find: "    sendDue(raft);\n    confirmReadsOfStep(raft);",
+        find: "sendDue(raft); confirmReadsOfStep(raft);",
         replace:
-          '    applyConfigurations(raft, raft.log.handedOverIndex < raft.log.lastIndex\n      ? raft.log.cached(raft.log.handedOverIndex + 1, raft.log.lastIndex, 1e9).filter(({ kind }) => kind === "configuration") : []);\n    sendDue(raft);\n    confirmReadsOfStep(raft);',
+          'applyConfigurations(raft, raft.log.submittedIndex < raft.log.lastIndex ? raft.log.cached(raft.log.submittedIndex + 1, raft.log.lastIndex, 1e9).filter(({ kind }) => kind === "configuration") : []); sendDue(raft); confirmReadsOfStep(raft);',
       },
     ],
     tests: ["core", "property/membership"],
@@ -74,7 +74,7 @@ export const raftMembershipMutants: readonly Mutant[] = [
     file: "packages/raft/src/configuration/membership-builder.ts",
     patches: [
       {
-        find: "for (const member of this.#members.values()) member.votesOutgoing = member.votes;",
+        find: "for (const member of this.#members.values()) member.isOutgoingVoter = member.isVoter;",
         replace: "",
       },
     ],
@@ -101,8 +101,8 @@ export const raftMembershipMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/proposals.ts",
     patches: [
       {
-        find: "(pendingChange(raft) ?? judgeChange(raft, request))",
-        replace: "judgeChange(raft, request)",
+        find: "(pendingChange(raft) ?? validateChange(raft, request))",
+        replace: "validateChange(raft, request)",
       },
     ],
     tests: ["core", "property/membership"],
@@ -110,7 +110,7 @@ export const raftMembershipMutants: readonly Mutant[] = [
   {
     name: "forget pending configuration changes on becoming leader",
     file: "packages/raft/src/core/raft-state.ts",
-    patches: [{ find: "    this.pendingChangeIndex = this.log.lastIndex;\n", replace: "" }],
+    patches: [{ find: "this.pendingChangeIndex = this.log.lastIndex;", replace: "" }],
     tests: ["core", "property/membership"],
   },
   {

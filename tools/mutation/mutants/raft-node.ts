@@ -9,7 +9,7 @@ export const raftNodeMutants: readonly Mutant[] = [
       { find: "isDone: stored === undefined };", replace: "isDone: true };" },
       {
         find: "if (stored === undefined) return this.#report();",
-        replace: "this.#report();\n    if (stored === undefined) return;",
+        replace: "this.#report(); if (stored === undefined) return;",
       },
     ],
     tests: ["node"],
@@ -38,7 +38,7 @@ export const raftNodeMutants: readonly Mutant[] = [
     file: "packages/raft/src/node/calls/pending-calls.ts",
     patches: [
       {
-        find: 'this.#host.knows(from) ? null : "unknownSender"',
+        find: 'this.#host.isKnownMember(from) ? null : "unknownSender"',
         replace: "null as DropReason | null",
       },
     ],
@@ -71,8 +71,8 @@ export const raftNodeMutants: readonly Mutant[] = [
     file: "packages/raft/src/node/driver.ts",
     patches: [
       {
-        find: "await this.#snapshots.receptions.receive(message, chunks);",
-        replace: "this.#snapshots.receptions.receive(message, chunks).catch(() => undefined);",
+        find: "await this.#snapshots.receiver.receive(message, chunks);",
+        replace: "this.#snapshots.receiver.receive(message, chunks).catch(() => undefined);",
       },
     ],
     tests: ["fuzz/node", "node"],
@@ -104,7 +104,7 @@ export const raftNodeMutants: readonly Mutant[] = [
     name: "leave calls pending when the node stops",
     file: "packages/raft/src/node/raft-node-context.ts",
     patches: [
-      { find: "this.callers.rejectAll((outcome) => stoppedError(error, outcome));", replace: "" },
+      { find: "this.calls.rejectAll((outcome) => stoppedError(error, outcome));", replace: "" },
     ],
     tests: ["node"],
   },
@@ -209,7 +209,7 @@ export const raftNodeMutants: readonly Mutant[] = [
   {
     name: "keep waiting for a proposal forwarded in an earlier term",
     file: "packages/raft/src/node/calls/forwarded-proposals.ts",
-    patches: [{ find: " && forwarded.term === this.#term", replace: "" }],
+    patches: [{ find: "&& forwarded.term === this.#term", replace: "" }],
     tests: ["node/forwarding"],
   },
 ];

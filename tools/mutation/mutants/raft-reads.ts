@@ -7,7 +7,7 @@ export const raftReadsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/read-index.ts",
     patches: [
       {
-        find: "if (log.termAt(log.committedIndex) !== raft.currentTerm) raft.reads.addEarly(from, id);\n  else if",
+        find: "if (log.termAt(log.committedIndex) !== raft.currentTerm) raft.reads.addEarly(from, id); else if",
         replace: "if",
       },
     ],
@@ -38,7 +38,7 @@ export const raftReadsMutants: readonly Mutant[] = [
   {
     name: "trust the lease after sending TimeoutNow",
     file: "packages/raft/src/core/read-index.ts",
-    patches: [{ find: "&& !raft.shieldGivenUp ", replace: "" }],
+    patches: [{ find: "&& !raft.leaseRevoked ", replace: "" }],
     tests: ["property/reads", "core"],
     profile: "leader-transfer",
   },
@@ -63,7 +63,7 @@ export const raftReadsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/pending-reads.ts",
     patches: [
       {
-        find: 'for (const id of this.#forwarded) ready.push({ id, index: null, refusal: "noLeader" });',
+        find: 'for (const id of this.#forwarded) ready.push({ id, index: null, rejection: "noLeader" });',
         replace: "",
       },
     ],
@@ -87,19 +87,19 @@ export const raftReadsMutants: readonly Mutant[] = [
     tests: ["property/reads", "core"],
   },
   {
-    name: "grant a pre-vote during an earlier term's lease",
+    name: "grant a vote during an earlier term's lease",
     file: "packages/raft/src/core/election.ts",
     patches: [
-      { find: "const granted = free && !shields && ", replace: "const granted = free && " },
+      { find: "const granted = free && !hasCarriedLease && ", replace: "const granted = free && " },
     ],
     tests: ["property/reads", "core"],
   },
   {
-    name: "grant a vote during an earlier term's lease",
+    name: "grant a pre-vote during an earlier term's lease",
     file: "packages/raft/src/core/election.ts",
     patches: [
       {
-        find: "const granted = free && raft.olderShieldTicks === 0 && ",
+        find: "const granted = free && raft.carriedLeaseTicks === 0 && ",
         replace: "const granted = free && ",
       },
     ],
@@ -107,7 +107,7 @@ export const raftReadsMutants: readonly Mutant[] = [
   },
   {
     name: "count ticks from before a heartbeat towards the election timeout",
-    file: "packages/raft/src/core/raft-core.ts",
+    file: "packages/raft/src/core/message-router.ts",
     patches: [
       {
         find: "raft.electionElapsedTicks = -raft.ticksToCount;",
@@ -138,8 +138,8 @@ export const raftReadsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/read-index.ts",
     patches: [
       {
-        find: 'if (raft.reads.isFull) return refuse(raft, from, requestId, "tooManyReads");',
-        replace: 'if (raft.reads.isFull) return refuse(raft, from, requestId, "noLeader");',
+        find: 'if (raft.reads.isFull) return rejectRead(raft, from, requestId, "tooManyReads");',
+        replace: 'if (raft.reads.isFull) return rejectRead(raft, from, requestId, "noLeader");',
       },
     ],
     tests: ["node/reads"],

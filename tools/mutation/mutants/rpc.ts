@@ -7,7 +7,7 @@ import type { Mutant } from "../mutant.js";
 export const rpcMutants: readonly Mutant[] = [
   {
     name: "deliver a response to the wrong call",
-    file: "packages/rpc/src/caller-stream.ts",
+    file: "packages/rpc/src/client-stream.ts",
     patches: [
       {
         find: "const call = this.#pending.get(callId);",
@@ -18,23 +18,23 @@ export const rpcMutants: readonly Mutant[] = [
   },
   {
     name: "report a sent request as failed when the stream is lost",
-    file: "packages/rpc/src/caller-stream.ts",
+    file: "packages/rpc/src/client-stream.ts",
     patches: [
       {
-        find: 'call.reject(this.#unavailable(call, reason, call.unsent ? "failed" : "unknown"));',
-        replace: 'call.reject(this.#unavailable(call, reason, "failed"));',
+        find: 'call.reject(this.#createUnavailableError(call, reason, call.unsent ? "failed" : "unknown"));',
+        replace: 'call.reject(this.#createUnavailableError(call, reason, "failed"));',
       },
     ],
     profile: "targeted",
   },
   {
     name: "report a timed-out request as failed",
-    file: "packages/rpc/src/caller-stream.ts",
+    file: "packages/rpc/src/client-stream.ts",
     patches: [
       {
-        find: '    this.#link.send(new PlainFrame({ frameType: frameTypes.cancel, extra: why, callId: call.callId }));\n    return "unknown";',
+        find: 'this.#frames.send(new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId })); return "unknown";',
         replace:
-          '    this.#link.send(new PlainFrame({ frameType: frameTypes.cancel, extra: why, callId: call.callId }));\n    return "failed";',
+          'this.#frames.send(new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId })); return "failed";',
       },
     ],
     profile: "swarm",
@@ -46,14 +46,14 @@ export const rpcMutants: readonly Mutant[] = [
       {
         find: "result = handler(payload, new CallContext(this));",
         replace:
-          "Promise.resolve(handler(payload, new CallContext(this))).catch(() => undefined);\n result = handler(payload, new CallContext(this));",
+          "Promise.resolve(handler(payload, new CallContext(this))).catch(() => undefined); result = handler(payload, new CallContext(this));",
       },
     ],
     profile: "swarm",
   },
   {
     name: "report every error as not executed",
-    file: "packages/rpc/src/served-stream.ts",
+    file: "packages/rpc/src/server-stream.ts",
     patches: [
       {
         find: 'const notExecuted = error.outcome === "failed" && error.method === null;',

@@ -18,8 +18,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/atomic-file.ts",
     patches: [
       {
-        find: "  await fileSystem.rename(temporary, path);\n  await names.flush();",
-        replace: "  await fileSystem.rename(temporary, path);",
+        find: "await fileSystem.rename(temporary, path); await directorySyncer.sync();",
+        replace: "await fileSystem.rename(temporary, path);",
       },
     ],
     profile: "swarm",
@@ -29,8 +29,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/atomic-file.ts",
     patches: [
       {
-        find: "    await file.write(buffers, 0);\n    await file.sync();",
-        replace: "    await file.write(buffers, 0);",
+        find: "await file.write(buffers, 0); await file.sync();",
+        replace: "await file.write(buffers, 0);",
       },
     ],
     profile: "swarm",
@@ -38,15 +38,13 @@ export const walrusMutants: readonly Mutant[] = [
   {
     name: "append after a tail that is not durable",
     file: "packages/walrus/src/open-walrus.ts",
-    patches: [
-      { find: "    await settleTail(", replace: "    if (log.tornBytes > 0) await settleTail(" },
-    ],
+    patches: [{ find: "await recoverTail(", replace: "if (log.tornBytes > 0) await recoverTail(" }],
     profile: "swarm",
   },
   {
     name: "do not truncate a torn tail",
     file: "packages/walrus/src/recovery/recover-tail.ts",
-    patches: [{ find: "      await file.truncate(end);", replace: "" }],
+    patches: [{ find: "await file.truncate(end);", replace: "" }],
     profile: "swarm",
   },
   {
@@ -54,8 +52,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/recovery/segment-scan.ts",
     patches: [
       {
-        find: "    if (later === null) return null;",
-        replace: "    if (later !== -1) return null;",
+        find: "if (later === null) return null;",
+        replace: "if (later !== -1) return null;",
       },
     ],
     profile: "swarm",
@@ -65,8 +63,9 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/recovery/recovery.ts",
     patches: [
       {
-        find: "const mark = marked ? await readMark(",
-        replace: "const mark = marked && !marked ? await readMark(",
+        find: "const marker = hasShutdownMarker ? await readShutdownMarker(",
+        replace:
+          "const marker = hasShutdownMarker && !hasShutdownMarker ? await readShutdownMarker(",
       },
     ],
     profile: "swarm",
@@ -76,8 +75,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/read/log-reader.ts",
     patches: [
       {
-        find: "      if (end > bytes.length || !hasher.verify(at, end, offset))",
-        replace: "      if (end > bytes.length)",
+        find: "if (end > bytes.length || !hasher.verify(at, end, offset))",
+        replace: "if (end > bytes.length)",
       },
     ],
     profile: "disks",
@@ -85,7 +84,7 @@ export const walrusMutants: readonly Mutant[] = [
   {
     name: "continue after a failed write",
     file: "packages/walrus/src/write/log-writer.ts",
-    patches: [{ find: "    this.#failure = error;", replace: "" }],
+    patches: [{ find: "this.#failure = error;", replace: "" }],
     profile: "swarm",
   },
   {
@@ -93,8 +92,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/open-walrus.ts",
     patches: [
       {
-        find: "  await removeMark(opening).catch(",
-        replace: "  if (!log.clean) await removeMark(opening).catch(",
+        find: "await removeShutdownMarker(context).catch(",
+        replace: "if (!log.clean) await removeShutdownMarker(context).catch(",
       },
     ],
     profile: "swarm",
@@ -104,8 +103,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/recovery/lock-log.ts",
     patches: [
       {
-        find: "    return await fileSystem.lock(directory);",
-        replace: "    return { confirm: async () => undefined, release: async () => undefined };",
+        find: "return await fileSystem.lock(directory);",
+        replace: "return { confirm: async () => undefined, release: async () => undefined };",
       },
     ],
     profile: "swarm",
@@ -126,8 +125,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/state/topic-index.ts",
     patches: [
       {
-        find: "    this.#remove(index, this.#next);\n    this.#next = index;",
-        replace: "    this.#remove(index + 1, this.#next);\n    this.#next = index + 1;",
+        find: "this.#remove(index, this.#next); this.#next = index;",
+        replace: "this.#remove(index + 1, this.#next); this.#next = index + 1;",
       },
     ],
     profile: "swarm",
@@ -137,8 +136,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/active-segment.ts",
     patches: [
       {
-        find: "      await this.#durable.write(buffers, this.#end);",
-        replace: "      this.#durable.write(buffers, this.#end).catch(() => undefined);",
+        find: "await this.#durable.write(buffers, this.#end);",
+        replace: "this.#durable.write(buffers, this.#end).catch(() => undefined);",
       },
     ],
     profile: "swarm",
@@ -148,7 +147,7 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/segment-writer.ts",
     patches: [
       {
-        find: "seal.checksum, true);\n    await segment.trim();",
+        find: "seal.checksum, true); await segment.trim();",
         replace: "seal.checksum, false);",
       },
     ],
