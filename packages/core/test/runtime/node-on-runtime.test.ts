@@ -12,7 +12,7 @@ import {
   type RuntimeEvent,
   type RuntimeOptions,
 } from "../../src/index.js";
-import { bytes, identityOf, text } from "../support/cluster.js";
+import { bytes, createIdentity, text } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -21,14 +21,14 @@ interface Host {
   readonly process: SimulatedProcess;
   readonly runtime: Runtime;
   readonly events: RuntimeEvent[];
-  node(name: string, parts?: Partial<NodeDependencies>): Node;
+  node(name: string, dependencies?: Partial<NodeDependencies>): Node;
   start(...nodes: Node[]): Promise<void>;
 }
 
-/** One simulated process with a runtime, for nodes that are clusters of their own. */
-function host(seed: number, options: RuntimeOptions = {}): Host {
+/** Creates a simulated process with one runtime, on which single-node clusters can run. */
+function createHost(seed: number, options: RuntimeOptions = {}): Host {
   const world = createSimulation({ seed });
-  const process = world.process("n1", identityOf(1));
+  const process = world.process("n1", createIdentity(1));
   const { clock, scheduler, random, fileSystem } = process;
   const events: RuntimeEvent[] = [];
   const runtime = createRuntime(options, {
@@ -37,12 +37,12 @@ function host(seed: number, options: RuntimeOptions = {}): Host {
     onEvent: (event) => events.push(event),
   });
   let port = 7000;
-  const node = (name: string, parts: Partial<NodeDependencies> = {}): Node => {
+  const node = (name: string, dependencies: Partial<NodeDependencies> = {}): Node => {
     const members = [{ id: 1, address: `n1:${port++}` }];
     const transport = process.createTransport();
     return createNode(
       { id: 1, cluster: "test", directory: `/${name}`, members, tickMs: 20 },
-      { stateMachine: keyValueStore(), random, fileSystem, transport, runtime, ...parts },
+      { stateMachine: keyValueStore(), random, fileSystem, transport, runtime, ...dependencies },
     );
   };
   const start = async (...nodes: Node[]): Promise<void> => {
@@ -52,9 +52,9 @@ function host(seed: number, options: RuntimeOptions = {}): Host {
   return { world, process, runtime, events, node, start };
 }
 
-describe("a node that is given a runtime", () => {
-  it("runs on it: its replica is a task there, and all of its turns and timers are the runtime's", async () => {
-    const { runtime, world, node, start } = host(1);
+describe("a node on a supplied runtime", () => {
+  it("runs its replica as a task, and schedules its turns and timers on the runtime", async () => {
+    const { runtime, world, node, start } = createHost(1);
     const one = node("one");
     expect(runtime.stats()).toEqual({ tasks: 0, runs: 0, timers: 0, turns: 0 });
     await start(one);
@@ -66,8 +66,8 @@ describe("a node that is given a runtime", () => {
     await world.runUntilSettled(one.close());
   });
 
-  it("shares it with others, takes only its own work away, and leaves it open", async () => {
-    const { runtime, world, node, start } = host(2);
+  it("shares the runtime with other nodes, and leaves it open on close", async () => {
+    const { runtime, world, node, start } = createHost(2);
     const [first, second] = [node("first"), node("second")];
     await start(first, second);
     expect(runtime.tasks()).toHaveLength(2);
@@ -81,8 +81,8 @@ describe("a node that is given a runtime", () => {
     expect(runtime.stats()).toMatchObject({ tasks: 0, timers: 0 });
   });
 
-  it("closes it where it is the node's own", async () => {
-    const { runtime, world, node, start } = host(3);
+  it("closes the runtime if ownsRuntime is set", async () => {
+    const { runtime, world, node, start } = createHost(3);
     const only = node("only", { ownsRuntime: true });
     await start(only);
     await world.runUntilSettled(only.close());
@@ -90,9 +90,9 @@ describe("a node that is given a runtime", () => {
   });
 
   it.each([false, true])(
-    "is closed in its own order by the close of the runtime (owned: %s)",
+    "shuts down cleanly when the runtime closes (ownsRuntime: %s)",
     async (ownsRuntime) => {
-      const { runtime, world, process, events, node, start } = host(4);
+      const { runtime, world, process, events, node, start } = createHost(4);
       const one = node("one", { ownsRuntime });
       await start(one);
       await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
@@ -108,11 +108,13 @@ describe("a node that is given a runtime", () => {
     },
   );
 
-  it("fails as a task when its disk does, by the runtime's policy", async () => {
-    const { runtime, world, process, events, node, start } = host(5, { onError: "close-runtime" });
+  it("fails its task on a disk error, which triggers the runtime's error policy", async () => {
+    const { runtime, world, process, events, node, start } = createHost(5, {
+      onError: "close-runtime",
+    });
     const [one, other] = [node("one"), node("other")];
     await start(one, other);
-    // The first write may be one that fills the log ahead, which may fail.
+    // Fail every write: the first may be a preallocation, whose failure is tolerated.
     process.disk.failNext("write", { code: "EIO", times: Number.POSITIVE_INFINITY });
     const failed = keyValueClient(one).put("k", bytes("v"), { timeoutMs: 500 });
     await world.runUntilSettled(failed.catch(() => undefined));
@@ -126,8 +128,8 @@ describe("a node that is given a runtime", () => {
     expect([one.status().role, other.status().role]).toEqual(["stopped", "stopped"]);
   });
 
-  it("takes its snapshots as tasks of it", async () => {
-    const { runtime, world, node, start } = host(6);
+  it("runs snapshots as tasks", async () => {
+    const { runtime, world, node, start } = createHost(6);
     const one = node("one");
     await start(one);
     const kv = keyValueClient(one);
@@ -143,8 +145,8 @@ describe("a node that is given a runtime", () => {
     await world.runUntilSettled(one.close());
   });
 
-  it("leaves no file open where the runtime has no room for a snapshot", async () => {
-    const { world, process, node, start } = host(6, { maxTasks: 1 });
+  it("leaks no file if maxTasks prevents a snapshot", async () => {
+    const { world, process, node, start } = createHost(6, { maxTasks: 1 });
     const one = node("one");
     await start(one);
     await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
@@ -155,8 +157,8 @@ describe("a node that is given a runtime", () => {
     expect(process.disk.openFiles).toBe(0);
   });
 
-  it("gives its part of it back when it cannot start", async () => {
-    const { runtime, world, process, node } = host(7);
+  it("releases its tasks and timers if startup fails", async () => {
+    const { runtime, world, process, node } = createHost(7);
     process.disk.failNext("open", { code: "EACCES", times: Number.POSITIVE_INFINITY });
     await expect(world.runUntilSettled(node("one").start())).rejects.toThrow();
     expect(runtime.stats()).toMatchObject({ tasks: 0, timers: 0 });

@@ -1,2 +1,2 @@
-/** Exports that `import` does not see, for only running the module tells them. */
+/** Dynamic exports, which `import` cannot detect by static analysis. */
 Object.assign(module.exports, { double: (n) => 2 * n });

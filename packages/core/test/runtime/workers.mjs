@@ -1,6 +1,6 @@
 /**
- * Functions for the worker threads of the tests: plain JavaScript, for a thread has no test runner
- * around it.
+ * Functions that the tests run on worker threads. This is plain JavaScript, because the test runner
+ * does not transform modules loaded by a worker.
  */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -12,18 +12,18 @@ export const fail = (message) => {
   throw new TypeError(message);
 };
 export const exit = () => process.exit(3);
-/** Counts for ever, and never looks up: only the end of its thread stops it. */
+/** Loops indefinitely without yielding. Only terminating the thread stops it. */
 export const spin = () => {
   for (;;) Math.sqrt(2);
 };
-/** Waits until the cell is set, and wakes whoever waits for that it has begun. */
+/** Increments `cells[1]` to signal that it has started, then blocks until `cells[0]` is set. */
 export const waitFor = (cells) => {
   Atomics.add(cells, 1, 1);
   Atomics.notify(cells, 1);
   Atomics.wait(cells, 0, 0);
   return "waited";
 };
-/** What `transferred` makes, written out: this module does not import the package. */
+/** Builds the result of `transferred()` by hand, because this module cannot import the package. */
 export const fill = (buffer) => {
   new Uint8Array(buffer).fill(7);
   return {
@@ -36,8 +36,8 @@ export const raise = (value) => {
   throw value;
 };
 /**
- * An error as libraries make them: with a name and fields of its own, one of which cannot be
- * copied, and the system's as its cause.
+ * Throws a typical library error, with a custom name, a system error as its cause, and extra
+ * fields, one of which cannot be cloned.
  */
 export const load = (path) =>
   readFile(path).catch((cause) => {

@@ -11,10 +11,11 @@ import {
   transferred,
   type WorkerTask,
 } from "../../src/index.js";
+import { getOutcome } from "../support/promises.js";
 
 const module = new URL("./workers.mjs", import.meta.url);
 const hash = defineWorkerTask<(bytes: Uint8Array) => string>(module, "hash");
-const whichThread = defineWorkerTask<(nothing: undefined) => number>(module, "whichThread");
+const whichThread = defineWorkerTask<(input: undefined) => number>(module, "whichThread");
 const fail = defineWorkerTask<(message: string) => never>(module, "fail");
 const raise = defineWorkerTask<(value: unknown) => never>(module, "raise");
 const load = defineWorkerTask<(path: string) => never>(module, "load");
@@ -22,8 +23,8 @@ const double = defineWorkerTask<(n: number) => number>(
   new URL("./workers.cjs", import.meta.url),
   "double",
 );
-const exit = defineWorkerTask<(nothing: undefined) => never>(module, "exit");
-const spin = defineWorkerTask<(nothing: undefined) => never>(module, "spin");
+const exit = defineWorkerTask<(input: undefined) => never>(module, "exit");
+const spin = defineWorkerTask<(input: undefined) => never>(module, "spin");
 const waitFor = defineWorkerTask<(cells: Int32Array) => string>(module, "waitFor");
 const fill: WorkerTask<ArrayBuffer, ArrayBuffer> = defineWorkerTask<
   (buffer: ArrayBuffer) => ReturnType<typeof transferred<ArrayBuffer>>
@@ -41,20 +42,18 @@ function open(
   opened.push(runtime);
   return runtime;
 }
-const caught = (promise: Promise<unknown>): Promise<unknown> =>
-  promise.catch((error: unknown) => error);
-/** Cells that threads share: the first releases them, the second counts how many have begun. */
+/** Creates shared cells: the first releases the workers, the second counts those that started. */
 const sharedCells = (): Int32Array => new Int32Array(new SharedArrayBuffer(8));
 const release = (cells: Int32Array): void => {
   Atomics.store(cells, 0, 1);
   Atomics.notify(cells, 0);
 };
-async function begun(cells: Int32Array, count: number): Promise<void> {
+async function waitUntilStarted(cells: Int32Array, count: number): Promise<void> {
   while (Atomics.load(cells, 1) < count) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
-describe("run", () => {
-  it("calls a function on another thread and gives its result", async () => {
+describe("Runtime.run()", () => {
+  it("calls a function on a worker thread and returns its result", async () => {
     const runtime = open();
     const bytes = new TextEncoder().encode("octopus");
     expect(await runtime.run(hash, bytes)).toBe(
@@ -65,7 +64,7 @@ describe("run", () => {
     expect(await runtime.run(double, 21)).toBe(42);
   });
 
-  it("may have many calls at once without Node taking them for a leak", async () => {
+  it("runs many concurrent calls without a MaxListenersExceededWarning", async () => {
     const warnings: string[] = [];
     const onWarning = ({ name }: Error): number => warnings.push(name);
     process.on("warning", onWarning);
@@ -76,7 +75,7 @@ describe("run", () => {
     expect(warnings).toEqual([]);
   });
 
-  it("hands over what is listed for transfer, both ways, instead of copying it", async () => {
+  it("transfers buffers in both directions instead of copying them", async () => {
     const runtime = open();
     const buffer = new ArrayBuffer(64 * 1024);
     const filled = await runtime.run(fill, buffer, { transfer: [buffer] });
@@ -85,13 +84,13 @@ describe("run", () => {
     expect(new Uint8Array(filled).every((byte) => byte === 7)).toBe(true);
   });
 
-  it("passes on what the function throws, and goes on", async () => {
+  it("propagates errors thrown by the function, and stays usable", async () => {
     const runtime = open();
-    expect(await caught(runtime.run(fail, "not like this"))).toMatchObject({
+    expect(await getOutcome(runtime.run(fail, "not like this"))).toMatchObject({
       name: "TypeError",
       message: "not like this",
     });
-    const error = await caught(runtime.run(load, "no such file"));
+    const error = await getOutcome(runtime.run(load, "no such file"));
     expect(error).toBeInstanceOf(RangeError);
     expect(error).toMatchObject({
       name: "LoadError",
@@ -105,52 +104,52 @@ describe("run", () => {
     await expect(runtime.run({ ...raise, name: "absent" }, 0)).rejects.toThrow(
       /does not export a function "absent"/,
     );
-    const uncopied = await caught(runtime.run({ ...raise, name: "uncopyable" }, 0));
+    const uncopied = await getOutcome(runtime.run({ ...raise, name: "uncopyable" }, 0));
     expect(String(uncopied)).toContain("could not be cloned");
     expect(await runtime.run(whichThread, undefined)).toBeGreaterThan(0);
   });
 
-  it("tells that a thread ended before it answered, and replaces it", async () => {
+  it("fails with WORKER_LOST if the thread exits, and replaces the thread", async () => {
     const runtime = open({ workers: 1 });
-    expect(await caught(runtime.run(exit, undefined))).toMatchObject({
+    expect(await getOutcome(runtime.run(exit, undefined))).toMatchObject({
       code: "OCTOPII_RUNTIME_WORKER_LOST",
       outcome: "unknown",
     });
     expect(await runtime.run(whichThread, undefined)).toBeGreaterThan(0);
   });
 
-  it("ends the thread of a call that is aborted while it runs, and goes on with another", async () => {
+  it("terminates and replaces the thread of a running call that is aborted", async () => {
     const runtime = open({ workers: 1 });
-    const aborting = new AbortController();
-    const spinning = caught(runtime.run(spin, undefined, { signal: aborting.signal }));
+    const controller = new AbortController();
+    const spinning = getOutcome(runtime.run(spin, undefined, { signal: controller.signal }));
     const waiting = runtime.run(whichThread, undefined);
-    setTimeout(() => aborting.abort("too long"), 200);
+    setTimeout(() => controller.abort("too long"), 200);
     expect(await spinning).toBe("too long");
     expect(await waiting).toBeGreaterThan(0);
   });
 
-  it("never begins a call whose signal aborts while it waits", async () => {
+  it("does not start a queued call that was aborted", async () => {
     const runtime = open({ workers: 1 });
     const cells = sharedCells();
     const holding = runtime.run(waitFor, cells);
-    await begun(cells, 1);
-    const aborting = new AbortController();
-    const waiting = caught(runtime.run(waitFor, cells, { signal: aborting.signal }));
-    aborting.abort("changed my mind");
+    await waitUntilStarted(cells, 1);
+    const controller = new AbortController();
+    const waiting = getOutcome(runtime.run(waitFor, cells, { signal: controller.signal }));
+    controller.abort("changed my mind");
     expect(await waiting).toBe("changed my mind");
     release(cells);
     expect(await holding).toBe("waited");
     expect(Atomics.load(cells, 1)).toBe(1);
-    expect(await caught(runtime.run(hash, new Uint8Array(1), { signal: aborting.signal }))).toBe(
-      "changed my mind",
-    );
+    expect(
+      await getOutcome(runtime.run(hash, new Uint8Array(1), { signal: controller.signal })),
+    ).toBe("changed my mind");
   });
 
-  it("refuses calls over the bound on what waits, and takes them again when there is room", async () => {
+  it("rejects calls beyond maxQueuedRuns until the queue has room", async () => {
     const runtime = open({ workers: 1, maxQueuedRuns: 2 });
     const cells = sharedCells();
     const calls = Array.from({ length: 3 }, () => runtime.run(waitFor, cells));
-    expect(await caught(runtime.run(waitFor, cells))).toMatchObject({
+    expect(await getOutcome(runtime.run(waitFor, cells))).toMatchObject({
       code: "OCTOPII_RUNTIME_QUEUE_FULL",
       outcome: "failed",
     });
@@ -162,37 +161,37 @@ describe("run", () => {
   });
 });
 
-describe("the close of a runtime with workers", () => {
-  it("waits for calls that come to their end, ends those that do not, and all threads", async () => {
+describe("closing a runtime with workers", () => {
+  it("waits for calls that finish in time, and terminates the others", async () => {
     const runtime = open();
     const cells = sharedCells();
     const ending = runtime.run(waitFor, cells);
-    const endless = caught(runtime.run(spin, undefined));
-    await begun(cells, 1);
+    const endless = getOutcome(runtime.run(spin, undefined));
+    await waitUntilStarted(cells, 1);
     const closed = runtime.close({ deadlineMs: 1_000 });
     release(cells);
     expect(await ending).toBe("waited");
     expect(await endless).toMatchObject({ code: "OCTOPII_RUNTIME_CLOSED", outcome: "unknown" });
     expect(await closed).toEqual({ abandoned: [] });
-    expect(await caught(runtime.run(hash, new Uint8Array(1)))).toMatchObject({
+    expect(await getOutcome(runtime.run(hash, new Uint8Array(1)))).toMatchObject({
       code: "OCTOPII_RUNTIME_CLOSED",
       outcome: "failed",
     });
     expect(runtime.stats()).toMatchObject({ runs: 0, tasks: 0 });
   });
 
-  it("ends the calls of a group with that group", async () => {
+  it("terminates a group's calls when the group closes", async () => {
     const runtime = open({ workers: 1 });
     const group = runtime.group("node 1");
-    const endless = caught(group.run(spin, undefined));
+    const endless = getOutcome(group.run(spin, undefined));
     await group.close({ deadlineMs: 100 });
     expect(await endless).toMatchObject({ code: "OCTOPII_RUNTIME_CLOSED", outcome: "unknown" });
     expect(await runtime.run(whichThread, undefined)).toBeGreaterThan(0);
   });
 });
 
-describe("a runtime that never runs anything on a worker", () => {
-  it("makes no pool, and so loads no package and starts no thread", async () => {
+describe("worker pool setup", () => {
+  it("creates the pool only on the first run()", async () => {
     let pools = 0;
     const createWorkerPool: CreateWorkerPool = async () => {
       pools += 1;
@@ -210,13 +209,13 @@ describe("a runtime that never runs anything on a worker", () => {
     await runtime.close();
   });
 
-  it("says so where there are no workers, or nothing to make them of", async () => {
-    expect(await caught(open({ workers: 0 }).run(hash, new Uint8Array(1)))).toMatchObject({
+  it("fails with WORKERS_MISSING if workers is 0", async () => {
+    expect(await getOutcome(open({ workers: 0 }).run(hash, new Uint8Array(1)))).toMatchObject({
       code: "OCTOPII_RUNTIME_WORKERS_MISSING",
     });
   });
 
-  it("names a module by URL or absolute path", () => {
+  it("requires a file URL or an absolute path for the module", () => {
     expect(() => defineWorkerTask("./hash.js")).toThrow(/file: URL or an absolute path/);
     expect(() => defineWorkerTask("/srv/hash.js", "")).toThrow(TypeError);
     expect(transferred(1, [])).toBeTypeOf("object");

@@ -16,7 +16,7 @@ export const text = (value: Uint8Array | null): string | null =>
   value === null ? null : new TextDecoder().decode(value);
 
 /** A running cluster. */
-export interface Started {
+export interface TestCluster {
   readonly world: World;
   readonly nodes: Node[];
   readonly events: NodeEvent[][];
@@ -24,16 +24,17 @@ export interface Started {
   follower(): Node;
 }
 
-export function nodeIn(
+/** Creates a node in a simulated process without starting it. Its events go to `events`. */
+export function createTestNode(
   process: SimulatedProcess,
   id: number,
   stateMachine: StateMachine,
   events: NodeEvent[] = [],
-  tuning: Partial<NodeOptions> = {},
-  parts: Partial<NodeDependencies> = {},
+  overrides: Partial<NodeOptions> = {},
+  dependencies: Partial<NodeDependencies> = {},
 ): Node {
   const { clock, scheduler, random, fileSystem, transport } = process;
-  const options = { id, cluster: "test", directory: "/data", members, tickMs: 20, ...tuning };
+  const options = { id, cluster: "test", directory: "/data", members, tickMs: 20, ...overrides };
   return createNode(options, {
     stateMachine,
     clock,
@@ -42,31 +43,32 @@ export function nodeIn(
     fileSystem,
     transport,
     onEvent: (event) => events.push(event),
-    ...parts,
+    ...dependencies,
   });
 }
 
-export const identityOf = (id: number) => ({
+/** Returns the process options that give a simulated process the identity of node `id`. */
+export const createIdentity = (id: number) => ({
   identity: { name: `n${id}`, cluster: "test", nodeId: id },
 });
 
-/** A cluster of three in which a leader is known to all. */
-export async function start(
+/** Starts a three-node cluster and waits until every node knows the leader. */
+export async function startCluster(
   seed: number,
   makeStateMachine: () => StateMachine = keyValueStore,
-  tuning: Partial<NodeOptions> = {},
-  partsOf: (id: number) => Partial<NodeDependencies> = () => ({}),
-): Promise<Started> {
+  overrides: Partial<NodeOptions> = {},
+  getDependencies: (id: number) => Partial<NodeDependencies> = () => ({}),
+): Promise<TestCluster> {
   const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
   const events: NodeEvent[][] = [[], [], []];
   const nodes = members.map(({ id }, i) =>
-    nodeIn(
-      world.process(`n${id}`, identityOf(id)),
+    createTestNode(
+      world.process(`n${id}`, createIdentity(id)),
       id,
       makeStateMachine(),
       events[i],
-      tuning,
-      partsOf(id),
+      overrides,
+      getDependencies(id),
     ),
   );
   await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
@@ -87,31 +89,31 @@ export async function start(
   };
 }
 
-/** A node of none of the founders, on a machine of its own; not started yet. */
-export function joining(
-  { world }: Started,
+/** Creates a joining node in its own process, without starting it. */
+export function createJoiningNode(
+  { world }: TestCluster,
   id: number,
-  tuning: Partial<NodeOptions> = {},
+  overrides: Partial<NodeOptions> = {},
 ): { node: Node; store: KeyValueStore } {
   const store = keyValueStore();
   const own = { id, address: `n${id}:7000` };
   return {
-    node: nodeIn(world.process(`n${id}`, identityOf(id)), id, store, [], {
+    node: createTestNode(world.process(`n${id}`, createIdentity(id)), id, store, [], {
       members: [own],
       join: true,
-      ...tuning,
+      ...overrides,
     }),
     store,
   };
 }
 
-/** A logger, and the warnings that it is given. */
-export function listening() {
+/** Creates a logger that records the messages of its warnings. */
+export function createRecordingLogger() {
   const warnings: string[] = [];
-  const nothing = (): void => undefined;
+  const noop = (): void => undefined;
   const warn = (_: unknown, warning: string): void => void warnings.push(warning);
   return {
     warnings,
-    logger: { trace: nothing, debug: nothing, info: nothing, error: nothing, warn },
+    logger: { trace: noop, debug: noop, info: noop, error: noop, warn },
   };
 }

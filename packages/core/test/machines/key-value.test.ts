@@ -1,0 +1,123 @@
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { keyValueClient, keyValueStore, Rejection } from "../../src/index.js";
+import {
+  decodeKeyValueRequest,
+  encodeKeyValueRequest,
+  type KeyValueRequest,
+} from "../../src/machines/key-value/key-value-codec.js";
+
+const key = fc.string({ unit: "grapheme", maxLength: 20 });
+const request: fc.Arbitrary<KeyValueRequest> = fc.oneof(
+  fc.record({
+    operation: fc.constant("put" as const),
+    key,
+    value: fc.uint8Array({ maxLength: 100 }),
+  }),
+  fc.record({
+    operation: fc.constantFrom("delete" as const, "get" as const, "keys" as const),
+    key,
+  }),
+);
+const context = { index: 1, term: 1 };
+
+/** Creates a store and a client that calls it directly, without Raft. */
+const createLocalStore = () => {
+  const store = keyValueStore();
+  const run = (work: () => Uint8Array): Promise<Uint8Array> =>
+    new Promise((resolve) => resolve(work()));
+  const kv = keyValueClient({
+    propose: (command) => run(() => store.apply(command, context)),
+    query: (bytes) => run(() => store.query(bytes)),
+  });
+  return { store, kv };
+};
+
+describe("key-value codec", () => {
+  it("round-trips every request", () => {
+    fc.assert(
+      fc.property(request, (one) => {
+        expect(decodeKeyValueRequest(encodeKeyValueRequest(one))).toEqual(one);
+      }),
+    );
+  });
+
+  it("returns an error message for invalid bytes", () => {
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
+        const decoded = decodeKeyValueRequest(bytes);
+        if (typeof decoded === "string") expect(decoded).toMatch(/^[A-Z].*\.$/);
+        else expect(decodeKeyValueRequest(encodeKeyValueRequest(decoded))).toEqual(decoded);
+      }),
+      { numRuns: 2_000 },
+    );
+    const futureFormat = encodeKeyValueRequest({ operation: "get", key: "k" });
+    futureFormat[0] = 7;
+    expect(decodeKeyValueRequest(futureFormat)).toMatch(/has format 7, but/);
+  });
+});
+
+describe("key-value store", () => {
+  it("puts, gets, deletes and lists", async () => {
+    const { kv, store } = createLocalStore();
+    expect(await kv.put("a/1", new Uint8Array([1, 2]))).toBe(false);
+    expect(await kv.put("a/1", new Uint8Array([3]))).toBe(true);
+    expect(await kv.put("b", new Uint8Array())).toBe(false);
+    expect(await kv.get("a/1")).toEqual(new Uint8Array([3]));
+    expect(await kv.get("b")).toEqual(new Uint8Array());
+    expect(await kv.get("c")).toBeNull();
+    expect(await kv.keys("a/")).toEqual(["a/1"]);
+    expect(await kv.keys()).toEqual(["a/1", "b"]);
+    expect(await kv.delete("a/1")).toBe(true);
+    expect(await kv.delete("a/1")).toBe(false);
+    expect(store.size).toBe(1);
+    expect(store.entries()).toEqual([["b", new Uint8Array()]]);
+  });
+
+  it("distinguishes keys that differ only in a byte order mark, also after a restore", async () => {
+    const { kv, store } = createLocalStore();
+    const keys = ["a", "\uFEFFa", "\uFEFF\uFEFFa"];
+    for (const one of keys) expect(await kv.put(one, new TextEncoder().encode(one))).toBe(false);
+    expect(await kv.keys()).toEqual(keys);
+    const other = keyValueStore();
+    const chunks = store.snapshot?.() ?? [];
+    await other.restore?.(
+      (async function* () {
+        yield* chunks;
+      })(),
+    );
+    expect(other.entries()).toEqual(store.entries());
+    expect(other.size).toBe(3);
+  });
+
+  it("rejects a key with a lone surrogate, which could collide with another key", async () => {
+    const { kv, store } = createLocalStore();
+    await expect(kv.put("\uD83D", new Uint8Array(1))).rejects.toThrow(/lone surrogate/);
+    expect(await kv.put("\uD83D\uDC19", new Uint8Array(1))).toBe(false);
+    expect(store.size).toBe(1);
+  });
+
+  it("rejects a malformed or misdirected request without changing state", () => {
+    const { store } = createLocalStore();
+    expect(() => store.apply(new Uint8Array([1]), context)).toThrow(Rejection);
+    expect(() =>
+      store.apply(encodeKeyValueRequest({ operation: "get", key: "k" }), context),
+    ).toThrow(/Send it as a query/);
+    expect(() => store.query(encodeKeyValueRequest({ operation: "delete", key: "k" }))).toThrow(
+      /Send it with propose/,
+    );
+    expect(store.size).toBe(0);
+  });
+
+  it("copies values out of the command buffer", async () => {
+    const { store, kv } = createLocalStore();
+    const command = encodeKeyValueRequest({
+      operation: "put",
+      key: "k",
+      value: new Uint8Array([1]),
+    });
+    store.apply(command, context);
+    command.fill(9);
+    expect(await kv.get("k")).toEqual(new Uint8Array([1]));
+  });
+});

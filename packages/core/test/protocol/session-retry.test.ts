@@ -1,0 +1,237 @@
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import { CoreError, counter, counterClient, createClient, Rejection } from "../../src/index.js";
+import { decodeEnvelope } from "../../src/protocol/envelope.js";
+import { RetryTimers } from "../../src/protocol/retry-timers.js";
+import { openSession } from "../../src/protocol/session.js";
+import { unwrapResult } from "../../src/replication/apply-result.js";
+import { maxResults, SessionTable } from "../../src/replication/session-table.js";
+import { bytes, members, startCluster } from "../support/cluster.js";
+
+beforeAll(() => prepareWalrus());
+
+const expectError = (promise: Promise<unknown>): Promise<unknown> =>
+  promise.then(
+    () => expect.fail("Expected the promise to reject."),
+    (error: unknown) => error,
+  );
+
+describe("a command with an unknown outcome that is retried with `again`", () => {
+  it.each([
+    ["was applied", 0.5],
+    ["was not applied", 0],
+  ])("takes effect once if the first attempt %s", async (_what, sentForMs) => {
+    const cluster = await startCluster(80, counter);
+    const { world, leader } = cluster;
+    const { transport, clock, scheduler, random } = world.process("client");
+    const client = createClient(
+      { addresses: members.map(({ address }) => address) },
+      { transport, clock, scheduler, random },
+    );
+    const session = counterClient(await world.runUntilSettled(client.openSession()));
+    expect(await world.runUntilSettled(session.add(1))).toBe(1);
+    if (sentForMs === 0) world.network.isolate("client");
+    const lost = expectError(session.add(10, { timeoutMs: 800 }));
+    await world.runFor(sentForMs);
+    world.network.isolate("client");
+    const again = await world.runUntilSettled(lost);
+    expect(again).toMatchObject({ outcome: sentForMs === 0 ? expect.anything() : "unknown" });
+    world.network.heal();
+    // Other commands proceed in the meantime, even in the same session.
+    const later = await world.runUntilSettled(session.add(100));
+    const response = await world.runUntilSettled(session.add(10, { again }));
+    expect(response).toBe(sentForMs === 0 ? later + 10 : 11);
+    expect(await world.runUntilSettled(counterClient(leader()).value())).toBe(111);
+    await world.runUntilSettled(client.close());
+  });
+});
+
+/** Opens a session directly on `table`, over a link that can lose commands and responses. */
+async function openTestSession(table: SessionTable) {
+  const link = { losesCommands: false, losesResponses: false, applied: 0, resultBytes: 1 };
+  let now = 0;
+  table.open(7);
+  const send = async (data: Uint8Array): Promise<Uint8Array> => {
+    const envelope = decodeEnvelope(data);
+    if (envelope.kind !== "command") return bytes("7");
+    const lost = new CoreError("OCTOPII_CORE_TIMEOUT", "Timed out.", { outcome: "unknown" });
+    if (link.losesCommands) throw lost;
+    const outcome = table.apply(envelope, () => ({
+      result: new Uint8Array(link.resultBytes).fill(++link.applied),
+    }));
+    if (link.losesResponses) throw lost;
+    return unwrapResult(typeof outcome === "string" ? { sessionError: outcome } : outcome);
+  };
+  const setTimer = (delayMs: number, callback: () => void) => {
+    const timer = setImmediate(() => {
+      now += delayMs;
+      callback();
+    });
+    return { cancel: () => clearImmediate(timer) };
+  };
+  const dependencies = {
+    clock: { now: () => now } as never,
+    retryTimers: new RetryTimers({ setTimer } as never),
+    requestTimeoutMs: 1_000,
+  };
+  const session = await openSession(
+    { ...dependencies, validateCommand: () => null, send, query: async (request) => request },
+    {},
+  );
+  const proposeAndLoseResponse = async (command: string, again?: unknown): Promise<unknown> => {
+    link.losesResponses = true;
+    const error = await expectError(session.propose(bytes(command), { again, timeoutMs: 0 }));
+    link.losesResponses = false;
+    return error;
+  };
+  return { session, link, lose: proposeAndLoseResponse };
+}
+
+const resultEvicted = { code: "OCTOPII_CORE_RESULT_EVICTED", outcome: "unknown" };
+
+describe("retrying with `again`", () => {
+  it("applies the command if the first attempt never arrived", async () => {
+    const {
+      session,
+      link,
+      lose: proposeAndLoseResponse,
+    } = await openTestSession(new SessionTable());
+    link.losesCommands = true;
+    const again = await proposeAndLoseResponse("a");
+    link.losesCommands = false;
+    expect(await session.propose(bytes("b"))).toEqual(new Uint8Array([1]));
+    expect(await session.propose(bytes("a"), { again })).toEqual(new Uint8Array([2]));
+  });
+
+  it("stays possible after an aborted retry", async () => {
+    const { session, lose: proposeAndLoseResponse } = await openTestSession(new SessionTable());
+    const again = await proposeAndLoseResponse("a");
+    await expect(
+      session.propose(bytes("a"), { again, signal: AbortSignal.abort() }),
+    ).rejects.toThrow("aborted");
+    expect(await session.propose(bytes("a"), { again })).toEqual(new Uint8Array([1]));
+  });
+
+  it("stays possible across failed retries until a response arrives", async () => {
+    const {
+      session,
+      link,
+      lose: proposeAndLoseResponse,
+    } = await openTestSession(new SessionTable());
+    const first = await proposeAndLoseResponse("a");
+    const second = await proposeAndLoseResponse("a", first);
+    expect(second).toMatchObject({ outcome: "unknown", details: { session: 7, sequence: 1 } });
+    expect(await session.propose(bytes("a"), { again: second })).toEqual(new Uint8Array([1]));
+    expect(link.applied).toBe(1);
+    expect(await expectError(session.propose(bytes("a"), { again: first }))).toMatchObject(
+      resultEvicted,
+    );
+  });
+
+  it("rejects an error from another command or session, and a concurrent retry", async () => {
+    const one = await openTestSession(new SessionTable());
+    const again = await one.lose("a");
+    await expect(one.session.propose(bytes("b"), { again })).rejects.toThrow(TypeError);
+    expect(
+      await expectError(one.session.propose(bytes("a"), { again: new Error("other") })),
+    ).toMatchObject(resultEvicted);
+    const foreign = new CoreError("OCTOPII_CORE_TIMEOUT", "", {
+      outcome: "unknown",
+      details: { session: 8, sequence: 1 },
+    });
+    expect(await expectError(one.session.propose(bytes("a"), { again: foreign }))).toMatchObject(
+      resultEvicted,
+    );
+    const both = await Promise.allSettled(
+      [1, 2].map(() => one.session.propose(bytes("a"), { again })),
+    );
+    expect(both).toMatchObject([
+      { status: "fulfilled" },
+      { status: "rejected", reason: resultEvicted },
+    ]);
+    expect(one.link.applied).toBe(1);
+  });
+
+  it("sends a new command if the first attempt certainly failed", async () => {
+    const { session, link } = await openTestSession(new SessionTable());
+    const again = new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader.");
+    expect(await session.propose(bytes("a"), { again })).toEqual(new Uint8Array([1]));
+    expect(link.applied).toBe(1);
+  });
+
+  it("rethrows a Rejection without resending the command", async () => {
+    const { session, link } = await openTestSession(new SessionTable());
+    const rejected = new Rejection("Not enough money.");
+    expect(await expectError(session.propose(bytes("a"), { again: rejected }))).toBe(rejected);
+    expect(link.applied).toBe(0);
+  });
+
+  it("evicts the oldest command after 128 later ones, without blocking the session", async () => {
+    const {
+      session,
+      link,
+      lose: proposeAndLoseResponse,
+    } = await openTestSession(new SessionTable());
+    const oldest = await proposeAndLoseResponse("a");
+    const second = await proposeAndLoseResponse("b");
+    for (let i = 0; i < 127; i++) await session.propose(bytes("c"));
+    expect(await expectError(session.propose(bytes("a"), { again: oldest }))).toMatchObject(
+      resultEvicted,
+    );
+    expect(await session.propose(bytes("b"), { again: second })).toEqual(new Uint8Array([2]));
+    await proposeAndLoseResponse("d");
+    for (let i = 0; i < 2 * maxResults; i++) await session.propose(bytes("e"));
+    expect(link.applied).toBe(130 + 2 * maxResults);
+  });
+
+  it("evicts the oldest command earlier if its results reach the size limit", async () => {
+    const {
+      session,
+      link,
+      lose: proposeAndLoseResponse,
+    } = await openTestSession(new SessionTable());
+    link.resultBytes = 9 * 1024 * 1024;
+    const oldest = await proposeAndLoseResponse("a");
+    const second = await proposeAndLoseResponse("b");
+    link.resultBytes = 1;
+    expect(await session.propose(bytes("c"))).toEqual(new Uint8Array([3]));
+    expect(await expectError(session.propose(bytes("a"), { again: oldest }))).toMatchObject(
+      resultEvicted,
+    );
+    expect((await session.propose(bytes("b"), { again: second })).length).toBe(9 * 1024 * 1024);
+  });
+});
+
+it("scales the attempt timeout with the number of bytes in flight", async () => {
+  const timeoutsInSeconds: number[] = [];
+  const waiting: (() => void)[] = [];
+  const send = async (
+    data: Uint8Array,
+    { timeoutMs = 0 }: { readonly timeoutMs?: number },
+  ): Promise<Uint8Array> => {
+    if (decodeEnvelope(data).kind !== "command") return bytes("7");
+    timeoutsInSeconds.push(Math.round(timeoutMs / 1_000));
+    await new Promise<void>((resolve) => waiting.push(resolve));
+    return bytes("done");
+  };
+  const dependencies = {
+    clock: { now: () => 0 } as never,
+    retryTimers: new RetryTimers({} as never),
+    requestTimeoutMs: 60_000,
+  };
+  const session = await openSession(
+    { ...dependencies, validateCommand: () => null, send, query: async (request) => request },
+    {},
+  );
+  const sent = [0, 5_000_000, 5_000_000, 60_000_000].map((length) =>
+    session.propose(new Uint8Array(length)),
+  );
+  // One second, plus one second per million bytes in flight, capped at the request timeout.
+  expect(timeoutsInSeconds).toEqual([1, 6, 11, 60]);
+  for (const response of waiting) response();
+  await Promise.all(sent);
+  const last = session.propose(new Uint8Array(0));
+  waiting.at(-1)?.();
+  await last;
+  expect(timeoutsInSeconds.at(-1)).toBe(1);
+});

@@ -1,0 +1,80 @@
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import { createClient, type StateMachine } from "../../src/index.js";
+import { members, startCluster } from "../support/cluster.js";
+
+beforeAll(() => prepareWalrus());
+
+const maxEntryBytes = 100_000;
+/** A command that starts with the envelope's magic bytes, so it has to be escaped. */
+const enveloped = new Uint8Array(maxEntryBytes);
+enveloped.set([0x00, 0x8c, 0x7e, 0x53]);
+
+/** Returns an oversized result for a one-byte command and for every query. */
+const verbose = (): StateMachine => ({
+  apply: (command) => new Uint8Array(command.length === 1 ? 300_000 : 1),
+  query: () => new Uint8Array(300_000),
+});
+
+async function open(seed: number) {
+  // Use the smallest allowed queue. One command must fit even with the envelope overhead.
+  const cluster = await startCluster(seed, verbose, {
+    maxEntryBytes,
+    maxUncommittedBytes: maxEntryBytes,
+  });
+  const { transport, clock, scheduler, random } = cluster.world.process("client");
+  const client = createClient(
+    { addresses: members.map(({ address }) => address), maxEntryBytes },
+    { transport, clock, scheduler, random },
+  );
+  const settled = (promise: Promise<unknown>): Promise<unknown> =>
+    cluster.world.runUntilSettled(promise.catch((error: unknown) => error));
+  return { ...cluster, client, settled };
+}
+
+describe("a command of exactly maxEntryBytes", () => {
+  it("is accepted from nodes and clients, with and without a session", async () => {
+    const { world, leader, follower, client, settled } = await open(90);
+    for (const target of [leader(), follower(), client]) {
+      const session = await world.runUntilSettled(target.openSession());
+      for (const command of [new Uint8Array(maxEntryBytes), enveloped]) {
+        expect(await settled(target.propose(command))).toEqual(new Uint8Array(1));
+        expect(await settled(session.propose(command))).toEqual(new Uint8Array(1));
+      }
+      const tooLarge = await settled(session.propose(new Uint8Array(maxEntryBytes + 1)));
+      expect(tooLarge).toMatchObject({
+        code: "OCTOPII_CORE_TOO_LARGE",
+        message: expect.stringContaining(`${maxEntryBytes + 1} bytes`),
+      });
+    }
+    await world.runUntilSettled(client.close());
+  });
+});
+
+describe("a response that is too large for a client", () => {
+  it("fails immediately with RESPONSE_TOO_LARGE and is not retried", async () => {
+    const { world, leader, client, settled } = await open(91);
+    const session = await world.runUntilSettled(client.openSession());
+    const before = leader().status().lastIndex;
+    const applied = {
+      code: "OCTOPII_CORE_RESPONSE_TOO_LARGE",
+      outcome: "unknown",
+      message: expect.stringMatching(/applied.*300000 bytes/),
+    };
+    expect(await settled(client.propose(new Uint8Array(1)))).toMatchObject(applied);
+    const error = await settled(session.propose(new Uint8Array(1)));
+    expect(error).toMatchObject(applied);
+    expect(await settled(session.propose(new Uint8Array(1), { again: error }))).toMatchObject({
+      code: "OCTOPII_CORE_RESULT_EVICTED",
+    });
+    expect(leader().status().lastIndex).toBe(before + 2);
+    for (const consistency of ["linearizable", "stale"] as const) {
+      const queryError = await settled(client.query(new Uint8Array(1), { consistency }));
+      expect(queryError).toMatchObject({
+        code: "OCTOPII_CORE_RESPONSE_TOO_LARGE",
+        outcome: "failed",
+      });
+    }
+    await world.runUntilSettled(client.close());
+  });
+});

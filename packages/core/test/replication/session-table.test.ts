@@ -1,0 +1,201 @@
+import { describe, expect, it } from "vitest";
+import {
+  decodeEnvelope,
+  encodeClose,
+  encodeOpen,
+  encodePlain,
+  encodeSessionCommand,
+} from "../../src/protocol/envelope.js";
+import {
+  maxResultBytes,
+  maxResults,
+  maxSessions,
+  SessionTable,
+} from "../../src/replication/session-table.js";
+import { ChunkReader } from "../../src/storage/snapshots/chunk-reader.js";
+
+const command = (session: number, sequence: number, lowestPendingSequence = 0) =>
+  ({
+    kind: "command",
+    session,
+    sequence,
+    lowestPendingSequence,
+    command: new Uint8Array(0),
+  }) as const;
+const result = (byte: number) => ({ result: new Uint8Array([byte]) });
+const never = (): never => expect.fail("applied again");
+
+async function copyThroughSnapshot(table: SessionTable): Promise<SessionTable> {
+  const chunks = [...table.encode()];
+  const copy = new SessionTable();
+  await copy.restore(
+    new ChunkReader(
+      (async function* () {
+        yield* chunks;
+      })(),
+    ),
+  );
+  expect([...copy.encode()]).toEqual(chunks);
+  return copy;
+}
+
+describe("SessionTable", () => {
+  it("applies a command once and returns its result to retries, also after a restore", async () => {
+    const table = new SessionTable();
+    table.open(7);
+    expect(table.apply(command(7, 1), () => result(1))).toEqual(result(1));
+    expect(table.apply(command(7, 2), () => ({ rejection: "no" }))).toEqual({ rejection: "no" });
+    for (const one of [table, await copyThroughSnapshot(table)]) {
+      expect(one.apply(command(7, 1), never)).toEqual(result(1));
+      expect(one.apply(command(7, 2), never)).toEqual({ rejection: "no" });
+      // Concurrent commands may arrive out of order.
+      expect(one.apply(command(7, 9), () => result(9))).toEqual(result(9));
+      expect(one.apply(command(7, 8), () => result(8))).toEqual(result(8));
+    }
+  });
+
+  it("evicts acknowledged results, and never applies their commands again", () => {
+    const table = new SessionTable();
+    table.open(7);
+    table.apply(command(7, 1), () => result(1));
+    table.apply(command(7, 3, 3), () => result(3));
+    expect(table.apply(command(7, 1), never)).toBe("evicted");
+    // The client abandoned command 2 before it arrived.
+    expect(table.apply(command(7, 2), never)).toBe("evicted");
+    expect(table.apply(command(7, 3), never)).toEqual(result(3));
+  });
+
+  it.each([new Uint8Array([5]), Buffer.from([5])])(
+    "returns copies of results, which the caller may modify (%o)",
+    (given) => {
+      const table = new SessionTable();
+      table.open(1);
+      const first = table.apply(command(1, 1), () => ({ result: given })) as { result: Uint8Array };
+      first.result[0] = 9;
+      const second = table.apply(command(1, 1), never) as { result: Uint8Array };
+      second.result[0] = 8;
+      expect(table.apply(command(1, 1), never)).toEqual(result(5));
+    },
+  );
+
+  it("evicts the least recently used session beyond maxSessions", () => {
+    const table = new SessionTable();
+    for (let id = 1; id <= maxSessions; id++) table.open(id);
+    table.apply(command(1, 1), () => result(1));
+    table.open(maxSessions + 1);
+    expect(table.size).toBe(maxSessions);
+    expect(table.apply(command(2, 1), never)).toBe("expired");
+    expect(table.apply(command(1, 1), never)).toEqual(result(1));
+    table.close(1);
+    expect(table.apply(command(1, 1), never)).toBe("expired");
+  });
+
+  it("limits the results per session and the total result bytes", () => {
+    const table = new SessionTable();
+    table.open(1);
+    for (let i = 0; i < maxResults; i++)
+      expect(table.apply(command(1, i + 1, 1), () => result(0))).toEqual(result(0));
+    expect(table.apply(command(1, maxResults + 1), never)).toBe("limitExceeded");
+    expect(table.apply(command(1, maxResults + 1, 2), () => result(0))).toEqual(result(0));
+    const half = maxResultBytes / 2;
+    for (const id of [2, 3, 4]) {
+      table.open(id);
+      table.apply(command(id, 1), () => ({ result: new Uint8Array(half - 1_000) }));
+    }
+    expect(table.apply(command(1, 1), never)).toBe("expired");
+    expect(table.apply(command(2, 1), never)).toBe("expired");
+    expect(table.apply(command(4, 2), () => ({ result: new Uint8Array(half + 2_000) }))).toBeTypeOf(
+      "object",
+    );
+    expect(table.apply(command(4, 3), never)).toBe("limitExceeded");
+    expect(table.size).toBe(1);
+  });
+
+  // Any difference in size would make replicas evict different sessions.
+  it("restores results from a snapshot exactly", async () => {
+    const table = new SessionTable();
+    table.open(1);
+    const long = { result: new Uint8Array(maxResultBytes + 1) };
+    table.apply(command(1, 1), () => long);
+    const other = new SessionTable();
+    const chunks = table.encode();
+    await other.restore(
+      new ChunkReader(
+        (async function* () {
+          yield* chunks;
+        })(),
+      ),
+    );
+    expect((other.apply(command(1, 1), never) as typeof long).result.length).toBe(
+      maxResultBytes + 1,
+    );
+    table.apply(command(1, 2, 2), () => ({ rejection: "\uFEFFno" }));
+    expect((await copyThroughSnapshot(table)).apply(command(1, 2), never)).toEqual({
+      rejection: "\uFEFFno",
+    });
+  });
+
+  it.each<[string, Uint8Array, RegExp]>([
+    ["with an unknown format", new Uint8Array([9, 0, 0, 0, 0]), /format 9/],
+    ["with too many sessions", new Uint8Array([1, 255, 255, 255, 255]), /4294967295 sessions/],
+    ["that is truncated", new Uint8Array([1, 1, 0, 0, 0, 7]), /ends/],
+  ])("rejects a snapshot %s", async (_what, bytes, message) => {
+    const chunks = (async function* () {
+      yield bytes;
+    })();
+    await expect(new SessionTable().restore(new ChunkReader(chunks))).rejects.toThrow(message);
+  });
+});
+
+describe("the command envelope", () => {
+  it("round-trips, and leaves plain commands unwrapped", () => {
+    const plain = new Uint8Array([1, 2, 3]);
+    expect(encodePlain(plain)).toBe(plain);
+    expect(decodeEnvelope(plain)).toEqual({ kind: "plain", command: plain });
+    const whole = {
+      session: 2 ** 40,
+      sequence: 2 ** 53 - 1,
+      lowestPendingSequence: 3,
+      command: plain,
+    };
+    expect(decodeEnvelope(encodeSessionCommand(whole))).toEqual({ kind: "command", ...whole });
+    expect(decodeEnvelope(encodeOpen())).toEqual({ kind: "open" });
+    expect(decodeEnvelope(encodeClose(5))).toEqual({ kind: "close", session: 5 });
+  });
+
+  it("escapes plain commands that look like an envelope", () => {
+    for (const bytes of [
+      encodeOpen(),
+      encodeClose(1),
+      encodeSessionCommand({
+        session: 1,
+        sequence: 1,
+        lowestPendingSequence: 0,
+        command: new Uint8Array(1),
+      }),
+    ]) {
+      const wrapped = encodePlain(bytes);
+      expect(decodeEnvelope(wrapped)).toEqual({ kind: "plain", command: bytes });
+      expect(decodeEnvelope(encodePlain(wrapped))).toEqual({ kind: "plain", command: wrapped });
+    }
+  });
+
+  it("decodes truncated or unknown input as malformed instead of throwing", () => {
+    const whole = encodeSessionCommand({
+      session: 1,
+      sequence: 1,
+      lowestPendingSequence: 0,
+      command: new Uint8Array(0),
+    });
+    for (let length = 4; length < whole.length; length++)
+      expect(decodeEnvelope(whole.subarray(0, length)).kind).toBe("malformed");
+    for (const [at, value] of [
+      [4, 2],
+      [5, 9],
+    ] as const) {
+      const bytes = whole.slice();
+      bytes[at] = value;
+      expect(decodeEnvelope(bytes).kind).toBe("malformed");
+    }
+  });
+});

@@ -1,0 +1,105 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { systemClock, systemScheduler } from "@octopii/system";
+import { createMemoryNetwork, createMemoryTransport } from "@octopii/testing";
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import { createNode, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import { bytes, createIdentity, members, startCluster } from "../support/cluster.js";
+import { getOutcome } from "../support/promises.js";
+
+beforeAll(() => prepareWalrus());
+
+/** Bypasses the type checker, as a JavaScript caller would. */
+const untyped = (value: unknown): Uint8Array => value as Uint8Array;
+/** Attaches all rejection handlers before awaiting, to avoid unhandled rejections. */
+const getOutcomes = (...calls: Promise<unknown>[]): Promise<unknown[]> =>
+  Promise.all(calls.map(getOutcome));
+
+describe("arguments and results of the wrong type", () => {
+  it("rejects commands, queries, keys and values that are not bytes, storing nothing", async () => {
+    const { world, leader } = await startCluster(1);
+    const node = leader();
+    const before = node.status().lastIndex;
+    for (const value of [
+      "hello",
+      [1, 2],
+      new Uint16Array([258]),
+      new ArrayBuffer(3),
+      7,
+      null,
+      undefined,
+    ]) {
+      const outcomes = getOutcomes(
+        node.propose(untyped(value)),
+        node.query(untyped(value)),
+        node.query(untyped(value), { consistency: "stale" }),
+        keyValueClient(node).put("k", untyped(value)),
+        keyValueClient(node).put(value as unknown as string, bytes("v")),
+      );
+      const [put, ...others] = (await world.runUntilSettled(outcomes)).reverse();
+      for (const outcome of others) expect(outcome).toBeInstanceOf(TypeError);
+      // A string is a valid key.
+      if (typeof value !== "string") expect(put).toBeInstanceOf(TypeError);
+    }
+    expect(node.status().lastIndex).toBe(before + 1);
+  });
+
+  it.each<[string, () => unknown]>([
+    ["nothing", () => undefined],
+    ["a promise", async () => bytes("later")],
+    ["text", () => "text"],
+  ])("halts with an explanation if apply() returns %s", async (_what, apply) => {
+    const { world, leader } = await startCluster(3, () => ({
+      apply: () => untyped(apply()),
+      query: () => bytes(""),
+    }));
+    expect(await world.runUntilSettled(getOutcome(leader().propose(bytes("x"))))).toMatchObject({
+      code: "OCTOPII_CORE_HALTED",
+    });
+    expect(leader().status().halted?.reason).toMatch(
+      /^The return value of apply\(\) must be a Uint8Array, got /,
+    );
+  });
+
+  it("rejects an invalid timeoutMs in every method", async () => {
+    const { world, leader } = await startCluster(2);
+    const node: Node = leader();
+    for (const timeoutMs of [
+      Number.NaN,
+      Number.POSITIVE_INFINITY,
+      -1,
+      "500" as unknown as number,
+    ]) {
+      const options = { timeoutMs };
+      const outcomes = getOutcomes(
+        node.propose(bytes("x"), options),
+        node.query(bytes("x"), options),
+        node.transferLeadership(2, options),
+        node.addLearner(9, "n9:1", options),
+        node.snapshot(options),
+      );
+      for (const outcome of await world.runUntilSettled(outcomes))
+        expect(outcome).toBeInstanceOf(RangeError);
+    }
+  });
+});
+
+describe("an unusable data directory", () => {
+  it("fails startup with the path and a remedy", async () => {
+    const parent = await mkdtemp(join(tmpdir(), "octopii-core-"));
+    const directory = join(parent, "file");
+    await writeFile(directory, "not a directory");
+    const identity = { id: 1, cluster: "test", members, directory };
+    const network = createMemoryNetwork(systemScheduler, systemClock);
+    const transport = createMemoryTransport(network, createIdentity(1));
+    const node = createNode(identity, { stateMachine: keyValueStore(), transport });
+    const error = await getOutcome(node.start());
+    await rm(parent, { recursive: true });
+    expect(error).toMatchObject({ code: "OCTOPII_CORE_DIRECTORY_UNUSABLE", outcome: "failed" });
+    expect(String(error)).toMatch(
+      new RegExp(`Cannot use the data directory ${directory}: .*\\. Use a directory`),
+    );
+  });
+});

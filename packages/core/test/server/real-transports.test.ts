@@ -1,0 +1,156 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  createAuthority,
+  type IssuedCertificate,
+  identifyByName,
+  identifyForCluster,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
+import type { Connection, Identify, TlsCredentials, Transport } from "@octopii/interfaces";
+import { createQuicTransport } from "@octopii/transport-quic";
+import { createTcpTransport } from "@octopii/transport-tcp";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import {
+  createClient,
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+} from "../../src/index.js";
+
+const cluster = "reef";
+const ids = [1, 2, 3];
+const cleanups: (() => Promise<unknown>)[] = [];
+afterEach(async () => {
+  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
+});
+
+const create = { quic: createQuicTransport, tcp: createTcpTransport };
+type Kind = keyof typeof create;
+
+function freePort(): Promise<number> {
+  return new Promise((resolve) => {
+    const server = createServer().listen(0, "127.0.0.1", () => {
+      const address = server.address();
+      server.close(() =>
+        resolve(typeof address === "object" && address !== null ? address.port : 0),
+      );
+    });
+  });
+}
+
+const toCredentials = (own: IssuedCertificate, authority: IssuedCertificate): TlsCredentials => ({
+  ...own,
+  authorities: authority.certificate,
+});
+const nodeCertificate = (authority: IssuedCertificate, nodeId: number) =>
+  issueNodeCertificate(authority, { cluster, nodeId, name: `node-${nodeId}` });
+
+async function startCluster(
+  transport: Kind,
+): Promise<{ nodes: Node[]; authority: IssuedCertificate; addresses: string[] }> {
+  const authority = await createAuthority({ cluster });
+  const root = await mkdtemp(join(tmpdir(), "octopii-transports-"));
+  cleanups.push(() => rm(root, { recursive: true }));
+  const members = await Promise.all(
+    ids.map(async (id) => ({ id, address: `127.0.0.1:${await freePort()}` })),
+  );
+  const nodes = await Promise.all(
+    ids.map(async (id) => {
+      const credentials = toCredentials(await nodeCertificate(authority, id), authority);
+      const directory = join(root, `node-${id}`);
+      return createNode(
+        { id, cluster, directory, members, credentials, transport, tickMs: 20 },
+        { stateMachine: keyValueStore() },
+      );
+    }),
+  );
+  cleanups.push(() => Promise.all(nodes.map((node) => node.close())));
+  await Promise.all(nodes.map((node) => node.start()));
+  return { nodes, authority, addresses: members.map(({ address }) => address) };
+}
+
+const bytes = (text: string) => new TextEncoder().encode(text);
+const last = <T>(list: readonly T[]): T => {
+  const value = list.at(-1);
+  if (value === undefined) throw new Error("the list is empty");
+  return value;
+};
+
+describe.each(["quic", "tcp"] satisfies Kind[])("a cluster of three nodes on %s", (transport) => {
+  it("replicates, serves a client, rotates certificates and survives a leader loss", async () => {
+    const { nodes, authority, addresses } = await startCluster(transport);
+    await keyValueClient(last(nodes)).put("colour", bytes("green"), { timeoutMs: 10_000 });
+    const own = await issueClientCertificate(authority, { cluster, name: "laptop" });
+    const clientTransport: Transport = create[transport]({
+      credentials: toCredentials(own, authority),
+      identify: identifyForCluster({ cluster }),
+    });
+    const client = createClient({ addresses }, { transport: clientTransport });
+    cleanups.push(() => client.close());
+    expect(await keyValueClient(client).get("colour")).toEqual(bytes("green"));
+    for (const node of nodes)
+      await node.replaceCredentials(
+        toCredentials(await nodeCertificate(authority, node.id), authority),
+      );
+    // Stop the leader. Any connection opened from now on uses the new certificates.
+    const leader = nodes.find((node) => node.status().role === "leader");
+    await leader?.close();
+    const survivors = nodes.filter((node) => node !== leader);
+    await vi.waitUntil(() => survivors.some((node) => node.status().role === "leader"), {
+      timeout: 10_000,
+    });
+    await keyValueClient(last(survivors)).put("colour", bytes("blue"), { timeoutMs: 10_000 });
+    for (const node of survivors)
+      expect(await keyValueClient(node).get("colour", { timeoutMs: 10_000 })).toEqual(
+        bytes("blue"),
+      );
+  });
+
+  it("rejects a certificate issued to another node", async () => {
+    const { nodes, authority } = await startCluster(transport);
+    const others = toCredentials(await nodeCertificate(authority, 9), authority);
+    await expect(last(nodes).replaceCredentials(others)).rejects.toMatchObject({
+      code: "OCTOPII_CORE_CONFIGURATION_INVALID",
+    });
+  });
+});
+
+describe.each(["quic", "tcp"] satisfies Kind[])("identity on %s", (transport) => {
+  it("identifies peers by certificate name, without a cluster", async () => {
+    const authority = await createAuthority({ cluster });
+    const client = (name: string) => issueClientCertificate(authority, { cluster, name });
+    const open = (own: IssuedCertificate, identify: Identify): Transport => {
+      const opened = create[transport]({ credentials: toCredentials(own, authority), identify });
+      cleanups.push(() => opened.close());
+      return opened;
+    };
+    const identifyServer = identifyByName({ names: ["node.octopii.internal"] });
+    const server = open(
+      await nodeCertificate(authority, 1),
+      identifyByName({ names: ["octopii://reef/client/ada"] }),
+    );
+    const accepted: Connection[] = [];
+    const { address } = await server.listen({
+      address: "127.0.0.1:0",
+      onConnection: (connection) => accepted.push(connection),
+    });
+    const connection = await open(await client("ada"), identifyServer).connect(address);
+    expect(connection.peer).toEqual({ name: "node.octopii.internal", cluster: null, nodeId: null });
+    await vi.waitUntil(() => accepted.length === 1, { timeout: 10_000 });
+    expect(accepted[0]?.peer).toEqual({
+      name: "octopii://reef/client/ada",
+      cluster: null,
+      nodeId: null,
+    });
+    const rejected = open(await client("eve"), identifyServer).connect(address);
+    await expect(rejected).rejects.toMatchObject({
+      details: { rejection: { by: "remote", reason: expect.stringContaining("client/eve") } },
+    });
+    expect(accepted).toHaveLength(1);
+  });
+});

@@ -1,0 +1,225 @@
+import {
+  createSimulation,
+  type DiskImage,
+  type SimulatedProcess,
+  type World,
+} from "@octopii/testing";
+import { prepareWalrus, repairWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import {
+  inspectNode,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type RecoveryInfo,
+  recoverCluster,
+} from "../../src/index.js";
+import { bytes, createTestNode } from "../support/cluster.js";
+
+beforeAll(() => prepareWalrus());
+
+const members = [{ id: 9, address: "n9:7000" }];
+const options = { id: 9, cluster: "test", directory: "/data", tickMs: 20, members };
+/** File system operations that do not modify the disk. */
+const readOnlyOperations = new Set(["open", "read", "readDirectory", "size", "close", "lock"]);
+const isLog = (path: string): boolean => path.endsWith(".wal");
+const isSnapshot = (path: string): boolean => path.startsWith("/data/snapshots/");
+
+/** A stopped single-node cluster and its disk. */
+class SingleNode {
+  readonly world: World;
+  process: SimulatedProcess;
+  readonly #trailingEntries: number;
+
+  constructor(world: World, trailingEntries: number) {
+    this.world = world;
+    this.#trailingEntries = trailingEntries;
+    this.process = world.process("n9");
+  }
+
+  async run<Value>(use: (node: Node) => Promise<Value>): Promise<Value> {
+    const node = createTestNode(this.process, 9, keyValueStore(), [], {
+      members,
+      trailingEntries: this.#trailingEntries,
+    });
+    await this.world.runUntilSettled(node.start());
+    const value = await use(node);
+    await this.world.runUntilSettled(node.close());
+    this.restart();
+    return value;
+  }
+
+  /** Writes the keys `from` to `to`. On a new node, key n is stored in log entry n. */
+  async write(node: Node, from: number, to: number): Promise<void> {
+    for (let at = from; at <= to; at++)
+      await this.world.runUntilSettled(keyValueClient(node).put(`<${at}>`, bytes("value")));
+  }
+
+  /** Starts the node and returns the numbers of its keys. */
+  async readKeys(): Promise<number[]> {
+    const keys = await this.run((node) =>
+      this.world.runUntilSettled(keyValueClient(node).keys("")),
+    );
+    return keys.map((key) => Number(key.slice(1, -1))).sort((a, b) => a - b);
+  }
+
+  restart(): void {
+    this.process.kill();
+    this.process = this.process.restart();
+  }
+
+  /** Modifies each file with `change`, or deletes it on null, then repairs the log. */
+  async corruptAndRepair(
+    change: (path: string, content: Uint8Array) => Uint8Array | null,
+  ): Promise<DiskImage> {
+    const files = [...this.process.disk.durableImage()].map(
+      ([path, content]) => [path, change(path, content.slice())] as const,
+    );
+    this.process.disk.restore(
+      new Map(files.filter((file): file is [string, Uint8Array] => file[1] !== null)),
+    );
+    await this.world.runUntilSettled(repairWalrus("/data/log", {}, this.process));
+    this.restart();
+    return this.process.disk.durableImage();
+  }
+
+  inspect(): Promise<RecoveryInfo> {
+    return this.world.runUntilSettled(inspectNode(options, this.process));
+  }
+
+  async recover(): Promise<RecoveryInfo> {
+    const found = await this.world.runUntilSettled(recoverCluster(options, this.process));
+    this.restart();
+    return found;
+  }
+}
+
+/**
+ * Creates a node with the keys 2 to 31 and a snapshot at index 20. With the default
+ * `trailingEntries`, its log starts at entry 13.
+ */
+async function createCompactedNode(seed: number, trailingEntries = 8): Promise<SingleNode> {
+  const single = new SingleNode(createSimulation({ seed }), trailingEntries);
+  await single.run(async (node) => {
+    await single.write(node, 2, 20);
+    expect(await single.world.runUntilSettled(node.snapshot())).toBe(20);
+    await single.write(node, 21, 31);
+  });
+  return single;
+}
+
+const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from + 1 }, (_, at) => from + at);
+
+/** Returns a file change that flips a bit of the key in entry `at`. */
+const corruptEntry = (at: number) => (path: string, content: Uint8Array) => {
+  const place = isLog(path) ? Buffer.from(content.buffer).lastIndexOf(`<${at}>`) : -1;
+  if (place >= 0) content[place] = (content[place] ?? 0) ^ 1;
+  return content;
+};
+
+describe("recovery from a repaired log and a snapshot", () => {
+  it("continues from the snapshot if the log ends before it, and keeps later writes", async () => {
+    const single = await createCompactedNode(421);
+    await single.corruptAndRepair((path, content) =>
+      isLog(path) ? content.subarray(0, Buffer.from(content.buffer).indexOf("<17>")) : content,
+    );
+    const found = await single.inspect();
+    expect(found).toMatchObject({ lastIndex: 20, lastTerm: 1 });
+    expect(await single.recover()).toEqual(found);
+    await single.run((node) => single.write(node, 101, 130));
+    expect(await single.readKeys()).toEqual([...range(2, 20), ...range(101, 130)]);
+  });
+
+  it("keeps the log entries if the snapshot covers the gap before them", async () => {
+    const single = await createCompactedNode(422);
+    await single.corruptAndRepair(corruptEntry(17));
+    expect(await single.recover()).toMatchObject({ lastIndex: 31 });
+    expect(await single.readKeys()).toEqual(range(2, 31));
+    await single.run((node) => single.write(node, 101, 103));
+    expect(await single.readKeys()).toEqual([...range(2, 31), ...range(101, 103)]);
+  });
+
+  it("keeps the log entries if they start immediately after the snapshot", async () => {
+    const single = await createCompactedNode(423);
+    await single.corruptAndRepair(corruptEntry(20));
+    expect(await single.recover()).toMatchObject({ lastIndex: 31 });
+    expect(await single.readKeys()).toEqual(range(2, 31));
+  });
+
+  it("discards the log entries if a gap separates them from the snapshot", async () => {
+    const single = await createCompactedNode(424);
+    await single.corruptAndRepair(corruptEntry(25));
+    const found = await single.inspect();
+    expect(found).toMatchObject({ lastIndex: 20, lastTerm: 1, commitIndex: 31 });
+    expect(await single.recover()).toEqual(found);
+    await single.run((node) => single.write(node, 101, 130));
+    expect(await single.readKeys()).toEqual([...range(2, 20), ...range(101, 130)]);
+  });
+
+  it("succeeds on a retry after an I/O error at any step", async () => {
+    const single = await createCompactedNode(425);
+    const before = await single.corruptAndRepair(corruptEntry(25));
+    let failures = 0;
+    const reasons: string[] = [];
+    for (let skipped = 0; ; skipped++) {
+      single.process.disk.restore(before);
+      let changes = 0;
+      single.process.disk.faults.hook = (operation) =>
+        !readOnlyOperations.has(operation) && changes++ >= skipped ? "EIO" : null;
+      const first = await single.recover().catch((error: unknown) => error);
+      single.process.disk.faults.hook = null;
+      if (!(first instanceof Error)) break;
+      reasons.push(first.message.startsWith("Could not close the log") ? "closing" : "recovering");
+      failures++;
+      single.process.crash();
+      single.process = single.process.restart();
+      await single.recover();
+      expect(await single.readKeys()).toEqual(range(2, 20));
+    }
+    expect(failures).toBeGreaterThan(20);
+    // The original error is reported, even though closing the log then fails too.
+    expect(reasons.indexOf("closing")).toBeGreaterThan(reasons.lastIndexOf("recovering"));
+    expect(await single.readKeys()).toEqual(range(2, 20));
+  });
+});
+
+describe("unrecoverable data", () => {
+  it.each([
+    ["a log with a missing prefix", 431, corruptEntry(17)],
+    ["a compacted log", 432, (_: string, content: Uint8Array) => content],
+  ])(
+    "rejects %s without a snapshot, and leaves node.json unchanged",
+    async (_what, seed, corrupt) => {
+      const single = await createCompactedNode(seed);
+      const files = await single.corruptAndRepair((path, content) =>
+        isSnapshot(path) ? null : corrupt(path, content),
+      );
+      for (const call of [() => single.inspect(), () => single.recover()]) {
+        await expect(call()).rejects.toMatchObject({
+          code: "OCTOPII_RAFT_STORAGE_INCONSISTENT",
+          message: expect.stringMatching(
+            /starts after entry \d+, but no snapshot.+Use another survivor/,
+          ),
+        });
+      }
+      expect(single.process.disk.durableImage().get("/data/node.json")).toEqual(
+        files.get("/data/node.json"),
+      );
+    },
+  );
+
+  it("rejects a corrupt snapshot until it is deleted", async () => {
+    const single = await createCompactedNode(433, 100);
+    await single.corruptAndRepair((path, content) =>
+      isSnapshot(path) ? content.fill(0, content.length / 2, content.length / 2 + 1) : content,
+    );
+    await expect(single.recover()).rejects.toThrow(
+      /Snapshot \/data\/snapshots\/.+ is corrupt .+ remove that snapshot/,
+    );
+    single.restart();
+    await single.corruptAndRepair((path, content) => (isSnapshot(path) ? null : content));
+    expect(await single.recover()).toMatchObject({ lastIndex: 31 });
+    expect(await single.readKeys()).toEqual(range(2, 31));
+  });
+});
