@@ -12,9 +12,9 @@ import {
   maxChangeContextBytes,
   type Transition,
 } from "../../src/configuration/index.js";
-import { anySteps, configurationOf, grow, steps } from "./generators.js";
+import { anySteps, buildMembership, createConfiguration, steps } from "./generators.js";
 
-// The same cases in every run.
+// A fixed seed makes every run test the same cases.
 fc.configureGlobal({ seed: 4 });
 
 const transition = fc.constantFrom<Transition>("auto", "implicit", "explicit");
@@ -36,19 +36,19 @@ const changeArbitrary: fc.Arbitrary<ConfigurationChange> = fc.record({
   changes: fc.array(memberChange, { maxLength: 8 }),
 });
 
-/** Configurations that changes lead to, joint ones among them. */
+/** Configurations reached by random changes, including joint ones. */
 const configurationArbitrary: fc.Arbitrary<Configuration> = fc
   .array(fc.record({ transition, changes: anySteps }), { maxLength: 4 })
   .map((history) =>
     history.reduce((membership, change) => {
       const outcome = applyConfigurationChange(membership, 1, change);
       return outcome.accepted ? outcome.membership : membership;
-    }, grow("v1 v2 v3")),
+    }, buildMembership("v1 v2 v3")),
   )
   .map(({ configuration }) => configuration);
 
 describe("round trips", () => {
-  it("of configurations", () => {
+  it("round-trips configurations", () => {
     fc.assert(
       fc.property(configurationArbitrary, (configuration) => {
         expect(decodeConfiguration(encodeConfiguration(configuration))).toEqual({
@@ -60,7 +60,7 @@ describe("round trips", () => {
     );
   });
 
-  it("of changes, from the middle of a larger buffer too", () => {
+  it("round-trips changes, also from a view into a larger buffer", () => {
     fc.assert(
       fc.property(changeArbitrary, fc.nat(9), (change, offset) => {
         const bytes = encodeConfigurationChange(change);
@@ -75,8 +75,8 @@ describe("round trips", () => {
     );
   });
 
-  it("keep ids at the edge of the safe integers", () => {
-    const configuration = configurationOf({
+  it("preserves ids up to the largest safe integer", () => {
+    const configuration = createConfiguration({
       voters: [1, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER],
     });
     expect(decodeConfiguration(encodeConfiguration(configuration))).toEqual({
@@ -86,9 +86,9 @@ describe("round trips", () => {
   });
 });
 
-describe("the layout", () => {
-  it("of a configuration stays as it is", () => {
-    const configuration = configurationOf({
+describe("binary layout", () => {
+  it("encodes a configuration to the expected bytes", () => {
+    const configuration = createConfiguration({
       voters: [1, 258],
       votersOutgoing: [3],
       learners: [4],
@@ -116,7 +116,7 @@ describe("the layout", () => {
     expect([...encodeConfiguration(configuration)]).toEqual(expected);
   });
 
-  it("of a change stays as it is", () => {
+  it("encodes a change to the expected bytes", () => {
     const changes: MemberChange[] = [
       ...steps("l2 r3 u4"),
       { type: "addVoter", nodeId: 5, context: Uint8Array.of(7, 8) },
@@ -141,16 +141,16 @@ describe("the layout", () => {
   });
 });
 
-describe("bytes that are no such record", () => {
+describe("decoding invalid bytes", () => {
   const configuration = encodeConfiguration(
-    configurationOf({ voters: [1, 2], votersOutgoing: [2, 3], learnersNext: [3] }),
+    createConfiguration({ voters: [1, 2], votersOutgoing: [2, 3], learnersNext: [3] }),
   );
   const change = encodeConfigurationChange({
     transition: "auto",
     changes: [...steps("v1"), { type: "addVoter", nodeId: 2, context: Uint8Array.of(1, 2, 3) }],
   });
 
-  it("are refused when cut off or too long, at every length", () => {
+  it("rejects a record truncated at any length, or with trailing bytes", () => {
     for (const [bytes, decode] of [
       [configuration, decodeConfiguration] as const,
       [change, decodeConfigurationChange] as const,
@@ -168,7 +168,7 @@ describe("bytes that are no such record", () => {
     }
   });
 
-  it("are refused in an unknown version, with a sentence", () => {
+  it("rejects an unknown version and suggests an upgrade", () => {
     for (const [bytes, decode] of [
       [configuration, decodeConfiguration] as const,
       [change, decodeConfigurationChange] as const,
@@ -179,7 +179,7 @@ describe("bytes that are no such record", () => {
     }
   });
 
-  it("are refused when a field has no meaning", () => {
+  it("rejects invalid field values", () => {
     const stepAt = 4;
     for (const [at, value] of [
       [1, 3],
@@ -209,7 +209,7 @@ describe("bytes that are no such record", () => {
     });
   });
 
-  it("are refused by their declared lengths before anything is read", () => {
+  it("rejects excessive declared lengths before reading the data", () => {
     expect(decodeConfiguration(configuration.with(3, 0xff))).toMatchObject({
       rejection: { message: expect.stringMatching(/longer than 1024/) },
     });
@@ -229,7 +229,7 @@ describe("bytes that are no such record", () => {
     });
   });
 
-  it("never make a decoder throw, and whatever is accepted encodes to the same bytes", () => {
+  it("never throws, and re-encodes accepted input to the same bytes", () => {
     const anyBytes = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc
@@ -251,9 +251,9 @@ describe("bytes that are no such record", () => {
   });
 });
 
-describe("what cannot be encoded", () => {
-  it("throws, naming what is wrong", () => {
-    expect(() => encodeConfiguration(configurationOf({ voters: [2, 1] }))).toThrow(/ascending/);
+describe("encoding invalid values", () => {
+  it("throws an error that names the problem", () => {
+    expect(() => encodeConfiguration(createConfiguration({ voters: [2, 1] }))).toThrow(/ascending/);
     expect(() => encodeConfigurationChange({ transition: "auto", changes: steps("v-1") })).toThrow(
       /Invalid node id/,
     );

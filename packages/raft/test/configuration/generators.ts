@@ -12,7 +12,7 @@ import {
 
 const letters = { v: "addVoter", l: "addLearner", r: "removeNode", u: "updateNode" } as const;
 
-/** Reads the short notation: `v1 l2 r3 u4`. */
+/** Parses the notation `v1 l2 r3 u4`: add voter 1, add learner 2, remove node 3, update node 4. */
 export function steps(notation: string): MemberChange[] {
   return notation
     .split(" ")
@@ -23,8 +23,8 @@ export function steps(notation: string): MemberChange[] {
     });
 }
 
-/** A configuration from its parts. */
-export function configurationOf(parts: Partial<Configuration>): Configuration {
+/** Creates a configuration. Omitted fields are empty. */
+export function createConfiguration(parts: Partial<Configuration>): Configuration {
   return {
     voters: [],
     votersOutgoing: [],
@@ -36,19 +36,19 @@ export function configurationOf(parts: Partial<Configuration>): Configuration {
 }
 
 export function accepted(outcome: MembershipOutcome): Membership {
-  if (!outcome.accepted) throw new Error(`refused: ${outcome.rejection.message}`);
+  if (!outcome.accepted) throw new Error(`change rejected: ${outcome.rejection.message}`);
   return outcome.membership;
 }
 
-export function expectRefusal(outcome: MembershipOutcome, code: ConfigChangeErrorCode): void {
+export function expectRejection(outcome: MembershipOutcome, code: ConfigChangeErrorCode): void {
   expect(outcome).toMatchObject({
     accepted: false,
     rejection: { code, message: expect.stringMatching(/\w/) },
   });
 }
 
-/** Starts from nobody and adds one by one. */
-export function grow(notation: string, lastIndex = 0): Membership {
+/** Builds a membership by applying the steps one at a time to an empty one. */
+export function buildMembership(notation: string, lastIndex = 0): Membership {
   return steps(notation).reduce(
     (membership, step) => accepted(simpleChange(membership, lastIndex, [step])),
     emptyMembership,
@@ -66,8 +66,8 @@ const stepOn = (lowestId: number): fc.Arbitrary<MemberChange> =>
     nodeId: fc.integer({ min: lowestId, max: 6 }),
   });
 
-/** Steps that leave node 1 alone: while it votes, no step can leave the group without voters. */
-export const stepsBesidesNode1: fc.Arbitrary<MemberChange[]> = fc.array(stepOn(2), {
+/** Steps that never touch node 1. If it is a voter, they cannot leave the group without voters. */
+export const stepsExceptNode1: fc.Arbitrary<MemberChange[]> = fc.array(stepOn(2), {
   maxLength: 8,
 });
 

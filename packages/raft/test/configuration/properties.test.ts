@@ -18,17 +18,17 @@ import {
   validateConfiguration,
 } from "../../src/configuration/index.js";
 import { jointVoteResult } from "../../src/quorum/index.js";
-import { accepted, anySteps, grow, stepsBesidesNode1 } from "./generators.js";
+import { accepted, anySteps, buildMembership, stepsExceptNode1 } from "./generators.js";
 
-// The same cases in every run.
+// A fixed seed makes every run test the same cases.
 fc.configureGlobal({ seed: 4 });
 
-/** `toEqual` takes long even where there is nothing to tell. */
+/** Like `toStrictEqual`, but much faster when the values are equal. */
 function expectEqual(actual: unknown, expected: unknown): void {
   if (!isDeepStrictEqual(actual, expected)) expect(actual).toStrictEqual(expected);
 }
 
-function oneByOne(
+function applyOneByOne(
   membership: Membership,
   lastIndex: number,
   changes: readonly MemberChange[],
@@ -40,36 +40,39 @@ function oneByOne(
 }
 
 type IsIn = (id: NodeId) => boolean;
-const decides = ({ voters, votersOutgoing }: Configuration, isIn: IsIn): boolean =>
+const hasQuorum = ({ voters, votersOutgoing }: Configuration, isIn: IsIn): boolean =>
   jointVoteResult(voters, votersOutgoing, isIn) === "won";
 
-/** A group that could decide by the old rules while all others decide by the new. */
-function splitBrain(before: Configuration, after: Configuration): NodeId[] | undefined {
-  const everybody = [...new Set([...listMembers(before), ...listMembers(after)])];
-  for (let group = 0; group < 2 ** everybody.length; group++) {
-    const isIn: IsIn = (id) => ((group >> everybody.indexOf(id)) & 1) === 1;
-    if (decides(before, isIn) && decides(after, (id) => !isIn(id))) return everybody.filter(isIn);
+/** Finds a quorum of `before` that is disjoint from a quorum of `after`, if there is one. */
+function findDisjointQuorum(before: Configuration, after: Configuration): NodeId[] | undefined {
+  const allIds = [...new Set([...listMembers(before), ...listMembers(after)])];
+  for (let group = 0; group < 2 ** allIds.length; group++) {
+    const isIn: IsIn = (id) => ((group >> allIds.indexOf(id)) & 1) === 1;
+    if (hasQuorum(before, isIn) && hasQuorum(after, (id) => !isIn(id))) return allIds.filter(isIn);
   }
   return undefined;
 }
 
 describe("joint consensus", () => {
-  it("comes to the same as the steps one by one, in 1,000 cases", () => {
+  it("gives the same result as applying the steps one by one (1,000 cases)", () => {
     fc.assert(
       fc.property(
-        stepsBesidesNode1,
-        stepsBesidesNode1,
+        stepsExceptNode1,
+        stepsExceptNode1,
         fc.nat(50),
         fc.boolean(),
         (setup, changes, lastIndex, autoLeave) => {
-          const start = oneByOne(grow("v1", lastIndex), lastIndex, setup);
+          const start = applyOneByOne(buildMembership("v1", lastIndex), lastIndex, setup);
           const joint = accepted(enterJoint(start, lastIndex, changes, autoLeave));
           const { votersOutgoing } = joint.configuration;
           expectEqual(
             [votersOutgoing, joint.configuration.autoLeave],
             [start.configuration.voters, autoLeave],
           );
-          expectEqual(accepted(leaveJoint(joint, lastIndex)), oneByOne(start, lastIndex, changes));
+          expectEqual(
+            accepted(leaveJoint(joint, lastIndex)),
+            applyOneByOne(start, lastIndex, changes),
+          );
         },
       ),
       { numRuns: 1_000 },
@@ -77,19 +80,22 @@ describe("joint consensus", () => {
   });
 });
 
-describe("any history of changes", () => {
+describe("random sequences of changes", () => {
   const change = fc.record({
     transition: fc.constantFrom<Transition>("auto", "implicit", "explicit"),
     changes: anySteps,
   });
   const histories = fc.array(change, { minLength: 1, maxLength: 12 });
 
-  /** Plays a history, leaving joint configurations when a change is refused because of one; hands each transition over. */
+  /**
+   * Applies the changes and calls `visit` for each transition. If a change is rejected in a joint
+   * configuration, leaves that configuration instead.
+   */
   function play(
     history: readonly ConfigurationChange[],
     visit: (before: Membership, after: Membership) => void,
   ): void {
-    let membership = grow("v1 v2 v3");
+    let membership = buildMembership("v1 v2 v3");
     let lastIndex = 1;
     for (const step of history) {
       const outcome = applyConfigurationChange(membership, lastIndex++, step);
@@ -105,13 +111,13 @@ describe("any history of changes", () => {
     }
   }
 
-  it("lets every old quorum overlap every new one, in 1,000 cases", () => {
+  it("makes every old quorum overlap every new one (1,000 cases)", () => {
     let joint = 0;
     fc.assert(
       fc.property(histories, (history) => {
         play(history, (before, after) => {
           if (isJoint(after.configuration)) joint++;
-          expectEqual(splitBrain(before.configuration, after.configuration), undefined);
+          expectEqual(findDisjointQuorum(before.configuration, after.configuration), undefined);
         });
       }),
       { numRuns: 1_000 },
@@ -119,16 +125,19 @@ describe("any history of changes", () => {
     expect(joint).toBeGreaterThan(1_000);
   });
 
-  it("is what makes the overlap: without the rule for single steps there is none", () => {
-    const before = grow("v1 v2").configuration;
-    expect(splitBrain(before, { ...before, voters: [2, 3] })).toBeUndefined();
-    expect(splitBrain(before, { ...before, voters: [3, 4] })).toBeDefined();
+  it("finds disjoint quorums when several voters change without joint consensus", () => {
+    const before = buildMembership("v1 v2").configuration;
+    expect(findDisjointQuorum(before, { ...before, voters: [2, 3] })).toBeUndefined();
+    expect(findDisjointQuorum(before, { ...before, voters: [3, 4] })).toBeDefined();
     expect(
-      splitBrain(grow("v1 v2 v3").configuration, { ...before, voters: [3, 4, 5] }),
+      findDisjointQuorum(buildMembership("v1 v2 v3").configuration, {
+        ...before,
+        voters: [3, 4, 5],
+      }),
     ).toBeDefined();
   });
 
-  it("keeps the configuration sound, accounts for every record, and survives being stored, in 1,000 cases", () => {
+  it("keeps the membership valid, complete and restorable (1,000 cases)", () => {
     fc.assert(
       fc.property(histories, (history) => {
         play(history, (_, { configuration, progress }) => {
@@ -149,10 +158,10 @@ describe("any history of changes", () => {
     );
   });
 
-  it("tells who came and who went, and changes nothing in place, in 1,000 cases", () => {
+  it("reports added and removed members without mutating its input (1,000 cases)", () => {
     fc.assert(
       fc.property(histories, (history) => {
-        let membership = grow("v1 v2 v3");
+        let membership = buildMembership("v1 v2 v3");
         for (const step of history) {
           const copy = structuredClone(membership);
           const outcome = applyConfigurationChange(membership, 7, step);

@@ -12,21 +12,21 @@ import {
   validateConfiguration,
   validateConfigurationChange,
 } from "../../src/configuration/index.js";
-import { configurationOf, steps } from "./generators.js";
+import { createConfiguration, steps } from "./generators.js";
 
-describe("a sound configuration", () => {
+describe("a valid configuration", () => {
   it.each<Partial<Configuration>>([
     {},
     { voters: [1] },
     { voters: [1, 2], learners: [3, 4] },
     { voters: [1], votersOutgoing: [1], autoLeave: true },
     { voters: [3], votersOutgoing: [1, 2], learnersNext: [1, 2], learners: [4] },
-  ])("%j", (parts) => {
-    expect(validateConfiguration(configurationOf(parts))).toBeNull();
+  ])("accepts %j", (parts) => {
+    expect(validateConfiguration(createConfiguration(parts))).toBeNull();
   });
 
-  it("lists its members once each, in order", () => {
-    const configuration = configurationOf({
+  it("lists each member once, in order", () => {
+    const configuration = createConfiguration({
       voters: [3, 10],
       votersOutgoing: [2, 3],
       learnersNext: [2],
@@ -38,14 +38,18 @@ describe("a sound configuration", () => {
   });
 });
 
-describe("an unsound configuration", () => {
+describe("an invalid configuration", () => {
   it.each<[Partial<Configuration>, string, RegExp]>([
     [{ voters: [2, 1] }, "inconsistent", /ascending/],
     [{ voters: [1, 1] }, "inconsistent", /without duplicates/],
     [{ voters: [0] }, "invalidNodeId", /0 in voters/],
     [{ voters: [1.5] }, "invalidNodeId", /safe integers/],
     [{ voters: [1], learners: [1] }, "inconsistent", /both voters and learners/],
-    [{ voters: [1], votersOutgoing: [2], learners: [2] }, "inconsistent", /both learners and outgoing voters/],
+    [
+      { voters: [1], votersOutgoing: [2], learners: [2] },
+      "inconsistent",
+      /both learners and outgoing voters/,
+    ],
     [{ voters: [1], votersOutgoing: [1], learnersNext: [1] }, "inconsistent", /incoming voters/],
     [
       { voters: [1], votersOutgoing: [1], learnersNext: [2] },
@@ -56,38 +60,38 @@ describe("an unsound configuration", () => {
     [{ votersOutgoing: [1] }, "inconsistent", /must have at least one voter/],
     [{ learners: [1] }, "inconsistent", /must have at least one voter/],
     [{ voters: [1], autoLeave: true }, "inconsistent", /autoLeave requires a joint/],
-  ])("%j is %s", (parts, code, message) => {
-    expect(validateConfiguration(configurationOf(parts))).toMatchObject({
+  ])("rejects %j as %s", (parts, code, message) => {
+    expect(validateConfiguration(createConfiguration(parts))).toMatchObject({
       code,
       message: expect.stringMatching(message),
     });
   });
 
-  it("has too many members, in one list or over all", () => {
+  it("rejects too many members, in one list or in total", () => {
     const range = (from: number, count: number): number[] =>
       Array.from({ length: count }, (_, at) => from + at);
     const half = maxConfigurationMembers / 2;
     expect(
-      validateConfiguration(configurationOf({ voters: range(1, maxConfigurationMembers) })),
+      validateConfiguration(createConfiguration({ voters: range(1, maxConfigurationMembers) })),
     ).toBeNull();
     expect(
       validateConfiguration(
-        configurationOf({ voters: range(1, half), learners: range(half + 1, half) }),
+        createConfiguration({ voters: range(1, half), learners: range(half + 1, half) }),
       ),
     ).toBeNull();
     for (const parts of [
       { voters: range(1, maxConfigurationMembers + 1) },
       { voters: range(1, half), learners: range(half + 1, half + 1) },
     ]) {
-      expect(validateConfiguration(configurationOf(parts))).toMatchObject({
+      expect(validateConfiguration(createConfiguration(parts))).toMatchObject({
         code: "tooManyMembers",
       });
     }
   });
 });
 
-describe("a change on its own", () => {
-  it("is accepted up to its limits", () => {
+describe("validateConfigurationChange", () => {
+  it("accepts a change up to the limits", () => {
     const context = new Uint8Array(maxChangeContextBytes);
     expect(
       validateConfigurationChange({
@@ -104,7 +108,7 @@ describe("a change on its own", () => {
     });
   });
 
-  it("is refused when malformed", () => {
+  it("rejects a malformed change", () => {
     const context = new Uint8Array(maxChangeContextBytes + 1);
     const check = (
       type: string,
@@ -127,7 +131,7 @@ describe("a change on its own", () => {
       nodes: [1],
     });
     expect(check("addVoter", -1)).toMatchObject({ code: "invalidNodeId" });
-    expect(check("addJudge", 1)).toMatchObject({ code: "unknownChange" });
+    expect(check("addObserver", 1)).toMatchObject({ code: "unknownChange" });
     expect(check("addVoter", 1, "sometimes")).toMatchObject({ code: "unknownChange" });
   });
 });

@@ -9,50 +9,50 @@ import {
 } from "../../src/conformance/index.js";
 import type { LogStorage, SnapshotStorage } from "../../src/index.js";
 
-/** Promise jobs in a write. */
-const jobsPerWrite = 4;
+/** The number of microtasks that a simulated write takes. */
+const microtasksPerWrite = 4;
 
-/** Time that passes as soon as nobody computes. */
-export const promiseScheduler: Scheduler = {
+/** A scheduler driven by microtasks. Timers ignore their delay. */
+export const microtaskScheduler: Scheduler = {
   setTimer: (_delayMs, callback) => {
     let isCancelled = false;
-    void jobs(jobsPerWrite).then(() => (isCancelled ? undefined : callback()));
+    void waitMicrotasks(microtasksPerWrite).then(() => (isCancelled ? undefined : callback()));
     return {
       cancel: () => {
         isCancelled = true;
       },
     };
   },
-  nextTurn: (callback) => void jobs(1).then(callback),
+  nextTurn: (callback) => void waitMicrotasks(1).then(callback),
 };
 
-/** Waits for so many promise jobs. */
-export async function jobs(count: number): Promise<void> {
+/** Waits for `count` microtasks. */
+export async function waitMicrotasks(count: number): Promise<void> {
   for (let job = 0; job < count; job++) await Promise.resolve();
 }
 
-/** Spoils a storage, or leaves it as it is. */
-export type Spoil<Port> = (port: Port) => Port;
+/** Wraps a storage, usually to inject a bug. */
+export type Wrap<Storage> = (storage: Storage) => Storage;
 
-/** A log in memory; `spoil` is done to what is opened, also after a crash. */
+/** Creates an in-memory log fixture. `wrap` is applied on every open, also after a crash. */
 export function logFixture(
   scheduler: Scheduler | null,
-  spoil: Spoil<LogStorage> = (storage) => storage,
+  wrap: Wrap<LogStorage> = (storage) => storage,
 ): LogStorageFixture {
   let storage = createMemoryLogStorage(scheduler === null ? {} : { scheduler });
   return {
-    storage: spoil(storage),
+    storage: wrap(storage),
     crash: async () => {
       storage = storage.crash();
-      return spoil(storage);
+      return wrap(storage);
     },
     failWrites: () => storage.fail(new Error("EIO")),
     corrupt: async () => storage.corrupt(0),
   };
 }
 
-/** What storage may rest on: that a node loads a group's log before it does anything else with it. */
-export function loadedFirst(storage: LogStorage): LogStorage {
+/** Throws if a group is used before `load`. Storage may rely on the node loading it first. */
+export function requireLoadFirst(storage: LogStorage): LogStorage {
   const loaded = new Set<number>();
   const known = (group: number): LogStorage => {
     if (!loaded.has(group)) throw new Error(`Group ${group} was not loaded.`);
@@ -72,21 +72,21 @@ export function loadedFirst(storage: LogStorage): LogStorage {
 }
 
 export function snapshotFixture(
-  spoil: Spoil<SnapshotStorage> = (storage) => storage,
+  wrap: Wrap<SnapshotStorage> = (storage) => storage,
 ): SnapshotStorageFixture {
   let storage = createMemorySnapshotStorage();
   return {
-    storage: spoil(storage),
+    storage: wrap(storage),
     crash: async () => {
       storage = storage.crash();
-      return spoil(storage);
+      return wrap(storage);
     },
     corrupt: async (group, index) => storage.corrupt(group, index),
   };
 }
 
-/** A history that sets, asks, removes, and says nonsense. */
-export const historyOfKeys: readonly Uint8Array[] = [
+/** Key-value commands that include sets, gets, deletes and one malformed command. */
+export const keyValueCommands: readonly Uint8Array[] = [
   ...[1, 2, 3, 4, 5].map((at) => encodeKeyValueCommand({ key: `key ${at}`, value: `value ${at}` })),
   encodeKeyValueCommand({ key: "schlüssel", value: "größer als zwei Zeichen: 𝛼\n" }),
   encodeKeyValueCommand({ key: "key 2", value: null }),
@@ -97,21 +97,21 @@ export const historyOfKeys: readonly Uint8Array[] = [
   encodeKeyValueCommand({ key: "schlüssel" }),
 ];
 
-const titleOf = ({ name }: ConformanceCase): string => name.slice(name.indexOf(": ") + 2);
+const getTitle = ({ name }: ConformanceCase): string => name.slice(name.indexOf(": ") + 2);
 
-/** The cases that fail, without the name of the implementation. */
-export async function failuresOf(cases: readonly ConformanceCase[]): Promise<string[]> {
+/** Runs all cases and returns the titles of those that fail. */
+export async function listFailures(cases: readonly ConformanceCase[]): Promise<string[]> {
   const failed: string[] = [];
-  for (const one of cases) await one.run().catch(() => failed.push(titleOf(one)));
+  for (const one of cases) await one.run().catch(() => failed.push(getTitle(one)));
   return failed;
 }
 
-/** Runs the one case. @returns what it says of the implementation, or null if it found nothing. */
-export async function verdictOf(
+/** Runs the case with this title. Returns its error, or null if it passes. */
+export async function runCase(
   cases: readonly ConformanceCase[],
   title: string,
 ): Promise<Error | null> {
-  const [found] = cases.filter((one) => titleOf(one) === title);
+  const [found] = cases.filter((one) => getTitle(one) === title);
   if (found === undefined) throw new RangeError(`there is no case "${title}"`);
   return found.run().then(
     () => null,

@@ -15,15 +15,15 @@ const index = fc.oneof(
   { weight: 8, arbitrary: fc.integer({ min: 1, max: 60 }) },
   { weight: 1, arbitrary: fc.integer({ min: 2 ** 30, max: 2 ** 52 }) },
 );
-const deed = fc.record({ name: fc.constantFrom("place", "place", "take", "sweep"), index });
+const operation = fc.record({ name: fc.constantFrom("place", "place", "take", "sweep"), index });
 
 describe("WaitingEntries", () => {
-  it("behaves like a map, wherever indexes lie", () => {
+  it("behaves like a map for any indexes", () => {
     fc.assert(
-      fc.property(fc.array(deed, { maxLength: 60 }), (deeds) => {
+      fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
         const entries = new WaitingEntries<number>();
         const model = new Map<number, Waiter<number>>();
-        for (const { name, index } of deeds) {
+        for (const { name, index } of operations) {
           if (name === "place") {
             const one = waiter();
             expect(entries.place(index, one)).toBe(model.get(index));
@@ -44,7 +44,7 @@ describe("WaitingEntries", () => {
     );
   });
 
-  it("takes no more memory because somebody gave up, however long others go on", () => {
+  it("does not grow after a waiter is cancelled while others continue", () => {
     const entries = new WaitingEntries<number>();
     const lost = waiter();
     entries.place(1, lost);
@@ -57,7 +57,7 @@ describe("WaitingEntries", () => {
     expect(entries.slots).toBeLessThan(5_000);
   });
 
-  it("takes no memory by a peer's word", () => {
+  it("does not allocate memory for a huge index reported by a peer", () => {
     const entries = new WaitingEntries<number>();
     const [near, far, low] = [waiter(), waiter(), waiter()];
     entries.place(7, near);
@@ -75,7 +75,7 @@ describe("WaitingEntries", () => {
     expect(entries.count).toBe(0);
   });
 
-  it("lets go of all below an index at once, however far that is", () => {
+  it("drops all waiters through an index, however large the gap", () => {
     const entries = new WaitingEntries<number>();
     const all = [7, 9, 2 ** 30, 2 ** 52].map((index) => {
       const one = waiter();

@@ -1,6 +1,6 @@
 import type { Entry } from "../../src/index.js";
 
-/** Entries from `first` on, of the given terms, each with `size` bytes. */
+/** Creates one entry of `size` bytes for each term, starting at index `first`. */
 export const entries = (first: number, terms: readonly number[], size = 0): Entry[] =>
   terms.map((term, at) => ({
     index: first + at,

@@ -5,7 +5,7 @@ import { EntryCache } from "../../src/log/entry-cache.js";
 import { entryMemoryBytes } from "../../src/types.js";
 import { entries } from "./entries.js";
 
-function cacheOf(first: number, count: number, size = 0): EntryCache {
+function createCache(first: number, count: number, size = 0): EntryCache {
   const cache = new EntryCache(first);
   for (const entry of entries(
     first,
@@ -24,13 +24,13 @@ const indexes = (
 ): number[] => cache.slice(from, to, maxBytes).map(({ index }) => index);
 
 describe("EntryCache", () => {
-  it("begins empty, where the next entry will be", () => {
+  it("starts empty at the next index", () => {
     const cache = new EntryCache(5);
     expect([cache.firstIndex, cache.bytes]).toEqual([5, 0]);
   });
 
-  it("gives entries by index, and slices with both ends", () => {
-    const cache = cacheOf(5, 4);
+  it("returns slices that include both bounds", () => {
+    const cache = createCache(5, 4);
     expect(indexes(cache, 7, 7)).toEqual([7]);
     expect(indexes(cache, 6, 8)).toEqual([6, 7, 8]);
   });
@@ -42,22 +42,22 @@ describe("EntryCache", () => {
     [78, [1, 2, 3]],
     [1_000, [1, 2, 3, 4]],
   ])(
-    "of entries of 10 bytes and 16 more on the wire, %i bytes give %j: at least one",
+    "limits a slice of 26-byte entries to %i bytes, but at least one entry: %j",
     (maxBytes, expected) => {
-      expect(indexes(cacheOf(1, 4, 10), 1, 4, maxBytes)).toEqual(expected);
+      expect(indexes(createCache(1, 4, 10), 1, 4, maxBytes)).toEqual(expected);
     },
   );
 
-  it("forgets what is truncated, and counts its bytes no more", () => {
-    const cache = cacheOf(1, 5, 10);
+  it("drops truncated entries and their byte count", () => {
+    const cache = createCache(1, 5, 10);
     cache.truncate(4);
     expect(indexes(cache, 1, 3)).toEqual([1, 2, 3]);
     expect(cache.bytes).toBe(3 * (10 + entryMemoryBytes));
   });
 
-  it("truncated at or before its first entry, it is empty, and goes on from there", () => {
+  it("restarts empty when truncated at or before its first entry", () => {
     for (const at of [3, 2]) {
-      const cache = cacheOf(3, 2);
+      const cache = createCache(3, 2);
       cache.truncate(at);
       expect([cache.firstIndex, cache.bytes]).toEqual([at, 0]);
       for (const entry of entries(at, [2])) cache.push([entry]);
@@ -65,8 +65,8 @@ describe("EntryCache", () => {
     }
   });
 
-  it("shrinks to a limit from the oldest on, and never above what it may drop", () => {
-    const cache = cacheOf(1, 10);
+  it("evicts the oldest entries first, and none beyond the given index", () => {
+    const cache = createCache(1, 10);
     cache.shrink(4 * entryMemoryBytes, 3);
     expect([cache.firstIndex, cache.bytes]).toEqual([4, 7 * entryMemoryBytes]);
     cache.shrink(4 * entryMemoryBytes, 10);
@@ -77,15 +77,15 @@ describe("EntryCache", () => {
     expect(cache.firstIndex).toBe(11);
   });
 
-  it("drops what was compacted, and keeps the rest", () => {
-    const cache = cacheOf(5, 4);
+  it("drops compacted entries and keeps the rest", () => {
+    const cache = createCache(5, 4);
     cache.dropThrough(6);
     expect(indexes(cache, 7, 8)).toEqual([7, 8]);
     cache.dropThrough(2);
     expect(cache.firstIndex).toBe(7);
   });
 
-  it("keeps its bookkeeping small: what was dropped takes no room, whatever has gone through it", () => {
+  it("stays within its limit after many evictions", () => {
     const cache = new EntryCache(1);
     for (let index = 1; index <= 5_000; index++) {
       for (const entry of entries(index, [1])) cache.push([entry]);
@@ -97,7 +97,7 @@ describe("EntryCache", () => {
       expect(indexes(cache, index, index)).toEqual([index]);
   });
 
-  it("agrees with a plain list, whatever is added in which batches, cut, forgotten and asked for", () => {
+  it("matches a plain list under random operations", () => {
     const change = fc.record({
       kind: fc.constantFrom("push", "push", "push", "truncate", "drop", "shrink"),
       count: fc.oneof(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 80 })),

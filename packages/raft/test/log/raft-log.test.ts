@@ -11,8 +11,8 @@ const empty: LogStart = {
   appliedIndex: 0,
 };
 
-/** A log that holds entries of `terms`, none of them written. */
-function logOf(
+/** Creates a log with unwritten entries of the given terms. */
+function createLog(
   terms: readonly number[],
   start: LogStart = empty,
   maxCacheBytes = 1_000_000,
@@ -22,8 +22,8 @@ function logOf(
   return log;
 }
 
-/** All of it is written, durable, committed and applied up to `index`. */
-function settle(log: RaftLog, index: number): RaftLog {
+/** Makes the whole log durable, and commits and applies it up to `index`. */
+function applyThrough(log: RaftLog, index: number): RaftLog {
   log.takeUnwritten();
   log.markDurable(log.lastIndex);
   log.commitTo(index);
@@ -36,11 +36,11 @@ describe("RaftLog", () => {
   it.each([
     [{ ...empty, appliedIndex: 1 }, /applied 1 is beyond committed 0/],
     [{ ...empty, commitIndex: 1, appliedIndex: 1 }, /committed 1 is beyond the last entry 0/],
-  ])("does not start from what cannot be: %j", (start, message) => {
+  ])("rejects an inconsistent initial state: %j", (start, message) => {
     expect(() => new RaftLog(start, 1)).toThrow(message);
   });
 
-  it("starts with everything durable that storage gave, and nothing of it in memory", () => {
+  it("starts with the stored entries durable and none cached", () => {
     const log = new RaftLog(
       {
         ...empty,
@@ -67,8 +67,8 @@ describe("RaftLog", () => {
     expect(log.takeUnwritten()).toEqual([]);
   });
 
-  it("knows no term beyond its ends", () => {
-    const log = logOf([1, 1, 3], {
+  it("has no term for indexes outside the log", () => {
+    const log = createLog([1, 1, 3], {
       ...empty,
       compactedIndex: 4,
       lastIndex: 4,
@@ -82,8 +82,8 @@ describe("RaftLog", () => {
     expect(log.matches(8, 3)).toBe(false);
   });
 
-  it("§5.4.1: compares logs by their last term, and then by their length", () => {
-    const log = logOf([1, 2, 2]);
+  it("compares logs by last term, then by length (§5.4.1)", () => {
+    const log = createLog([1, 2, 2]);
     expect(
       [
         [3, 2],
@@ -95,8 +95,8 @@ describe("RaftLog", () => {
     ).toEqual([true, true, true, false, false]);
   });
 
-  it("finds where logs may match, from a hint beyond its end as well", () => {
-    const log = logOf([1, 1, 3, 3, 6]);
+  it("finds where logs may match, also from a hint beyond its end", () => {
+    const log = createLog([1, 1, 3, 3, 6]);
     expect(
       [
         [5, 6],
@@ -108,16 +108,16 @@ describe("RaftLog", () => {
     ).toEqual([5, 4, 2, 4, 0]);
   });
 
-  it("appends at its end only", () => {
-    const log = logOf([1]);
+  it("appends only at its end", () => {
+    const log = createLog([1]);
     for (const at of [1, 3])
       expect(() => entries(at, [1]).map((entry) => log.append([entry]))).toThrow(
         /appended after 1/,
       );
   });
 
-  it("gives every entry to storage once, and those that replaced others again", () => {
-    const log = logOf([1, 1, 1]);
+  it("hands each entry to storage once, including replacements", () => {
+    const log = createLog([1, 1, 1]);
     expect(log.takeUnwritten().map(({ index }) => index)).toEqual([1, 2, 3]);
     expect(log.takeUnwritten()).toEqual([]);
     log.markDurable(3);
@@ -127,8 +127,8 @@ describe("RaftLog", () => {
     expect(log.takeUnwritten()).toMatchObject([{ index: 2, term: 4 }]);
   });
 
-  it("never truncates what is committed, nor commits what is not there, nor goes back", () => {
-    const log = logOf([1, 1, 1]);
+  it("never truncates committed entries, commits missing ones or lowers the commit", () => {
+    const log = createLog([1, 1, 1]);
     expect([log.commitTo(2), log.commitTo(2), log.commitTo(1), log.committedIndex]).toEqual([
       true,
       false,
@@ -139,15 +139,15 @@ describe("RaftLog", () => {
     expect(() => log.commitTo(4)).toThrow(/commit of 4 beyond the last entry 3/);
   });
 
-  it("durable never goes back but by a truncation", () => {
-    const log = logOf([1, 1, 1]);
+  it("lowers the durable index only on truncation", () => {
+    const log = createLog([1, 1, 1]);
     log.markDurable(3);
     log.markDurable(1);
     expect(log.durableIndex).toBe(3);
   });
 
-  it("lets the state machine go as far as is both committed and durable", () => {
-    const log = logOf([1, 1, 1]);
+  it("allows applying only entries that are both committed and durable", () => {
+    const log = createLog([1, 1, 1]);
     log.commitTo(3);
     log.markDurable(2);
     expect(log.applicableIndex).toBe(2);
@@ -155,14 +155,14 @@ describe("RaftLog", () => {
     expect(log.applicableIndex).toBe(3);
   });
 
-  it("takes no word of an apply that was not given out, or was counted already", () => {
-    const log = settle(logOf([1, 1, 1]), 2);
+  it("rejects an applied index that was not handed out or goes backwards", () => {
+    const log = applyThrough(createLog([1, 1, 1]), 2);
     expect(() => log.markApplied(3)).toThrow(/applied index 3 is beyond the applying index 2/);
     expect(() => log.markApplied(1)).toThrow(/applied 1 after 2/);
   });
 
-  it("keeps the term of what it compacts to, and compacts nothing that is not applied and durable", () => {
-    const log = settle(logOf([1, 2, 3, 3]), 3);
+  it("compacts only applied, durable entries and keeps the last term", () => {
+    const log = applyThrough(createLog([1, 2, 3, 3]), 3);
     log.compact(2);
     expect(log).toMatchObject({ compactedIndex: 2, firstCachedIndex: 3 });
     expect([1, 2, 3].map((index) => log.termAt(index))).toEqual([-1, 2, 3]);
@@ -171,16 +171,16 @@ describe("RaftLog", () => {
     expect(() => log.compact(4)).toThrow(/entry 4 compacted before it was applied and durable/);
   });
 
-  it("compacted to its very end, it goes on from there", () => {
-    const log = settle(logOf([1, 2]), 2);
+  it("appends after being compacted to its end", () => {
+    const log = applyThrough(createLog([1, 2]), 2);
     log.compact(2);
     expect(log).toMatchObject({ lastIndex: 2, lastTerm: 2, firstCachedIndex: 3 });
     for (const entry of entries(3, [2])) log.append([entry]);
     expect(log.takeUnwritten()).toHaveLength(1);
   });
 
-  it("a snapshot takes the place of everything, durable or not", () => {
-    const log = logOf([1, 1, 1]);
+  it("replaces all entries with a snapshot, durable or not", () => {
+    const log = createLog([1, 1, 1]);
     log.takeUnwritten();
     log.markDurable(3);
     log.restore({
@@ -204,7 +204,7 @@ describe("RaftLog", () => {
       restoringIndex: 2,
     });
     expect(log.takeUnwritten()).toEqual([]);
-    // What was being applied does not count, nor does the end of another snapshot's restoration.
+    // An earlier apply batch, or the restore of another snapshot, is ignored when it completes.
     log.markApplied(1);
     log.markRestored(1);
     expect(log).toMatchObject({ appliedIndex: 0, restoringIndex: 2 });
@@ -224,8 +224,8 @@ describe("RaftLog", () => {
     expect(() => log.restore(older)).toThrow(/snapshot 2 is not beyond the commit index 2/);
   });
 
-  it("holds in memory what is not applied and durable, whatever the limit", () => {
-    const log = logOf([1, 1, 1, 1], empty, 0);
+  it("caches entries until they are applied and durable, regardless of the limit", () => {
+    const log = createLog([1, 1, 1, 1], empty, 0);
     log.takeUnwritten();
     log.commitTo(4);
     log.markDurable(2);
@@ -240,8 +240,8 @@ describe("RaftLog", () => {
     ]);
   });
 
-  it("counts what entries cost, as far as they are in memory", () => {
-    const log = settle(logOf([1, 1, 1, 1], empty, 2 * entryMemoryBytes), 4);
+  it("counts the memory of cached entries only", () => {
+    const log = applyThrough(createLog([1, 1, 1, 1], empty, 2 * entryMemoryBytes), 4);
     expect(log.memoryBytes(1, 4)).toBe(2 * entryMemoryBytes);
     expect(log.memoryBytes(4, 4)).toBe(entryMemoryBytes);
     expect(log.memoryBytes(5, 4)).toBe(0);
@@ -253,12 +253,12 @@ describe("RaftLog", () => {
     [4, 16, true],
     [4, 17, false],
     [5, 1, false],
-  ])("tells whether the entries from %i on fill a message of %i bytes: %s", (from, bytes, fill) => {
-    expect(logOf([1, 1, 1, 1]).wireBytesReach(from, bytes)).toBe(fill);
+  ])("reports whether the entries from %i fill a message of %i bytes: %s", (from, bytes, fill) => {
+    expect(createLog([1, 1, 1, 1]).wireBytesReach(from, bytes)).toBe(fill);
   });
 
-  it("takes entries that only the disk has for enough", () => {
-    const log = settle(logOf([1, 1, 1, 1], empty, 0), 4);
+  it("assumes that uncached entries fill a message", () => {
+    const log = applyThrough(createLog([1, 1, 1, 1], empty, 0), 4);
     expect(log.wireBytesReach(2, 1_000)).toBe(true);
   });
 });

@@ -11,19 +11,19 @@ const runs = (): TermRuns =>
     { firstIndex: 6, term: 5 },
   ]);
 
-const termsOf = (known: TermRuns, from: number, to: number): number[] =>
+const listTerms = (known: TermRuns, from: number, to: number): number[] =>
   Array.from({ length: to - from + 1 }, (_, at) => known.termAt(from + at));
 
 describe("TermRuns", () => {
-  it("tells every entry's term", () => {
-    expect(termsOf(runs(), 0, 6)).toEqual([0, 1, 1, 2, 2, 2, 5]);
+  it("returns the term of every entry", () => {
+    expect(listTerms(runs(), 0, 6)).toEqual([0, 1, 1, 2, 2, 2, 5]);
   });
 
-  it("grows by runs, and refuses a term that falls", () => {
+  it("extends by runs and rejects a decreasing term", () => {
     const known = runs();
     known.extend(7, 5);
     known.extend(8, 9);
-    expect(termsOf(known, 6, 8)).toEqual([5, 5, 9]);
+    expect(listTerms(known, 6, 8)).toEqual([5, 5, 9]);
     expect(() => known.extend(9, 8)).toThrow(/entry 9 has term 8 after an entry of term 9/);
   });
 
@@ -33,10 +33,10 @@ describe("TermRuns", () => {
     [2, [1, 2, 2, 2, 5]],
     [5, [2, 5]],
     [6, [5]],
-  ])("compacted to %i, it knows that one's term and what follows", (index, rest) => {
+  ])("keeps the terms from index %i on after compacting to it", (index, rest) => {
     const known = runs();
     known.compact(index);
-    expect(termsOf(known, index, 6)).toEqual(rest);
+    expect(listTerms(known, index, 6)).toEqual(rest);
   });
 
   it.each([
@@ -44,11 +44,11 @@ describe("TermRuns", () => {
     [5, [0, 1, 1, 2, 2]],
     [3, [0, 1, 1]],
     [1, [0]],
-  ])("truncated from %i, it can grow again from there with any later term", (index, rest) => {
+  ])("extends with a later term after truncating from %i", (index, rest) => {
     const known = runs();
     known.truncate(index);
     known.extend(index, 7);
-    expect(termsOf(known, 0, index)).toEqual([...rest, 7]);
+    expect(listTerms(known, 0, index)).toEqual([...rest, 7]);
   });
 
   it.each([
@@ -62,7 +62,7 @@ describe("TermRuns", () => {
     expect(runs().lastIndexNotAbove(term, index)).toBe(found);
   });
 
-  it("gives the index before all that it knows when even the first run is above", () => {
+  it("returns the index before its first one when every term is higher", () => {
     const known = runs();
     known.compact(4);
     expect([
@@ -72,7 +72,7 @@ describe("TermRuns", () => {
     ]).toEqual([3, 3, 5]);
   });
 
-  it("agrees with a plain list, whatever is done to it", () => {
+  it("matches a plain list under random operations", () => {
     const operation = fc.oneof(
       fc.record({
         kind: fc.constant("extend" as const),
@@ -105,7 +105,7 @@ describe("TermRuns", () => {
             known.truncate(from);
             terms.length = from - first;
           }
-          expect(termsOf(known, first, first + terms.length - 1)).toEqual(terms);
+          expect(listTerms(known, first, first + terms.length - 1)).toEqual(terms);
           for (let term = 0; term <= (terms.at(-1) ?? 0); term++) {
             let expected = first + terms.length - 1;
             while (expected > first && (terms[expected - first] ?? 0) > term) expected--;

@@ -5,24 +5,24 @@ import { Group, set } from "./group.js";
 const maxCommands = 1_024;
 const microsecondsEach = 10;
 
-/** Tells of each turn when it begins. */
-const watched = (scheduler: Scheduler, begun: () => void): Scheduler => ({
+/** Wraps a scheduler to call `onTurn` at the start of each turn. */
+const watched = (scheduler: Scheduler, onTurn: () => void): Scheduler => ({
   setTimer: (delayMs, callback) => scheduler.setTimer(delayMs, callback),
   nextTurn: (callback) =>
     scheduler.nextTurn(() => {
-      begun();
+      onTurn();
       callback();
     }),
 });
 
-describe("many small commands that are committed at once", () => {
-  it("do not hold the event loop: a turn ends when a synchronous state machine has taken some milliseconds", async () => {
+describe("many small commands committed at once", () => {
+  it("yields to the event loop after a few milliseconds of synchronous apply", async () => {
     let busyMs = 0;
     const turns: number[] = [0];
     const group = await Group.open({
       voters: [1],
       options: { maxQueuedProposals: 100_000 },
-      ports: (_id, { clock, scheduler, stateMachine }) => ({
+      dependencies: (_id, { clock, scheduler, stateMachine }) => ({
         clock: { now: () => clock.now() + busyMs, wallTime: () => clock.wallTime() },
         scheduler: watched(scheduler, () => turns.push(0)),
         stateMachine: {
@@ -41,7 +41,7 @@ describe("many small commands that are committed at once", () => {
     await group.close();
   });
 
-  it("are given to the state machine in parts after a restart as well", async () => {
+  it("applies them in limited batches after a restart too", async () => {
     const group = await Group.open({ voters: [1], options: { maxQueuedProposals: 100_000 } });
     const before = await group.elect(1);
     await group.write(before, 10_000);
@@ -60,11 +60,11 @@ describe("many small commands that are committed at once", () => {
     await group.close();
   });
 
-  it("are applied after the turn's messages have left", async () => {
+  it("sends the turn's messages before applying them", async () => {
     const done: string[] = [];
     let propose = (): void => undefined;
     const group = await Group.open({
-      ports: (id, { network, stateMachine }) => {
+      dependencies: (id, { network, stateMachine }) => {
         if (id !== 1) return {};
         return {
           network: {
@@ -97,7 +97,7 @@ describe("many small commands that are committed at once", () => {
       },
     });
     const leader = await group.elect(1);
-    await group.pass(20);
+    await group.advance(20);
     done.length = 0;
     propose = () => {
       propose = () => undefined;
@@ -105,7 +105,7 @@ describe("many small commands that are committed at once", () => {
     };
     await group.write(leader, 1_000);
     expect(done.slice(0, 3)).toEqual(["send to 2", "send to 3", "apply 1000"]);
-    await group.pass(20);
+    await group.advance(20);
     await group.close();
   });
 });

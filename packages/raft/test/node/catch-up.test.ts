@@ -3,12 +3,12 @@ import type { RaftStatus } from "../../src/index.js";
 import { stoppedError } from "../../src/node/call-errors.js";
 import { CatchUp } from "../../src/node/calls/catch-up.js";
 import { Waiter } from "../../src/node/calls/waiter.js";
-import { drain, votersOf } from "./group.js";
+import { drain, withVoters } from "./group.js";
 
 const electionTimeoutMs = 100;
 
-/** The leader's view of learner 4. */
-function statusOf(
+/** Creates the leader's status, with the progress of learner 4. */
+function createStatus(
   lastIndex: number,
   matchIndex: number | null,
   role: RaftStatus["role"] = "leader",
@@ -55,16 +55,16 @@ function statusOf(
       isQuiescent: false,
     },
     ...indexes,
-    configuration: votersOf(1, 2, 3),
+    configuration: withVoters(1, 2, 3),
     configurationIndex: 1,
     progress,
   };
 }
 
-/** A learner that is waited for from time 0, when the leader's log ends at 10; and what the wait came to. */
-function lab(
+/** Starts waiting for learner 4 at time 0, when the leader's log ends at index 10. */
+function setUp(
   rounds = 3,
-  patienceMs: number | null = null,
+  idleTimeoutMs: number | null = null,
 ): { catchUp: CatchUp; outcome: () => Promise<unknown> } {
   const catchUp = new CatchUp(electionTimeoutMs, rounds);
   let outcome: unknown = "waits";
@@ -72,42 +72,42 @@ function lab(
     outcome = value;
   };
   const waiter = new Waiter<void>(
-    patienceMs ?? 5_000,
+    idleTimeoutMs ?? 5_000,
     undefined,
     () => settle("caught up"),
     settle,
   );
-  catchUp.add(4, waiter, 10, 0, patienceMs);
-  catchUp.check(statusOf(10, 0), 0);
+  catchUp.add(4, waiter, 10, 0, idleTimeoutMs);
+  catchUp.check(createStatus(10, 0), 0);
   return { catchUp, outcome: () => drain().then(() => outcome) };
 }
 
 describe("catching up (thesis §4.2.1)", () => {
-  it("is over with a round that takes no longer than an election timeout", async () => {
-    const { catchUp, outcome } = lab();
-    catchUp.check(statusOf(12, 9), 50);
+  it("succeeds when a round takes at most an election timeout", async () => {
+    const { catchUp, outcome } = setUp();
+    catchUp.check(createStatus(12, 9), 50);
     expect(await outcome()).toBe("waits");
-    catchUp.check(statusOf(12, 10), 100);
+    catchUp.check(createStatus(12, 10), 100);
     expect(await outcome()).toBe("caught up");
     expect(catchUp.count).toBe(0);
   });
 
-  it("begins another round, of what was appended meanwhile, after one that took longer", async () => {
-    const { catchUp, outcome } = lab();
-    catchUp.check(statusOf(40, 10), 101);
+  it("starts another round for the new entries after a slow round", async () => {
+    const { catchUp, outcome } = setUp();
+    catchUp.check(createStatus(40, 10), 101);
     expect(await outcome()).toBe("waits");
-    catchUp.check(statusOf(50, 39), 150);
+    catchUp.check(createStatus(50, 39), 150);
     expect(await outcome()).toBe("waits");
-    catchUp.check(statusOf(60, 40), 201);
+    catchUp.check(createStatus(60, 40), 201);
     expect(await outcome()).toBe("caught up");
   });
 
-  it("fails when no round was short enough", async () => {
-    const { catchUp, outcome } = lab(3);
-    catchUp.check(statusOf(20, 10), 200);
-    catchUp.check(statusOf(30, 20), 400);
+  it("fails when no round is fast enough", async () => {
+    const { catchUp, outcome } = setUp(3);
+    catchUp.check(createStatus(20, 10), 200);
+    catchUp.check(createStatus(30, 20), 400);
     expect(await outcome()).toBe("waits");
-    catchUp.check(statusOf(40, 30), 600);
+    catchUp.check(createStatus(40, 30), 600);
     expect(await outcome()).toMatchObject({
       code: "OCTOPII_RAFT_CATCH_UP_FAILED",
       outcome: "failed",
@@ -115,21 +115,21 @@ describe("catching up (thesis §4.2.1)", () => {
     expect(catchUp.count).toBe(0);
   });
 
-  it("takes as long as it must where the caller has set no deadline, until the learner stands still", async () => {
-    const { catchUp, outcome } = lab(100, 1_000);
+  it("waits without a deadline until the learner stops making progress", async () => {
+    const { catchUp, outcome } = setUp(100, 1_000);
     for (let at = 1; at < 9; at++) {
-      catchUp.check(statusOf(1_000, at), at * 900);
+      catchUp.check(createStatus(1_000, at), at * 900);
       catchUp.expire(at * 900 + 899);
       expect(await outcome()).toBe("waits");
     }
-    // A snapshot says nothing of how far it is; whoever sends it gives it up when it stalls.
+    // A snapshot transfer reports no progress here. The sender aborts it if it stalls.
     const pendingSnapshot = 500;
     for (let now = 8_000; now < 20_000; now += 500) {
-      catchUp.check(statusOf(1_000, 8, "leader", { nextIndex: 501, pendingSnapshot }), now);
+      catchUp.check(createStatus(1_000, 8, "leader", { nextIndex: 501, pendingSnapshot }), now);
       catchUp.expire(now + 499);
     }
     expect(await outcome()).toBe("waits");
-    catchUp.check(statusOf(1_000, 8, "leader", { nextIndex: 501 }), 20_000);
+    catchUp.check(createStatus(1_000, 8, "leader", { nextIndex: 501 }), 20_000);
     catchUp.expire(20_499);
     expect(await outcome()).toBe("waits");
     catchUp.expire(20_500);
@@ -137,11 +137,14 @@ describe("catching up (thesis §4.2.1)", () => {
   });
 
   it("fails when no snapshot reaches the learner", async () => {
-    const { catchUp, outcome } = lab(3, 1_000);
+    const { catchUp, outcome } = setUp(3, 1_000);
     for (let attempt = 1; attempt <= 3; attempt++) {
       expect(await outcome()).toBe("waits");
-      catchUp.check(statusOf(100, 0, "leader", { nextIndex: 51, pendingSnapshot: 50 }), attempt);
-      catchUp.check(statusOf(100, 0), attempt);
+      catchUp.check(
+        createStatus(100, 0, "leader", { nextIndex: 51, pendingSnapshot: 50 }),
+        attempt,
+      );
+      catchUp.check(createStatus(100, 0), attempt);
     }
     expect(await outcome()).toMatchObject({
       code: "OCTOPII_RAFT_CATCH_UP_FAILED",
@@ -149,23 +152,23 @@ describe("catching up (thesis §4.2.1)", () => {
     });
   });
 
-  it("fails when the learner is no member any more", async () => {
-    const { catchUp, outcome } = lab();
-    catchUp.check(statusOf(20, null), 20);
+  it("fails when the learner is removed", async () => {
+    const { catchUp, outcome } = setUp();
+    catchUp.check(createStatus(20, null), 20);
     expect(await outcome()).toMatchObject({
       code: "OCTOPII_RAFT_CATCH_UP_FAILED",
       outcome: "failed",
     });
   });
 
-  it("ends with leadership, and says so", async () => {
-    const { catchUp, outcome } = lab();
-    catchUp.check(statusOf(20, 10, "follower"), 20);
+  it("fails with NOT_LEADER when leadership is lost", async () => {
+    const { catchUp, outcome } = setUp();
+    catchUp.check(createStatus(20, 10, "follower"), 20);
     expect(await outcome()).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER", outcome: "failed" });
   });
 
-  it("ends at the caller's deadline, and with the node", async () => {
-    const first = lab();
+  it("fails at the caller's deadline, and when the node stops", async () => {
+    const first = setUp();
     first.catchUp.expire(4_999);
     expect(await first.outcome()).toBe("waits");
     first.catchUp.expire(5_000);
@@ -174,7 +177,7 @@ describe("catching up (thesis §4.2.1)", () => {
       outcome: "failed",
     });
     expect(first.catchUp.count).toBe(0);
-    const second = lab();
+    const second = setUp();
     second.catchUp.rejectAll(stoppedError(null, "failed"));
     expect(await second.outcome()).toMatchObject({ code: "OCTOPII_RAFT_STOPPED" });
     expect(second.catchUp.count).toBe(0);

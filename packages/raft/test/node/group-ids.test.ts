@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
 import { Group } from "./group.js";
 
-it("names its group in every message and every call of a port, so that many groups can share them", async () => {
+it("passes its group id in every message and storage call", async () => {
   const groups = new Map<string, Set<unknown>>();
-  /** Notes the first argument of each call: the group. */
-  const noting = <Port extends object>(part: string, port: Port): Port =>
-    new Proxy(port, {
+  /** Records the first argument of each call, which is the group id. */
+  const recordCalls = <Target extends object>(part: string, dependency: Target): Target =>
+    new Proxy(dependency, {
       get: (target, name) => {
         const value: unknown = Reflect.get(target, name, target);
         if (typeof value !== "function") return value;
@@ -19,9 +19,9 @@ it("names its group in every message and every call of a port, so that many grou
   const group = await Group.open({
     group: 7,
     options: { maxCacheBytes: 1, snapshotThreshold: 0, trailingEntries: 0 },
-    ports: (_id, { storage, snapshots }) => ({
-      storage: noting("log", storage),
-      ...(snapshots !== undefined && { snapshots: noting("snapshots", snapshots) }),
+    dependencies: (_id, { storage, snapshots }) => ({
+      storage: recordCalls("log", storage),
+      ...(snapshots !== undefined && { snapshots: recordCalls("snapshots", snapshots) }),
     }),
   });
   const leader = await group.elect(1);
@@ -30,14 +30,14 @@ it("names its group in every message and every call of a port, so that many grou
   for (const isCompacted of [false, true]) {
     group.hub.isolate(3);
     await group.write(leader, 5);
-    if (isCompacted) await group.settled(leader.node.snapshot());
-    await group.pass(5);
+    if (isCompacted) await group.waitFor(leader.node.snapshot());
+    await group.advance(5);
     group.hub.heal();
     await group.until(hasAll);
   }
-  // A snapshot that was replaced goes.
+  // A second snapshot makes the node remove the first.
   await group.write(leader, 1);
-  await group.settled(leader.node.snapshot());
+  await group.waitFor(leader.node.snapshot());
   await group.close();
   const calls = ["append", "compact", "install", "load", "read"].map((name) => `log.${name}`);
   calls.push(...["create", "list", "read", "removeBelow"].map((name) => `snapshots.${name}`));

@@ -23,31 +23,34 @@ import {
 } from "../../src/index.js";
 import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
 
-type Ports = ResolvedDependencies<string | null>;
+type Dependencies = ResolvedDependencies<string | null>;
 
-/** Changes some of a member's ports. */
-export type ChangePorts = (ports: Ports) => Partial<Ports>;
+/** Returns replacements for some of a member's dependencies. */
+export type OverrideDependencies = (dependencies: Dependencies) => Partial<Dependencies>;
 
-/** Lets every promise job that is due run, however many there are. */
+/** Waits until all pending microtasks have run. */
 export const drain = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-export const votersOf = (...voters: number[]): Configuration => ({ ...emptyConfiguration, voters });
+export const withVoters = (...voters: number[]): Configuration => ({
+  ...emptyConfiguration,
+  voters,
+});
 
-/** A command that sets a key. */
+/** Encodes a command that sets a key. */
 export const set = (key: string, value = key): Uint8Array => encodeKeyValueCommand({ key, value });
 
-/** What a call comes to: its value, or the error. Handled from the first moment. */
-export const outcomeOf = <Value>(call: Promise<Value>): Promise<unknown> =>
+/** Resolves with the value or the error of `call`, so that a rejection is never unhandled. */
+export const catchError = <Value>(call: Promise<Value>): Promise<unknown> =>
   call.catch((error: unknown) => error);
 
-/** A line of a log. */
+/** A recorded log message. */
 export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>;
   readonly message: string;
 }
 
-/** A logger that keeps what an operator is to see. */
-export function keepingLogger(): {
+/** Creates a logger that records warnings and errors. */
+export function createRecordingLogger(): {
   readonly logger: Logger;
   readonly warnings: LogLine[];
   readonly errors: LogLine[];
@@ -60,18 +63,18 @@ export function keepingLogger(): {
   return { logger: { trace: quiet, debug: quiet, info: quiet, warn, error }, warnings, errors };
 }
 
-/** One replica, its process and its disk. */
+/** One member of a test group: its node and its storage. */
 export class Member {
   readonly id: number;
   readonly time: ManualTime;
   readonly events: RaftNodeEvent[] = [];
-  /** Batches that were handed to the network, oldest first. */
+  /** The batches passed to the network, oldest first. */
   readonly sent: { to: number; messages: readonly Message[] }[] = [];
   log: MemoryLogStorage;
   snapshots: MemorySnapshotStorage = createMemorySnapshotStorage();
   machine: MemoryKeyValue = createMemoryKeyValue();
-  /** Messages for which this gives false are lost on their way out. */
-  mayPass: (message: Message) => boolean = () => true;
+  /** Outgoing messages for which this returns false are dropped. */
+  sendFilter: (message: Message) => boolean = () => true;
   readonly #hub: MemoryNetwork;
   readonly #group: number;
   #node: RaftNode<string | null> | null = null;
@@ -103,9 +106,9 @@ export class Member {
   async open(
     configuration: Configuration,
     options: RaftNodeOptions,
-    change: ChangePorts,
+    change: OverrideDependencies,
   ): Promise<void> {
-    const ports: Ports = {
+    const dependencies: Dependencies = {
       storage: this.log,
       snapshots: this.snapshots,
       network: this.#network(),
@@ -114,7 +117,7 @@ export class Member {
       scheduler: this.time.scheduler,
       random: createRandom(`node ${this.id}, start ${++this.#starts}`),
     };
-    const all = { ...ports, ...change(ports) };
+    const all = { ...dependencies, ...change(dependencies) };
     this.#node = await openRaftNode(
       { id: this.id, group: this.#group, configuration },
       all,
@@ -123,20 +126,20 @@ export class Member {
     );
   }
 
-  /** The process is gone, and with it what was not on stable storage. */
+  /** Simulates a process crash, which loses everything that is not on stable storage. */
   async crash(): Promise<void> {
     const { node } = this;
     this.log = this.log.crash();
     this.snapshots = this.snapshots.crash();
     this.machine = createMemoryKeyValue();
     this.#node = null;
-    // Nobody waits for its end: what it still asks of its disk never comes to one.
+    // Do not wait for close: the writes it starts on the crashed storage never complete.
     void node.close({ timeoutMs: 1 });
     await drain();
   }
 
-  /** The disk is gone too. */
-  forgetDisk(): void {
+  /** Simulates the loss of the disk. */
+  wipeDisk(): void {
     this.log = createMemoryLogStorage();
     this.snapshots = createMemorySnapshotStorage();
   }
@@ -152,14 +155,14 @@ export class Member {
       sendSnapshot: (...args) => network.sendSnapshot(...args),
       send: (to, messages) => {
         this.sent.push({ to, messages });
-        const passing = messages.filter((message) => this.mayPass(message));
+        const passing = messages.filter((message) => this.sendFilter(message));
         if (passing.length > 0) network.send(to, passing);
       },
     };
   }
 }
 
-/** A peer that says what the test says. */
+/** A peer that records what it receives and sends what the test specifies. */
 export class FakePeer {
   readonly id: number;
   readonly received: Message[] = [];
@@ -175,47 +178,50 @@ export class FakePeer {
     });
   }
 
-  say(...messages: Message[]): void {
+  send(...messages: Message[]): void {
     this.#network.send(messages[0]?.to ?? 0, messages);
   }
 
-  /** What came of one type. */
-  heard<Type extends Message["type"]>(type: Type): Extract<Message, { type: Type }>[] {
+  /** Returns the received messages of one type. */
+  getReceived<Type extends Message["type"]>(type: Type): Extract<Message, { type: Type }>[] {
     return this.received.flatMap((message) =>
       message.type === type ? [message as Extract<Message, { type: Type }>] : [],
     );
   }
 }
 
-/** How a {@link Group} is made. */
+/** Options of a {@link Group}. */
 export interface GroupOptions {
-  /** Founders and voters. Default: 1, 2 and 3. */
+  /** The initial members, all of them voters. Default: 1, 2 and 3. */
   readonly voters?: readonly number[];
   readonly options?: RaftNodeOptions;
-  /** How long a write takes. Default 0: durable at once. */
+  /** The duration of a write. Default: 0, which makes writes durable immediately. */
   readonly writeMs?: number;
   /** The id of the Raft group. Default 0. */
   readonly group?: number;
-  /** Per member. */
-  readonly ports?: (id: number, ports: Ports) => Partial<Ports>;
+  /** Overrides dependencies for each member. */
+  readonly dependencies?: (id: number, dependencies: Dependencies) => Partial<Dependencies>;
 }
 
-/** Whole replicas in one process, in simulated time. A tick is 10 ms, and an election follows 100 to 200 ms of silence. */
+/**
+ * A group of complete nodes in one process, in simulated time. A tick is 10 ms, and the election
+ * timeout is 100 to 200 ms.
+ */
 export class Group {
   readonly time: ManualTime = createManualTime();
   readonly hub: MemoryNetwork = createMemoryNetwork({ scheduler: this.time.scheduler });
   readonly members = new Map<number, Member>();
-  readonly #how: GroupOptions;
-  readonly #founders: Configuration;
+  readonly #setup: GroupOptions;
+  readonly #initialConfiguration: Configuration;
 
-  constructor(how: GroupOptions) {
-    this.#how = how;
-    this.#founders = votersOf(...(how.voters ?? [1, 2, 3]));
+  constructor(setup: GroupOptions) {
+    this.#setup = setup;
+    this.#initialConfiguration = withVoters(...(setup.voters ?? [1, 2, 3]));
   }
 
-  static async open(how: GroupOptions = {}): Promise<Group> {
-    const group = new Group(how);
-    for (const id of group.#founders.voters) await group.start(id);
+  static async open(setup: GroupOptions = {}): Promise<Group> {
+    const group = new Group(setup);
+    for (const id of group.#initialConfiguration.voters) await group.start(id);
     return group;
   }
 
@@ -225,43 +231,50 @@ export class Group {
     return member;
   }
 
-  /** Starts a founder, one that was away, or somebody new. */
+  /**
+   * Starts or restarts a node. A node that is not an initial member gets an empty configuration.
+   */
   async start(
     id: number,
     options: RaftNodeOptions = {},
-    ports: ChangePorts = () => ({}),
+    dependencies: OverrideDependencies = () => ({}),
   ): Promise<Member> {
     const member =
       this.members.get(id) ??
-      new Member(id, this.time, this.hub, this.#how.writeMs ?? 0, this.#how.group ?? 0);
+      new Member(id, this.time, this.hub, this.#setup.writeMs ?? 0, this.#setup.group ?? 0);
     this.members.set(id, member);
-    const configuration = this.#founders.voters.includes(id) ? this.#founders : emptyConfiguration;
-    const change: ChangePorts = (all) => ({ ...this.#how.ports?.(id, all), ...ports(all) });
+    const configuration = this.#initialConfiguration.voters.includes(id)
+      ? this.#initialConfiguration
+      : emptyConfiguration;
+    const change: OverrideDependencies = (all) => ({
+      ...this.#setup.dependencies?.(id, all),
+      ...dependencies(all),
+    });
     await member.open(
       configuration,
-      { tickMs: 10, requestTimeoutMs: 1_000, ...this.#how.options, ...options },
+      { tickMs: 10, requestTimeoutMs: 1_000, ...this.#setup.options, ...options },
       change,
     );
     return member;
   }
 
-  /** Lets milliseconds pass, promises included. */
-  async pass(milliseconds: number): Promise<void> {
+  /** Advances simulated time, running microtasks after each millisecond. */
+  async advance(milliseconds: number): Promise<void> {
     for (let passed = 0; passed < milliseconds; passed++) {
       this.time.advance(1);
       await drain();
     }
   }
 
-  /** Lets time pass until `condition` holds. */
+  /** Advances time until `condition` holds. */
   async until(condition: () => boolean, withinMs = 2_000): Promise<void> {
-    for (let passed = 0; passed < withinMs && !condition(); passed++) await this.pass(1);
+    for (let passed = 0; passed < withinMs && !condition(); passed++) await this.advance(1);
     if (condition()) return;
-    throw new Error(`it did not come to that within ${withinMs} ms: ${condition}`);
+    throw new Error(`condition not met within ${withinMs} ms: ${condition}`);
   }
 
-  /** Lets time pass until the call has come to its end. */
-  async settled<Value>(call: Promise<Value>, withinMs = 2_000): Promise<Value> {
+  /** Advances time until `call` settles, and returns it. */
+  async waitFor<Value>(call: Promise<Value>, withinMs = 2_000): Promise<Value> {
     let isSettled = false;
     const settle = (): void => {
       isSettled = true;
@@ -271,14 +284,14 @@ export class Group {
     return call;
   }
 
-  /** Has member `id` elected, and waits until it has applied the entry that begins its term. */
+  /** Elects member `id` and waits until it has applied the first entry of its term. */
   async elect(id = 1): Promise<Member> {
     const member = this.member(id);
     await this.until(() => {
-      // Where leases are in use only the one that leads can have another take over.
+      // While a leader holds its lease, only a transfer can move leadership.
       const other = [...this.members.values()].find((one) => one !== member && one.isLeader);
       if (!member.isLeader && this.time.clock.now() % 20 === 0)
-        void outcomeOf(
+        void catchError(
           other?.node.transferLeadership(id) ?? Promise.resolve(member.node.campaign()),
         );
       return (
@@ -287,33 +300,33 @@ export class Group {
     });
     await this.until(() =>
       [...this.members.values()].every(
-        (one) => this.isAway(one) || one.node.stoppedBy !== null || one.node.leaderId === id,
+        (one) => this.isDown(one) || one.node.stoppedBy !== null || one.node.leaderId === id,
       ),
     );
     return member;
   }
 
-  /** Proposes so many commands at once, and waits for all. */
+  /** Proposes `count` commands at once and waits for all of them. */
   async write(member: Member, count: number, prefix = "key"): Promise<void> {
-    await this.settled(
+    await this.waitFor(
       Promise.all(
         Array.from({ length: count }, (_, at) => member.node.propose(set(`${prefix} ${at}`))),
       ),
     );
   }
 
-  /** Closes everybody. Fails if that leaves a timer behind. */
+  /** Closes all running members. Throws if any timer remains. */
   async close(): Promise<void> {
-    const open = [...this.members.values()].filter((member) => !this.isAway(member));
+    const open = [...this.members.values()].filter((member) => !this.isDown(member));
     const closing = Promise.all(open.map((member) => member.node.close()));
-    await this.settled(closing);
-    await this.pass(20);
+    await this.waitFor(closing);
+    await this.advance(20);
     if (this.time.pending > 0)
-      throw new Error(`${this.time.pending} timers or turns are left behind`);
+      throw new Error(`${this.time.pending} timers or turns are still pending after close`);
   }
 
-  /** Crashed, and not started again. */
-  isAway(member: Member): boolean {
+  /** Returns whether the member has crashed and not restarted. */
+  isDown(member: Member): boolean {
     return !member.isOpen;
   }
 }

@@ -1,12 +1,15 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { drain, Group, type Member, outcomeOf } from "./group.js";
+import { catchError, drain, Group, type Member } from "./group.js";
 
-/** A process that can be paused, right behind the callback of its next timer: what is due meanwhile happens, in order, when it goes on. */
-class Pausable implements Scheduler {
+/**
+ * Simulates a process pause that starts right after the next timer callback. Callbacks that become
+ * due during the pause run in order on resume.
+ */
+class PausableScheduler implements Scheduler {
   readonly #inner: Scheduler;
   readonly #due: (() => void)[] = [];
-  #isWanted = false;
+  #isPauseRequested = false;
   #isPaused = false;
 
   constructor(inner: Scheduler) {
@@ -14,7 +17,7 @@ class Pausable implements Scheduler {
   }
 
   pause(): void {
-    this.#isWanted = true;
+    this.#isPauseRequested = true;
   }
 
   resume(): void {
@@ -33,8 +36,8 @@ class Pausable implements Scheduler {
       this.#whenRunning(() => {
         if (isCancelled) return;
         callback();
-        if (this.#isWanted) this.#isPaused = true;
-        this.#isWanted = false;
+        if (this.#isPauseRequested) this.#isPaused = true;
+        this.#isPauseRequested = false;
       }),
     );
     return {
@@ -50,52 +53,55 @@ class Pausable implements Scheduler {
   }
 }
 
-/** Until another node leads and has committed something that node 1 does not know of; then node 1 reads by its lease. */
+/**
+ * Waits until a new leader has committed an entry that `old` lacks, then does a lease read on
+ * `old`. Returns whether the read was stale.
+ */
 async function staleRead(group: Group, old: Member): Promise<boolean> {
   for (let waited = 0; waited < 250; waited++) {
-    await group.pass(1);
+    await group.advance(1);
     const next = [2, 3].map((id) => group.member(id)).find(({ isLeader }) => isLeader);
     if (next === undefined) group.member(3).node.campaign();
     else if (next.node.status().commitIndex > old.node.status().commitIndex) {
-      const read = await group.settled(
-        outcomeOf(old.node.readIndex({ lease: true, timeoutMs: 5 })),
+      const read = await group.waitFor(
+        catchError(old.node.readIndex({ lease: true, timeoutMs: 5 })),
         50,
       );
       return typeof read === "number" && read < next.node.status().commitIndex;
     }
   }
-  throw new Error("nobody was elected");
+  throw new Error("no leader was elected");
 }
 
-describe("a lease ends before the shield of a follower that paused does", () => {
+describe("a leader's lease expires before a paused follower votes for another node", () => {
   it.each([
     { maxClockDrift: 0, electionTicks: 10, pauses: false },
     { maxClockDrift: 0, electionTicks: 10, pauses: true },
     { maxClockDrift: 0.1, electionTicks: 5, pauses: true },
   ])(
-    "with $electionTicks ticks and a drift of $clockDriftMax, paused: $pauses",
+    "with $electionTicks ticks and a drift of $maxClockDrift, paused: $pauses",
     async ({ pauses, ...options }) => {
       const stale: number[] = [];
       for (let offset = 0; offset < 20; offset++) {
-        let follower: Pausable | null = null;
+        let follower: PausableScheduler | null = null;
         const group = await Group.open({
           options: { leaseReads: true, ...options },
-          ports: (id, { scheduler }) => {
+          dependencies: (id, { scheduler }) => {
             if (id !== 2) return {};
-            follower = new Pausable(scheduler);
+            follower = new PausableScheduler(scheduler);
             return { scheduler: follower };
           },
         });
-        await group.pass(150);
+        await group.advance(150);
         const old = await group.elect(1);
         await group.write(old, 1);
-        await group.pass(5 + offset);
+        await group.advance(5 + offset);
         group.hub.cut(1, 3);
-        await group.pass(60);
-        // What the leader sends meanwhile waits in the follower's socket.
-        const process = follower as Pausable | null;
+        await group.advance(60);
+        // The leader's messages wait in the follower's socket during the pause.
+        const process = follower as PausableScheduler | null;
         if (pauses) process?.pause();
-        await group.pass(35 + (offset % 10));
+        await group.advance(35 + (offset % 10));
         process?.resume();
         for (let turn = 0; turn < 5; turn++) {
           group.time.advance(0);

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { Entry, LogStorage } from "../../src/index.js";
 import { MergedAppends } from "../../src/node/merged-appends.js";
 import { WriteQueue } from "../../src/node/write-queue.js";
-import { drain, Group, outcomeOf, set, votersOf } from "./group.js";
+import { catchError, drain, Group, set, withVoters } from "./group.js";
 
 const entry = (index: number, term: number, bytes = 0): Entry => ({
   index,
@@ -11,7 +11,7 @@ const entry = (index: number, term: number, bytes = 0): Entry => ({
   data: new Uint8Array(bytes),
 });
 
-/** Storage that is at four appends, and ends them when it is told to. */
+/** Creates a storage with four appends in flight, which the test completes. */
 function busy() {
   const calls: { written: unknown; resolve(): void; reject(error: Error): void }[] = [];
   const append: LogStorage["append"] = (_group, ...written) =>
@@ -21,20 +21,20 @@ function busy() {
   return { calls, appends };
 }
 
-describe("appends that come while storage is busy", () => {
-  it("let a disk that flushes for each keep up with five times as many turns", async () => {
+describe("appends while storage is busy", () => {
+  it("keeps up with five turns per fsync", async () => {
     const group = await Group.open({ writeMs: 5 });
     const { node } = await group.elect();
     const all: Promise<unknown>[] = [];
     for (let turn = 0; turn < 200; turn++) {
       all.push(node.propose(set("a")));
-      await group.pass(1);
+      await group.advance(1);
     }
-    await group.settled(Promise.all(all), 60);
+    await group.waitFor(Promise.all(all), 60);
     await group.close();
   });
 
-  it("become one, with the newest hard state and without what was replaced, durable when that one is", async () => {
+  it("merges them with the newest hard state and without overwritten entries", async () => {
     const { calls, appends } = busy();
     const hardState = { currentTerm: 2, votedFor: 3, commitIndex: 1 };
     let isStored = false;
@@ -56,13 +56,13 @@ describe("appends that come while storage is busy", () => {
     expect(isStored).toBe(true);
   });
 
-  it("go at once when they are large", () => {
+  it("writes a large append immediately", () => {
     const { calls, appends } = busy();
     void appends.append(null, [entry(5, 1, 1024 * 1024)]);
     expect(calls.length).toBe(5);
   });
 
-  it("are not written after a failure", async () => {
+  it("writes nothing after a failure", async () => {
     const { calls, appends } = busy();
     const stored = appends.append(null, [entry(5, 1)]);
     calls[0]?.reject(new Error("EIO"));
@@ -71,7 +71,7 @@ describe("appends that come while storage is busy", () => {
     expect(calls).toHaveLength(4);
   });
 
-  it("are not asked back of storage for a follower before it has them", async () => {
+  it("does not read entries for a follower before storage has them", async () => {
     const group = await Group.open({ writeMs: 5, options: { maxCacheBytes: 1 } });
     const { node, log } = await group.elect();
     const beyond: number[] = [];
@@ -83,15 +83,15 @@ describe("appends that come while storage is busy", () => {
     group.hub.isolate(3);
     for (let turn = 0; turn < 150; turn++) {
       if (turn === 60) group.hub.heal();
-      void outcomeOf(node.propose(set("a")));
-      await group.pass(1);
+      void catchError(node.propose(set("a")));
+      await group.advance(1);
     }
     expect(Math.max(...beyond)).toBe(0);
     await group.close();
   });
 });
 
-it("writes nothing behind a merged append at which storage threw", async () => {
+it("writes nothing after storage throws on a merged append", async () => {
   const calls: string[] = [];
   const append = (): Promise<void> => {
     if (calls.push("append") === 5) throw new Error("EIO");
@@ -114,7 +114,7 @@ it("writes nothing behind a merged append at which storage threw", async () => {
     ...write,
     sequence: 6,
     entries: [],
-    snapshot: { index: 9, term: 2, configuration: votersOf(1) },
+    snapshot: { index: 9, term: 2, configuration: withVoters(1) },
   });
   await drain();
   expect(calls).toHaveLength(5);

@@ -1,19 +1,21 @@
 import { describe, expect, it } from "vitest";
-import { Group, type Member, outcomeOf, set } from "./group.js";
+import { catchError, Group, type Member, set } from "./group.js";
 
-/** Room for thirty commands. */
+/** Opens a group whose leader has capacity for 30 uncommitted commands. */
 const open = (): Promise<Group> =>
   Group.open({ writeMs: 5, options: { maxUncommittedBytes: 8_400, maxEntryBytes: 2_000 } });
 
-/** Has so many callers on each member propose one command after the other, or two milliseconds after a rejection. */
+/**
+ * Runs `callers` loops on each member that propose continuously and wait 2 ms after a rejection.
+ */
 async function overload(
   group: Group,
   members: readonly Member[],
   milliseconds: number,
   callers = 40,
-): Promise<{ done: number[]; refused: number }> {
+): Promise<{ done: number[]; rejected: number }> {
   const end = group.time.clock.now() + milliseconds;
-  let refused = 0;
+  let rejected = 0;
   const call = async ({ node }: Member): Promise<number> => {
     let done = 0;
     while (group.time.clock.now() < end) {
@@ -21,7 +23,7 @@ async function overload(
         await node.propose(set("a"));
         done++;
       } catch {
-        refused++;
+        rejected++;
         await new Promise<void>((resolve) => void group.time.scheduler.setTimer(2, resolve));
       }
     }
@@ -30,24 +32,24 @@ async function overload(
   const all = members.map((member) =>
     Promise.all(Array.from({ length: callers }, () => call(member))),
   );
-  return { done: (await group.settled(Promise.all(all))).map(sum), refused };
+  return { done: (await group.waitFor(Promise.all(all))).map(sum), rejected };
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
-describe("a leader that is asked for more than it has room for", () => {
-  it("serves the callers of all members alike, and tells of each that it refuses", async () => {
+describe("an overloaded leader", () => {
+  it("serves all members fairly and reports every rejection", async () => {
     const group = await open();
     const leader = await group.elect();
-    const { done, refused } = await overload(group, [...group.members.values()], 300);
+    const { done, rejected } = await overload(group, [...group.members.values()], 300);
     for (const count of done) expect(count / sum(done)).toBeGreaterThan(0.25);
     expect(
       sum(leader.events.map((event) => (event.type === "proposalsDropped" ? event.count : 0))),
-    ).toBe(refused);
+    ).toBe(rejected);
     await group.close();
   });
 
-  it("gives one member all of the room again when the others have stopped", async () => {
+  it("gives one member the full capacity again after the others stop", async () => {
     const group = await open();
     const leader = await group.elect();
     const before = await overload(group, [leader], 100);
@@ -59,7 +61,7 @@ describe("a leader that is asked for more than it has room for", () => {
     await group.close();
   });
 
-  it("has room for a member that proposes seldom", async () => {
+  it("keeps capacity for a member that rarely proposes", async () => {
     const group = await open();
     const load = overload(group, [await group.elect()], 400);
     for (let time = 0; time < 3; time++) {
@@ -70,31 +72,31 @@ describe("a leader that is asked for more than it has room for", () => {
     await group.close();
   });
 
-  it("refuses nobody once all fit in again, however uneven they are", async () => {
+  it("stops rejecting once the load fits, however uneven it is", async () => {
     const group = await open();
     const leader = await group.elect();
     await overload(group, [...group.members.values()], 50);
     await overload(group, [leader], 20, 20);
-    expect((await overload(group, [leader], 50, 20)).refused).toBe(0);
+    expect((await overload(group, [leader], 50, 20)).rejected).toBe(0);
     await group.close();
   });
 
-  it("makes room for a large command that it had to refuse", async () => {
+  it("frees capacity for a large command that it rejected", async () => {
     const group = await open();
     const load = overload(group, [await group.elect()], 150);
     const later = async (): Promise<unknown> => {
       await new Promise<void>((resolve) => void group.time.scheduler.setTimer(50, resolve));
-      return outcomeOf(group.member(2).node.propose(set("b", "b".repeat(1_500))));
+      return catchError(group.member(2).node.propose(set("b", "b".repeat(1_500))));
     };
     expect([await later(), await later()]).toMatchObject([{ code: "OCTOPII_RAFT_BUSY" }, null]);
     await load;
     await group.close();
   });
 
-  it("tells of what it refuses before its turn, too", async () => {
+  it("also reports proposals rejected before they reach the core", async () => {
     const group = await Group.open({ options: { maxQueuedProposals: 1, maxEntryBytes: 100 } });
     const { node, events } = await group.elect();
-    await group.settled(
+    await group.waitFor(
       Promise.allSettled(
         [set("a"), set("b"), new Uint8Array(101)].map((command) => node.propose(command)),
       ),

@@ -15,13 +15,13 @@ import {
   type StoredLog,
 } from "../../src/index.js";
 
-/** Storage in memory whose writes the test completes, or fails. */
+/** In-memory storage whose writes the test can delay or fail. */
 class TestStorage implements LogStorage {
   entries: Entry[] = [];
   hardState: HardState | null = null;
   appends = 0;
   failure: Error | null = null;
-  /** While held, appends wait. */
+  /** Appends wait while this is not null. */
   held: (() => void)[] | null = null;
 
   load(): Promise<StoredLog> {
@@ -55,11 +55,11 @@ class TestStorage implements LogStorage {
   }
 
   compact(): Promise<void> {
-    return Promise.reject(new Error("nothing is compacted here"));
+    return Promise.reject(new Error("unexpected compaction"));
   }
 
   install(): Promise<void> {
-    return Promise.reject(new Error("nothing is installed here"));
+    return Promise.reject(new Error("unexpected snapshot install"));
   }
 }
 
@@ -72,7 +72,7 @@ class TestNetwork implements PeerNetwork {
   }
 
   sendSnapshot(): Promise<void> {
-    return Promise.reject(new Error("nobody is sent a snapshot here"));
+    return Promise.reject(new Error("unexpected snapshot transfer"));
   }
 
   attach(_group: number, receiver: PeerReceiver): () => void {
@@ -90,8 +90,8 @@ interface Setup {
   readonly node: RaftNode<string>;
   readonly storage: TestStorage;
   readonly network: TestNetwork;
-  /** Lets virtual time pass, promises included. */
-  pass(milliseconds: number): Promise<void>;
+  /** Advances simulated time, running microtasks after each millisecond. */
+  advance(milliseconds: number): Promise<void>;
 }
 
 async function setUp(
@@ -111,7 +111,7 @@ async function setUp(
     learnersNext: [],
     autoLeave: false,
   };
-  const ports = {
+  const dependencies = {
     storage,
     network,
     stateMachine,
@@ -119,42 +119,42 @@ async function setUp(
     scheduler: time.scheduler,
     random: createRandom(1),
   };
-  const node = await openRaftNode<string>({ id: 1, configuration }, ports, {
+  const node = await openRaftNode<string>({ id: 1, configuration }, dependencies, {
     tickMs: 10,
     ...options,
   });
-  const pass = async (milliseconds: number): Promise<void> => {
+  const advance = async (milliseconds: number): Promise<void> => {
     for (let passed = 0; passed < milliseconds; passed++) {
       time.advance(1);
       for (let i = 0; i < 20; i++) await Promise.resolve();
     }
   };
-  return { node, storage, network, pass };
+  return { node, storage, network, advance };
 }
 
 describe("RaftNode", () => {
-  it("gives each proposer its own result, many at once", async () => {
-    const { node, pass } = await setUp([1]);
-    await pass(300);
+  it("returns the right result to each of several concurrent proposals", async () => {
+    const { node, advance } = await setUp([1]);
+    await advance(300);
     const results = Promise.all(["a", "b", "c"].map((command) => node.propose(bytes(command))));
-    await pass(20);
+    await advance(20);
     expect(await results).toEqual(["did a", "did b", "did c"]);
     await node.close();
   });
 
-  it("writes a turn's proposals at once", async () => {
-    const { node, storage, pass } = await setUp([1]);
-    await pass(300);
+  it("writes all proposals of a turn in one append", async () => {
+    const { node, storage, advance } = await setUp([1]);
+    await advance(300);
     const before = storage.appends;
     const results = Promise.all(Array.from({ length: 100 }, (_, i) => node.propose(bytes(`${i}`))));
-    await pass(20);
+    await advance(20);
     expect(await results).toHaveLength(100);
     expect(storage.appends - before).toBe(1);
     await node.close();
   });
 
-  it("refuses proposals when it does not lead and may not forward them, and says who does", async () => {
-    const { node, network, pass } = await setUp([1, 2, 3], { forwardProposals: false });
+  it("rejects proposals on a follower with the leader's id when forwarding is off", async () => {
+    const { node, network, advance } = await setUp([1, 2, 3], { forwardProposals: false });
     const heartbeat = {
       type: "Heartbeat",
       group: 0,
@@ -165,10 +165,10 @@ describe("RaftNode", () => {
       readRound: 0,
     } as const;
     network.receiver?.receive(2, [heartbeat]);
-    await pass(5);
-    const refused = node.propose(bytes("x")).catch((error: unknown) => error);
-    await pass(5);
-    expect(await refused).toMatchObject({
+    await advance(5);
+    const rejected = node.propose(bytes("x")).catch((error: unknown) => error);
+    await advance(5);
+    expect(await rejected).toMatchObject({
       code: "OCTOPII_RAFT_NOT_LEADER",
       outcome: "failed",
       details: { leaderId: 2 },
@@ -176,22 +176,22 @@ describe("RaftNode", () => {
     await node.close();
   });
 
-  it("drops messages that claim another sender than the network vouches for", async () => {
-    const { node, network, pass } = await setUp([1, 2, 3]);
+  it("drops messages whose sender differs from the authenticated peer", async () => {
+    const { node, network, advance } = await setUp([1, 2, 3]);
     network.receiver?.receive(3, [
       { type: "Heartbeat", group: 0, from: 2, to: 1, term: 5, commitIndex: 0, readRound: 0 },
     ]);
-    await pass(5);
+    await advance(5);
     expect(node.status()).toMatchObject({ currentTerm: 0, leaderId: 0 });
     await node.close();
   });
 
-  it("applies what it knew committed right after a restart, before there is a leader", async () => {
+  it("applies known committed entries after a restart, before there is a leader", async () => {
     const storage = new TestStorage();
     const first = await setUp([1], {}, storage);
-    await first.pass(300);
+    await first.advance(300);
     const done = first.node.propose(bytes("kept"));
-    await first.pass(20);
+    await first.advance(20);
     await done;
     await first.node.close();
     expect(storage.hardState?.commitIndex).toBe(2);
@@ -201,19 +201,19 @@ describe("RaftNode", () => {
       apply: (commands) => commands.map((entry) => String(applied.push(text(entry)))),
     };
     const second = await setUp([1, 2, 3], {}, storage, machine);
-    await second.pass(5);
+    await second.advance(5);
     expect(applied).toEqual(["kept"]);
     expect(second.node.status().role).toBe("follower");
     await second.node.close();
   });
 
-  it("stops for good when storage fails, and promises nothing any more (RULE 4)", async () => {
-    const { node, storage, pass } = await setUp([1]);
-    await pass(300);
+  it("stops permanently when storage fails (invariant: a failed fsync is fatal)", async () => {
+    const { node, storage, advance } = await setUp([1]);
+    await advance(300);
     storage.failure = new Error("EIO");
-    const refused = node.propose(bytes("x")).catch((error: unknown) => error);
-    await pass(20);
-    expect(await refused).toMatchObject({
+    const rejected = node.propose(bytes("x")).catch((error: unknown) => error);
+    await advance(20);
+    expect(await rejected).toMatchObject({
       code: "OCTOPII_RAFT_STOPPED",
       outcome: "unknown",
       cause: storage.failure,
@@ -226,40 +226,44 @@ describe("RaftNode", () => {
     await node.close();
   });
 
-  it("stops before it counts a command as applied on which the state machine throws (RULE 9)", async () => {
+  it("stops without advancing the applied index when the state machine throws", async () => {
     const machine: StateMachine<string> = {
       apply: () => {
         throw new Error("bug");
       },
     };
-    const { node, pass } = await setUp([1], {}, new TestStorage(), machine);
-    await pass(300);
-    const refused = node.propose(bytes("poison")).catch((error: unknown) => error);
-    await pass(20);
-    expect(isRaftError(await refused, "OCTOPII_RAFT_STOPPED")).toBe(true);
+    const { node, advance } = await setUp([1], {}, new TestStorage(), machine);
+    await advance(300);
+    const rejected = node.propose(bytes("poison")).catch((error: unknown) => error);
+    await advance(20);
+    expect(isRaftError(await rejected, "OCTOPII_RAFT_STOPPED")).toBe(true);
     expect(node.status()).toMatchObject({ commitIndex: 2, appliedIndex: 1 });
     await node.close();
   });
 
-  it("settles proposals whose place another leadership of its own has taken", async () => {
-    const { node, network, pass } = await setUp([1, 2, 3], { preVote: false, checkQuorum: false });
+  it("settles proposals whose indexes it reuses in a later term", async () => {
+    const { node, network, advance } = await setUp([1, 2, 3], {
+      preVote: false,
+      checkQuorum: false,
+    });
     const envelope = { group: 0, from: 2, to: 1 } as const;
     const lead = async (): Promise<void> => {
       node.campaign();
-      await pass(5);
+      await advance(5);
       const term = node.status().currentTerm;
       network.receiver?.receive(2, [
         { ...envelope, type: "RequestVoteResponse", term, granted: true },
       ]);
-      await pass(5);
+      await advance(5);
       expect(node.status().role).toBe("leader");
     };
     const propose = (text: string): Promise<unknown> =>
       node.propose(bytes(text)).catch((error: { code: string; outcome: string }) => error);
     await lead();
     const first = ["a", "b", "c"].map(propose);
-    await pass(5);
-    // Another leader, one entry long, cuts everything off; then this node leads again and fills the same places.
+    await advance(5);
+    // Another leader replaces the log with one entry. This node then leads again and reuses the
+    // same indexes.
     const term = node.status().currentTerm + 1;
     const noop = { index: 1, term, kind: "noop", data: new Uint8Array() } as const;
     network.receiver?.receive(2, [
@@ -273,10 +277,10 @@ describe("RaftNode", () => {
         leaderCommit: 0,
       },
     ]);
-    await pass(5);
+    await advance(5);
     await lead();
     const second = ["d", "e", "f"].map(propose);
-    await pass(5);
+    await advance(5);
     await node.close();
     const outcomes = await Promise.all([...first, ...second]);
     expect(outcomes.slice(1, 3)).toMatchObject([
@@ -286,13 +290,13 @@ describe("RaftNode", () => {
     for (const outcome of outcomes) expect(outcome).toMatchObject({ outcome: "unknown" });
   });
 
-  it("times out with an open outcome when no quorum answers, and settles everything on close", async () => {
-    const { node, storage, pass } = await setUp([1]);
-    await pass(300);
+  it("times out with an unknown outcome without a quorum, and settles calls on close", async () => {
+    const { node, storage, advance } = await setUp([1]);
+    await advance(300);
     storage.held = [];
     const late = node.propose(bytes("x"), { timeoutMs: 50 }).catch((error: unknown) => error);
     const pending = node.propose(bytes("y")).catch((error: unknown) => error);
-    await pass(100);
+    await advance(100);
     expect(await late).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT", outcome: "unknown" });
     const closed = node.close();
     expect(await pending).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: "unknown" });
@@ -300,13 +304,13 @@ describe("RaftNode", () => {
     await closed;
   });
 
-  it("rejects with the signal's reason, and refuses to open a log that lost committed entries", async () => {
-    const { node, pass } = await setUp([1]);
+  it("rejects with the signal's reason, and rejects a log that lost committed entries", async () => {
+    const { node, advance } = await setUp([1]);
     const abort = new AbortController();
     const cancelled = node.readIndex({ signal: abort.signal }).catch((error: unknown) => error);
     abort.abort("enough");
     expect(await cancelled).toBe("enough");
-    await pass(1);
+    await advance(1);
     await node.close();
 
     const storage = new TestStorage();

@@ -13,7 +13,7 @@ import {
   recoverGroup,
   type SnapshotMetadata,
 } from "../../src/index.js";
-import { Group, set, votersOf } from "./group.js";
+import { Group, set, withVoters } from "./group.js";
 
 const command = (index: number, term: number): Entry => ({
   index,
@@ -26,11 +26,13 @@ const commands = (last: number, term: number): Entry[] =>
 const snapshotAt = (index: number, term: number): SnapshotMetadata => ({
   index,
   term,
-  configuration: votersOf(1, 2, 3),
+  configuration: withVoters(1, 2, 3),
 });
 
-/** Snapshots that each hold a key which tells their index. */
-async function snapshotsOf(...all: readonly SnapshotMetadata[]): Promise<MemorySnapshotStorage> {
+/** Creates a storage with these snapshots. Each stores its index under the key "snapshot". */
+async function createSnapshots(
+  ...all: readonly SnapshotMetadata[]
+): Promise<MemorySnapshotStorage> {
   const snapshots = createMemorySnapshotStorage();
   for (const metadata of all) {
     const writer = await snapshots.create(0, metadata);
@@ -43,9 +45,10 @@ async function snapshotsOf(...all: readonly SnapshotMetadata[]): Promise<MemoryS
 }
 
 describe("recovering a group from one disk", () => {
-  it("makes its node the only voter, which leads with all that stands there, even in the middle of a change", async () => {
+  it("makes the node the only voter and keeps its whole log, even during a change", async () => {
     const storage = createMemoryLogStorage();
-    // The rest of the change was never committed: its first half asks for a quorum of 1, 2, 3 and one of 1, 4, 5.
+    // The change was never completed. Its joint configuration needs a quorum of both 1, 2, 3 and 1,
+    // 4, 5.
     const changes = [4, 5].map((nodeId) => ({ type: "addVoter" as const, nodeId }));
     const change = {
       transition: "explicit",
@@ -81,10 +84,11 @@ describe("recovering a group from one disk", () => {
     await group.close();
   });
 
-  // Of a log with entries 1 to `last` in term 3, compacted up to `compacted`: from which snapshot, and which entries, the state comes.
+  // Each log has entries 1 to `last` in term 3 and is compacted up to `compacted`. The cases list
+  // the snapshot and the entries that make up the recovered state.
   it.each([
     [
-      "the log where no snapshot has more",
+      "the log when no snapshot is ahead of it",
       { last: 8 },
       [snapshotAt(6, 3)],
       { lastIndex: 8, lastTerm: 3 },
@@ -102,7 +106,7 @@ describe("recovering a group from one disk", () => {
       7,
     ],
     [
-      "a snapshot that proves the log's end void",
+      "a snapshot that supersedes the end of the log",
       { last: 8 },
       [snapshotAt(6, 5)],
       { lastIndex: 6, lastTerm: 5 },
@@ -111,7 +115,7 @@ describe("recovering a group from one disk", () => {
       7,
     ],
     [
-      "the log where a snapshot is of a history given up",
+      "the log when the snapshot is from an abandoned history",
       { last: 8 },
       [snapshotAt(9, 2)],
       { lastIndex: 8, lastTerm: 3 },
@@ -129,30 +133,30 @@ describe("recovering a group from one disk", () => {
       7,
     ],
   ])(
-    "goes on from %s",
+    "recovers from %s",
     async (_what, {
       last,
       compacted = 0,
-    }: { last: number; compacted?: number }, all, found, from, keys, founding) => {
+    }: { last: number; compacted?: number }, all, found, from, keys, bootstrapIndex) => {
       const storage = createMemoryLogStorage();
       const hardState: HardState = { currentTerm: 3, votedFor: 1, commitIndex: last };
       await storage.append(0, hardState, commands(last, 3));
       await storage.compact(0, compacted);
-      const disk = { storage, snapshots: await snapshotsOf(...all) };
-      const survey = await inspectGroup(disk);
-      expect(survey).toMatchObject({ ...found, commitIndex: Math.max(last, Number(from)) });
+      const disk = { storage, snapshots: await createSnapshots(...all) };
+      const inspection = await inspectGroup(disk);
+      expect(inspection).toMatchObject({ ...found, commitIndex: Math.max(last, Number(from)) });
       expect(await storage.load(0)).toMatchObject({
         hardState,
         compactedIndex: compacted,
         lastIndex: last,
       });
-      expect(await recoverGroup(disk, 1, survey)).toBe(founding);
+      expect(await recoverGroup(disk, 1, inspection)).toBe(bootstrapIndex);
       const group = new Group({});
       const member = await group.start(1, {}, () => disk);
       await group.until(() => member.node.status().role === "leader");
       expect(member.machine.get("snapshot")).toBe(from);
       expect([7, 8].filter((at) => member.machine.get(`key ${at}`) !== null)).toEqual(keys);
-      // Whatever snapshot is left of the old history must not pass for one of the new.
+      // The new term must be high enough that no leftover snapshot matches the new history.
       expect(member.node.status().currentTerm).toBeGreaterThan(
         Math.max(...all.map(({ term }) => term)) + 1,
       );
@@ -160,7 +164,7 @@ describe("recovering a group from one disk", () => {
     },
   );
 
-  it("refuses what nobody can go on with, and a snapshot that cannot be read", async () => {
+  it("rejects unusable storage and a corrupt snapshot", async () => {
     const storage = createMemoryLogStorage();
     const rejection = (message: RegExp) => ({
       code: "OCTOPII_RAFT_STORAGE_INCONSISTENT",
@@ -170,7 +174,7 @@ describe("recovering a group from one disk", () => {
     await expect(inspectGroup({ storage })).rejects.toMatchObject(
       rejection(/^The log is empty, .+ Use another survivor/),
     );
-    const snapshots = await snapshotsOf(snapshotAt(2, 3), snapshotAt(4, 3));
+    const snapshots = await createSnapshots(snapshotAt(2, 3), snapshotAt(4, 3));
     await storage.append(0, { currentTerm: 3, votedFor: 0, commitIndex: 8 }, commands(8, 3));
     snapshots.corrupt(0, 4);
     await expect(inspectGroup({ storage, snapshots })).rejects.toMatchObject(
@@ -186,7 +190,7 @@ describe("recovering a group from one disk", () => {
   });
 });
 
-it("recovers no storage by the survey of another, which would cut it short", async () => {
+it("rejects the inspection of another storage, which would truncate the log", async () => {
   const group = await Group.open();
   const leader = await group.elect();
   group.hub.isolate(3);

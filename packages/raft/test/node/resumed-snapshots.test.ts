@@ -1,25 +1,28 @@
 import { describe, expect, it } from "vitest";
 import type { RaftNodeOptions } from "../../src/index.js";
-import { Group, outcomeOf } from "./group.js";
+import { catchError, Group } from "./group.js";
 
-interface Circumstances extends RaftNodeOptions {
-  readonly isDamaged?: boolean;
-  /** The sender hears of a break at once, and the receiver never. */
+interface Scenario extends RaftNodeOptions {
+  readonly isCorrupt?: boolean;
+  /** Only the sender notices the interruption. */
   readonly isHalfOpen?: boolean;
-  /** What happens after the first break. */
+  /** Runs after the first interruption. */
   readonly meanwhile?: (group: Group) => Promise<unknown>;
 }
 
-/** Node 4 joins by a snapshot, whose first `breaks` transfers break after 100 bytes each. @returns how much each transfer left out. */
+/**
+ * Adds node 4 through a snapshot whose first `breaks` transfers fail after 100 bytes each. Returns
+ * the resume offset of each transfer.
+ */
 async function catchUp(
   breaks: number,
-  { isDamaged = false, isHalfOpen = false, meanwhile, ...options }: Circumstances,
+  { isCorrupt = false, isHalfOpen = false, meanwhile, ...options }: Scenario,
 ): Promise<number[]> {
   const omitted: number[] = [];
   async function* broken(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     let left = 100;
     for await (const chunk of chunks) {
-      yield chunk.subarray(0, left).map((byte) => byte ^ Number(isDamaged));
+      yield chunk.subarray(0, left).map((byte) => byte ^ Number(isCorrupt));
       left -= chunk.length;
       if (left <= 0 && isHalfOpen) await new Promise(() => undefined);
       if (left <= 0) throw new Error("The link broke.");
@@ -27,7 +30,7 @@ async function catchUp(
   }
   const group: Group = await Group.open({
     options: { trailingEntries: 0, ...options },
-    ports: (_id, { network }) => ({
+    dependencies: (_id, { network }) => ({
       network: {
         ...network,
         sendSnapshot: (to, message, chunks, signal) => {
@@ -53,48 +56,48 @@ async function catchUp(
   });
   const leader = await group.elect();
   await group.write(leader, 50);
-  await group.settled(leader.node.snapshot());
-  await group.pass(5);
+  await group.waitFor(leader.node.snapshot());
+  await group.advance(5);
   const { machine } = await group.start(4);
   const added = leader.node.addVoter(4);
   added.catch(() => undefined);
   await group.until(() => omitted.length > 0);
-  await group.pass(20);
+  await group.advance(20);
   await meanwhile?.(group);
-  await group.settled(added);
+  await group.waitFor(added);
   for (let at = 0; at < 50; at++) expect(machine.get(`key ${at}`)).toBe(`key ${at}`);
   await group.close();
   return omitted;
 }
 
-describe("a snapshot that breaks off", () => {
-  it("goes on where it was, for longer than any limit on tries that bring nothing", async () => {
+describe("an interrupted snapshot transfer", () => {
+  it("resumes, and attempts that make progress do not count towards the limit", async () => {
     expect(await catchUp(6, { catchUpRounds: 2, snapshotResumeMs: 50 })).toEqual([
       0, 100, 200, 300, 400, 500, 600,
     ]);
   });
 
-  it("begins anew if what came was damaged", async () => {
-    expect(await catchUp(1, { isDamaged: true })).toEqual([0, 0]);
+  it("restarts if the received data is corrupt", async () => {
+    expect(await catchUp(1, { isCorrupt: true })).toEqual([0, 0]);
   });
 
-  it("begins anew if the follower has thrown its part away since it told of it", async () => {
+  it("restarts if the follower discarded its partial data after reporting it", async () => {
     const meanwhile = async (group: Group): Promise<void> => {
       group.hub.isolate(4);
-      await group.pass(60);
+      await group.advance(60);
       group.hub.heal();
     };
     expect(await catchUp(1, { snapshotResumeMs: 50, meanwhile })).toEqual([0, 100, 0]);
   });
 
-  it("is not kept where that is switched off", async () => {
+  it("restarts when snapshotResumeMs is 0", async () => {
     expect(await catchUp(1, { snapshotResumeMs: 0 })).toEqual([0, 0]);
   });
 
-  it("goes on though the leader has a newer one by now, and though the follower notices late", async () => {
+  it("resumes even if the leader has a newer snapshot or the follower notices late", async () => {
     const meanwhile = async (group: Group): Promise<void> => {
       await group.write(group.member(1), 5, "later");
-      await group.settled(group.member(1).node.snapshot());
+      await group.waitFor(group.member(1).node.snapshot());
     };
     expect(await catchUp(2, { meanwhile })).toEqual([0, 100, 200]);
     expect(await catchUp(1, { meanwhile, isHalfOpen: true, snapshotStallMs: 200 })).toEqual([
@@ -102,12 +105,12 @@ describe("a snapshot that breaks off", () => {
     ]);
   });
 
-  it("ends the call that waits for it if the log outruns it again and again", async () => {
+  it("fails addVoter if compaction keeps overtaking the transfer", async () => {
     const meanwhile = async (group: Group): Promise<void> => {
       for (let time = 0; time < 8; time++) {
-        await group.pass(400);
+        await group.advance(400);
         await group.write(group.member(1), 5, "later");
-        await group.settled(group.member(1).node.snapshot());
+        await group.waitFor(group.member(1).node.snapshot());
       }
     };
     await expect(
@@ -117,10 +120,10 @@ describe("a snapshot that breaks off", () => {
     });
   });
 
-  it("ends it as well if whole ones arrive, each too late", async () => {
+  it("fails addVoter if every complete snapshot arrives too late", async () => {
     const group: Group = await Group.open({
       options: { trailingEntries: 0, snapshotThreshold: 2, maxCatchUpBytes: 0, catchUpRounds: 3 },
-      ports: (_id, { network, scheduler }) => ({
+      dependencies: (_id, { network, scheduler }) => ({
         network: {
           ...network,
           sendSnapshot: (...all) =>
@@ -131,13 +134,13 @@ describe("a snapshot that breaks off", () => {
       }),
     });
     const leader = await group.elect();
-    const added = outcomeOf(leader.node.addVoter(4));
+    const added = catchError(leader.node.addVoter(4));
     for (let time = 0; time < 80; time++) {
       if (time === 10) await group.start(4);
       await group.write(leader, 1);
-      await group.pass(10);
+      await group.advance(10);
     }
-    expect(await group.settled(added, 1)).toMatchObject({
+    expect(await group.waitFor(added, 1)).toMatchObject({
       message: expect.stringContaining("maxCatchUpBytes"),
     });
   });

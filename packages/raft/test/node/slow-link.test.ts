@@ -1,23 +1,26 @@
 import { describe, expect, it } from "vitest";
 import type { Message, PeerReceiver } from "../../src/index.js";
-import { type ChangePorts, Group, set } from "./group.js";
+import { Group, type OverrideDependencies, set } from "./group.js";
 
 const bytesPerMs = 1_250;
 const maxQueuedBytes = 400_000;
 
-const sizeOf = (message: Message): number =>
+const estimateSize = (message: Message): number =>
   message.type === "AppendEntries"
     ? message.entries.reduce((bytes, { data }) => bytes + data.length, 100)
     : 0;
 
-/** The way to member 3 is slow. Heartbeats pass beside the data; data for which the queue has no room is lost, and the sender is told so. */
+/**
+ * Makes the link to member 3 slow. Heartbeats bypass the data queue. When the queue is full, data
+ * is dropped and the peer is reported unreachable.
+ */
 const slowLink =
-  (carried: { bytes: number }): ChangePorts =>
+  (carried: { bytes: number }): OverrideDependencies =>
   ({ network, scheduler, clock }) => {
     let receiver: PeerReceiver | undefined;
     let freeAt = 0;
     const sendData = (message: Message): void => {
-      const size = sizeOf(message);
+      const size = estimateSize(message);
       if (Math.max(0, freeAt - clock.now()) * bytesPerMs + size > maxQueuedBytes)
         return receiver?.unreachable(3);
       carried.bytes += size;
@@ -44,18 +47,18 @@ const slowLink =
   };
 
 describe("a slow link", () => {
-  it("carries what a follower lacks once, and not again with each heartbeat that it answers meanwhile", async () => {
+  it("sends missing entries once, not again for each heartbeat response", async () => {
     const carried = { bytes: 0 };
     const group = await Group.open({
       options: { maxAppendBytes: 100_000, maxInflightBytes: 300_000 },
-      ports: (id, ports) => (id === 1 ? slowLink(carried)(ports) : {}),
+      dependencies: (id, dependencies) => (id === 1 ? slowLink(carried)(dependencies) : {}),
     });
     const leader = await group.elect(1);
     group.hub.isolate(3);
     const value = "x".repeat(100_000);
-    for (let at = 0; at < 10; at++) await group.settled(leader.node.propose(set(`${at}`, value)));
-    // By then it is known to be away.
-    await group.pass(1_000);
+    for (let at = 0; at < 10; at++) await group.waitFor(leader.node.propose(set(`${at}`, value)));
+    // Wait until the leader treats the follower as inactive.
+    await group.advance(1_000);
     group.hub.heal();
     carried.bytes = 0;
     const healedAt = group.time.clock.now();

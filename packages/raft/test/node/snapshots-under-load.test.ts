@@ -1,13 +1,24 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import type { PeerNetwork, RaftNodeOptions, SnapshotStorage } from "../../src/index.js";
-import { Group, type GroupOptions, keepingLogger, type Member, outcomeOf, set } from "./group.js";
+import {
+  catchError,
+  createRecordingLogger,
+  Group,
+  type GroupOptions,
+  type Member,
+  set,
+} from "./group.js";
 
 const after = (scheduler: Scheduler, milliseconds: number): Promise<void> =>
   new Promise((resolve) => void scheduler.setTimer(milliseconds, resolve));
 
-/** A network that takes so long for each chunk of a snapshot. */
-function slowFor(network: PeerNetwork, scheduler: Scheduler, milliseconds: number): PeerNetwork {
+/** Wraps a network to delay each snapshot chunk by `milliseconds`. */
+function withSlowChunks(
+  network: PeerNetwork,
+  scheduler: Scheduler,
+  milliseconds: number,
+): PeerNetwork {
   const slow = async function* (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
       await after(scheduler, milliseconds);
@@ -21,8 +32,8 @@ function slowFor(network: PeerNetwork, scheduler: Scheduler, milliseconds: numbe
   };
 }
 
-/** A storage that takes so long to flush a whole snapshot. */
-function slowToFlush(
+/** Wraps a storage so that the final fsync of a snapshot takes `milliseconds`. */
+function withSlowSync(
   storage: SnapshotStorage,
   scheduler: Scheduler,
   milliseconds: number,
@@ -42,66 +53,71 @@ const bound = (storage: SnapshotStorage): SnapshotStorage => ({
   removeBelow: (group, index) => storage.removeBelow(group, index),
 });
 
-/** A group that takes a snapshot every 50 entries and keeps few before it, with a newcomer that nobody has added yet. */
+/**
+ * Opens a group that takes a snapshot every 50 entries and keeps 5 trailing entries. Node 4 is
+ * started but not yet added.
+ */
 async function busyGroup(
   options: RaftNodeOptions,
-  how: GroupOptions = {},
-): Promise<{ group: Group; leader: Member; newcomer: Member }> {
+  setup: GroupOptions = {},
+): Promise<{ group: Group; leader: Member; joiner: Member }> {
   const group = await Group.open({
-    ...how,
+    ...setup,
     options: { snapshotThreshold: 50, trailingEntries: 5, ...options },
   });
   const leader = await group.elect(1);
   await group.write(leader, 60);
-  await group.pass(3);
+  await group.advance(3);
   expect(leader.node.status().compactedIndex).toBeGreaterThan(0);
-  return { group, leader, newcomer: await group.start(4) };
+  return { group, leader, joiner: await group.start(4) };
 }
 
-/** Two writes in each millisecond. */
+/** Proposes two commands per millisecond. */
 async function load(group: Group, leader: Member, milliseconds: number): Promise<void> {
   for (let at = 0; at < milliseconds; at++) {
-    for (const key of ["a", "b"]) void outcomeOf(leader.node.propose(set(key, `${at}`)));
-    await group.pass(1);
+    for (const key of ["a", "b"]) void catchError(leader.node.propose(set(key, `${at}`)));
+    await group.advance(1);
   }
 }
 
-/** What the log holds beyond the newest snapshot and the tail before it. */
+/** Returns how many entries the log retains before the newest snapshot. */
 const held = ({ node }: Member): number =>
   node.status().snapshotIndex - node.status().compactedIndex;
 
-describe("a follower that is sent a snapshot while there is load", () => {
-  // A snapshot takes 150 ms, and 300 entries are written meanwhile: six snapshots.
+describe("a follower that receives a snapshot under load", () => {
+  // A transfer takes 150 ms. Meanwhile the leader writes 300 entries and takes six snapshots.
   const slowLink: GroupOptions = {
-    ports: (_, { network, scheduler }) => ({ network: slowFor(network, scheduler, 150) }),
+    dependencies: (_, { network, scheduler }) => ({
+      network: withSlowChunks(network, scheduler, 150),
+    }),
   };
 
-  it("goes on from it by the log, which is kept for it until it has caught up", async () => {
-    const { group, leader, newcomer } = await busyGroup({}, slowLink);
+  it("continues from the log, which the leader retains until it has caught up", async () => {
+    const { group, leader, joiner } = await busyGroup({}, slowLink);
     let voters: unknown = null;
     void leader.node.addVoter(4, { timeoutMs: 600 }).then((configuration) => {
       voters = configuration.voters;
     });
     await load(group, leader, 500);
     expect(voters).toEqual([1, 2, 3, 4]);
-    expect(newcomer.count("restored")).toBe(1);
+    expect(joiner.count("restored")).toBe(1);
     await load(group, leader, 50);
     expect(held(leader)).toBeLessThanOrEqual(5 + 50);
     await group.close();
   });
 
-  it("cannot hold more of the log than maxCatchUpBytes", async () => {
-    const { logger, warnings } = keepingLogger();
+  it("cannot make the leader retain more than maxCatchUpBytes", async () => {
+    const { logger, warnings } = createRecordingLogger();
     const { group, leader } = await busyGroup(
       { maxCatchUpBytes: 20_000 },
       {
-        ports: (_, { network, scheduler }) => ({
+        dependencies: (_, { network, scheduler }) => ({
           logger,
-          network: slowFor(network, scheduler, 1_000),
+          network: withSlowChunks(network, scheduler, 1_000),
         }),
       },
     );
-    void outcomeOf(leader.node.addLearner(4));
+    void catchError(leader.node.addLearner(4));
     let most = 0;
     for (let round = 0; round < 30; round++) {
       await load(group, leader, 20);
@@ -117,10 +133,10 @@ describe("a follower that is sent a snapshot while there is load", () => {
     await group.close();
   });
 
-  it("holds nothing any more when it has stood still for snapshotStallMs", async () => {
-    const { group, leader, newcomer } = await busyGroup({ snapshotStallMs: 200 });
-    void outcomeOf(leader.node.addLearner(4));
-    await group.until(() => newcomer.count("restored") === 1);
+  it("releases the retained log after snapshotStallMs without progress", async () => {
+    const { group, leader, joiner } = await busyGroup({ snapshotStallMs: 200 });
+    void catchError(leader.node.addLearner(4));
+    await group.until(() => joiner.count("restored") === 1);
     group.hub.isolate(4);
     await load(group, leader, 100);
     expect(held(leader)).toBeGreaterThan(100);
@@ -130,13 +146,13 @@ describe("a follower that is sent a snapshot while there is load", () => {
   });
 });
 
-describe("a snapshot storage that flushes for longer than snapshotStallMs", () => {
-  it("is waited for, when the node takes a snapshot and when it receives one", async () => {
+describe("a snapshot fsync that takes longer than snapshotStallMs", () => {
+  it("is awaited both when taking and when receiving a snapshot", async () => {
     let transfers = 0;
-    const { group, leader, newcomer } = await busyGroup(
+    const { group, leader, joiner } = await busyGroup(
       { snapshotStallMs: 100 },
       {
-        ports: (_, { network }) => {
+        dependencies: (_, { network }) => {
           const sendSnapshot: PeerNetwork["sendSnapshot"] = (...args) => {
             transfers++;
             return network.sendSnapshot(...args);
@@ -145,39 +161,39 @@ describe("a snapshot storage that flushes for longer than snapshotStallMs", () =
         },
       },
     );
-    await newcomer.crash();
+    await joiner.crash();
     await group.start(4, {}, ({ snapshots, scheduler }) => ({
-      snapshots: slowToFlush(snapshots as SnapshotStorage, scheduler, 450),
+      snapshots: withSlowSync(snapshots as SnapshotStorage, scheduler, 450),
     }));
-    await group.settled(leader.node.addLearner(4));
-    await group.until(() => newcomer.node.status().appliedIndex === leader.node.status().lastIndex);
+    await group.waitFor(leader.node.addLearner(4));
+    await group.until(() => joiner.node.status().appliedIndex === leader.node.status().lastIndex);
     expect(transfers).toBe(1);
     await group.write(leader, 3);
-    expect(await group.settled(newcomer.node.snapshot())).toMatchObject({
-      index: newcomer.node.status().appliedIndex,
+    expect(await group.waitFor(joiner.node.snapshot())).toMatchObject({
+      index: joiner.node.status().appliedIndex,
     });
     await group.close();
   });
 });
 
 describe("a follower that cannot store snapshots", () => {
-  it("is tried less and less often, and again when it can", async () => {
-    const { logger, warnings } = keepingLogger();
-    const { group, leader, newcomer } = await busyGroup(
+  it("is retried with exponential backoff until it succeeds", async () => {
+    const { logger, warnings } = createRecordingLogger();
+    const { group, leader, joiner } = await busyGroup(
       {},
-      { ports: (id) => (id === 1 ? { logger } : {}) },
+      { dependencies: (id) => (id === 1 ? { logger } : {}) },
     );
-    const { create } = newcomer.snapshots;
-    newcomer.snapshots.create = () => Promise.reject(new Error("ENOSPC"));
-    await group.settled(leader.node.addLearner(4));
-    await group.pass(3_000);
+    const { create } = joiner.snapshots;
+    joiner.snapshots.create = () => Promise.reject(new Error("ENOSPC"));
+    await group.waitFor(leader.node.addLearner(4));
+    await group.advance(3_000);
     expect(warnings).toMatchObject(
       [100, 200, 400, 800, 1_600].map((retryMs, at) => ({
         fields: { peer: 4, failures: at + 1, retryMs },
       })),
     );
-    newcomer.snapshots.create = create;
-    await group.until(() => newcomer.node.status().appliedIndex === leader.node.status().lastIndex);
+    joiner.snapshots.create = create;
+    await group.until(() => joiner.node.status().appliedIndex === leader.node.status().lastIndex);
     await group.close();
   });
 });

@@ -5,7 +5,7 @@ import { Group } from "./group.js";
 const chunksInAll = 2_000;
 const chunkBytes = 16 * 1024;
 
-/** Chunks on their way from one place to another: how many there are, and how many there ever were at a time. */
+/** Counts the chunks that pass between two stages, and the most that were in flight at once. */
 class Flow {
   passed = 0;
   most = 0;
@@ -28,7 +28,7 @@ async function* chunksInto(flow: Flow): AsyncGenerator<Uint8Array, void, void> {
   }
 }
 
-/** Keeps names of snapshots, and makes their data when it is read. */
+/** Creates a storage that keeps only metadata and generates the data on read. */
 function nameOnlyStorage(written: Flow, read: Flow): SnapshotStorage {
   let held: SnapshotMetadata[] = [];
   return {
@@ -50,8 +50,8 @@ function nameOnlyStorage(written: Flow, read: Flow): SnapshotStorage {
   };
 }
 
-describe("MicroRaft#52, snapshots held in memory", () => {
-  it("a snapshot is never whole in memory: neither where it is taken, nor on its way, nor where it is restored", async () => {
+describe("snapshot streaming (MicroRaft#52)", () => {
+  it("never holds a whole snapshot in memory while taking, sending or restoring it", async () => {
     const taken = new Flow();
     const sent = new Flow();
     const restored = new Flow();
@@ -62,7 +62,7 @@ describe("MicroRaft#52, snapshots held in memory", () => {
         snapshotBytes: 0,
         snapshotBytesPerSecond: 0,
       },
-      ports: (id, { stateMachine }) => ({
+      dependencies: (id, { stateMachine }) => ({
         snapshots: id === 3 ? nameOnlyStorage(sent, restored) : nameOnlyStorage(taken, sent),
         stateMachine: {
           apply: (commands) => stateMachine.apply(commands),
@@ -77,7 +77,7 @@ describe("MicroRaft#52, snapshots held in memory", () => {
     const behind = group.member(3);
     await behind.crash();
     await group.write(leader, 30);
-    await group.settled(leader.node.snapshot(), 10_000);
+    await group.waitFor(leader.node.snapshot(), 10_000);
     await group.start(3);
     await group.until(() => behind.count("restored") === 1, 10_000);
     for (const flow of [taken, sent, restored]) {

@@ -6,8 +6,8 @@ async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, void> 
   yield chunk;
 }
 
-/** When each piece of one chunk passed, and how long it was. */
-async function passages(
+/** Throttles one chunk and returns the time and size of each piece. */
+async function collectPieces(
   bytesPerSecond: number,
   chunkBytes: number,
   ms: number,
@@ -31,10 +31,11 @@ async function passages(
   return seen;
 }
 
-describe("the throttle", () => {
-  // A chunk that took longer than a stall may take would be given up, and sent again, for ever.
-  it("lets something pass all the while, however long the chunk and slow the rate", async () => {
-    const seen = await passages(1_000, 5_000, 5_100);
+describe("Throttle", () => {
+  // Otherwise a chunk that takes longer than the stall timeout would be aborted and resent
+  // indefinitely.
+  it("emits pieces steadily, however large the chunk and low the rate", async () => {
+    const seen = await collectPieces(1_000, 5_000, 5_100);
     expect(seen.reduce((sum, { bytes }) => sum + bytes, 0)).toBe(5_000);
     let before = 0;
     for (const { at } of seen) {
@@ -44,8 +45,8 @@ describe("the throttle", () => {
     expect(before).toBeGreaterThan(4_800);
   });
 
-  it("cuts nothing up that passes at once", async () => {
-    expect(await passages(0, 5_000, 1)).toEqual([{ at: 0, bytes: 5_000 }]);
-    expect(await passages(1_000_000, 5_000, 10)).toMatchObject([{ bytes: 5_000 }]);
+  it("does not split a chunk that can pass immediately", async () => {
+    expect(await collectPieces(0, 5_000, 1)).toEqual([{ at: 0, bytes: 5_000 }]);
+    expect(await collectPieces(1_000_000, 5_000, 10)).toMatchObject([{ bytes: 5_000 }]);
   });
 });

@@ -1,15 +1,15 @@
 import { describe, expect, it } from "vitest";
 import type { LogStorage, Message } from "../../src/index.js";
-import { type ChangePorts, Group, set } from "./group.js";
+import { Group, type OverrideDependencies, set } from "./group.js";
 
 type Append = Extract<Message, { type: "AppendEntries" }>;
 
-const appendsOf = (messages: readonly Message[]): Append[] =>
+const getAppends = (messages: readonly Message[]): Append[] =>
   messages.flatMap((message) =>
     message.type === "AppendEntries" && message.entries.length > 0 ? [message] : [],
   );
 
-/** Notes each write that holds entries. */
+/** Wraps a storage to report the size of each append that has entries. */
 function watchedStorage(storage: LogStorage, appended: (count: number) => void): LogStorage {
   return {
     load: (group) => storage.load(group),
@@ -24,10 +24,10 @@ function watchedStorage(storage: LogStorage, appended: (count: number) => void):
 }
 
 describe("a turn", () => {
-  it("takes all proposals into one write and one message to each peer", async () => {
+  it("batches all proposals into one write and one message per peer", async () => {
     const appends: number[] = [];
     const group = await Group.open({
-      ports: (id, { storage }) =>
+      dependencies: (id, { storage }) =>
         id === 1 ? { storage: watchedStorage(storage, (count) => appends.push(count)) } : {},
     });
     const leader = await group.elect();
@@ -36,19 +36,19 @@ describe("a turn", () => {
     const results = Promise.all(
       Array.from({ length: 100 }, (_, at) => leader.node.propose(set(`key ${at}`))),
     );
-    await group.pass(1);
+    await group.advance(1);
     expect(appends).toEqual([100]);
-    const replicated = leader.sent.filter(({ messages }) => appendsOf(messages).length > 0);
+    const replicated = leader.sent.filter(({ messages }) => getAppends(messages).length > 0);
     expect(replicated.map(({ to }) => to)).toEqual([2, 3]);
     for (const { messages } of replicated)
-      expect(appendsOf(messages).map(({ entries }) => entries.length)).toEqual([100]);
-    expect(await group.settled(results)).toHaveLength(100);
+      expect(getAppends(messages).map(({ entries }) => entries.length)).toEqual([100]);
+    expect(await group.waitFor(results)).toHaveLength(100);
     await group.close();
   });
 
-  it("sends each peer at most one batch, whatever is asked for in it", async () => {
+  it("sends at most one batch per peer", async () => {
     const batches: string[] = [];
-    const counted: ChangePorts = ({ scheduler, network }) => {
+    const counted: OverrideDependencies = ({ scheduler, network }) => {
       let turn = 0;
       return {
         scheduler: {
@@ -69,12 +69,14 @@ describe("a turn", () => {
         },
       };
     };
-    const group = await Group.open({ ports: (id, ports) => (id === 1 ? counted(ports) : {}) });
+    const group = await Group.open({
+      dependencies: (id, dependencies) => (id === 1 ? counted(dependencies) : {}),
+    });
     const follower = await group.elect(2).then(() => group.member(1));
     batches.length = 0;
     for (let round = 0; round < 20; round++) {
       const calls = [1, 2, 3].map((at) => follower.node.propose(set(`${round} ${at}`)));
-      await group.settled(
+      await group.waitFor(
         Promise.all([...calls, follower.node.readIndex(), follower.node.readIndex()]),
       );
     }
@@ -83,11 +85,11 @@ describe("a turn", () => {
     await group.close();
   });
 
-  it("goes on at once with what is done at once: a lone voter needs one for a proposal and its result", async () => {
+  it("completes a proposal on a single voter with synchronous storage", async () => {
     let turns = 0;
     const group = await Group.open({
       voters: [1],
-      ports: (_id, { scheduler }) => ({
+      dependencies: (_id, { scheduler }) => ({
         scheduler: {
           setTimer: (delayMs, callback) => scheduler.setTimer(delayMs, callback),
           nextTurn: (callback) =>
@@ -99,7 +101,7 @@ describe("a turn", () => {
       }),
     });
     const { node } = await group.elect();
-    await group.pass(1);
+    await group.advance(1);
     turns = 0;
     const result = node.propose(set("a"));
     group.time.advance(0);
@@ -108,31 +110,31 @@ describe("a turn", () => {
     await group.close();
   });
 
-  it("goes on at once on a lone voter in a joint configuration as well", async () => {
+  it("does the same on a single voter in a joint configuration", async () => {
     const group = await Group.open({ voters: [1] });
     const { node } = await group.elect();
     const learner = { type: "addLearner", nodeId: 9 } as const;
-    await group.settled(
+    await group.waitFor(
       node.changeMembership({ transition: "explicit", changes: [learner] }, { force: true }),
     );
-    await group.pass(5);
+    await group.advance(5);
     let result: unknown = "none";
     void node.propose(set("a")).then((value) => {
       result = value;
     });
-    await group.pass(1);
+    await group.advance(1);
     expect(result).toBeNull();
     await group.close();
   });
 });
 
-describe("what need not have a step of its own", () => {
-  it("a commit that no command follows is told within a few turns all the same, not with the next heartbeat", async () => {
+describe("commit index propagation", () => {
+  it("broadcasts a commit within a few turns, without waiting for a heartbeat", async () => {
     const group = await Group.open({ options: { tickMs: 1_000 } });
     const leader = await group.elect();
-    await group.settled(leader.node.propose(set("a")));
+    await group.waitFor(leader.node.propose(set("a")));
     const { commitIndex } = leader.node.status();
-    await group.pass(3);
+    await group.advance(3);
     for (const id of [2, 3])
       expect(group.member(id).node.status()).toMatchObject({
         commitIndex,
@@ -141,43 +143,43 @@ describe("what need not have a step of its own", () => {
     await group.close();
   });
 
-  it("goes with the entries that follow: in a row of commands no message tells of a commit alone", async () => {
-    // As in an event loop, promises settle between one turn and the next.
+  it("piggybacks commits on later entries when commands follow each other", async () => {
+    // As in a real event loop, promises settle between turns.
     const turns = (
       _id: number,
-      { scheduler }: Parameters<ChangePorts>[0],
-    ): ReturnType<ChangePorts> => ({
+      { scheduler }: Parameters<OverrideDependencies>[0],
+    ): ReturnType<OverrideDependencies> => ({
       scheduler: {
         setTimer: (delayMs, callback) => scheduler.setTimer(delayMs, callback),
         nextTurn: (callback) => void setImmediate(callback),
       },
     });
     const group = await Group.open({
-      ports: turns,
+      dependencies: turns,
       options: { tickMs: 1_000, requestTimeoutMs: 60_000 },
     });
     const leader = await group.elect();
-    await group.pass(5);
+    await group.advance(5);
     leader.sent.length = 0;
     const inARow = async (): Promise<void> => {
       for (let at = 0; at < 100; at++) await leader.node.propose(set(`key ${at}`));
     };
-    await group.settled(inARow());
+    await group.waitFor(inARow());
     const messages = leader.sent.flatMap(({ to, messages }) => (to === 2 ? messages : []));
-    expect(appendsOf(messages)).toHaveLength(100);
+    expect(getAppends(messages)).toHaveLength(100);
     expect(messages.filter(({ type }) => type === "AppendEntries")).toHaveLength(100);
-    // Each tells of the one before it.
+    // Each append carries the commit of the previous one.
     expect(
-      appendsOf(messages).every(({ leaderCommit, prevLogIndex }) => leaderCommit === prevLogIndex),
+      getAppends(messages).every(({ leaderCommit, prevLogIndex }) => leaderCommit === prevLogIndex),
     ).toBe(true);
     await group.close();
   });
 
-  it("shows in the status as soon as it is done", async () => {
+  it("shows the applied index in status() as soon as a proposal resolves", async () => {
     const group = await Group.open();
     const leader = await group.elect();
     for (let at = 0; at < 3; at++) {
-      await group.settled(leader.node.propose(set(`key ${at}`)));
+      await group.waitFor(leader.node.propose(set(`key ${at}`)));
       const { appliedIndex, commitIndex } = leader.node.status();
       expect(appliedIndex).toBe(commitIndex);
     }
@@ -185,9 +187,9 @@ describe("what need not have a step of its own", () => {
   });
 });
 
-describe("the leader's disk and the network", () => {
+describe("parallel writes and replication", () => {
   // Source: thesis §10.2.1.
-  it("work side by side: a quorum of others commits before the leader's own write is done, and nothing is applied before", async () => {
+  it("commits before the leader's own write completes, but applies only after it", async () => {
     const group = await Group.open({ writeMs: 1 });
     const leader = await group.elect();
     const { lastIndex } = leader.node.status();
@@ -196,7 +198,7 @@ describe("the leader's disk and the network", () => {
     leader.log.append = (...args) =>
       new Promise<void>((resolve) => held.push(resolve)).then(() => slow.apply(leader.log, args));
     const result = leader.node.propose(set("a"));
-    await group.pass(20);
+    await group.advance(20);
     const { commitIndex, durableIndex, appliedIndex } = leader.node.status();
     expect({ commitIndex, durableIndex, appliedIndex }).toEqual({
       commitIndex: lastIndex + 1,
@@ -206,12 +208,12 @@ describe("the leader's disk and the network", () => {
     expect(leader.machine.get("a")).toBeNull();
     leader.log.append = slow;
     for (const release of held) release();
-    await group.settled(result);
+    await group.waitFor(result);
     expect(leader.machine.get("a")).toBe("a");
     await group.close();
   });
 
-  it("a follower acknowledges nothing before its write is done, and several writes may be on their way", async () => {
+  it("pipelines follower writes and acknowledges each only when it is durable", async () => {
     const group = await Group.open({ voters: [1, 2] });
     const leader = await group.elect();
     const follower = group.member(2);
@@ -231,17 +233,17 @@ describe("the leader's disk and the network", () => {
           ),
       );
     const results = Promise.all([leader.node.propose(set("a"))]);
-    await group.pass(3);
+    await group.advance(3);
     const more = leader.node.propose(set("b"));
-    await group.pass(20);
+    await group.advance(20);
     expect(held).toHaveLength(2);
     expect(acknowledged()).toBe(lastIndex);
     held[0]?.();
-    await group.pass(5);
+    await group.advance(5);
     expect(acknowledged()).toBe(lastIndex + 1);
     follower.log.append = append;
     held[1]?.();
-    await group.settled(Promise.all([results, more]));
+    await group.waitFor(Promise.all([results, more]));
     expect(acknowledged()).toBe(lastIndex + 2);
     await group.close();
   });

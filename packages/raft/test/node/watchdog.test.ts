@@ -1,15 +1,15 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { Watchdog } from "../../src/node/snapshots/watchdog.js";
-import { drain, outcomeOf } from "./group.js";
+import { catchError, drain } from "./group.js";
 
 interface Source extends AsyncIterable<Uint8Array> {
-  /** Gives the next chunk, or what stands in its place. */
+  /** Completes the pending `next()` with a chunk, an error, or null for the end. */
   give(chunk: Uint8Array | Error | null): void;
   returned: number;
 }
 
-/** A source whose chunks come when the test says so. */
+/** Creates a source whose chunks the test supplies. */
 function source(): Source {
   const waiting: {
     resolve: (result: IteratorResult<Uint8Array>) => void;
@@ -38,25 +38,25 @@ function source(): Source {
 
 const chunk = Uint8Array.of(1);
 
-function lab() {
+function setUp() {
   const time = createManualTime();
   const parent = new AbortController();
   const watchdog = new Watchdog(time.scheduler, { stallMs: 100, syncMs: 1_000 }, parent.signal);
   const from = source();
   const iterator = watchdog.watch(from);
-  const pass = async (ms: number): Promise<void> => {
+  const advance = async (ms: number): Promise<void> => {
     time.advance(ms);
     await drain();
   };
-  return { time, parent, watchdog, from, iterator, pass };
+  return { time, parent, watchdog, from, iterator, advance };
 }
 
-describe("the watchdog", () => {
-  it("lets pass what moves, however long it takes", async () => {
-    const { from, iterator, pass, watchdog, time } = lab();
+describe("Watchdog", () => {
+  it("allows any total duration while chunks keep arriving", async () => {
+    const { from, iterator, advance, watchdog, time } = setUp();
     for (let at = 0; at < 5; at++) {
       const next = iterator.next();
-      await pass(99);
+      await advance(99);
       from.give(chunk);
       expect(await next).toEqual({ done: false, value: chunk });
     }
@@ -69,63 +69,63 @@ describe("the watchdog", () => {
     expect(time.pending).toBe(0);
   });
 
-  it("ends the wait for a source that stalls, and lets go of it", async () => {
-    const { from, iterator, pass, watchdog } = lab();
-    const stalled = outcomeOf(iterator.next());
-    await pass(100);
+  it("aborts and closes a source that stalls", async () => {
+    const { from, iterator, advance, watchdog } = setUp();
+    const stalled = catchError(iterator.next());
+    await advance(100);
     expect(await stalled).toMatchObject({ message: "No progress for 100 ms." });
     expect(watchdog.signal.aborted).toBe(true);
     expect(from.returned).toBe(1);
     expect(await iterator.next()).toEqual({ done: true, value: undefined });
   });
 
-  it("counts it as a stall when nobody takes what is there", async () => {
-    const { from, iterator, pass, watchdog } = lab();
+  it("treats a consumer that stops reading as a stall", async () => {
+    const { from, iterator, advance, watchdog } = setUp();
     const next = iterator.next();
     await drain();
     from.give(chunk);
     await next;
-    await pass(99);
+    await advance(99);
     expect(watchdog.signal.aborted).toBe(false);
-    await pass(1);
+    await advance(1);
     expect(watchdog.signal.aborted).toBe(true);
-    expect(await outcomeOf(iterator.next())).toMatchObject({
+    expect(await catchError(iterator.next())).toMatchObject({
       message: "No progress for 100 ms.",
     });
     expect(from.returned).toBe(1);
   });
 
-  it("waits longer for the flush at the end, though not for ever", async () => {
-    const { from, iterator, pass, watchdog, time } = lab();
+  it("allows the longer syncMs for the final fsync", async () => {
+    const { from, iterator, advance, watchdog, time } = setUp();
     const last = iterator.next();
     await drain();
     from.give(null);
     expect((await last).done).toBe(true);
-    await pass(999);
+    await advance(999);
     expect(watchdog.signal.aborted).toBe(false);
-    await pass(1);
+    await advance(1);
     expect(watchdog.signal.reason).toMatchObject({
       message: expect.stringContaining("not synced to stable storage"),
     });
     expect(time.pending).toBe(0);
   });
 
-  it("ends with its parent, at once, also where that had ended before", async () => {
-    const { from, iterator, parent, watchdog, time } = lab();
-    const ended = outcomeOf(iterator.next());
+  it("aborts with its parent signal, even if that was already aborted", async () => {
+    const { from, iterator, parent, watchdog, time } = setUp();
+    const ended = catchError(iterator.next());
     await drain();
     parent.abort("closed");
     expect(await ended).toBe("closed");
     expect(from.returned).toBe(1);
     watchdog.end();
     const late = new Watchdog(time.scheduler, { stallMs: 100, syncMs: 1_000 }, parent.signal);
-    expect(await outcomeOf(late.watch(source()).next())).toBe("closed");
+    expect(await catchError(late.watch(source()).next())).toBe("closed");
     expect(time.pending).toBe(0);
   });
 
-  it("lets go of its parent, its timer and the source at the end", async () => {
-    const { parent, watchdog, time, from, iterator } = lab();
-    const waiting = outcomeOf(iterator.next());
+  it("releases the parent signal, its timer and the source on end()", async () => {
+    const { parent, watchdog, time, from, iterator } = setUp();
+    const waiting = catchError(iterator.next());
     await drain();
     watchdog.end();
     parent.abort("closed");
@@ -135,17 +135,17 @@ describe("the watchdog", () => {
     expect(from.returned).toBe(1);
   });
 
-  // Vitest fails a run in which a promise is rejected and nobody sees it; a process would end.
-  it("answers for the rejection of a source that breaks only after it was given up", async () => {
+  // An unhandled rejection fails the vitest run, and would terminate a real process.
+  it("handles the rejection of a source that fails after the abort", async () => {
     for (const when of ["waits", "is busy"] as const) {
-      const { from, iterator, pass } = lab();
+      const { from, iterator, advance } = setUp();
       const first = iterator.next();
       await drain();
       from.give(chunk);
       await first;
-      const second = when === "waits" ? outcomeOf(iterator.next()) : null;
-      await pass(100);
-      const third = second ?? outcomeOf(iterator.next());
+      const second = when === "waits" ? catchError(iterator.next()) : null;
+      await advance(100);
+      const third = second ?? catchError(iterator.next());
       await drain();
       from.give(new Error("the connection broke"));
       expect(await third).toMatchObject({ message: "No progress for 100 ms." });
@@ -153,8 +153,8 @@ describe("the watchdog", () => {
     }
   });
 
-  it("lets go of the source when the consumer gives up", async () => {
-    const { from, iterator, watchdog } = lab();
+  it("closes the source when the consumer stops early", async () => {
+    const { from, iterator, watchdog } = setUp();
     const next = iterator.next();
     await drain();
     from.give(chunk);

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { createMemoryLogStorage } from "../../src/conformance/index.js";
 import type { Entry, HardState, LogStorage, LogWrite, SnapshotMetadata } from "../../src/index.js";
 import { WriteQueue } from "../../src/node/write-queue.js";
-import { drain, votersOf } from "./group.js";
+import { drain, withVoters } from "./group.js";
 
 const entry = (index: number): Entry => ({
   index,
@@ -10,9 +10,9 @@ const entry = (index: number): Entry => ({
   kind: "command",
   data: new Uint8Array(1),
 });
-const snapshot: SnapshotMetadata = { index: 5, term: 1, configuration: votersOf(1) };
+const snapshot: SnapshotMetadata = { index: 5, term: 1, configuration: withVoters(1) };
 
-/** A write of the core; lazy ones carry a commit index at most. */
+/** Creates a write as the core would. A lazy write carries at most a commit index. */
 function write(sequence: number, parts: Partial<LogWrite>): LogWrite {
   const lazy = parts.entries === undefined && parts.snapshot === undefined && parts.lazy !== false;
   return {
@@ -39,13 +39,16 @@ interface Held {
   readonly reject: (error: unknown) => void;
 }
 
-/** A queue over storage whose calls the test completes, in any order; `null` among the answers stands for "done at once". */
-function lab(answersAtOnce: (call: number) => boolean = () => false) {
+/**
+ * Creates a queue over a storage whose calls the test completes in any order. Calls for which
+ * `isSynchronous` returns true complete immediately.
+ */
+function setUp(isSynchronous: (call: number) => boolean = () => false) {
   const held: Held[] = [];
-  const told: (number | string)[] = [];
+  const reported: (number | string)[] = [];
   let calls = 0;
   const take = (hardState: HardState | null): Promise<void> | undefined =>
-    answersAtOnce(calls++)
+    isSynchronous(calls++)
       ? undefined
       : new Promise((resolve, reject) => held.push({ hardState, resolve, reject }));
   const storage: LogStorage = {
@@ -54,29 +57,29 @@ function lab(answersAtOnce: (call: number) => boolean = () => false) {
     install: (_group, hardState) => take(hardState) ?? Promise.resolve(),
   };
   const queue = new WriteQueue(storage, 0, {
-    durable: (sequence) => told.push(sequence),
-    installed: ({ index }) => told.push(`installed ${index}`),
-    failed: (error) => told.push(`failed: ${String(error)}`),
+    durable: (sequence) => reported.push(sequence),
+    installed: ({ index }) => reported.push(`installed ${index}`),
+    failed: (error) => reported.push(`failed: ${String(error)}`),
   });
-  return { queue, held, told };
+  return { queue, held, reported };
 }
 
-describe("the write queue", () => {
-  it("reports writes as they become durable, several of them on their way", async () => {
-    const { queue, held, told } = lab();
+describe("WriteQueue", () => {
+  it("reports pipelined writes as they become durable", async () => {
+    const { queue, held, reported } = setUp();
     for (const sequence of [1, 2, 3]) queue.push(write(sequence, { entries: [entry(sequence)] }));
     expect(held).toHaveLength(3);
     held[0]?.resolve();
     await drain();
-    expect(told).toEqual([1]);
+    expect(reported).toEqual([1]);
     held[1]?.resolve();
     held[2]?.resolve();
     await drain();
-    expect(told).toEqual([1, 2, 3]);
+    expect(reported).toEqual([1, 2, 3]);
   });
 
-  it("catches up with a hundred thousand writes, each reported by itself, without moving the rest for each", async () => {
-    const { queue, held, told } = lab();
+  it("completes 100,000 writes one by one in linear time", async () => {
+    const { queue, held, reported } = setUp();
     const count = 100_000;
     for (let sequence = 1; sequence <= count; sequence++)
       queue.push(write(sequence, { entries: [entry(sequence)] }));
@@ -84,115 +87,116 @@ describe("the write queue", () => {
     const before = process.cpuUsage();
     for (const { resolve } of held) resolve();
     await drain();
-    // A few dozen milliseconds; where all were moved for each, many seconds.
+    // This takes a few dozen milliseconds of CPU time. A quadratic queue would take many seconds.
     expect(process.cpuUsage(before).user / 1_000).toBeLessThan(2_000);
-    expect(told).toHaveLength(count);
-    expect(told.at(-1)).toBe(count);
+    expect(reported).toHaveLength(count);
+    expect(reported.at(-1)).toBe(count);
   });
 
-  it("never counts a write as durable while an earlier one is on its way, whatever storage says first", async () => {
-    const { queue, held, told } = lab();
+  it("reports no write as durable while an earlier one is in flight", async () => {
+    const { queue, held, reported } = setUp();
     for (const sequence of [1, 2, 3]) queue.push(write(sequence, { entries: [entry(sequence)] }));
     held[2]?.resolve();
     held[1]?.resolve();
     await drain();
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     held[0]?.resolve();
     await drain();
-    expect(told.at(-1)).toBe(3);
+    expect(reported.at(-1)).toBe(3);
   });
 
-  it("waits for what is on its way also where a later write is done at once", async () => {
-    const { queue, held, told } = lab((call) => call === 1);
+  it("waits for writes in flight even if a later write completes synchronously", async () => {
+    const { queue, held, reported } = setUp((call) => call === 1);
     queue.push(write(1, { snapshot }));
     queue.push(write(2, { entries: [entry(6)] }));
     await drain();
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     held[0]?.resolve();
     await drain();
-    expect(told).toEqual(["installed 5", 2]);
+    expect(reported).toEqual(["installed 5", 2]);
   });
 
-  it("reports a write that is done at once, at once", () => {
-    const { queue, told } = lab(() => true);
+  it("reports a synchronous write immediately", () => {
+    const { queue, reported } = setUp(() => true);
     queue.push(write(1, { entries: [entry(1)] }));
     queue.push(write(2, { entries: [entry(2)] }));
-    expect(told).toEqual([1, 2]);
+    expect(reported).toEqual([1, 2]);
   });
 
-  it("has what needs no flush ride along with the next write that does", async () => {
-    const { queue, held, told } = lab();
+  it("defers a lazy write until the next write that needs an fsync", async () => {
+    const { queue, held, reported } = setUp();
     queue.push(write(1, { hardState: committed(3) }));
-    expect(told).toEqual([1]);
+    expect(reported).toEqual([1]);
     queue.push(write(2, { entries: [entry(1)] }));
     expect(held.map(({ hardState }) => hardState?.commitIndex)).toEqual([3]);
     queue.push(write(3, { hardState: committed(4) }));
     queue.push(write(4, {}));
     await drain();
-    expect(told).toEqual([1]);
+    expect(reported).toEqual([1]);
     held[0]?.resolve();
     await drain();
-    expect(told).toEqual([1, 4]);
-    const settled = queue.drain();
+    expect(reported).toEqual([1, 4]);
+    const drained = queue.drain();
     expect(held[1]?.hardState?.commitIndex).toBe(4);
     held[1]?.resolve();
-    await settled;
+    await drained;
     await queue.drain();
     expect(held).toHaveLength(2);
   });
 
-  it("counts an install, and the entries of the same write, as one", async () => {
-    const { queue, held, told } = lab();
+  it("reports an install and the entries of the same write together", async () => {
+    const { queue, held, reported } = setUp();
     queue.push(write(1, { snapshot, entries: [entry(6)], hardState: committed(6) }));
-    // After a crash between the two, the log ends with the snapshot: nothing is committed beyond it.
+    // After a crash between the two, the log ends at the snapshot, so the commit index must not
+    // exceed it.
     expect(held.map(({ hardState }) => hardState?.commitIndex)).toEqual([5, 6]);
     held[0]?.resolve();
     await drain();
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     held[1]?.resolve();
     await drain();
-    expect(told).toEqual(["installed 5", 1]);
+    expect(reported).toEqual(["installed 5", 1]);
   });
 
-  it("flushes the carried commit index after all that is on its way, and waits for all of it", async () => {
-    const { queue, held } = lab();
+  it("writes the deferred commit index on sync() and waits for earlier writes", async () => {
+    const { queue, held } = setUp();
     queue.push(write(1, { entries: [entry(1)] }));
     queue.push(write(2, { hardState: committed(1) }));
-    let isFlushed = false;
+    let isSynced = false;
     void queue.sync()?.then(() => {
-      isFlushed = true;
+      isSynced = true;
     });
     expect(held.map(({ hardState }) => hardState?.commitIndex)).toEqual([undefined, 1]);
     held[1]?.resolve();
     await drain();
-    expect(isFlushed).toBe(false);
+    expect(isSynced).toBe(false);
     held[0]?.resolve();
     await drain();
-    expect(isFlushed).toBe(true);
+    expect(isSynced).toBe(true);
   });
 
-  it("is flushed only when the commit index that it carries last is durable, too", async () => {
-    const { queue, held } = lab();
+  it("resolves sync() only when the deferred commit index is durable too", async () => {
+    const { queue, held } = setUp();
     queue.push(write(1, { entries: [entry(1)] }));
     queue.push(write(2, { hardState: committed(1) }));
-    let isFlushed = false;
+    let isSynced = false;
     void queue.sync()?.then(() => {
-      isFlushed = true;
+      isSynced = true;
     });
     held[0]?.resolve();
     await drain();
-    expect(isFlushed).toBe(false);
+    expect(isSynced).toBe(false);
     held[1]?.resolve();
     await drain();
-    expect(isFlushed).toBe(true);
+    expect(isSynced).toBe(true);
   });
 
-  it("reports a failure, and nothing behind it", async () => {
-    const { queue, held, told } = lab();
+  it("reports a failure and no later writes", async () => {
+    const { queue, held, reported } = setUp();
     for (const sequence of [1, 2]) queue.push(write(sequence, { entries: [entry(sequence)] }));
     held[0]?.reject("EIO");
     held[1]?.resolve();
     await drain();
-    expect(told).toEqual(["failed: EIO"]);
+    expect(reported).toEqual(["failed: EIO"]);
   });
 });

@@ -9,7 +9,7 @@ import {
 } from "../../src/index.js";
 import { Group } from "../node/group.js";
 import { SimulatedCluster } from "../property/cluster.js";
-import { scheduleOf } from "../property/explore.js";
+import { createSchedule } from "../property/explore.js";
 import { everythingProfile } from "../property/profiles.js";
 import { act } from "../property/schedule.js";
 import { RecordedMetrics } from "./recorded-metrics.js";
@@ -29,18 +29,22 @@ const drop = (type: string): TraceEvent => {
   };
 };
 
-function recorded(): { metrics: RecordedMetrics; raft: RaftMetrics; of: (name: string) => number } {
+function recorded(): {
+  metrics: RecordedMetrics;
+  raft: RaftMetrics;
+  read: (name: string) => number;
+} {
   const metrics = new RecordedMetrics();
   const raft = createRaftMetrics(metrics, { node: "n1" });
   return {
     metrics,
     raft,
-    of: (name) =>
-      metrics.of(name.replace("{", `{node="n1",`).replace(/^([^{]+)$/, '$1{node="n1"}')),
+    read: (name) =>
+      metrics.get(name.replace("{", `{node="n1",`).replace(/^([^{]+)$/, '$1{node="n1"}')),
   };
 }
 
-/** One node's metrics, and its events counted by hand. */
+/** One node's metrics, and an independent tally of its events. */
 class Measured {
   readonly metrics: RecordedMetrics = new RecordedMetrics();
   readonly tally = new Map<string, number>();
@@ -71,10 +75,10 @@ class Measured {
 }
 
 describe("raft metrics", () => {
-  it("agree with the replicas and with a count by hand, through random schedules", () => {
+  it("matches replica status and an independent tally over random schedules", () => {
     let compared = 0;
     for (let seed = 1; seed <= 15; seed++) {
-      const { setup, actions } = scheduleOf(seed, everythingProfile);
+      const { setup, actions } = createSchedule(seed, everythingProfile);
       const measured = new Map<number, Measured>();
       const onEvent = (id: number, event: TraceEvent): void => {
         const one = measured.get(id) ?? new Measured();
@@ -86,14 +90,14 @@ describe("raft metrics", () => {
       cluster.recover(900);
       for (const { id, status } of cluster.replicas) {
         const { metrics, tally } = measured.get(id) ?? new Measured();
-        for (const [key, times] of tally) expect(metrics.of(key), key).toBe(times);
+        for (const [key, times] of tally) expect(metrics.get(key), key).toBe(times);
         compared += tally.size;
         const gauges = {
-          term: metrics.of("octopii_raft_term{}"),
-          leader: metrics.of("octopii_raft_leader_id{}"),
-          last: metrics.of("octopii_raft_last_index{}"),
-          compacted: metrics.of("octopii_raft_compacted_index{}"),
-          role: metrics.of(`octopii_raft_role{role="${status.role}"}`),
+          term: metrics.get("octopii_raft_term{}"),
+          leader: metrics.get("octopii_raft_leader_id{}"),
+          last: metrics.get("octopii_raft_last_index{}"),
+          compacted: metrics.get("octopii_raft_compacted_index{}"),
+          role: metrics.get(`octopii_raft_role{role="${status.role}"}`),
         };
         const {
           currentTerm: term,
@@ -113,7 +117,7 @@ describe("raft metrics", () => {
     expect(compared).toBeGreaterThan(400);
   });
 
-  it("have names and labels as Prometheus wants them, all made at once, whatever peers send", () => {
+  it("registers all series up front with Prometheus names, whatever peers send", () => {
     const { metrics, raft } = recorded();
     const made = metrics.kinds.size;
     for (const type of ["Nonsense", "__proto__", "constructor", "Heartbeat"])
@@ -124,18 +128,18 @@ describe("raft metrics", () => {
       const name = key.slice(0, key.indexOf("{"));
       expect(name.endsWith("_total"), key).toBe(kind === "counter");
     }
-    expect(metrics.of('octopii_raft_dropped_messages_total{node="n1",type="unknown"}')).toBe(3);
-    expect(metrics.of('octopii_raft_dropped_messages_total{node="n1",type="Heartbeat"}')).toBe(1);
-    expect(metrics.of('octopii_raft_drops_total{node="n1",reason="malformed"}')).toBe(4);
+    expect(metrics.get('octopii_raft_dropped_messages_total{node="n1",type="unknown"}')).toBe(3);
+    expect(metrics.get('octopii_raft_dropped_messages_total{node="n1",type="Heartbeat"}')).toBe(1);
+    expect(metrics.get('octopii_raft_drops_total{node="n1",reason="malformed"}')).toBe(4);
   });
 
-  it("stand in the README, each of them and no other", async () => {
+  it("lists exactly the registered metrics in the README", async () => {
     const { metrics } = recorded();
     const made = [...metrics.kinds.keys()].map((key) =>
       key.slice("octopii_raft_".length, key.indexOf("{")),
     );
     const page = await readFile(new URL("../../README.md", import.meta.url), "utf8");
-    const table = page.slice(page.indexOf("## Metrics"), page.indexOf("## Speed"));
+    const table = page.slice(page.indexOf("## Metrics"), page.indexOf("## Performance"));
     const named = table
       .split("\n")
       .flatMap((line) =>
@@ -144,8 +148,8 @@ describe("raft metrics", () => {
     expect(named.sort()).toEqual([...new Set(made)].sort());
   });
 
-  it("count what the driver tells besides: what was applied, restored, and that it stopped", () => {
-    const { raft, of } = recorded();
+  it("records the driver's applied, restored and stopped events", () => {
+    const { raft, read } = recorded();
     const entry = { term: 1, kind: "command", data: new Uint8Array(1) } as const;
     raft.observe({
       type: "applied",
@@ -154,44 +158,49 @@ describe("raft metrics", () => {
         { ...entry, index: 5 },
       ],
     });
-    expect([of("octopii_raft_entries_applied_total"), of("octopii_raft_applied_index")]).toEqual([
-      2, 5,
-    ]);
+    expect([
+      read("octopii_raft_entries_applied_total"),
+      read("octopii_raft_applied_index"),
+    ]).toEqual([2, 5]);
     raft.observe({ type: "restored", snapshot: { index: 90, term: 2, configuration } });
-    expect(of("octopii_raft_applied_index")).toBe(90);
+    expect(read("octopii_raft_applied_index")).toBe(90);
     raft.observe({ type: "stopped", error: new Error("EIO") });
-    expect(of("octopii_raft_stopped")).toBe(1);
+    expect(read("octopii_raft_stopped")).toBe(1);
   });
 
-  it("count a change of the leader once, not its absence in between", () => {
-    const { raft, of } = recorded();
+  it("counts a leader change once and ignores periods without a leader", () => {
+    const { raft, read } = recorded();
     for (const leaderId of [2, 0, 2, 0, 3, 3]) raft.observe({ type: "leader", term: 4, leaderId });
-    expect(of("octopii_raft_leader_changes_total")).toBe(2);
-    expect(of("octopii_raft_leader_id")).toBe(3);
+    expect(read("octopii_raft_leader_changes_total")).toBe(2);
+    expect(read("octopii_raft_leader_id")).toBe(3);
   });
 
-  it("are true of a node that was opened again in the same process", async () => {
+  it("resets gauges when a node reopens in the same process", async () => {
     const values = new Map<string, number>();
     const group = await Group.open({
-      ports: (id) => (id === 1 ? { metrics: new RecordedMetrics(values) } : {}),
+      dependencies: (id) => (id === 1 ? { metrics: new RecordedMetrics(values) } : {}),
     });
     const leader = await group.elect();
     await group.write(leader, 3);
-    const { index } = await group.settled(leader.node.snapshot());
+    const { index } = await group.waitFor(leader.node.snapshot());
     await leader.crash();
     const { node } = await group.start(1);
     expect(node.status().role).toBe("follower");
-    const of = (name: string, label = ""): number | undefined =>
+    const read = (name: string, label = ""): number | undefined =>
       values.get(`octopii_raft_${name}{group="0",node="1"${label}}`);
-    const role = (name: string): number | undefined => of("role", `,role="${name}"`);
+    const role = (name: string): number | undefined => read("role", `,role="${name}"`);
     expect(["follower", "preCandidate", "candidate", "leader"].map(role)).toEqual([1, 0, 0, 0]);
-    expect([of("leader_id"), of("applied_index"), of("snapshot_index")]).toEqual([0, index, index]);
-    expect(of("configuration_index"), "that of the snapshot is in effect").toBe(index);
+    expect([read("leader_id"), read("applied_index"), read("snapshot_index")]).toEqual([
+      0,
+      index,
+      index,
+    ]);
+    expect(read("configuration_index"), "the snapshot's configuration is in effect").toBe(index);
     await group.close();
   });
 
-  it("take from a status what no event tells", () => {
-    const { raft, of } = recorded();
+  it("samples values that no event reports from the status", () => {
+    const { raft, read } = recorded();
     const peer = {
       isLearner: false,
       nextIndex: 9,
@@ -230,21 +239,21 @@ describe("raft metrics", () => {
       ],
     };
     raft.sample(status);
-    const part = (name: string): number => of(`octopii_raft_members{part="${name}"}`);
+    const part = (name: string): number => read(`octopii_raft_members{part="${name}"}`);
     expect(["voter", "outgoingVoter", "learner", "nextLearner"].map(part)).toEqual([3, 1, 1, 0]);
-    const state = (name: string): number => of(`octopii_raft_followers{state="${name}"}`);
+    const state = (name: string): number => read(`octopii_raft_followers{state="${name}"}`);
     expect(["probe", "replicate", "snapshot"].map(state)).toEqual([1, 1, 1]);
-    expect(of("octopii_raft_follower_lag_entries_max")).toBe(26);
+    expect(read("octopii_raft_follower_lag_entries_max")).toBe(26);
     expect([
-      of("octopii_raft_durable_index"),
-      of("octopii_raft_snapshot_index"),
-      of("octopii_raft_term"),
+      read("octopii_raft_durable_index"),
+      read("octopii_raft_snapshot_index"),
+      read("octopii_raft_term"),
     ]).toEqual([29, 20, 6]);
   });
 });
 
-it("counts a dropped message whose type cannot even be made a string", () => {
-  const { raft, of } = recorded();
+it("counts a dropped message whose type cannot be converted to a string", () => {
+  const { raft, read } = recorded();
   raft.observe(drop(JSON.parse('{"toString":0}')));
-  expect(of('octopii_raft_dropped_messages_total{type="unknown"}')).toBe(1);
+  expect(read('octopii_raft_dropped_messages_total{type="unknown"}')).toBe(1);
 });

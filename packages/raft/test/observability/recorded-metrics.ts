@@ -1,12 +1,17 @@
 import type { Counter, Gauge, Histogram, MetricLabels, Metrics } from "@octopii/interfaces";
 
-/** Instruments that remember. */
+/** A `Metrics` implementation that records values for assertions. */
 export class RecordedMetrics implements Metrics {
-  /** By name and labels, `name{a="1",b="2"}`: a counter's sum, a gauge's value, how often a histogram was given one. */
+  /**
+   * A counter's sum, a gauge's value or a histogram's sample count, keyed by `name{a="1",b="2"}`.
+   */
   readonly values: Map<string, number>;
   readonly kinds = new Map<string, string>();
 
-  /** @param values - of one whose instruments these are as well: what a registry gives to whoever asks again. */
+  /**
+   * @param values - Pass the map of another instance to simulate a registry that returns existing
+   *   instruments.
+   */
   constructor(values: Map<string, number> = new Map()) {
     this.values = values;
   }
@@ -15,8 +20,9 @@ export class RecordedMetrics implements Metrics {
     const key = this.#register("counter", name, labels);
     return {
       add: (amount) => {
-        if (!(amount >= 0)) throw new Error(`${key} is told to go down by ${amount}`);
-        this.values.set(key, this.of(key) + amount);
+        if (!(amount >= 0))
+          throw new Error(`counter ${key} was incremented by the invalid amount ${amount}`);
+        this.values.set(key, this.get(key) + amount);
       },
     };
   }
@@ -28,17 +34,17 @@ export class RecordedMetrics implements Metrics {
 
   histogram(name: string, labels: MetricLabels = {}): Histogram {
     const key = this.#register("histogram", name, labels);
-    return { record: () => void this.values.set(key, this.of(key) + 1) };
+    return { record: () => void this.values.set(key, this.get(key) + 1) };
   }
 
-  of(key: string): number {
+  get(key: string): number {
     return this.values.get(key) ?? 0;
   }
 
   #register(kind: string, name: string, labels: MetricLabels): string {
     const inside = Object.entries(labels).map(([label, value]) => `${label}="${value}"`);
     const key = `${name}{${inside.sort().join(",")}}`;
-    if (this.kinds.has(key)) throw new Error(`${key} is made twice`);
+    if (this.kinds.has(key)) throw new Error(`${key} was registered twice`);
     this.kinds.set(key, kind);
     return key;
   }

@@ -7,8 +7,8 @@ import {
   type StateTraceEvent,
 } from "../../src/index.js";
 import { Group, Member } from "../node/group.js";
-import { Seeded } from "../property/seeded.js";
-import { brokenRules } from "./trace-rules.js";
+import { SeededRandom } from "../property/seeded-random.js";
+import { findViolations } from "./trace-rules.js";
 import { TracedGroup } from "./traced-group.js";
 
 const change = (
@@ -17,7 +17,7 @@ const change = (
   return { change: { transition: "auto", changes }, mustKeepQuorum: false };
 };
 
-/** Name, replica, and for a message who it goes from and to. */
+/** Formats an event as its node and name, plus the type, sender and receiver of its message. */
 const brief = ({ name, nid, msg }: StateTraceEvent): string => {
   return msg === undefined ? `${nid} ${name}` : `${nid} ${name} ${msg.type} ${msg.from}>${msg.to}`;
 };
@@ -29,7 +29,7 @@ function elected(): TracedGroup {
 }
 
 describe("a trace in the schema of etcd's TLA+ specification", () => {
-  it("tells an election and the first commit line by line", () => {
+  it("traces an election and the first commit", () => {
     const group = elected();
     expect(group.events().slice(0, 6).map(brief)).toEqual(
       ["1", "2", "3"].flatMap((id) => [`${id} InitState`, `${id} BecomeFollower`]),
@@ -69,7 +69,7 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     ]);
   });
 
-  it("has the fields that the specification reads, and as it writes them", () => {
+  it("writes the fields in the format that the specification expects", () => {
     const group = elected();
     group.run(1, { proposals: [new Uint8Array(3), new Uint8Array(3)] });
     const first = (name: string): StateTraceEvent | undefined =>
@@ -113,32 +113,32 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
       entries: 1,
     });
     expect(first("Commit")).toMatchObject({ state: { term: 1, vote: "1", commit: 1 } });
-    // Each entry by itself, with the log as it is before it.
+    // Each entry has its own line, with the log length before the append.
     const replicated = group.events().filter(({ name }) => name === "Replicate");
     expect(replicated.map(({ log }) => log)).toEqual([0, 1, 2]);
-    // What a follower is like when a message reaches it, before it is handled.
+    // A receive line shows the follower's state before it handles the message.
     expect(group.events().find(({ name }) => name === "ReceiveRequestVoteRequest")).toMatchObject({
       state: { term: 0, vote: "0" },
     });
   });
 
-  it("tells changes of the membership when they are proposed and when they take effect", () => {
+  it("traces membership changes when proposed and when applied", () => {
     const group = new TracedGroup([1, 2, 3], [4]);
     group.run(1, { campaign: true });
     group.run(1, { change: change({ type: "addLearner", nodeId: 4 }) });
     group.run(1, { change: change({ type: "addVoter", nodeId: 4 }) });
     group.run(1, { change: change({ type: "removeNode", nodeId: 2 }) });
-    const told = group
+    const traced = group
       .events()
       .filter(
         ({ nid, name }) => nid === "1" && name.endsWith("e") === false && name.includes("Conf"),
       );
     expect(
-      told.filter(({ name }) => name === "ChangeConf").map(({ prop, log }) => [log, prop?.cc]),
+      traced.filter(({ name }) => name === "ChangeConf").map(({ prop, log }) => [log, prop?.cc]),
     ).toEqual([
       [1, { changes: [{ nid: "4", action: "AddLearner" }] }],
       [2, { changes: [{ nid: "4", action: "AddNewServer" }] }],
-      // An entry without data has settled the one before.
+      // Index 3 is the empty barrier entry that confirms the previous change.
       [4, { changes: [{ nid: "2", action: "RemoveServer" }] }],
     ]);
     const applied = group
@@ -158,13 +158,13 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
         ["1", "3", "4"],
       ],
     ]);
-    expect(brokenRules(group.events())).toEqual([]);
+    expect(findViolations(group.events())).toEqual([]);
   });
 
-  it("keeps to the rules, and agrees with the replicas, through random messages, losses and restarts", () => {
+  it("satisfies the rules and matches the replicas under random loss and restarts", () => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= 30; seed++) {
-      const random = new Seeded(seed);
+      const random = new SeededRandom(seed);
       const group = new TracedGroup([1, 2, 3]);
       for (let turn = 0; turn < 60; turn++) {
         const lossy = random.chance(0.4);
@@ -186,7 +186,7 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
         for (const { id: nid, core } of group.replicas) {
           const { currentTerm, commitIndex, lastIndex } = core.status();
           const { state, log } = last(nid) as StateTraceEvent;
-          // A follower's commit has no line of its own; it shows in the next one.
+          // A follower's commit has no line of its own and appears in the next line.
           expect({ term: state.term, log }, `seed ${seed}, node ${nid}`).toEqual({
             term: currentTerm,
             log: lastIndex,
@@ -194,13 +194,13 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
           expect(state.commit).toBeLessThanOrEqual(commitIndex);
         }
       }
-      expect(brokenRules(group.events()), `seed ${seed}`).toEqual([]);
+      expect(findViolations(group.events()), `seed ${seed}`).toEqual([]);
       for (const { name } of group.events()) seen.add(name);
     }
     expect(seen.size).toBe(15);
   });
 
-  it("is found wrong when lines are missing or out of place", () => {
+  it("violates the rules when lines are missing or reordered", () => {
     const events = elected().events();
     const without = (name: string): StateTraceEvent[] =>
       events.filter((event) => event.name !== name);
@@ -211,12 +211,12 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
       "ReceiveAppendEntriesResponse",
       "Replicate",
     ]) {
-      expect(brokenRules(without(name)), name).not.toEqual([]);
+      expect(findViolations(without(name)), name).not.toEqual([]);
     }
-    expect(brokenRules([...events].reverse())).not.toEqual([]);
+    expect(findViolations([...events].reverse())).not.toEqual([]);
   });
 
-  it("does not tell of messages that never come before the protocol, nor of pre-votes", () => {
+  it("omits invalid messages and pre-votes", () => {
     const group = elected();
     const before = group.lines.length;
     const heartbeat: Message = {
@@ -228,7 +228,7 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
       commitIndex: 0,
       readRound: 0,
     };
-    const answer: Message = {
+    const response: Message = {
       type: "HeartbeatResponse",
       group: 0,
       from: 9,
@@ -239,7 +239,7 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     const strange: Message[] = [
       { ...heartbeat, group: 7 },
       { ...heartbeat, commitIndex: -1 },
-      answer,
+      response,
     ];
     for (const message of strange) group.run(1, { messages: [message] });
     group.run(1, {
@@ -255,11 +255,11 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     ).toEqual([]);
   });
 
-  it("begins with what a snapshot says to be committed, where the hard state lags", async () => {
+  it("starts with the snapshot's index as commit when the hard state lags", async () => {
     const group = await Group.open({ voters: [1], options: { traceSteps: true } });
     const member = await group.elect(1);
     await group.write(member, 5);
-    await group.settled(member.node.snapshot());
+    await group.waitFor(member.node.snapshot());
     await member.crash();
     member.events.length = 0;
     await group.start(1);
@@ -268,7 +268,7 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     expect(JSON.parse(lines[0] ?? "")).toMatchObject({ event: { state: { commit: 6 } } });
   });
 
-  it("is made from the events of whole nodes too, whose steps take many messages at once", async () => {
+  it("traces complete nodes, whose steps handle many messages at once", async () => {
     const group = new Group({ writeMs: 2, options: { preVote: false, traceSteps: true } });
     const events: StateTraceEvent[] = [];
     for (const id of [1, 2, 3]) {
@@ -276,7 +276,7 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
       const trace = createStateTrace(id, (line) =>
         events.push((JSON.parse(line) as { event: StateTraceEvent }).event),
       );
-      member.events.push = (...told) => told.map(trace).length;
+      member.events.push = (...traced) => traced.map(trace).length;
       group.members.set(id, member);
       await group.start(id);
     }
@@ -288,8 +288,8 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     await group.until(() => next() !== undefined);
     await group.write(next() as Member, 20);
     group.hub.heal();
-    await group.pass(300);
-    expect(brokenRules(events)).toEqual([]);
+    await group.advance(300);
+    expect(findViolations(events)).toEqual([]);
     expect(events.filter(({ name }) => name === "Replicate").length).toBeGreaterThan(40);
     expect(events.findLast(({ nid }) => nid === "1")).toMatchObject({
       role: "StateFollower",

@@ -1,59 +1,65 @@
 import type { StateTraceEvent } from "../../src/index.js";
 
 /**
- * A few of the rules by which etcd's `Traceetcdraft.tla` takes a trace for a behaviour of Raft, for want of TLC: a message is received as it was
- * sent, after a `Ready` of its sender; before it is handled, its receiver is as its own last line left it; terms, votes and commit indexes never
- * go back; leaders are elected, and commit, by majorities that have answered, and their logs grow entry by
- * entry.
- * @returns what is wrong, by line; nothing if all is well.
+ * Checks a trace against some of the rules of etcd's `Traceetcdraft.tla`, as a substitute for
+ * running TLC:
+ *
+ * - A message is received as it was sent, after a `Ready` of its sender.
+ * - A receive line shows the receiver in the state of its previous line.
+ * - Terms and commit indexes never decrease, and a vote never changes within a term.
+ * - Elections and commits need responses from a majority.
+ * - A leader's log grows one entry at a time.
+ *
+ * @returns One description per violation, with its line number.
  */
-export function brokenRules(events: readonly StateTraceEvent[]): string[] {
-  const broken: string[] = [];
+export function findViolations(events: readonly StateTraceEvent[]): string[] {
+  const violations: string[] = [];
   const nodes = new Map<string, StateTraceEvent>();
-  /** Sent, but its sender was not ready yet; and after that, on its way. */
+  /** Sent messages stay in `pending` until the sender's next `Ready`, then move to `inFlight`. */
   const pending = new Map<string, string[]>();
-  const onTheWay = new Map<string, number>();
+  const inFlight = new Map<string, number>();
   const votes = new Map<string, Set<string>>();
   const acknowledged = new Map<string, Map<string, number>>();
 
   events.forEach((event, at) => {
     const { name, nid, state, msg } = event;
-    const refuse = (what: string): void =>
-      void broken.push(`line ${at + 1}, ${name} of ${nid}: ${what}`);
+    const report = (what: string): void =>
+      void violations.push(`line ${at + 1}, ${name} of ${nid}: ${what}`);
     const before = nodes.get(nid);
     if (before !== undefined && name !== "InitState") {
-      if (state.term < before.state.term || state.commit < before.state.commit) refuse("went back");
+      if (state.term < before.state.term || state.commit < before.state.commit)
+        report("decreased its term or commit index");
       if (
         state.term === before.state.term &&
         before.state.vote !== "0" &&
         state.vote !== before.state.vote
       )
-        refuse("changed its vote");
+        report("changed its vote");
     }
     if (before?.role === "StateLeader" && event.role === "StateLeader") {
       const grown = before.name === "Replicate" || before.name === "ChangeConf" ? 1 : 0;
-      if (event.log !== before.log + grown) refuse(`has a log of ${event.log} after ${before.log}`);
+      if (event.log !== before.log + grown) report(`has a log of ${event.log} after ${before.log}`);
     }
     if (name.startsWith("Send") && msg !== undefined) {
-      if (msg.from !== nid) refuse("sends in another's name");
+      if (msg.from !== nid) report("sent a message with another node's id");
       pending.set(nid, [...(pending.get(nid) ?? []), JSON.stringify(msg)]);
     }
     if (name === "Ready") {
-      for (const sent of pending.get(nid) ?? []) onTheWay.set(sent, (onTheWay.get(sent) ?? 0) + 1);
+      for (const sent of pending.get(nid) ?? []) inFlight.set(sent, (inFlight.get(sent) ?? 0) + 1);
       pending.set(nid, []);
     }
     if (name.startsWith("Receive") && msg !== undefined) {
       const sent = JSON.stringify(msg);
-      const left = onTheWay.get(sent) ?? 0;
-      if (left === 0) refuse(`was never sent: ${sent}`);
-      onTheWay.set(sent, left - 1);
+      const left = inFlight.get(sent) ?? 0;
+      if (left === 0) report(`was never sent: ${sent}`);
+      inFlight.set(sent, left - 1);
       const same = (one: StateTraceEvent | undefined): string =>
         JSON.stringify([one?.state.term, one?.role, one?.state.commit, one?.log]);
       if (same(event) !== same(before))
-        refuse(`is ${same(event)}, but was left as ${same(before)}`);
-      if (msg.type === "MsgVoteResp" && !msg.reject) votesFor(votes, nid, msg.term).add(msg.from);
+        report(`is ${same(event)}, but its previous line was ${same(before)}`);
+      if (msg.type === "MsgVoteResp" && !msg.reject) getVotes(votes, nid, msg.term).add(msg.from);
       if (msg.type === "MsgAppResp" && !msg.reject && msg.term === state.term)
-        matchesOf(acknowledged, nid, msg.term).set(msg.from, msg.index);
+        getMatches(acknowledged, nid, msg.term).set(msg.from, msg.index);
     }
     const majority = Math.floor(event.conf[0].length / 2) + 1;
     const counts = (ids: Iterable<string>): number =>
@@ -62,28 +68,29 @@ export function brokenRules(events: readonly StateTraceEvent[]): string[] {
       name === "BecomeCandidate" &&
       (state.vote !== nid || state.term !== (before?.state.term ?? 0) + 1)
     )
-      refuse("is not a new term's");
-    if (name === "BecomeLeader" && counts(votesFor(votes, nid, state.term)) < majority)
-      refuse("has no majority of votes");
+      report("did not start a new term with its own vote");
+    if (name === "BecomeLeader" && counts(getVotes(votes, nid, state.term)) < majority)
+      report("has no majority of votes");
     if (name === "Commit") {
-      const holders = [...matchesOf(acknowledged, nid, state.term)]
+      const holders = [...getMatches(acknowledged, nid, state.term)]
         .filter(([, match]) => match >= state.commit)
         .map(([id]) => id);
-      if (event.role !== "StateLeader" || counts(holders) < majority) refuse("is by no majority");
+      if (event.role !== "StateLeader" || counts(holders) < majority)
+        report("committed without a majority");
     }
     nodes.set(nid, event);
   });
-  return broken;
+  return violations;
 }
 
-function votesFor(votes: Map<string, Set<string>>, nid: string, term: number): Set<string> {
+function getVotes(votes: Map<string, Set<string>>, nid: string, term: number): Set<string> {
   const key = `${nid} ${term}`;
   const known = votes.get(key) ?? new Set<string>();
   votes.set(key, known);
   return known;
 }
 
-function matchesOf(
+function getMatches(
   all: Map<string, Map<string, number>>,
   nid: string,
   term: number,

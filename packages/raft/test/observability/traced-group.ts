@@ -9,9 +9,9 @@ import {
   type StateTraceEvent,
 } from "../../src/index.js";
 import { Disk } from "../property/disk.js";
-import { Seeded } from "../property/seeded.js";
+import { SeededRandom } from "../property/seeded-random.js";
 
-/** One replica that is traced, each message and each completion in a step of its own. */
+/** A traced replica that handles each message and each completion in a separate step. */
 export class TracedReplica {
   readonly id: number;
   readonly disk = new Disk();
@@ -28,7 +28,7 @@ export class TracedReplica {
     this.core = this.#start();
   }
 
-  /** All that is on the disk is there; nothing is lost. */
+  /** Restarts the core from the completed writes on its disk. */
   restart(): void {
     this.apply = null;
     this.#durable = null;
@@ -51,20 +51,20 @@ export class TracedReplica {
     return new RaftCore(
       start,
       options,
-      new Seeded(this.id),
+      new SeededRandom(this.id),
       createStateTrace(this.id, this.#write),
     );
   }
 
   step(input: RaftInput): readonly Message[] {
     const output: RaftOutput = this.core.step(input);
-    // A write without a flush is durable as soon as those before it are.
+    // A write that needs no fsync is durable as soon as the earlier writes are.
     if (output.write !== null) this.#durable = this.disk.push(output.write) ?? this.#durable;
     if (output.apply !== null) this.apply = output.apply;
     return output.messages;
   }
 
-  /** The disk and the state machine finish what they have. */
+  /** Completes all pending writes and apply work. */
   finish(): Message[] {
     const messages: Message[] = [];
     if (this.#durable !== null) {
@@ -88,28 +88,28 @@ export class TracedReplica {
   }
 }
 
-/** A group whose trace is one file. */
+/** A group whose replicas write to one shared trace. */
 export class TracedGroup {
   readonly lines: string[] = [];
   readonly #events: StateTraceEvent[] = [];
   readonly replicas: readonly TracedReplica[];
   filter: (message: Message) => boolean = () => true;
 
-  constructor(founders: readonly number[], others: readonly number[] = []) {
+  constructor(initialMembers: readonly number[], others: readonly number[] = []) {
     const configuration = {
-      voters: founders,
+      voters: initialMembers,
       votersOutgoing: [],
       learners: [],
       learnersNext: [],
       autoLeave: false,
     };
-    const nobody = { ...configuration, voters: [] };
+    const empty = { ...configuration, voters: [] };
     const write = (line: string): void => {
       this.lines.push(line);
       this.#events.push((JSON.parse(line) as { event: StateTraceEvent }).event);
     };
-    this.replicas = [...founders, ...others].map(
-      (id) => new TracedReplica(id, founders.includes(id) ? configuration : nobody, write),
+    this.replicas = [...initialMembers, ...others].map(
+      (id) => new TracedReplica(id, initialMembers.includes(id) ? configuration : empty, write),
     );
   }
 
@@ -119,7 +119,7 @@ export class TracedGroup {
     return replica;
   }
 
-  /** Gives one an input, and lets everything come to rest. */
+  /** Steps one replica with `input`, then runs the group until it is idle. */
   run(id: number, input: RaftInput): void {
     let pending = [...this.at(id).step(input)];
     for (let round = 0; round < 200; round++) {
@@ -131,7 +131,7 @@ export class TracedGroup {
         if (this.filter(message))
           pending.push(...this.at(message.to).step({ messages: [message] }));
     }
-    throw new Error("the group does not come to rest");
+    throw new Error("the group is still busy after 200 rounds");
   }
 
   events(): readonly StateTraceEvent[] {

@@ -4,7 +4,7 @@ import { type Outcomes, RandomCalls } from "./random-calls.js";
 
 const seeds = 20 * effort;
 
-test("whatever is asked of nodes that crash and lose each other ends in time, with an outcome that is true", {
+test("ends every call in time with a correct outcome under crashes and partitions", {
   timeout: 60_000 * effort,
 }, async () => {
   const outcomes: Outcomes = new Map();

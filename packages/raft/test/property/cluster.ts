@@ -10,60 +10,63 @@ import {
   type TraceEvent,
 } from "../../src/index.js";
 import type { StoredSnapshot } from "./disk.js";
-import { type Judge, Oracle } from "./oracle.js";
+import { Oracle, type OracleLike } from "./oracle.js";
 import { type ReplicaHost, SimulatedReplica } from "./replica.js";
-import { Seeded } from "./seeded.js";
+import { SeededRandom } from "./seeded-random.js";
 import { Violation } from "./violation.js";
 
-/** What a cluster is made of; follows from a seed. */
+/** The parameters of a cluster, derived from a seed. */
 export interface ClusterSetup {
   readonly seed: number;
-  /** The founders, who all vote. */
+  /** The number of initial members, all of them voters. */
   readonly voters: number;
-  /** All ids, founders first: the others wait to be added. */
+  /** The total number of nodes. Those beyond the initial members wait to be added. */
   readonly nodes: number;
   readonly options: RaftCoreOptions;
   /** Each node's ticks per tick of a perfect clock. */
   readonly clockRates: readonly number[];
-  /** Default true; otherwise disks lose in a crash what they have acknowledged. */
+  /** If false, a crash loses acknowledged writes. Default: true. */
   readonly isDiskHonest?: boolean;
 }
 
-/** Who else looks on. */
+/** Optional observers of a cluster. */
 export interface ClusterWatchers {
-  readonly createOracle?: (founding: Configuration) => Judge;
+  readonly createOracle?: (initialConfiguration: Configuration) => OracleLike;
   readonly onEvent?: ((id: NodeId, event: TraceEvent) => void) | undefined;
 }
 
-/** On its way: a message, or the word to a leader of what became of its snapshot. */
-interface Parcel {
+/** A message in flight, or a report to the leader of whether its snapshot was delivered. */
+interface Packet {
   readonly message: Message;
   readonly data: StoredSnapshot | null;
   readonly report: boolean | null;
 }
 
-/** Nodes, and a network that holds everything until it is told what to do with it. */
+/** Replicas and a network that holds each message until the schedule delivers or drops it. */
 export class SimulatedCluster implements ReplicaHost {
-  readonly oracle: Judge;
+  readonly oracle: OracleLike;
   readonly replicas: readonly SimulatedReplica[];
-  readonly random: Seeded;
+  readonly random: SeededRandom;
   time = 0;
-  parcels: Parcel[] = [];
+  packets: Packet[] = [];
   /** One side of a partition. */
   cut: ReadonlySet<NodeId> = new Set();
-  /** How often each kind of trace event, and of read, came. */
+  /** Counts of each kind of trace event and read. */
   readonly seen = new Map<string, number>();
   #lastCommand = 0;
   readonly #onEvent: ClusterWatchers["onEvent"];
 
   constructor(
     { seed, voters, nodes, options, clockRates, isDiskHonest = true }: ClusterSetup,
-    { createOracle = (founding) => new Oracle(founding), onEvent }: ClusterWatchers = {},
+    {
+      createOracle = (initialConfiguration) => new Oracle(initialConfiguration),
+      onEvent,
+    }: ClusterWatchers = {},
   ) {
-    this.random = new Seeded(seed);
+    this.random = new SeededRandom(seed);
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
-    const founding = { ...emptyConfiguration, voters: ids.slice(0, voters) };
-    this.oracle = createOracle(founding);
+    const initialConfiguration = { ...emptyConfiguration, voters: ids.slice(0, voters) };
+    this.oracle = createOracle(initialConfiguration);
     this.#onEvent = onEvent;
     this.replicas = ids.map((id) => {
       const parts = {
@@ -73,7 +76,7 @@ export class SimulatedCluster implements ReplicaHost {
         clockRate: clockRates[id - 1] ?? 1,
         isDiskHonest,
       };
-      return new SimulatedReplica(id, founding, parts);
+      return new SimulatedReplica(id, initialConfiguration, parts);
     });
   }
 
@@ -107,21 +110,21 @@ export class SimulatedCluster implements ReplicaHost {
 
   send(message: Message, data: StoredSnapshot | null): void {
     if (message.to < 1 || message.to > this.replicas.length)
-      throw new Violation(`a message to nobody: ${message.to}`);
-    if (this.parcels.length < 500) this.parcels.push({ message, data, report: null });
+      throw new Violation(`a message to the unknown node ${message.to}`);
+    if (this.packets.length < 500) this.packets.push({ message, data, report: null });
   }
 
-  /** Delivers the parcel at a place, without a step. */
+  /** Delivers the packet at position `at` without stepping its receiver. */
   deliver(at: number): SimulatedReplica | null {
-    const [parcel] = this.parcels.splice(at, 1);
-    if (parcel === undefined) return null;
-    const { message, data, report } = parcel;
+    const [packet] = this.packets.splice(at, 1);
+    if (packet === undefined) return null;
+    const { message, data, report } = packet;
     const isCut = this.cut.has(message.from) !== this.cut.has(message.to);
     if (report !== null) return this.#report(message, report);
     const receiver = this.at(message.to);
     if (message.type === "InstallSnapshot") {
       const isTaken = !isCut && receiver.receiveSnapshot(message, data);
-      this.parcels.push({ message, data: null, report: isTaken });
+      this.packets.push({ message, data: null, report: isTaken });
       return isTaken ? receiver : null;
     }
     if (isCut || receiver.core === null) return null;
@@ -136,18 +139,18 @@ export class SimulatedCluster implements ReplicaHost {
     return sender;
   }
 
-  /** The network loses a parcel. A snapshot's sender gets to know. */
+  /** Drops a packet. For a snapshot, the sender gets a failure report. */
   lose(at: number): void {
-    const parcel = this.parcels[at];
-    if (parcel === undefined || parcel.report !== null) return;
-    this.parcels.splice(at, 1);
-    if (parcel.message.type === "InstallSnapshot") this.parcels.push({ ...parcel, report: false });
+    const packet = this.packets[at];
+    if (packet === undefined || packet.report !== null) return;
+    this.packets.splice(at, 1);
+    if (packet.message.type === "InstallSnapshot") this.packets.push({ ...packet, report: false });
   }
 
   duplicate(at: number): void {
-    const parcel = this.parcels[at];
-    if (parcel !== undefined && parcel.report === null && parcel.message.type !== "InstallSnapshot")
-      this.parcels.push(parcel);
+    const packet = this.packets[at];
+    if (packet !== undefined && packet.report === null && packet.message.type !== "InstallSnapshot")
+      this.packets.push(packet);
   }
 
   advance(ticks: number, isStalled: (id: NodeId) => boolean): void {
@@ -155,7 +158,7 @@ export class SimulatedCluster implements ReplicaHost {
     for (const replica of this.replicas) if (!isStalled(replica.id)) replica.tick();
   }
 
-  /** A command that nobody else proposes. */
+  /** Creates a unique command. */
   command(): Uint8Array {
     const number = ++this.#lastCommand;
     return Uint8Array.of(number & 0xff, (number >> 8) & 0xff, number >> 16);
@@ -169,12 +172,12 @@ export class SimulatedCluster implements ReplicaHost {
     replica.inbox.change = { change, mustKeepQuorum };
   }
 
-  /** Everything that is under way comes to its end, in order; at most so many rounds. */
+  /** Completes all pending messages and work in order, for at most `rounds` rounds. */
   settle(rounds: number): void {
     for (let round = 0; round < rounds; round++) {
-      const isQuiet = this.parcels.length === 0 && !this.replicas.some(({ isBusy }) => isBusy);
+      const isQuiet = this.packets.length === 0 && !this.replicas.some(({ isBusy }) => isBusy);
       if (isQuiet) return;
-      for (let left = this.parcels.length; left > 0; left--) this.deliver(0)?.step();
+      for (let left = this.packets.length; left > 0; left--) this.deliver(0)?.step();
       for (const replica of this.replicas) {
         if (replica.core === null) continue;
         while (replica.disk.pending > 0) replica.completeWrite();
@@ -187,9 +190,9 @@ export class SimulatedCluster implements ReplicaHost {
   }
 
   /**
-   * Everybody is back, nothing is lost any more: within so many ticks a leader commits, and all
-   * members apply it.
-   * @param gone - but for these, who never come back.
+   * Heals the network, restarts crashed nodes and checks liveness: within `ticks`, a leader must
+   * commit an entry and all members must apply it.
+   * @param gone - Nodes that stay down permanently.
    */
   recover(ticks: number, gone: ReadonlySet<NodeId> = new Set()): void {
     this.cut = new Set();
@@ -197,14 +200,14 @@ export class SimulatedCluster implements ReplicaHost {
       if (gone.has(replica.id)) replica.crash(0);
       else if (replica.core === null) replica.start();
     }
-    // Whoever sleeps does so until it is asked for something.
+    // A quiescent node only wakes on a request.
     for (const { inbox } of this.replicas) inbox.wake = true;
     for (let part = 0; part < 3 * ticks; part++) {
       this.advance(1 / 3, () => false);
       this.settle(20);
       if (part % 9 === 8 && this.#isWorking(gone)) return;
     }
-    throw new Violation(`liveness: ${ticks} ticks after everything healed: ${this.describe()}`);
+    throw new Violation(`liveness: no progress ${ticks} ticks after healing: ${this.describe()}`);
   }
 
   #isWorking(gone: ReadonlySet<NodeId>): boolean {
@@ -216,7 +219,7 @@ export class SimulatedCluster implements ReplicaHost {
     leader.step();
     for (let round = 0; round < 3; round++) {
       this.settle(20);
-      // A follower that was told of its last entries by heartbeats needs one more.
+      // A follower that learns of the last commit from a heartbeat needs one more tick.
       this.advance(1, () => false);
     }
     this.settle(20);

@@ -1,29 +1,29 @@
 import type { HardState, LogWrite, SnapshotMetadata } from "../../src/index.js";
 import { LogImage } from "./log-image.js";
 
-/** A snapshot with its data: here, what the state machine's whole history hashes to. */
+/** A snapshot whose data is the hash of the state machine's history. */
 export interface StoredSnapshot {
   readonly metadata: SnapshotMetadata;
   readonly hash: number;
 }
 
 /**
- * Stable storage whose writes complete one by one, in order, when told to, and are lost in a crash before that; or not lost, for nobody
- * knows until the completion is reported.
+ * Simulated stable storage. Writes complete in order, one per call of `complete()`. A write whose
+ * completion has not been reported may or may not survive a crash.
  */
 export class Disk {
   hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
-  /** What is on stable storage. */
+  /** The log on stable storage. */
   durable: LogImage = new LogImage();
-  /** What it will be once all writes are complete. */
+  /** The log as it will be once all writes complete. */
   view: LogImage = new LogImage();
   readonly snapshots = new Map<number, StoredSnapshot>();
   #queue: { readonly write: LogWrite; readonly hardState: HardState | null }[] = [];
   #lastSequence = 0;
-  #carried: HardState | null = null;
+  #deferredHardState: HardState | null = null;
 
   readonly #isHonest: boolean;
-  /** What it falls back to in a crash if it is not honest. */
+  /** The state that a dishonest disk reverts to in a crash. */
   #earlier: { hardState: HardState; log: LogImage } | null = null;
 
   constructor(isHonest = true) {
@@ -34,21 +34,27 @@ export class Disk {
     return this.#queue.length;
   }
 
-  /** @returns the sequence that is durable at once, or null. Lazy writes ride along as those of the driver do. */
+  /**
+   * Queues a write. As in the driver, a lazy write is deferred until the next one.
+   * @returns The sequence that is durable immediately, or null.
+   */
   push(write: LogWrite): number | null {
     this.#lastSequence = write.sequence;
     if (write.lazy) {
-      if (write.hardState !== null) this.#carried = write.hardState;
+      if (write.hardState !== null) this.#deferredHardState = write.hardState;
       return this.#queue.length === 0 ? write.sequence : null;
     }
     if (write.snapshot !== null) this.view.install(write.snapshot);
     this.view.write(write.entries);
-    this.#queue.push({ write, hardState: write.hardState ?? this.#carried });
-    this.#carried = null;
+    this.#queue.push({ write, hardState: write.hardState ?? this.#deferredHardState });
+    this.#deferredHardState = null;
     return null;
   }
 
-  /** Completes the oldest write. @returns how far all is durable, and the snapshot that was installed. */
+  /**
+   * Completes the oldest write.
+   * @returns The durable sequence and the installed snapshot, or null if no write is pending.
+   */
   complete(): { sequence: number; installed: SnapshotMetadata | null } | null {
     const snapshot = this.#storeFirst();
     if (snapshot === undefined) return null;
@@ -69,7 +75,7 @@ export class Disk {
     return first.write.snapshot;
   }
 
-  /** The oldest `survivors` writes made it, though nobody was told. */
+  /** Simulates a crash. The oldest `survivors` pending writes reach the disk unreported. */
   crash(survivors: number): void {
     for (let stored = 0; stored < survivors; stored++) this.#storeFirst();
     if (this.#earlier !== null) {
@@ -78,18 +84,18 @@ export class Disk {
       this.#earlier = null;
     }
     this.#queue = [];
-    this.#carried = null;
+    this.#deferredHardState = null;
     this.#lastSequence = 0;
     this.view = this.durable.clone();
   }
 
-  /** @param isLasting - whether a crash leaves it so. */
-  compact(index: number, isLasting: boolean): void {
+  /** @param isDurable - Whether the compaction survives a crash. */
+  compact(index: number, isDurable: boolean): void {
     this.view.compact(index);
-    if (isLasting && index <= this.durable.lastIndex) this.durable.compact(index);
+    if (isDurable && index <= this.durable.lastIndex) this.durable.compact(index);
   }
 
-  /** The newest snapshot that belongs to the durable log. */
+  /** Returns the newest snapshot that matches the durable log. */
   usableSnapshot(): StoredSnapshot | null {
     let newest: StoredSnapshot | null = null;
     const { compactedIndex, lastIndex } = this.durable;
@@ -102,8 +108,8 @@ export class Disk {
     return newest;
   }
 
-  /** Older snapshots go when a newer one is there; the newest usable one stays. */
-  tidySnapshots(belowIndex: number): void {
+  /** Removes the snapshots before `belowIndex`. */
+  removeSnapshotsBelow(belowIndex: number): void {
     for (const index of this.snapshots.keys()) if (index < belowIndex) this.snapshots.delete(index);
   }
 }

@@ -9,27 +9,29 @@ import {
   type Schedule,
   type Weights,
 } from "./schedule.js";
-import { Seeded } from "./seeded.js";
+import { SeededRandom } from "./seeded-random.js";
 
-/** What a family of schedules is like. */
+/** The parameters of a family of random schedules. */
 export interface Profile {
   readonly weights: Weights;
   readonly voters: readonly number[];
-  /** Nodes besides the founders. */
+  /** The number of nodes in addition to the initial members. */
   readonly others: number;
   readonly options?: RaftCoreOptions;
   readonly actions: number;
 }
 
-/** How many more schedules a long run tries: `OCTOPII_TEST_LONG=1`, or a number. */
+/**
+ * Multiplies the number of schedules. `OCTOPII_TEST_LONG=1` gives 20; another number is used as is.
+ */
 export const effort: number =
   process.env.OCTOPII_TEST_LONG === "1" ? 20 : Number(process.env.OCTOPII_TEST_LONG ?? 1) || 1;
 
-/** Where the seeds begin: the same in every ordinary run; `OCTOPII_TEST_SEED=n` for others. */
+/** The first seed. It is 1 unless `OCTOPII_TEST_SEED` is set. */
 const firstSeed: number = Number(process.env.OCTOPII_TEST_SEED ?? 1) || 1;
 
-export function scheduleOf(seed: number, profile: Profile): Schedule {
-  const random = new Seeded(seed);
+export function createSchedule(seed: number, profile: Profile): Schedule {
+  const random = new SeededRandom(seed);
   const options = drawOptions(random, profile.options ?? {});
   const voters = random.pick(profile.voters);
   const nodes = voters + profile.others;
@@ -44,9 +46,9 @@ export function scheduleOf(seed: number, profile: Profile): Schedule {
 }
 
 /**
- * Runs schedules of consecutive seeds. @throws with the seed, what went wrong, and as few of the
- * schedule's actions as still make it go wrong.
- * @returns how often each kind of trace event came.
+ * Runs `count` schedules with consecutive seeds.
+ * @returns The count of each kind of trace event.
+ * @throws If a schedule fails, with its seed, the violation and the shrunk list of actions.
  */
 export function explore(profile: Profile, count: number): Map<string, number> {
   const seen = new Map<string, number>();
@@ -54,7 +56,7 @@ export function explore(profile: Profile, count: number): Map<string, number> {
     for (const [name, times] of cluster.seen) seen.set(name, (seen.get(name) ?? 0) + times);
   };
   for (let seed = firstSeed; seed < firstSeed + count; seed++) {
-    const schedule = scheduleOf(seed, profile);
+    const schedule = createSchedule(seed, profile);
     const violation = runSchedule(schedule, gather);
     if (violation !== null) throw new Error(explain(seed, schedule));
   }
@@ -73,7 +75,7 @@ function explain(seed: number, schedule: Schedule): string {
   ].join("\n");
 }
 
-/** Leaves out what is not needed for the schedule to go wrong, in ever smaller pieces. */
+/** Shrinks a failing schedule by removing ever smaller runs of actions while it still fails. */
 export function shrink(schedule: Schedule): Schedule {
   let kept: readonly Action[] = schedule.actions;
   let runs = 0;

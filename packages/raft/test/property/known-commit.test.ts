@@ -7,7 +7,7 @@ import {
   RaftCore,
   type RaftOutput,
 } from "../../src/index.js";
-import { Seeded } from "./seeded.js";
+import { SeededRandom } from "./seeded-random.js";
 
 const joint = {
   voters: [2, 4],
@@ -29,7 +29,7 @@ const leave: Entry = {
   kind: "configuration",
   data: encodeConfigurationChange(leaveJointChange),
 };
-const answer = {
+const response = {
   type: "PreVoteResponse",
   group: 0,
   from: 1,
@@ -47,7 +47,10 @@ const request = {
   lastLogTerm: 1,
 } as const;
 
-/** Node 2 holds the entry by which the joint configuration is left, but was not told that it is committed. */
+/**
+ * Creates node 2, which has the entry that leaves the joint configuration but does not know that it
+ * is committed.
+ */
 function behind(): {
   core: RaftCore;
   step: (input: Parameters<RaftCore["step"]>[0]) => RaftOutput;
@@ -64,22 +67,24 @@ function behind(): {
   const core = new RaftCore(
     { id: 2, group: 0, hardState, configuration: joint, snapshot, log },
     {},
-    new Seeded(1),
+    new SeededRandom(1),
   );
   return { core, step: (input) => core.step(input) };
 }
 
 /**
- * A change takes effect when it is applied, so two voters may go by different configurations. If the one with the longer log does not know that
- * the change is committed, neither could win an election: it would need votes that count no more, and the other its vote. Source:
- * etcd-io/etcd#12359; the remedy is that of tikv/raft-rs#411.
+ * A change takes effect when it is applied, so two voters may use different configurations. If the
+ * one with the longer log does not know that the change is committed, neither can win an election:
+ * it needs votes from the old configuration, and the other needs its vote.
+ *
+ * Source: etcd-io/etcd#12359. The fix follows tikv/raft-rs#411.
  */
-describe("a commit that is learned from ballots", () => {
-  it("lets a voter take a change into effect that it could not win an election without", () => {
+describe("the commit index in vote messages", () => {
+  it("lets a voter apply a change that it needs to win an election", () => {
     const { core, step } = behind();
     step({ campaign: true });
     expect(core.status()).toMatchObject({ role: "preCandidate", commitIndex: 6 });
-    const { apply } = step({ messages: [{ ...answer, commitIndex: 7, commitTerm: 1 }] });
+    const { apply } = step({ messages: [{ ...response, commitIndex: 7, commitTerm: 1 }] });
     expect(core.status()).toMatchObject({ role: "follower", commitIndex: 7 });
     expect(apply).toMatchObject({ from: 7, to: 7 });
     step({ campaign: true });
@@ -89,11 +94,11 @@ describe("a commit that is learned from ballots", () => {
     });
     step({ applied: { index: 7, configurations: [leave] } });
     expect(core.status().configuration).toEqual(left);
-    const asked = step({ campaign: true }).messages;
-    expect(asked).toMatchObject([{ type: "PreVote", to: 4, commitIndex: 7, commitTerm: 1 }]);
+    const requests = step({ campaign: true }).messages;
+    expect(requests).toMatchObject([{ type: "PreVote", to: 4, commitIndex: 7, commitTerm: 1 }]);
   });
 
-  it("comes with requests as well as with answers", () => {
+  it("is carried by requests as well as responses", () => {
     const { core, step } = behind();
     const { write } = step({ messages: [{ ...request, commitIndex: 8, commitTerm: 1 }] });
     expect(core.status().commitIndex).toBe(8);
@@ -114,19 +119,19 @@ describe("a commit that is learned from ballots", () => {
     expect(core.status()).toMatchObject({ commitIndex: 9, currentTerm: 2 });
   });
 
-  it("is believed only of an entry that is there", () => {
+  it("is accepted only if the log has a matching entry", () => {
     const { core, step } = behind();
     step({ campaign: true });
-    const told: Message[] = [
-      { ...answer, commitIndex: 8, commitTerm: 2 },
-      { ...answer, from: 4, commitIndex: 10, commitTerm: 1 },
+    const messages: Message[] = [
+      { ...response, commitIndex: 8, commitTerm: 2 },
+      { ...response, from: 4, commitIndex: 10, commitTerm: 1 },
       { ...request, commitIndex: 3, commitTerm: 1 },
     ];
-    for (const message of told) step({ messages: [message] });
+    for (const message of messages) step({ messages: [message] });
     expect(core.status().commitIndex).toBe(6);
   });
 
-  it("does not move a follower that has a leader to tell it", () => {
+  it("is ignored by a follower that has a leader", () => {
     const { core, step } = behind();
     step({
       messages: [

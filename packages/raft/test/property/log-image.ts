@@ -1,11 +1,11 @@
 import type { Entry, SnapshotMetadata, TermRun } from "../../src/index.js";
-import { promise } from "./violation.js";
+import { checkInvariant } from "./violation.js";
 
-/** A log as it lies somewhere: what came before `compactedIndex` is in a snapshot. */
+/** The contents of a log. Entries up to `compactedIndex` are covered by a snapshot. */
 export class LogImage {
   compactedIndex = 0;
   compactedTerm = 0;
-  /** From `compactedIndex + 1` on. */
+  /** The entries from `compactedIndex + 1` on. */
   entries: Entry[] = [];
 
   get lastIndex(): number {
@@ -20,21 +20,21 @@ export class LogImage {
     return this.entries[index - this.compactedIndex - 1];
   }
 
-  /** -1 where it holds none. */
+  /** Returns the term at `index`, or -1 if the log has no such entry. */
   termAt(index: number): number {
     return index === this.compactedIndex ? this.compactedTerm : (this.at(index)?.term ?? -1);
   }
 
-  /** Whether it holds the entry, or a snapshot that covers it. */
+  /** Returns whether the log has the entry, or a snapshot covers it. */
   holds(index: number, term: number): boolean {
     return index < this.compactedIndex || this.termAt(index) === term;
   }
 
-  /** Entries replace everything from the first one's index on. */
+  /** Writes entries, replacing everything from the first one's index on. */
   write(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
-    promise(first.index > this.compactedIndex && first.index <= this.lastIndex + 1, () => {
+    checkInvariant(first.index > this.compactedIndex && first.index <= this.lastIndex + 1, () => {
       return `a write begins at ${first.index}, the log is (${this.compactedIndex}, ${this.lastIndex}]`;
     });
     this.entries.splice(

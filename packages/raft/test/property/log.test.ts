@@ -3,7 +3,7 @@ import { effort, explore } from "./explore.js";
 import { logProfile } from "./profiles.js";
 
 describe("random schedules of elections and appends (Raft figure 3)", () => {
-  it("hold election safety, log matching, leader completeness and state machine safety, and recover", {
+  it("preserve the safety properties and recover afterwards", {
     timeout: 60_000 * effort,
   }, () => {
     const seen = explore(logProfile, 1500 * effort);

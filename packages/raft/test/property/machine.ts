@@ -1,30 +1,30 @@
 import type { ApplyRange, SnapshotMetadata } from "../../src/index.js";
 import type { Inbox } from "../../src/node/inbox.js";
 import type { Disk, StoredSnapshot } from "./disk.js";
-import { chain, hashOf, type Judge } from "./oracle.js";
-import { promise } from "./violation.js";
+import { chain, hashEntry, type OracleLike } from "./oracle.js";
+import { checkInvariant } from "./violation.js";
 
 type Task =
   | { readonly kind: "apply"; readonly range: ApplyRange }
   | { readonly kind: "restore"; readonly snapshot: SnapshotMetadata };
 
 /**
- * A state machine that keeps no more than a hash of its history, and does one thing after the
- * other, each when it is told to.
+ * A state machine whose state is a hash of its history. It runs one queued task per call of
+ * `work()`.
  */
 export class SimulatedMachine {
   readonly #id: number;
   readonly #disk: Disk;
-  readonly #oracle: Judge;
+  readonly #oracle: OracleLike;
   #index: number;
   #chained: number;
   #tasks: Task[] = [];
-  /** A snapshot that is being written. */
+  /** The snapshot being written. */
   #taking: { readonly stored: StoredSnapshot; readonly tail: number } | null = null;
   #lastSnapshotIndex: number;
 
-  /** @param stored - the snapshot that it starts from. */
-  constructor(id: number, disk: Disk, oracle: Judge, stored: StoredSnapshot | null) {
+  /** @param stored - The snapshot to start from. */
+  constructor(id: number, disk: Disk, oracle: OracleLike, stored: StoredSnapshot | null) {
     this.#id = id;
     this.#disk = disk;
     this.#oracle = oracle;
@@ -37,26 +37,24 @@ export class SimulatedMachine {
     return this.#tasks.length > 0 || this.#taking !== null;
   }
 
-  /**
-   * Nothing is given out that a crash could take from the own log, nor what a snapshot stands for.
-   */
-  give(range: ApplyRange): void {
+  /** Queues a range to apply, and checks that it is durable and not covered by a snapshot. */
+  enqueue(range: ApplyRange): void {
     const { durable, view } = this.#disk;
-    const isThere =
+    const isAvailable =
       range.from > view.compactedIndex && durable.termAt(range.to) === view.termAt(range.to);
-    promise(isThere, () => {
-      return `node ${this.#id} is to apply [${range.from}, ${range.to}]; on its disk is (${durable.compactedIndex}, ${durable.lastIndex}]`;
+    checkInvariant(isAvailable, () => {
+      return `node ${this.#id} was given [${range.from}, ${range.to}] to apply, but its disk has (${durable.compactedIndex}, ${durable.lastIndex}]`;
     });
     this.#tasks.push({ kind: "apply", range });
   }
 
-  /** The leader's snapshot is installed. */
+  /** Queues the restore of a snapshot from the leader that has been installed. */
   installed(snapshot: SnapshotMetadata): void {
     this.#tasks.push({ kind: "restore", snapshot });
     this.#lastSnapshotIndex = Math.max(this.#lastSnapshotIndex, snapshot.index);
   }
 
-  /** Finishes the oldest thing that it was given. */
+  /** Runs the oldest queued task. */
   work(inbox: Inbox): void {
     const task = this.#tasks.shift();
     if (task === undefined) return;
@@ -67,12 +65,12 @@ export class SimulatedMachine {
   #apply(range: ApplyRange, inbox: Inbox): void {
     const { from, to } = range;
     const entries = range.entries ?? this.#disk.view.slice(from, to);
-    // A snapshot took the place of what was to be read from the disk.
+    // A snapshot has replaced the entries that were to be read from the disk.
     if (entries.length === 0) return;
-    promise(this.#index === from - 1 && entries.length === to - from + 1, () => {
-      return `node ${this.#id} is to apply [${from}, ${to}] after ${this.#index}`;
+    checkInvariant(this.#index === from - 1 && entries.length === to - from + 1, () => {
+      return `node ${this.#id} was given [${from}, ${to}] to apply after index ${this.#index}`;
     });
-    for (const entry of entries) this.#chained = chain(this.#chained, hashOf(entry));
+    for (const entry of entries) this.#chained = chain(this.#chained, hashEntry(entry));
     this.#index = to;
     this.#oracle.applied(this.#id, to, this.#chained);
     inbox.applied(
@@ -83,9 +81,9 @@ export class SimulatedMachine {
 
   #restore({ index }: SnapshotMetadata, inbox: Inbox): void {
     const stored = this.#disk.snapshots.get(index);
-    promise(
+    checkInvariant(
       stored !== undefined,
-      () => `node ${this.#id} is to restore a snapshot of ${index} that it does not have`,
+      () => `node ${this.#id} must restore snapshot ${index} but does not have it`,
     );
     this.#index = index;
     this.#chained = stored?.hash ?? 0;
@@ -93,11 +91,11 @@ export class SimulatedMachine {
   }
 
   /**
-   * Begins a snapshot of what is applied. @param tail - how many entries before it the log is to
-   * keep.
+   * Starts a snapshot of the applied state.
+   * @param tail - The number of trailing entries to keep in the log.
    */
   take(metadata: SnapshotMetadata | null, tail: number): void {
-    // What was applied last may not have come to the core's ears yet.
+    // The core may not know of the last apply yet.
     if (
       this.isBusy ||
       metadata?.index !== this.#index ||
@@ -108,7 +106,7 @@ export class SimulatedMachine {
     this.#taking = { stored: { metadata, hash: this.#chained }, tail };
   }
 
-  /** The snapshot that was begun is on the disk. */
+  /** Stores the snapshot in progress, once the log is durable up to its index. */
   finishSnapshot(inbox: Inbox, durableIndex: number): void {
     if (this.#taking === null || this.#taking.stored.metadata.index > durableIndex) return;
     const { stored, tail } = this.#taking;

@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import { effort, explore } from "./explore.js";
 import { membershipProfile } from "./profiles.js";
 
-describe("random schedules with changes of the membership (Raft §6, thesis chapter 4)", () => {
-  it("keep one history of configurations, each in effect only when committed, and no two quorums apart", {
+describe("random schedules with membership changes (Raft §6, thesis chapter 4)", () => {
+  it("keep one history of committed configurations with overlapping quorums", {
     timeout: 60_000 * effort,
   }, () => {
     const seen = explore(membershipProfile, 1200 * effort);

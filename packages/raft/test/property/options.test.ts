@@ -8,10 +8,14 @@ const cases: readonly [name: string, profile: Partial<Profile>, event: string][]
   ["quiescence", { weights, options: quiescence }, "quiescence"],
 ];
 
-describe("random schedules are safe, and the group works again afterwards", () => {
-  it.each(cases)("with %s", { timeout: 60_000 * effort }, (_name, profile, event) => {
-    expect(explore({ ...everythingProfile, ...profile }, 150 * effort).get(event)).toBeGreaterThan(
-      10,
-    );
-  });
+describe("random schedules with optional features", () => {
+  it.each(cases)(
+    "stay safe and recover with %s",
+    { timeout: 60_000 * effort },
+    (_name, profile, event) => {
+      expect(
+        explore({ ...everythingProfile, ...profile }, 150 * effort).get(event),
+      ).toBeGreaterThan(10);
+    },
+  );
 });

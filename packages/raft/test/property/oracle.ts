@@ -10,10 +10,10 @@ import {
 } from "../../src/index.js";
 import type { Disk } from "./disk.js";
 import type { LogImage } from "./log-image.js";
-import { promise } from "./violation.js";
+import { checkInvariant } from "./violation.js";
 
-/** One number for all of an entry. */
-export function hashOf({ term, kind, data }: Entry): number {
+/** Hashes the term, kind and data of an entry. */
+export function hashEntry({ term, kind, data }: Entry): number {
   let hash = Math.imul(term + kind.length * 31, 0x9e3779b1);
   for (let at = 0; at < data.length; at++)
     hash = Math.imul(hash ^ (data[at] as number), 0x01000193);
@@ -26,63 +26,66 @@ export const chain = (before: number, hash: number): number =>
 interface Committed {
   readonly term: number;
   readonly hash: number;
-  /** Of everything up to here: what a state machine that applied it all holds. */
+  /** The hash of all entries up to this one, which is the state after applying them. */
   readonly chained: number;
-  /** The term of the leader that was the first to commit it. */
+  /** The term of the leader that first committed the entry. */
   readonly byTerm: number;
 }
 
-/** A replica's commit index moved. */
+/** An advance of a replica's commit index. */
 export interface CommitMove {
   readonly before: number;
   readonly now: number;
-  /** The term in which it leads, or led when the step began; 0 if it does neither. */
+  /** The term in which the replica is leader, or was when the step began. Otherwise 0. */
   readonly leaderTerm: number;
 }
 
-/** What replicas are held against. */
-export type Judge = { [Part in keyof Oracle]: Oracle[Part] };
+/** The public interface of {@link Oracle}, so that tests can substitute their own. */
+export type OracleLike = { [Part in keyof Oracle]: Oracle[Part] };
 
-/** Knows what all replicas have done, and holds it against figure 3 of the Raft paper. */
+/** Observes all replicas and checks the safety properties in figure 3 of the Raft paper. */
 export class Oracle {
-  /** The history on which all agree; the place of index 0 is taken. */
+  /** The committed history by index, with a placeholder at index 0. */
   readonly committed: Committed[] = [{ term: 0, hash: 0, chained: 0, byTerm: 0 }];
-  /** By index and term: the entry, and the term of the one before it. */
+  /** The hash of each entry and the term of its predecessor, by index and term. */
   readonly #entries = new Map<number, { readonly hash: number; readonly before: number }>();
   readonly #leaders = new Map<number, number>();
-  /** By term: who voted for whom, as far as anybody was told. */
+  /** The votes that were sent, by term and voter. */
   readonly #votes = new Map<number, Map<number, number>>();
-  /** By index: the configurations that took effect. */
+  /** The applied configurations by index. */
   readonly #configurations = new Map<number, string>();
-  /** The one in effect behind the highest index so far. */
+  /** The applied configuration with the highest index. */
   latest: { index: number; configuration: Configuration };
 
-  constructor(founding: Configuration) {
-    this.latest = { index: 0, configuration: founding };
-    this.#configurations.set(0, JSON.stringify(founding));
+  constructor(initialConfiguration: Configuration) {
+    this.latest = { index: 0, configuration: initialConfiguration };
+    this.#configurations.set(0, JSON.stringify(initialConfiguration));
   }
 
   get committedIndex(): number {
     return this.committed.length - 1;
   }
 
-  /** Log matching: an index and a term name one entry, and all that comes before it. */
+  /** Checks log matching: an index and a term identify an entry and all entries before it. */
   written(id: number, log: LogImage, entries: readonly Entry[]): void {
     for (const entry of entries) {
       const key = entry.index * 2 ** 24 + entry.term;
       const before = log.termAt(entry.index - 1);
-      const hash = hashOf(entry);
+      const hash = hashEntry(entry);
       const known = this.#entries.get(key);
       if (known === undefined) this.#entries.set(key, { hash, before });
       else {
-        promise(known.hash === hash && known.before === before, () => {
-          return `log matching: node ${id} holds another entry ${entry.index} of term ${entry.term}, or after another one`;
+        checkInvariant(known.hash === hash && known.before === before, () => {
+          return `log matching: node ${id} has a different entry ${entry.index} of term ${entry.term}, or a different predecessor`;
         });
       }
     }
   }
 
-  /** What leaves a node must be true on its disk. Source: Raft figure 2, "persistent state"; RULE 1. */
+  /**
+   * Checks that an outgoing message is backed by the sender's disk (invariant: persist before
+   * acknowledging). Source: Raft figure 2, "persistent state".
+   */
   sent(message: Message, { hardState, durable }: Disk, isCandidate: boolean): void {
     const { type, from, term } = message;
     if (type === "RequestVote" || (type === "RequestVoteResponse" && message.granted)) {
@@ -90,26 +93,28 @@ export class Oracle {
       const isKept =
         hardState.currentTerm > term ||
         (hardState.currentTerm === term && hardState.votedFor === candidate);
-      promise(
+      checkInvariant(
         isKept,
         () =>
-          `durable before promised: node ${from} tells of a vote for ${candidate} in term ${term} that is not on its disk`,
+          `not durable: node ${from} sent a vote for ${candidate} in term ${term} that is not on its disk`,
       );
       this.#vote(from, term, candidate);
     }
-    // Whoever follows another leader of the same term by now may have cut its log; it has lost that election.
+    // A candidate that has since lost to another leader of the same term may have truncated its
+    // log.
     if (type === "RequestVote" && hardState.currentTerm === term && isCandidate) {
-      promise(durable.holds(message.lastLogIndex, message.lastLogTerm), () => {
-        return `durable before promised: candidate ${from} claims entry ${message.lastLogIndex}, which is not on its disk`;
+      checkInvariant(durable.holds(message.lastLogIndex, message.lastLogTerm), () => {
+        return `not durable: candidate ${from} claims entry ${message.lastLogIndex}, which is not on its disk`;
       });
     }
     if (type === "AppendEntriesResponse" && !message.rejected) {
       const isKept =
         hardState.currentTerm > term ||
         (hardState.currentTerm === term && durable.lastIndex >= message.index);
-      // A leader from the past is told of our term, with index 0; that promises nothing.
-      promise(isKept || message.index === 0, () => {
-        return `durable before promised: node ${from} acknowledges entry ${message.index} in term ${term}, its disk ends at ${durable.lastIndex}`;
+      // A response with index 0 only reports the current term to a stale leader and acknowledges
+      // nothing.
+      checkInvariant(isKept || message.index === 0, () => {
+        return `not durable: node ${from} acknowledges entry ${message.index} in term ${term}, but its disk ends at ${durable.lastIndex}`;
       });
     }
   }
@@ -118,14 +123,14 @@ export class Oracle {
     const votes = this.#votes.get(term) ?? new Map<number, number>();
     this.#votes.set(term, votes);
     const before = votes.get(voter);
-    promise(
+    checkInvariant(
       before === undefined || before === candidate,
       () => `node ${voter} voted for ${before} and for ${candidate} in term ${term}`,
     );
     votes.set(voter, candidate);
   }
 
-  /** Election safety and leader completeness. */
+  /** Checks election safety and leader completeness. */
   elected(
     id: number,
     { currentTerm: term, configuration }: RaftStatus,
@@ -133,7 +138,7 @@ export class Oracle {
     log: LogImage,
   ): void {
     const other = this.#leaders.get(term);
-    promise(
+    checkInvariant(
       other === undefined || other === id,
       () => `election safety: ${other} and ${id} both lead term ${term}`,
     );
@@ -145,7 +150,7 @@ export class Oracle {
       configuration.votersOutgoing,
       (voter) => votes?.get(voter) === id,
     );
-    promise(
+    checkInvariant(
       result === "won",
       () =>
         `node ${id} leads term ${term} without the votes of a quorum of ${JSON.stringify(configuration)}`,
@@ -153,7 +158,7 @@ export class Oracle {
     for (let index = log.compactedIndex; index <= this.committedIndex; index++) {
       const entry = this.committed[index] as Committed;
       if (entry.byTerm >= term || index === 0) continue;
-      promise(
+      checkInvariant(
         log.termAt(index) === entry.term,
         () =>
           `leader completeness: leader ${id} of term ${term} lacks the committed entry ${index}`,
@@ -161,7 +166,7 @@ export class Oracle {
     }
   }
 
-  /** State machine safety, and that nothing is committed but by a quorum of disks. */
+  /** Checks state machine safety, and that each committed entry is on the disks of a quorum. */
   commits(
     id: number,
     { before, now: commitIndex, leaderTerm }: CommitMove,
@@ -171,30 +176,31 @@ export class Oracle {
     for (let index = Math.max(before + 1, log.compactedIndex, 1); index <= commitIndex; index++) {
       const known = this.committed[index];
       if (known !== undefined) {
-        promise(known.term === log.termAt(index), () => {
-          return `state machine safety: node ${id} commits entry ${index} of term ${log.termAt(index)}, others that of term ${known.term}`;
+        checkInvariant(known.term === log.termAt(index), () => {
+          return `state machine safety: node ${id} commits entry ${index} with term ${log.termAt(index)}, but others with term ${known.term}`;
         });
         continue;
       }
       const entry = log.at(index);
-      promise(
+      checkInvariant(
         entry !== undefined && leaderTerm > 0,
         () => `node ${id} commits entry ${index}, which no leader has committed`,
       );
       if (entry === undefined) return;
-      promise(
+      checkInvariant(
         entry.term === leaderTerm || commitIndex > index,
-        () => `node ${id} commits entry ${index} of an earlier term by itself`,
+        () =>
+          `node ${id} commits entry ${index} of an earlier term without an entry of its own term`,
       );
       const last = this.committed[index - 1] as Committed;
-      const hash = hashOf(entry);
+      const hash = hashEntry(entry);
       this.committed.push({
         term: entry.term,
         hash,
         chained: chain(last.chained, hash),
         byTerm: leaderTerm,
       });
-      promise(
+      checkInvariant(
         isOnQuorum(index),
         () => `node ${id} commits entry ${index}, which is not on the disks of a quorum`,
       );
@@ -203,42 +209,45 @@ export class Oracle {
 
   applied(id: number, index: number, chained: number): void {
     const known = this.committed[index];
-    promise(
+    checkInvariant(
       known?.chained === chained,
-      () => `state machine safety: node ${id} applied something else up to ${index}`,
+      () => `state machine safety: node ${id} applied different entries up to ${index}`,
     );
   }
 
   snapshotted(id: number, { index, term, configuration }: SnapshotMetadata, chained: number): void {
     this.applied(id, index, chained);
-    promise(
+    checkInvariant(
       this.committed[index]?.term === term,
       () => `node ${id} describes a snapshot of ${index} with term ${term}`,
     );
     const expected = this.#configurationAt(index);
-    promise(JSON.stringify(configuration) === expected, () => {
+    checkInvariant(JSON.stringify(configuration) === expected, () => {
       return `node ${id} describes a snapshot of ${index} with ${JSON.stringify(configuration)} instead of ${expected}`;
     });
   }
 
-  /** One history of configurations, each a legal successor of the one before, none in effect before it is committed. */
+  /**
+   * Checks that all nodes apply the same configurations, each committed and a valid successor of
+   * the previous one.
+   */
   configured(id: number, index: number, configuration: Configuration): void {
-    promise(
+    checkInvariant(
       index <= this.committedIndex,
-      () => `node ${id} takes the configuration of ${index} into effect before it is committed`,
+      () => `node ${id} applies the configuration at ${index} before it is committed`,
     );
     const text = JSON.stringify(configuration);
     const known = this.#configurations.get(index);
     if (known !== undefined)
-      promise(
+      checkInvariant(
         known === text,
         () => `configuration of ${index}: ${known} elsewhere, ${text} on node ${id}`,
       );
-    // A snapshot tells of the configuration as of its own index, which no entry there has changed.
+    // A snapshot reports the configuration at its own index, where no entry may have changed it.
     if (known !== undefined || text === this.#configurationAt(index)) return;
     this.#configurations.set(index, text);
     const before = this.latest.configuration;
-    promise(
+    checkInvariant(
       index > this.latest.index && isSuccessor(before, configuration),
       () => `${text} of ${index} cannot follow ${JSON.stringify(before)}`,
     );
@@ -252,7 +261,9 @@ export class Oracle {
   }
 }
 
-/** Source: Raft §6, thesis §4.1: every two quorums of neighbours share a member. */
+/**
+ * Returns whether every quorum of `before` overlaps every quorum of `after` (Raft §6, thesis §4.1).
+ */
 function isSuccessor(before: Configuration, after: Configuration): boolean {
   const same = (some: readonly number[], others: readonly number[]): boolean =>
     some.join() === others.join();

@@ -1,26 +1,26 @@
 import type { Profile } from "./explore.js";
-import { plainWeights } from "./schedule.js";
+import { baseWeights } from "./schedule.js";
 
-/** Elections and the log alone, with every limit on messages within reach. */
+/** Elections and replication only, with message limits low enough to be reached. */
 export const logProfile: Profile = {
-  weights: plainWeights,
+  weights: baseWeights,
   voters: [1, 2, 3, 4, 5],
   others: 0,
   actions: 250,
 };
 
-/** Snapshots and compaction every few entries, and nodes that come back without what was compacted. */
+/** Frequent snapshots and compaction, so that restarted nodes are behind the compacted log. */
 export const snapshotProfile: Profile = {
-  weights: { ...plainWeights, snapshot: 5, store: 4, crash: 2.5, restart: 5, partition: 2 },
+  weights: { ...baseWeights, snapshot: 5, store: 4, crash: 2.5, restart: 5, partition: 2 },
   voters: [3, 4, 5],
   others: 0,
   actions: 300,
 };
 
-/** Voters and learners come and go, by joint consensus and one at a time, while leaders do too. */
+/** Simple and joint changes of voters and learners, during leader changes. */
 export const membershipProfile: Profile = {
   weights: {
-    ...plainWeights,
+    ...baseWeights,
     change: 6,
     snapshot: 2,
     store: 2,
@@ -33,11 +33,11 @@ export const membershipProfile: Profile = {
   actions: 300,
 };
 
-/** Reads everywhere, by lease and by quorum, while clocks drift as far as they may, and leadership moves. */
+/** Lease and quorum reads on all nodes, with maximal clock drift and frequent leader changes. */
 export const readProfile: Profile = {
   weights: {
     ...{
-      ...plainWeights,
+      ...baseWeights,
       read: 14,
       transfer: 1.5,
       campaign: 2,
@@ -53,10 +53,10 @@ export const readProfile: Profile = {
   options: { checkQuorum: true, leaseReads: true, maxPendingReads: 100 },
 };
 
-/** All of it at once. */
+/** All features and faults combined. */
 export const everythingProfile: Profile = {
   weights: {
-    ...plainWeights,
+    ...baseWeights,
     ...{
       change: 4,
       snapshot: 3,

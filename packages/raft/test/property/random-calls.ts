@@ -1,47 +1,48 @@
 import { isRaftError, type StateMachine } from "../../src/index.js";
 import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
 import { Group, type Member, set } from "../node/group.js";
-import { Seeded } from "./seeded.js";
+import { SeededRandom } from "./seeded-random.js";
 
-const everybody = [1, 2, 3, 4, 5];
+const allIds = [1, 2, 3, 4, 5];
 const requestTimeoutMs = 1_000;
-/** A call that ends by its deadline has ended by then, the turns of its end included. */
-const patienceMs = requestTimeoutMs + 100;
+/** The time within which a call must settle: its timeout plus a margin for the final turns. */
+const maxCallMs = requestTimeoutMs + 100;
 
-/** What each kind of call came to, by `done` or the error's code. */
+/** Counts of outcomes, keyed by call name and `done` or the error code. */
 export type Outcomes = Map<string, number>;
 
-/**
- * Whole replicas whose members are asked for everything that `RaftNode` offers, at any moment,
- * while they crash and lose each other.
- */
+/** Makes random `RaftNode` calls on a group of complete nodes under crashes and partitions. */
 export class RandomCalls {
-  readonly #random: Seeded;
+  readonly #random: SeededRandom;
   readonly #group: Group;
   readonly #outcomes: Outcomes;
-  /** Keys whose writes were confirmed, and those that certainly never happen. */
+  /** Keys whose writes succeeded, and keys whose writes had the outcome `failed`. */
   readonly #confirmed = new Set<string>();
   readonly #failed = new Set<string>();
   readonly #open = new Set<string>();
   #calls = 0;
   #loss = 0;
 
-  private constructor(random: Seeded, group: Group, outcomes: Outcomes) {
+  private constructor(random: SeededRandom, group: Group, outcomes: Outcomes) {
     this.#random = random;
     this.#group = group;
     this.#outcomes = outcomes;
-    for (const member of group.members.values()) member.mayPass = () => !random.chance(this.#loss);
+    for (const member of group.members.values())
+      member.sendFilter = () => !random.chance(this.#loss);
   }
 
-  /** Runs one seed. @throws if a call or the group breaks a promise. */
+  /**
+   * Runs one seed.
+   * @throws If a call or the group violates a guarantee.
+   */
   static async run(seed: number, outcomes: Outcomes): Promise<void> {
-    const random = new Seeded(seed);
+    const random = new SeededRandom(seed);
     const group = await openGroup(random);
     const calls = new RandomCalls(random, group, outcomes);
     for (let step = 0; step < 250; step++) {
       await calls.#step();
-      await group.pass(random.pick([0, 1, 5, 30, 100]));
-      calls.#expectNobodyStopped();
+      await group.advance(random.pick([0, 1, 5, 30, 100]));
+      calls.#expectNoneStopped();
     }
     await calls.#expectRecovery();
     await group.close();
@@ -56,21 +57,21 @@ export class RandomCalls {
     if (dice < 45) for (let left = random.pick([1, 3, 20]); left > 0; left--) this.#propose(member);
     else if (dice < 55)
       this.#call("readIndex", member.node.readIndex({ lease: random.chance(0.5) }));
-    else if (dice < 75) this.#administrate(member, leader);
-    else await this.#disturb(member, alive.length);
+    else if (dice < 75) this.#callAdmin(member, leader);
+    else await this.#injectFault(member, alive.length);
   }
 
   #propose({ node }: Member): void {
     const key = `key ${this.#calls}`;
-    this.#call("propose", node.propose(set(key)), patienceMs, (error) => {
+    this.#call("propose", node.propose(set(key)), maxCallMs, (error) => {
       if (error === null) this.#confirmed.add(key);
       else if (isRaftError(error) && error.outcome === "failed") this.#failed.add(key);
     });
   }
 
-  #administrate({ node }: Member, { node: leader }: Member): void {
+  #callAdmin({ node }: Member, { node: leader }: Member): void {
     const random = this.#random;
-    const [id, other] = [random.pick(everybody), random.pick(everybody)];
+    const [id, other] = [random.pick(allIds), random.pick(allIds)];
     const limit = random.chance(0.5) ? { timeoutMs: 600 } : {};
     const calls: (() => void)[] = [
       () => this.#call("transferLeadership", leader.transferLeadership(id)),
@@ -90,9 +91,9 @@ export class RandomCalls {
     random.pick(calls)();
   }
 
-  async #disturb(member: Member, alive: number): Promise<void> {
+  async #injectFault(member: Member, alive: number): Promise<void> {
     const random = this.#random;
-    const away = everybody.filter((id) => !this.#group.member(id).isOpen);
+    const away = allIds.filter((id) => !this.#group.member(id).isOpen);
     const dice = random.below(10);
     if (dice < 1 && alive > 3) await member.crash();
     else if (dice < 4 && away.length > 0) await this.#group.start(random.pick(away));
@@ -102,13 +103,13 @@ export class RandomCalls {
   }
 
   /**
-   * Makes a call, and notes how it ends and whether in time. @param ended - gets the error, or
-   * null.
+   * Records the outcome of a call and whether it settled in time.
+   * @param ended - Called with the error, or null on success.
    */
   #call(
     name: string,
     call: Promise<unknown>,
-    withinMs = patienceMs,
+    withinMs = maxCallMs,
     ended: (error: unknown) => void = () => undefined,
   ): void {
     const { clock } = this.#group.time;
@@ -118,14 +119,14 @@ export class RandomCalls {
     const settle = (error: unknown): void => {
       const outcome = `${name}: ${error === null ? "done" : isRaftError(error) ? error.code : error}`;
       this.#outcomes.set(outcome, (this.#outcomes.get(outcome) ?? 0) + 1);
-      // What took too long stays, and is told at the end.
+      // Late calls stay in the set and are reported at the end.
       if (clock.now() - startedAt <= withinMs) this.#open.delete(id);
       ended(error);
     };
     call.then(() => settle(null), settle);
   }
 
-  #expectNobodyStopped(): void {
+  #expectNoneStopped(): void {
     for (const { id, isOpen, node } of this.#running())
       if (isOpen && node.stoppedBy !== null)
         throw new Error(`node ${id} stopped: ${node.stoppedBy}`);
@@ -136,26 +137,28 @@ export class RandomCalls {
   }
 
   /**
-   * With everybody back, the group works, and all of its members hold what was confirmed and
-   * nothing that failed.
+   * Heals the group and checks that it works, and that every member has all successful writes and
+   * no failed ones.
    */
   async #expectRecovery(): Promise<void> {
     const group = this.#group;
     this.#loss = 0;
     group.hub.heal();
-    for (const id of everybody) if (!group.member(id).isOpen) await group.start(id);
-    await group.pass(4_000);
+    for (const id of allIds) if (!group.member(id).isOpen) await group.start(id);
+    await group.advance(4_000);
     const [leader, rival] = this.#running().filter((member) => member.isLeader);
     if (leader === undefined || rival !== undefined)
-      throw new Error(`not one leader after all is well: ${leader?.id}, ${rival?.id}`);
-    await group.settled(leader.node.propose(set("last")));
-    await group.pass(1_500);
+      throw new Error(
+        `expected exactly one leader after healing, found: ${leader?.id}, ${rival?.id}`,
+      );
+    await group.waitFor(leader.node.propose(set("last")));
+    await group.advance(1_500);
     const { configuration, lastIndex } = leader.node.status();
     if (configuration.votersOutgoing.length > 0)
-      throw new Error("a change of the membership was never ended");
+      throw new Error("a membership change never completed");
     for (const id of [...configuration.voters, ...configuration.learners])
       this.#expectState(group.member(id), lastIndex);
-    await group.pass(3_000);
+    await group.advance(3_000);
     if (this.#open.size > 0) throw new Error(`took too long: ${[...this.#open].join("; ")}`);
   }
 
@@ -168,15 +171,15 @@ export class RandomCalls {
         throw new Error(`node ${id} has lost ${key}, which was confirmed`);
     for (const key of this.#failed)
       if (machine.get(key) === key)
-        throw new Error(`node ${id} holds ${key}, which was said to have failed`);
+        throw new Error(`node ${id} has ${key}, whose write was reported as failed`);
   }
 }
 
 /**
- * Three founders and two who may join, with limits so tight that everything happens, on slow disks
- * or quick ones.
+ * Opens three initial members and two nodes that may join, with random disk latency and limits low
+ * enough to be reached.
  */
-async function openGroup(random: Seeded): Promise<Group> {
+async function openGroup(random: SeededRandom): Promise<Group> {
   const maxApplyMs = random.pick([0, 0, 1, 15]);
   const preVote = random.chance(0.9);
   const group = await Group.open({
@@ -197,15 +200,17 @@ async function openGroup(random: Seeded): Promise<Group> {
       preVote,
       quiesceTicks: preVote ? random.pick([0, 20]) : 0,
     },
-    ports: (_id, ports) =>
-      maxApplyMs === 0 ? {} : { stateMachine: slowed(ports, () => 1 + random.below(maxApplyMs)) },
+    dependencies: (_id, dependencies) =>
+      maxApplyMs === 0
+        ? {}
+        : { stateMachine: slowed(dependencies, () => 1 + random.below(maxApplyMs)) },
   });
   await group.start(4);
   await group.start(5);
   return group;
 }
 
-/** The state machine, which takes its time for each range. */
+/** Wraps the state machine to delay each apply batch. */
 function slowed(
   { stateMachine, scheduler }: ResolvedDependencies<string | null>,
   milliseconds: () => number,

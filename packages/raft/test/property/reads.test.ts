@@ -3,15 +3,15 @@ import { effort, explore } from "./explore.js";
 import { everythingProfile, readProfile } from "./profiles.js";
 
 describe("random schedules with reads (thesis §6.4)", () => {
-  it("never serve a stale read, by lease or by quorum, however clocks drift within the bound", {
+  it("never serve a stale lease or quorum read while clocks drift within the bound", {
     timeout: 60_000 * effort,
   }, () => {
     const seen = explore(readProfile, 600 * effort);
-    for (const event of ["read by lease", "read by quorum", "read refused", "transfer"])
+    for (const event of ["read by lease", "read by quorum", "read rejected", "transfer"])
       expect(seen.get(event) ?? 0, event).toBeGreaterThan(200);
   });
 
-  it("nor while the membership changes and logs are compacted", {
+  it("never serve a stale read during membership changes and compaction", {
     timeout: 60_000 * effort,
   }, () => {
     const seen = explore(everythingProfile, 600 * effort);

@@ -14,32 +14,32 @@ import {
 import { Inbox } from "../../src/node/inbox.js";
 import { Disk, type StoredSnapshot } from "./disk.js";
 import { SimulatedMachine } from "./machine.js";
-import type { Judge } from "./oracle.js";
-import type { Seeded } from "./seeded.js";
-import { promise, Violation } from "./violation.js";
+import type { OracleLike } from "./oracle.js";
+import type { SeededRandom } from "./seeded-random.js";
+import { checkInvariant, Violation } from "./violation.js";
 
-/** What a replica hands to its cluster. */
+/** The cluster services that a replica uses. */
 export interface ReplicaHost {
-  readonly oracle: Judge;
+  readonly oracle: OracleLike;
   /** Global time in ticks of a perfect clock. */
   readonly time: number;
-  /** @param data - what an `InstallSnapshot` carries; null if it is gone. */
+  /** @param data - The data of an `InstallSnapshot`, or null if the snapshot no longer exists. */
   send(message: Message, data: StoredSnapshot | null): void;
   isOnQuorum(configuration: Configuration, index: number): boolean;
   event(id: NodeId, event: TraceEvent): void;
-  /** Something worth counting happened. */
+  /** Increments a named counter. */
   count(what: string): void;
 }
 
 interface PendingRead {
-  /** Everything that was committed, anywhere, when the read was asked for. */
+  /** The highest index committed on any node when the read was requested. */
   readonly floor: number;
   readonly lease: boolean;
 }
 
 /**
- * One member in a process that can die: the core, and around it what the driver does, one thing at
- * a time.
+ * A member that can crash: a core with a simulated driver, whose operations the schedule runs one
+ * at a time.
  */
 export class SimulatedReplica {
   readonly id: NodeId;
@@ -48,10 +48,10 @@ export class SimulatedReplica {
   inbox: Inbox = new Inbox(1000);
   status: RaftStatus;
   readonly #host: ReplicaHost;
-  readonly #founding: Configuration;
+  readonly #initialConfiguration: Configuration;
   readonly #options: RaftCoreOptions;
-  readonly #random: Seeded;
-  /** Ticks of the own clock that pass in one of the perfect one. */
+  readonly #random: SeededRandom;
+  /** Local ticks per tick of a perfect clock. */
   readonly #clockRate: number;
   #nextTickAt = 0;
   #machine: SimulatedMachine;
@@ -63,19 +63,19 @@ export class SimulatedReplica {
 
   constructor(
     id: NodeId,
-    founding: Configuration,
+    initialConfiguration: Configuration,
     parts: {
       host: ReplicaHost;
       options: RaftCoreOptions;
-      random: Seeded;
+      random: SeededRandom;
       clockRate: number;
       isDiskHonest: boolean;
     },
   ) {
     this.id = id;
-    this.#founding =
-      founding.voters.includes(id) || founding.learners.includes(id)
-        ? founding
+    this.#initialConfiguration =
+      initialConfiguration.voters.includes(id) || initialConfiguration.learners.includes(id)
+        ? initialConfiguration
         : emptyConfiguration;
     this.#host = parts.host;
     this.#options = parts.options;
@@ -86,7 +86,7 @@ export class SimulatedReplica {
     this.status = this.start();
   }
 
-  /** The own clock, in ticks. */
+  /** The local clock, in ticks. */
   get now(): number {
     return this.#host.time * this.#clockRate + this.id * 7.3;
   }
@@ -102,10 +102,10 @@ export class SimulatedReplica {
     const { disk } = this;
     const stored = disk.usableSnapshot();
     const { hardState, durable } = disk;
-    promise(durable.compactedIndex === 0 || stored !== null, () => {
-      return `node ${this.id} restarts: its log begins after ${durable.compactedIndex}, and no snapshot holds what was before`;
+    checkInvariant(durable.compactedIndex === 0 || stored !== null, () => {
+      return `node ${this.id} restarts with a log compacted to ${durable.compactedIndex} and no matching snapshot`;
     });
-    promise(
+    checkInvariant(
       hardState.commitIndex <= durable.lastIndex,
       () => `node ${this.id} lost entries up to its commit index ${hardState.commitIndex}`,
     );
@@ -123,7 +123,7 @@ export class SimulatedReplica {
       commitIndex: Math.max(hardState.commitIndex, appliedIndex),
       appliedIndex,
     };
-    const configuration = stored?.metadata.configuration ?? this.#founding;
+    const configuration = stored?.metadata.configuration ?? this.#initialConfiguration;
     const snapshot = stored?.metadata ?? null;
     const begin = {
       id: this.id,
@@ -144,7 +144,7 @@ export class SimulatedReplica {
     return this.status;
   }
 
-  /** @param survivors - how many of the writes under way reach the disk all the same. */
+  /** @param survivors - The number of pending writes that still reach the disk. */
   crash(survivors: number): void {
     this.core = null;
     this.disk.crash(Math.min(survivors, this.disk.pending));
@@ -154,14 +154,14 @@ export class SimulatedReplica {
     if (event.type === "configuration")
       this.#host.oracle.configured(this.id, event.index, event.configuration);
     if (event.type === "truncate")
-      promise(
+      checkInvariant(
         this.core === null || this.core.leaderId !== this.id,
-        () => `leader ${this.id} cuts its own log`,
+        () => `leader ${this.id} truncates its own log`,
       );
     this.#host.event(this.id, event);
   }
 
-  /** Gives the core all that has gathered. */
+  /** Steps the core with all pending input. */
   step(): void {
     const { core, inbox } = this;
     if (core === null) return;
@@ -173,11 +173,11 @@ export class SimulatedReplica {
     const output = this.#stepCore(core, input);
     this.#write(output);
     this.status = core.status();
-    this.#judge(before, this.status);
+    this.#checkStep(before, this.status);
     for (const message of output.messages) this.#send(message);
     for (const { id, index } of output.reads) this.#readable(id, index);
     this.#fetches.push(...output.fetch);
-    if (output.apply !== null) this.#machine.give(output.apply);
+    if (output.apply !== null) this.#machine.enqueue(output.apply);
     if (compactTo !== undefined) this.#compact(compactTo);
   }
 
@@ -197,7 +197,7 @@ export class SimulatedReplica {
     const first = write.entries[0];
     if (first !== undefined) {
       const { commitIndex } = this.status;
-      promise(
+      checkInvariant(
         first.index > commitIndex,
         () => `node ${this.id} replaces the committed entry ${first.index}`,
       );
@@ -207,15 +207,15 @@ export class SimulatedReplica {
     if (durable !== null) this.inbox.durableSequence = durable;
   }
 
-  #judge(before: RaftStatus, after: RaftStatus): void {
+  #checkStep(before: RaftStatus, after: RaftStatus): void {
     const { oracle } = this.#host;
-    promise(
+    checkInvariant(
       after.currentTerm >= before.currentTerm,
       () => `node ${this.id} went back to term ${after.currentTerm}`,
     );
-    promise(
+    checkInvariant(
       after.commitIndex >= before.commitIndex,
-      () => `node ${this.id} takes its commit index back to ${after.commitIndex}`,
+      () => `node ${this.id} lowered its commit index to ${after.commitIndex}`,
     );
     const isNewLeader =
       after.role === "leader" &&
@@ -250,27 +250,27 @@ export class SimulatedReplica {
     this.#pendingReads.delete(id);
     if (read === undefined) return;
     this.#host.count(
-      index === null ? "read refused" : read.lease ? "read by lease" : "read by quorum",
+      index === null ? "read rejected" : read.lease ? "read by lease" : "read by quorum",
     );
     if (index === null) return;
-    promise(index >= read.floor, () => {
-      return `stale read: node ${this.id} may read at ${index}, but ${read.floor} was committed when the ${read.lease ? "lease " : ""}read came`;
+    checkInvariant(index >= read.floor, () => {
+      return `stale read: node ${this.id} may read at ${index}, but ${read.floor} was committed before the ${read.lease ? "lease " : ""}read started`;
     });
   }
 
-  /** As the driver does. */
+  /** Compacts the log and removes old snapshots, as the driver does. */
   #compact(index: number): void {
     const { compactedIndex, snapshotIndex, appliedIndex } = this.status;
     if (appliedIndex < compactedIndex) return;
     if (compactedIndex >= index) this.disk.compact(compactedIndex, this.#random.chance(0.5));
-    this.disk.tidySnapshots(snapshotIndex);
+    this.disk.removeSnapshotsBelow(snapshotIndex);
   }
 
   receive(message: Message): void {
     this.inbox.add(message);
   }
 
-  /** A tick, if the clock says so. */
+  /** Ticks the core if a tick is due on the local clock. */
   tick(): void {
     if (this.core === null || this.now < this.#nextTickAt) return;
     this.inbox.ticks++;
@@ -288,7 +288,7 @@ export class SimulatedReplica {
     this.#reads.push({ id, lease });
   }
 
-  /** The oldest write under way reaches the disk. */
+  /** Completes the oldest pending write. */
   completeWrite(): void {
     const done = this.core === null ? null : this.disk.complete();
     if (done === null) return;
@@ -296,12 +296,12 @@ export class SimulatedReplica {
     this.inbox.durableSequence = done.sequence;
   }
 
-  /** The state machine finishes the oldest thing that it was given. */
+  /** Runs the state machine's oldest task. */
   work(): void {
     if (this.core !== null) this.#machine.work(this.inbox);
   }
 
-  /** Storage answers the oldest wish to read entries for a follower. */
+  /** Completes the oldest request to read entries for a follower. */
   completeFetch(): void {
     const request = this.#fetches.shift();
     if (request === undefined) return;
@@ -314,7 +314,7 @@ export class SimulatedReplica {
     this.inbox.fetched.push({ peer, from, entries });
   }
 
-  /** @param tail - how many entries before the snapshot the log is to keep. */
+  /** @param tail - The number of trailing entries to keep in the log. */
   takeSnapshot(tail: number): void {
     if (this.core !== null) this.#machine.take(this.core.describeSnapshot(), tail);
   }
@@ -323,7 +323,7 @@ export class SimulatedReplica {
     if (this.core !== null) this.#machine.finishSnapshot(this.inbox, this.status.durableIndex);
   }
 
-  /** @returns whether the snapshot was taken, as its sender is told. */
+  /** @returns Whether the snapshot was accepted, which is reported to its sender. */
   receiveSnapshot(
     message: Message & { type: "InstallSnapshot" },
     data: StoredSnapshot | null,

@@ -6,12 +6,12 @@ import type {
 } from "../../src/index.js";
 import { type ClusterSetup, SimulatedCluster } from "./cluster.js";
 import type { SimulatedReplica } from "./replica.js";
-import type { Seeded } from "./seeded.js";
+import type { SeededRandom } from "./seeded-random.js";
 import { Violation } from "./violation.js";
 
 /**
- * Something that happens. What `a` and `b` choose depends on what is there at the time, so any part
- * of a schedule is one as well.
+ * One step of a schedule. The random numbers `a` and `b` are interpreted against the current state,
+ * so any subsequence of a schedule is also a valid schedule.
  */
 export interface Action {
   readonly name: ActionName;
@@ -21,21 +21,25 @@ export interface Action {
 
 const pick = <Value>(values: readonly Value[], at: number): Value | undefined =>
   values[at % values.length];
-const chosen = (cluster: SimulatedCluster, { a }: Action): SimulatedReplica =>
+const pickReplica = (cluster: SimulatedCluster, { a }: Action): SimulatedReplica =>
   pick(cluster.replicas, a) as SimulatedReplica;
-/** Mostly whoever leads: others refuse. */
-const leading = (cluster: SimulatedCluster, action: Action): SimulatedReplica =>
-  (action.b % 8 === 0 ? undefined : pick(cluster.leaders(), action.a)) ?? chosen(cluster, action);
-/** Mostly one of the oldest parcels, so that things move on. */
-const parcelAt = ({ parcels }: SimulatedCluster, { a, b }: Action): number =>
-  a % (b % 4 === 0 ? parcels.length : Math.min(parcels.length, 4));
-/** Now and then a turn is late, and takes more at once. */
+/** Usually picks a leader, because other nodes reject most requests. */
+const pickLeader = (cluster: SimulatedCluster, action: Action): SimulatedReplica =>
+  (action.b % 8 === 0 ? undefined : pick(cluster.leaders(), action.a)) ??
+  pickReplica(cluster, action);
+/** Usually picks one of the oldest packets, so that the cluster makes progress. */
+const pickPacket = ({ packets }: SimulatedCluster, { a, b }: Action): number =>
+  a % (b % 4 === 0 ? packets.length : Math.min(packets.length, 4));
+/** Sometimes skips the step, so that the next one handles several inputs. */
 const stepUnlessLate = (replica: SimulatedReplica | null, { b }: Action): void => {
   if (b % 5 !== 0) replica?.step();
 };
 
-/** Others forget in a restart whom they shield, and one of them campaigns at once. */
-function usurp(cluster: SimulatedCluster, old: SimulatedReplica, { a }: Action): void {
+/**
+ * Usually restarts the other nodes, which erases their memory of the leader's lease, then makes one
+ * of them campaign.
+ */
+function forceElection(cluster: SimulatedCluster, old: SimulatedReplica, { a }: Action): void {
   const others = cluster.replicas.filter((replica) => replica !== old);
   for (const replica of others) {
     if (a % 4 === 0) continue;
@@ -56,7 +60,7 @@ const kinds: readonly MemberChange["type"][] = [
   "updateNode",
 ];
 
-function changeOf(cluster: SimulatedCluster, { a, b }: Action): ConfigurationChange {
+function createChange(cluster: SimulatedCluster, { a, b }: Action): ConfigurationChange {
   const step = (draw: number): MemberChange => ({
     type: pick(kinds, draw >> 4) as MemberChange["type"],
     nodeId: 1 + (draw % cluster.replicas.length),
@@ -71,38 +75,39 @@ function changeOf(cluster: SimulatedCluster, { a, b }: Action): ConfigurationCha
 }
 
 const actions = {
-  deliver: (cluster, action) => stepUnlessLate(cluster.deliver(parcelAt(cluster, action)), action),
-  lose: (cluster, action) => cluster.lose(parcelAt(cluster, action)),
-  duplicate: (cluster, action) => cluster.duplicate(parcelAt(cluster, action)),
+  deliver: (cluster, action) =>
+    stepUnlessLate(cluster.deliver(pickPacket(cluster, action)), action),
+  lose: (cluster, action) => cluster.lose(pickPacket(cluster, action)),
+  duplicate: (cluster, action) => cluster.duplicate(pickPacket(cluster, action)),
   write: (cluster, action) => {
-    const replica = chosen(cluster, action);
+    const replica = pickReplica(cluster, action);
     for (let count = 1 + (action.b % 2); count > 0; count--) replica.completeWrite();
     stepUnlessLate(replica, action);
   },
   work: (cluster, action) => {
-    const replica = chosen(cluster, action);
+    const replica = pickReplica(cluster, action);
     replica.work();
     stepUnlessLate(replica, action);
   },
   fetch: (cluster, action) => {
-    chosen(cluster, action).completeFetch();
-    stepUnlessLate(chosen(cluster, action), action);
+    pickReplica(cluster, action).completeFetch();
+    stepUnlessLate(pickReplica(cluster, action), action);
   },
   time: (cluster, { a, b }) => cluster.advance((1 + (a % 8)) / 8, (id) => b % 16 === id),
   propose: (cluster, action) => {
-    const replica = leading(cluster, action);
+    const replica = pickLeader(cluster, action);
     replica.propose(Array.from({ length: 1 + (action.b % 3) }, () => cluster.command()));
     stepUnlessLate(replica, action);
   },
   read: (cluster, action) => {
-    const replica = action.b % 2 === 0 ? leading(cluster, action) : chosen(cluster, action);
+    const replica = action.b % 2 === 0 ? pickLeader(cluster, action) : pickReplica(cluster, action);
     replica.read(action.b % 4 < 3);
     stepUnlessLate(replica, action);
   },
-  crash: (cluster, action) => chosen(cluster, action).crash(action.b % 4),
+  crash: (cluster, action) => pickReplica(cluster, action).crash(action.b % 4),
   bounce: (cluster, action) => {
-    chosen(cluster, action).crash(action.b % 4);
-    chosen(cluster, action).start();
+    pickReplica(cluster, action).crash(action.b % 4);
+    pickReplica(cluster, action).start();
   },
   restart: (cluster, { a }) => {
     pick(
@@ -116,38 +121,38 @@ const actions = {
     );
   },
   isolate: (cluster, action) => {
-    cluster.cut = new Set([leading(cluster, action).id]);
+    cluster.cut = new Set([pickLeader(cluster, action).id]);
   },
   heal: (cluster) => {
     cluster.cut = new Set();
   },
   change: (cluster, action) => {
-    const replica = leading(cluster, action);
-    cluster.change(replica, changeOf(cluster, action), action.b % 2 === 0);
+    const replica = pickLeader(cluster, action);
+    cluster.change(replica, createChange(cluster, action), action.b % 2 === 0);
     replica.step();
   },
   transfer: (cluster, action) => {
-    const replica = leading(cluster, action);
+    const replica = pickLeader(cluster, action);
     replica.inbox.transferTo = 1 + (action.b % cluster.replicas.length);
     replica.step();
   },
   campaign: (cluster, action) => {
-    chosen(cluster, action).inbox.campaign = true;
-    chosen(cluster, action).step();
+    pickReplica(cluster, action).inbox.campaign = true;
+    pickReplica(cluster, action).step();
   },
   forget: (cluster, action) => {
-    chosen(cluster, action).inbox.forgetLeader = true;
-    chosen(cluster, action).step();
+    pickReplica(cluster, action).inbox.forgetLeader = true;
+    pickReplica(cluster, action).step();
   },
   unreachable: (cluster, action) => {
-    const replica = leading(cluster, action);
+    const replica = pickLeader(cluster, action);
     replica.inbox.unreachable.push(1 + (action.b % cluster.replicas.length));
     replica.step();
   },
-  snapshot: (cluster, action) => chosen(cluster, action).takeSnapshot(action.b % 4),
+  snapshot: (cluster, action) => pickReplica(cluster, action).takeSnapshot(action.b % 4),
   store: (cluster, action) => {
-    chosen(cluster, action).finishSnapshot();
-    stepUnlessLate(chosen(cluster, action), action);
+    pickReplica(cluster, action).finishSnapshot();
+    stepUnlessLate(pickReplica(cluster, action), action);
   },
   settle: (cluster, { a }) => cluster.settle(1 + (a % 6)),
   tickAll: (cluster) => {
@@ -164,13 +169,13 @@ const actions = {
     }
   },
   /**
-   * A leader is cut off, and asked by lease all the while in which the others elect the next one
-   * and write.
+   * Isolates a leader and keeps issuing lease reads on it while the others elect a new leader and
+   * write.
    */
   depose: (cluster, action) => {
-    const old = leading(cluster, action);
+    const old = pickLeader(cluster, action);
     cluster.cut = new Set([old.id]);
-    if (action.b % 3 === 0) usurp(cluster, old, action);
+    if (action.b % 3 === 0) forceElection(cluster, old, action);
     const length = 8 * (4 + (action.b % 12));
     for (let part = 0; part < length; part++) {
       cluster.advance(1 / 8, () => false);
@@ -187,10 +192,10 @@ const actions = {
 
 export type ActionName = keyof typeof actions;
 
-/** How often each action comes, relative to the others. */
+/** The relative frequency of each action. */
 export type Weights = Readonly<Partial<Record<ActionName, number>>>;
 
-export const plainWeights: Weights = {
+export const baseWeights: Weights = {
   ...{
     deliver: 44,
     lose: 3,
@@ -216,13 +221,13 @@ export const plainWeights: Weights = {
   },
 };
 
-/** A whole run: what it starts from, and what happens. */
+/** A complete run: the cluster setup and the actions. */
 export interface Schedule {
   readonly setup: ClusterSetup;
   readonly actions: readonly Action[];
 }
 
-export function drawActions(random: Seeded, weights: Weights, count: number): Action[] {
+export function drawActions(random: SeededRandom, weights: Weights, count: number): Action[] {
   const names = Object.keys(weights) as ActionName[];
   const total = names.reduce((sum, name) => sum + (weights[name] ?? 0), 0);
   const draw = (): ActionName => {
@@ -240,8 +245,8 @@ export function drawActions(random: Seeded, weights: Weights, count: number): Ac
   }));
 }
 
-/** Options that bring every limit within reach. */
-export function drawOptions(random: Seeded, given: RaftCoreOptions): RaftCoreOptions {
+/** Picks random options with limits low enough to be reached. */
+export function drawOptions(random: SeededRandom, given: RaftCoreOptions): RaftCoreOptions {
   const electionTicks = random.pick([3, 4, 6]);
   const checkQuorum = random.chance(0.75);
   return {
@@ -265,9 +270,9 @@ export function drawOptions(random: Seeded, given: RaftCoreOptions): RaftCoreOpt
   };
 }
 
-/** Clocks that differ by no more than the options allow. */
+/** Picks clock rates that differ by at most `maxClockDrift`. */
 export function drawClockRates(
-  random: Seeded,
+  random: SeededRandom,
   nodes: number,
   { maxClockDrift = 0 }: RaftCoreOptions,
 ): number[] {
@@ -279,7 +284,7 @@ export function act(cluster: SimulatedCluster, action: Action): void {
   actions[action.name](cluster, action);
 }
 
-/** @returns what went wrong, or null. */
+/** Runs a schedule and then checks liveness. Returns the violation, or null. */
 export function runSchedule(
   { setup, actions: list }: Schedule,
   onEnd?: (cluster: SimulatedCluster) => void,

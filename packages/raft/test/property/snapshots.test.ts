@@ -3,7 +3,7 @@ import { effort, explore } from "./explore.js";
 import { snapshotProfile } from "./profiles.js";
 
 describe("random schedules with snapshots and compaction every few entries (Raft §7)", () => {
-  it("lose nothing that was committed, apply everything once, and bring everybody up to date", {
+  it("lose no committed entry, apply each entry once and bring all nodes up to date", {
     timeout: 60_000 * effort,
   }, () => {
     const seen = explore(snapshotProfile, 1000 * effort);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ByteWriter } from "../../src/wire/byte-writer.js";
 
-test("a frame keeps its bytes while others are written, whether its parts were copied, outgrew the first buffer or are referenced", () => {
+test("keeps a frame intact while others are written, with copied or referenced parts", () => {
   let filling = 0;
   const frames = [
     [10],

@@ -7,7 +7,7 @@ import type {
   Message,
 } from "../../src/index.js";
 
-/** Terms and indexes go no higher. */
+/** 2 ** 52 is the largest valid term or index. */
 const count = fc.nat({ max: 2 ** 52 });
 const id = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const positive = fc.integer({ min: 1, max: 2 ** 52 });
@@ -19,7 +19,7 @@ const kinds = [
   "configuration",
   "bootstrap",
 ] as const satisfies readonly EntryKind[];
-const refusals = [
+const rejections = [
   null,
   "notLeader",
   "removed",
@@ -57,7 +57,7 @@ const appendEntries = fc
 
 const knownCommit = { commitIndex: count, commitTerm: count };
 
-const ballots = fc
+const voteRequests = fc
   .record({
     head: fc.record({ ...envelope, ...knownCommit }),
     lastLogIndex: count,
@@ -74,7 +74,10 @@ const ballots = fc
 
 const ids = fc.uniqueArray(id, { maxLength: 5 });
 
-/** A sound configuration, joint or not: each id has one place, except that voters of both halves may be the same. */
+/**
+ * A valid configuration, joint or not. Each id is in one list, except that the two voter lists may
+ * overlap.
+ */
 const configuration: fc.Arbitrary<Configuration> = fc
   .record({
     members: ids,
@@ -118,7 +121,7 @@ const installSnapshot = fc
 
 const prefix = fc.record({ bytes: count, sha256: fc.uint8Array({ minLength: 32, maxLength: 32 }) });
 
-const readAnswers = fc
+const readResponses = fc
   .record({
     head: fc.record({ ...envelope, requestId: count }),
     outcome: fc.oneof(
@@ -131,7 +134,7 @@ const readAnswers = fc
   })
   .map(({ head, outcome }): Message => ({ type: "ReadIndexResponse", ...head, ...outcome }));
 
-/** Any message that an honest peer could send: one arbitrary for each type. */
+/** One arbitrary per type, for any message that a correct peer could send. */
 const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
   AppendEntries: appendEntries,
   AppendEntriesResponse: fc.record({
@@ -152,8 +155,8 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     index: count,
     prefix,
   }),
-  RequestVote: ballots,
-  PreVote: ballots,
+  RequestVote: voteRequests,
+  PreVote: voteRequests,
   RequestVoteResponse: fc.record({
     type: fc.constant("RequestVoteResponse" as const),
     ...envelope,
@@ -188,7 +191,7 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     requestId: count,
     lease: fc.boolean(),
   }),
-  ReadIndexResponse: readAnswers,
+  ReadIndexResponse: readResponses,
   TimeoutNow: fc.record({ type: fc.constant("TimeoutNow" as const), ...envelope }),
   Quiesce: fc.record({
     type: fc.constant("Quiesce" as const),
@@ -210,7 +213,7 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     count: fc.nat(0xffff_ffff),
     firstIndex: count,
     entryTerm: count,
-    rejection: fc.constantFrom(...refusals),
+    rejection: fc.constantFrom(...rejections),
   }),
 };
 

@@ -9,7 +9,7 @@ import {
 import { join, message } from "./generators.js";
 
 describe("message codec", () => {
-  it("gives back what it was given, whatever the type", () => {
+  it("round-trips every message type", () => {
     const seen = new Set<string>();
     fc.assert(
       fc.property(fc.array(message, { maxLength: 8 }), (messages) => {
@@ -21,7 +21,7 @@ describe("message codec", () => {
     expect(seen.size).toBe(17);
   });
 
-  it("hands large data on without a copy", () => {
+  it("encodes large data without copying it", () => {
     const large = new Uint8Array(100_000);
     const entries = [{ index: 1, term: 1, kind: "command", data: large }] as const;
     const chunks = encodeMessages([
@@ -43,7 +43,7 @@ describe("message codec", () => {
     ]);
   });
 
-  it("says what is wrong with a frame cut at any place, and never throws", () => {
+  it("returns an error message for a frame truncated at any point", () => {
     fc.assert(
       fc.property(message, fc.nat(), (one, cut) => {
         const frame = join(encodeMessages([one]));
@@ -52,7 +52,7 @@ describe("message codec", () => {
     );
   });
 
-  it("survives any bytes whatever, and mutations of good ones", () => {
+  it("never throws on random bytes or mutated frames", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decodeMessages(bytes);
@@ -73,12 +73,14 @@ describe("message codec", () => {
     );
   });
 
-  it("refuses an unknown format version and counts that cannot be true", () => {
-    expect(decodeMessages(new Uint8Array([9, 0, 0, 0, 0]))).toMatch(/Unsupported Raft message format 9/);
+  it("rejects an unknown format version and impossible counts", () => {
+    expect(decodeMessages(new Uint8Array([9, 0, 0, 0, 0]))).toMatch(
+      /Unsupported Raft message format 9/,
+    );
     expect(decodeMessages(new Uint8Array([1, 255, 255, 255, 255]))).toMatch(/cannot fit/);
   });
 
-  it("refuses a snapshot whose configuration is unsound or of another format", () => {
+  it("rejects a snapshot with an invalid configuration or an unknown format", () => {
     const configuration = {
       voters: [1, 2, 3],
       votersOutgoing: [],
@@ -103,14 +105,14 @@ describe("message codec", () => {
     };
     expect(changed(0, 1)).toEqual([offer]);
     expect(changed(0, 3)).toMatch(/format version 3/);
-    // The first voter's id, behind the header of ten bytes: 3 comes before 2 then, and 0 is no id.
+    // The first voter's id follows the 10-byte header. 3 breaks the order, and 0 is not a valid id.
     expect(changed(10, 3)).toMatch(/ascending/);
     expect(changed(10, 0)).toMatch(/Invalid node id/);
-    // How many voters: more than the bytes that follow.
+    // A voter count that exceeds the remaining bytes.
     expect(changed(2, 200)).toMatch(/bytes for \d+ ids/);
   });
 
-  it("refuses values that no honest peer sends", () => {
+  it("rejects values that no correct peer sends", () => {
     const envelope = { group: 0, from: 1, to: 2, term: 4 } as const;
     const configuration = {
       voters: [1],
@@ -142,7 +144,7 @@ describe("message codec", () => {
 });
 
 it.each([[65_537], [40_000, 40_000]])(
-  "refuses a flood of empty commands, in one message or several: %d",
+  "rejects a flood of empty commands, in one message or several: %d",
   (...counts) => {
     const head = {
       type: "ForwardProposals",

@@ -1,0 +1,34 @@
+import { describe, test } from "vitest";
+import {
+  createMemoryKeyValue,
+  testLogStorage,
+  testSnapshotStorage,
+  testStateMachine,
+} from "../../src/conformance/index.js";
+import {
+  keyValueCommands,
+  logFixture,
+  microtaskScheduler,
+  requireLoadFirst,
+  snapshotFixture,
+} from "./fixtures.js";
+
+describe("the in-memory implementations pass the conformance suites", () => {
+  const faults = ["failWrites", "corrupt"] as const;
+  const suites = [
+    testLogStorage("log, synchronous writes", () => logFixture(null), { faults }),
+    testLogStorage("log, asynchronous writes", () => logFixture(microtaskScheduler), {
+      faults,
+      crashPoints: 30,
+    }),
+    testLogStorage("log, loaded first", () => logFixture(microtaskScheduler, requireLoadFirst), {
+      faults,
+    }),
+    testSnapshotStorage("snapshots", () => snapshotFixture(), { faults: ["corrupt"] }),
+    testStateMachine("keys and values", {
+      create: () => ({ stateMachine: createMemoryKeyValue() }),
+      commands: keyValueCommands,
+    }),
+  ];
+  for (const { name, run } of suites.flat()) test(name, run);
+});

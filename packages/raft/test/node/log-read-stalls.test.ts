@@ -1,0 +1,18 @@
+import { expect, it } from "vitest";
+import { Group } from "./group.js";
+
+it("retries a log read for a follower when the first read hangs", async () => {
+  const group = await Group.open({ writeMs: 1, options: { maxCacheBytes: 1 } });
+  const leader = await group.elect(1);
+  await group.member(3).crash();
+  await group.write(leader, 50);
+  const { read } = leader.log;
+  let hung = 0;
+  leader.log.read = (...range) =>
+    hung++ === 0 ? new Promise(() => undefined) : read.apply(leader.log, range);
+  await group.start(3);
+  await group.until(() => hung > 0);
+  await group.until(() => group.member(3).machine.get("key 49") !== null, 500);
+  expect(hung).toBeGreaterThan(1);
+  await group.close();
+});
