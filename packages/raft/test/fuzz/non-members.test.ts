@@ -12,7 +12,7 @@ const messages = effort > 1 ? 7_000_000 : 700_000;
  * Picks a replica and lets it finish its pending work, so that the next step handles only injected
  * messages.
  */
-function pickIdleReplica(fuzz: FuzzRun): ReturnType<FuzzRun["victim"]> {
+function pickIdleReplica(fuzz: FuzzRun): ReturnType<FuzzRun["target"]> {
   const picked = fuzz.target();
   if (picked === null) return null;
   const { replica, target } = picked;

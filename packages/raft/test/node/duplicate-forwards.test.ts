@@ -44,7 +44,7 @@ describe("forwarded proposals that the network duplicates", () => {
     await group.close();
   });
 
-  it("reports no failure when the first copy is accepted and the second would not fit", async () => {
+  it("succeeds when the first copy is accepted and the second would not fit", async () => {
     const { group, applied } = await open({ maxUncommittedBytes: 1024, maxEntryBytes: 1024 });
     const outcome = await group.waitFor(
       catchError(group.member(2).node.propose(set("a", "x".repeat(600)))),

@@ -304,7 +304,7 @@ describe("RaftNode", () => {
     await closed;
   });
 
-  it("rejects with the signal's reason, and rejects a log that lost committed entries", async () => {
+  it("rejects with the signal's reason, and detects a log that lost committed entries", async () => {
     const { node, advance } = await setUp([1]);
     const abort = new AbortController();
     const cancelled = node.readIndex({ signal: abort.signal }).catch((error: unknown) => error);
