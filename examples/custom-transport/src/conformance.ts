@@ -2,7 +2,11 @@
 import { type AddressInfo, createServer } from "node:net";
 import { after, test } from "node:test";
 import type { Scheduler } from "@octopii/interfaces";
-import { refusalReason, severable, testTransport } from "@octopii/testing/transport-conformance";
+import {
+  createRelayedTransport,
+  rejectionReason,
+  testTransport,
+} from "@octopii/testing/transport-conformance";
 import { createInsecureTransport } from "./insecure-transport.js";
 
 const identity = (nodeId: number) => ({ name: `node-${nodeId}`, cluster: "demo", nodeId });
@@ -29,10 +33,10 @@ const cases = testTransport(
       client: createInsecureTransport({ identity: identity(2), ...timeouts }),
       listenAddress: "127.0.0.1:0",
       unreachableAddress: `127.0.0.1:${(mute.address() as AddressInfo).port}`,
-      stranger: {
+      rejectingPeer: {
         transport: createInsecureTransport({
           identity: identity(3),
-          insecureIdentify: () => ({ accepted: false, reason: refusalReason }),
+          insecureIdentify: () => ({ accepted: false, reason: rejectionReason }),
         }),
         listenAddress: "127.0.0.1:0",
       },
@@ -41,7 +45,7 @@ const cases = testTransport(
     };
     if (idleTimeoutMs === null) return fixture;
     // The idle timeout test needs a way to cut the network between the two.
-    const { transport, cut, dispose } = severable(server);
+    const { transport, cut, dispose } = createRelayedTransport(server);
     return { ...fixture, server: transport, cut, dispose };
   },
   { scheduler },

@@ -7,35 +7,35 @@ import type {
   Outcome,
 } from "@octopii/interfaces";
 
-/** What can go wrong in a simulated world or on the in-memory transport. */
+/** The error codes of the simulation and the in-memory transport. */
 export type TestingErrorCode =
-  /** Options were refused; the message lists all problems. */
+  /** Options are invalid. The message lists all problems. */
   | "OCTOPII_TESTING_INVALID_OPTIONS"
-  /** A callback threw inside a run; the cause is what it threw, the message names the seed. */
+  /** A callback threw during a run. `cause` is its error, and the message includes the seed. */
   | "OCTOPII_TESTING_EVENT_THREW"
-  /** A run used up its events or its virtual time before its condition held. */
+  /** A run exceeded its event limit or its virtual time limit before reaching its goal. */
   | "OCTOPII_TESTING_LIMIT"
-  /** Too many events at one virtual instant: something re-arms itself without letting time pass. */
-  | "OCTOPII_TESTING_STANDSTILL"
-  /** Nothing is left to happen, and the condition does not hold. */
-  | "OCTOPII_TESTING_QUIET"
-  /** The world was asked for something that its state does not allow, such as two runs at once. */
+  /** Too many events ran at one virtual instant: a callback reschedules itself with no delay. */
+  | "OCTOPII_TESTING_LIVELOCK"
+  /** No events remain, and the run has not reached its goal. */
+  | "OCTOPII_TESTING_IDLE"
+  /** The call is invalid in the current state, for example a second concurrent run. */
   | "OCTOPII_TESTING_STATE"
-  /** The address is taken; the cause has the code `EADDRINUSE`. */
+  /** The address is in use. `cause` has the code `EADDRINUSE`. */
   | "OCTOPII_TESTING_ADDRESS_IN_USE"
-  /** The address does not belong to this process, or cannot be understood. */
+  /** The address is malformed, or does not belong to this host. */
   | "OCTOPII_TESTING_ADDRESS_INVALID"
-  /** Nobody answered a connection attempt in time. */
+  /** A connection attempt timed out. */
   | "OCTOPII_TESTING_CONNECT_TIMEOUT"
-  /** One side did not accept the other's identity, or had no room. */
-  | "OCTOPII_TESTING_PEER_REFUSED"
+  /** One side rejected the other's identity, or has reached its connection limit. */
+  | "OCTOPII_TESTING_PEER_REJECTED"
   /** The transport or connection is closed. */
   | "OCTOPII_TESTING_CLOSED"
-  /** This direction of the stream is over. */
+  /** The sending side of the stream has been ended, reset or stopped. */
   | "OCTOPII_TESTING_STREAM_ENDED"
-  /** Writes went on although they gave false. */
+  /** The caller kept writing after `write()` returned false. */
   | "OCTOPII_TESTING_STREAM_OVERRUN"
-  /** Too many streams wait for the peer's credit. */
+  /** Too many streams are waiting for credit from the peer. */
   | "OCTOPII_TESTING_TOO_MANY_STREAMS";
 
 /** Constructor options of {@link TestingError}. */

@@ -1,6 +1,6 @@
 /**
- * A simulated world behind the ports of Octopii: time, chance, disks and a network that follow from a seed; a transport in memory;
- * and time that a test moves by hand.
+ * Deterministic implementations of the Octopii interfaces: a seeded simulation of time, randomness,
+ * disks and the network; an in-memory transport; and a manually advanced clock.
  *
  * @packageDocumentation
  */
@@ -22,7 +22,11 @@ export {
   type ManualTime,
   type ManualTimeOptions,
 } from "./manual-time/manual-time.js";
-export { streamRefused } from "./memory-transport/codes.js";
+export { streamRejectedCode } from "./memory-transport/codes.js";
+export {
+  encodeFakeCertificate,
+  identifyFakeCertificate,
+} from "./memory-transport/fake-certificate.js";
 export { createMemoryNetwork, MemoryNetwork } from "./memory-transport/memory-network.js";
 export { createMemoryTransport } from "./memory-transport/memory-transport.js";
 export {
@@ -31,10 +35,6 @@ export {
   type MemoryTransportOptions,
   memoryTransportDefaults,
 } from "./memory-transport/options.js";
-export {
-  encodeStandInCertificate,
-  identifyStandIn,
-} from "./memory-transport/stand-in-certificate.js";
 export { DatagramSocket, maxDatagramBytes } from "./network/datagram-socket.js";
 export { type LinkConfig, type LinkOptions, linkDefaults } from "./network/options.js";
 export {
@@ -42,9 +42,8 @@ export {
   type NetworkFault,
   SimulatedNetwork,
 } from "./network/simulated-network.js";
+export type { Seed } from "./random/seed.js";
 export { createRandom, SeededRandom } from "./random/seeded-random.js";
-export type { Seed } from "./random/seeding.js";
-export type { LifetimeState } from "./world/lifetime.js";
 export type { ProcessOptions } from "./world/machine.js";
 export {
   type SimulationConfig,
@@ -52,6 +51,7 @@ export {
   simulationDefaults,
 } from "./world/options.js";
 export type { MicrotaskMode } from "./world/runner.js";
+export type { LifetimeState } from "./world/simulated-event.js";
 export { SimulatedProcess } from "./world/simulated-process.js";
 export { Trace, type TraceRecord } from "./world/trace.js";
 export { createSimulation, type RunOptions, World } from "./world/world.js";

@@ -1,9 +1,10 @@
-/** A smaller slab is no cheaper. */
+/** Allocating a smaller slab is no cheaper. */
 const minBytes = 512;
 
 /**
- * Cuts small arrays from larger ones: an `ArrayBuffer` of its own costs an array many times what it costs to fill it. No byte is given out twice,
- * so all are zero. A slab lives as long as any array that was cut from it.
+ * Allocates small arrays from a shared buffer, because creating an `ArrayBuffer` costs much more
+ * than filling a small one. Memory is never reused, so new arrays are zeroed. A slab stays alive as
+ * long as any of its arrays.
  */
 export class Slab {
   readonly #maxBytes: number;
@@ -11,7 +12,7 @@ export class Slab {
   #size = 0;
   #used = 0;
 
-  /** @param maxBytes - slabs double up to this size, so that who needs little takes little. */
+  /** @param maxBytes - The slab size doubles up to this limit, so light users allocate little. */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }

@@ -1,5 +1,5 @@
 import { systemScheduler } from "@octopii/system";
-import { refusalReason, testTransport } from "@octopii/testing/transport-conformance";
+import { rejectionReason, testTransport } from "@octopii/testing/transport-conformance";
 import { describe, it } from "vitest";
 import { createQuicTransport } from "../src/index.js";
 import { type Faults, faultySockets } from "./faulty-sockets.js";
@@ -21,7 +21,7 @@ const make = async (id: number, faults: Faults, idleTimeoutMs: number | null) =>
   );
 };
 
-const rejectAll = () => ({ accepted: false as const, reason: refusalReason });
+const rejectAll = () => ({ accepted: false as const, reason: rejectionReason });
 
 const cases = testTransport(
   "quic",
@@ -31,7 +31,7 @@ const cases = testTransport(
     listenAddress: "127.0.0.1:0",
     // The discard port, on which nothing responds.
     unreachableAddress: "127.0.0.1:9",
-    stranger: {
+    rejectingPeer: {
       transport: createQuicTransport({
         ...(await getNodeOptions(cluster, 3)),
         identify: rejectAll,

@@ -1,6 +1,10 @@
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { systemScheduler } from "@octopii/system";
-import { refusalReason, severable, testTransport } from "@octopii/testing/transport-conformance";
+import {
+  createRelayedTransport,
+  rejectionReason,
+  testTransport,
+} from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { createTcpTransport } from "../src/index.js";
 import { createCluster, getNodeOptions } from "./support.js";
@@ -24,7 +28,7 @@ const mute: Server = createServer((socket) => {
 beforeAll(() => new Promise<void>((resolve) => void mute.listen(0, "127.0.0.1", resolve)));
 afterAll(() => void mute.close());
 
-const rejectAll = () => ({ accepted: false as const, reason: refusalReason });
+const rejectAll = () => ({ accepted: false as const, reason: rejectionReason });
 
 const cases = testTransport(
   "tcp",
@@ -35,7 +39,7 @@ const cases = testTransport(
       client: await make(2, idleTimeoutMs),
       listenAddress: "127.0.0.1:0",
       unreachableAddress: `127.0.0.1:${(mute.address() as AddressInfo).port}`,
-      stranger: {
+      rejectingPeer: {
         transport: createTcpTransport({
           ...(await getNodeOptions(cluster, 3)),
           identify: rejectAll,
@@ -46,7 +50,7 @@ const cases = testTransport(
       clientIdentity: identity(2),
     };
     if (idleTimeoutMs === null) return fixture;
-    const { transport, cut, dispose } = severable(server);
+    const { transport, cut, dispose } = createRelayedTransport(server);
     return { ...fixture, server: transport, cut, dispose };
   },
   { scheduler: systemScheduler, streamTotal: 1_250, connectionBytes: 8 * 1024 * 1024 },

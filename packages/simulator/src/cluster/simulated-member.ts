@@ -142,10 +142,10 @@ export class SimulatedMember {
    */
   readSnapshotFile(index: Index): Uint8Array | null {
     const { disk } = this.#process;
-    if (disk.silentFaults.struck.misdirect > 0) return null;
+    if (disk.silentFaults.triggerCounts.misdirect > 0) return null;
     const beginning = `0-${String(index).padStart(16, "0")}-`;
     const name = disk
-      .namesIn(snapshotDirectory)
+      .listDirectory(snapshotDirectory)
       .findLast((one) => one.startsWith(beginning) && one.endsWith(".snapshot"));
     return name === undefined ? null : disk.readCached(`${snapshotDirectory}/${name}`);
   }
@@ -181,7 +181,7 @@ export class SimulatedMember {
   /** Cuts the power. @param unsynced - whether unsynced data is lost or the seed decides. */
   crash(unsynced: "seed" | "lose" = "seed"): void {
     this.#end();
-    this.#failedSyncsAtBoot = this.#process.disk.faults.struck.syncDirectory ?? 0;
+    this.#failedSyncsAtBoot = this.#process.disk.faults.triggerCounts.syncDirectory ?? 0;
     this.#process.crash({ unsynced });
   }
 
@@ -199,7 +199,7 @@ export class SimulatedMember {
    * differ from the disk's contents, and no process can detect that.
    */
   get #mustReboot(): boolean {
-    return (this.#process.disk.faults.struck.syncDirectory ?? 0) > this.#failedSyncsAtBoot;
+    return (this.#process.disk.faults.triggerCounts.syncDirectory ?? 0) > this.#failedSyncsAtBoot;
   }
 
   /** Closes the node as an operator would, then ends its process. */

@@ -53,14 +53,14 @@ export const diskFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> =
     limit(context, injection, { capacityBytes: injection.random.pick([0, 100_000]) }),
   tooManyFiles: (context, injection) =>
     limit(context, injection, { maxOpenFiles: injection.random.pick([1, 3]) }),
-  rotOnRead: (_context, { member, random, onHit: onHit }) => {
+  rotOnRead: (_context, { member, random, onHit }) => {
     // During startup, a corrupt last commit cannot be distinguished from a torn write.
     if (member.process.state !== "running" || !member.isStarted) return false;
     member.diskFaultCount++;
     member.process.disk.failSilently("rotOnRead", {
       path: dataDirectory,
       skip: random.below(3),
-      onStrike: onHit,
+      onTrigger: onHit,
     });
     return "armed";
   },
@@ -93,14 +93,14 @@ export const dataLossFaults: Readonly<Record<(typeof dataLossKinds)[number], Fau
     const { member, random } = injection;
     if (member.process.state !== "running" || !context.atlas.mayLoseData(member)) return false;
     context.atlas.markLost(member);
-    const onStrike = (): void => {
+    const onTrigger = (): void => {
       injection.onHit();
       restartOnCorruptDisk(context, injection);
     };
     member.process.disk.failSilently("misdirect", {
       path: dataDirectory,
       skip: random.below(5),
-      onStrike,
+      onTrigger,
     });
     return "armed";
   },
@@ -115,7 +115,7 @@ export const dataLossFaults: Readonly<Record<(typeof dataLossKinds)[number], Fau
 };
 
 function fail(
-  { member, random, onHit: onHit }: Injection,
+  { member, random, onHit }: Injection,
   operation: DiskOperation,
   code: string,
 ): "armed" {
@@ -124,7 +124,7 @@ function fail(
     code,
     skip: random.pick([0, 0, 1, 5]),
     times: random.pick([1, 1, 3]),
-    onStrike: onHit,
+    onTrigger: onHit,
   });
   return "armed";
 }
@@ -132,10 +132,10 @@ function fail(
 /** Applies a resource limit. It counts as a hit only if an operation runs into it. */
 function limit(context: FaultContext, injection: Injection, options: DiskOptions): "armed" {
   const { disk } = injection.member.process;
-  const before = disk.shortages;
+  const before = disk.resourceErrorCount;
   injection.member.diskFaultCount++;
   reconfigure(context, injection, options, () => {
-    if (disk.shortages > before) injection.onHit();
+    if (disk.resourceErrorCount > before) injection.onHit();
   });
   return "armed";
 }

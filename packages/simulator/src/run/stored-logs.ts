@@ -47,11 +47,11 @@ export async function readStoredLog(
  * docs/WALRUS-FORMAT.md.
  */
 export function holdsRecord(disk: SimulatedDisk, payload: Uint8Array, index?: Index): boolean {
-  if (index === undefined) return disk.durablyHolds(logDirectory, payload);
+  if (index === undefined) return disk.containsDurable(logDirectory, payload);
   // Seven index bytes and a zero, followed by the checksum.
   const bytes = new Uint8Array(8);
   writeNumber(bytes, 0, index);
-  return disk.durablyHolds(logDirectory, payload, { bytes, gap: 8 });
+  return disk.containsDurable(logDirectory, payload, { bytes, gap: 8 });
 }
 
 /** Returns a new process on a separate machine, for reading the member's disk. */

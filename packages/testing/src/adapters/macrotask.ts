@@ -1,10 +1,10 @@
-/** The real one, whatever fake timers a test puts in its place later. */
+/** Captured at import, so that fake timers installed later do not replace it. */
 const { setImmediate } = globalThis;
 
 /**
- * Runs `callback` in a fresh turn of the real event loop, with every promise job done before and after it. The one place where a
- * simulated world touches real time.
+ * Runs `callback` in a new turn of the real event loop, so all microtasks run before and after it.
+ * This is the simulation's only use of the real event loop.
  */
-export function inMacrotask(callback: () => void): void {
+export function runInMacrotask(callback: () => void): void {
   setImmediate(callback);
 }

@@ -5,7 +5,7 @@ let drain: (() => void) | null | undefined;
 
 function compile(): (() => void) | null {
   try {
-    // The flag stays on: V8 may drop the compiled form of an idle function and parse it again later.
+    // The flag must stay on: V8 may discard the bytecode of an idle function and reparse it later.
     setFlagsFromString("--allow-natives-syntax");
     const candidate: unknown = runInThisContext(
       "(function drainMicrotasks() { %PerformMicrotaskCheckpoint(); })",
@@ -16,7 +16,7 @@ function compile(): (() => void) | null {
   }
 }
 
-function works(candidate: () => void): boolean {
+function isFunctional(candidate: () => void): boolean {
   let steps = 0;
   const chain = async () => {
     for (let step = 0; step < 8; step += 1) {
@@ -30,13 +30,14 @@ function works(candidate: () => void): boolean {
 }
 
 /**
- * A function that runs all promise jobs at once and returns when none is left, or null where V8 does not offer it. It does nothing
- * when it is called from inside a promise job, so ask and call from a macrotask only.
+ * Returns a function that synchronously runs all pending microtasks, or null if V8 does not support
+ * that. The function has no effect inside a microtask, so call both it and this getter only from a
+ * macrotask.
  */
-export function microtaskDrain(): (() => void) | null {
+export function getMicrotaskDrain(): (() => void) | null {
   if (drain === undefined) {
     const candidate = compile();
-    drain = candidate !== null && works(candidate) ? candidate : null;
+    drain = candidate !== null && isFunctional(candidate) ? candidate : null;
   }
   return drain;
 }

@@ -2,18 +2,18 @@ import type { SeededRandom } from "../random/seeded-random.js";
 import type { DirectoryNode, Entry } from "./nodes.js";
 import type { SurvivalMode } from "./survival.js";
 
-/** One name that gets, changes or loses its entry. */
+/** The creation, replacement or removal of one directory entry. */
 export interface EntryChange {
   readonly directory: DirectoryNode;
   readonly name: string;
-  /** Null: the name goes away. */
+  /** Null removes the name. */
   readonly entry: Entry | null;
 }
 
-/** Changes of entries that happen together or not at all: a rename is one of two. */
+/** Entry changes that are applied atomically. For example, a rename consists of two. */
 type Operation = readonly EntryChange[];
 
-/** Above this, the oldest go to disk on their own, as a journal commits in time. */
+/** Above this count the oldest operations become durable, like a periodic journal commit. */
 const maxPending = 4096;
 
 function set(entries: Map<string, Entry>, change: EntryChange): void {
@@ -25,7 +25,7 @@ function key(change: EntryChange): string {
   return `${change.directory.id}/${change.name}`;
 }
 
-/** Directory operations that processes see and the disk does not have yet, in order. */
+/** The ordered directory operations that are visible to processes but not yet durable. */
 export class DirectoryJournal {
   #pending: Operation[] = [];
 
@@ -34,7 +34,7 @@ export class DirectoryJournal {
     return this.#pending.length;
   }
 
-  /** Carries an operation out in the page cache. */
+  /** Applies an operation to the page cache. */
   perform(operation: Operation): void {
     for (const change of operation) set(change.directory.cached, change);
     this.#pending.push(operation);
@@ -42,8 +42,8 @@ export class DirectoryJournal {
       this.#commit(new Set(this.#pending.slice(0, maxPending / 2)));
   }
 
-  /** The operations that `directory` has pending now; a flush that starts now covers those. */
-  pendingIn(directory: DirectoryNode): ReadonlySet<Operation> {
+  /** Returns the pending operations on `directory`. An fsync that starts now covers them. */
+  getPending(directory: DirectoryNode): ReadonlySet<Operation> {
     return new Set(
       this.#pending.filter((operation) =>
         operation.some((change) => change.directory === directory),
@@ -51,8 +51,8 @@ export class DirectoryJournal {
     );
   }
 
-  /** Puts `operations` on the disk, and with them what must come before: earlier operations on the same names. */
-  flush(operations: ReadonlySet<Operation>): void {
+  /** Makes `operations` durable, together with all earlier operations on the same names. */
+  sync(operations: ReadonlySet<Operation>): void {
     const needed = new Set<string>();
     const chosen = new Set<Operation>();
     for (const operation of this.#pending.toReversed()) {
@@ -64,8 +64,11 @@ export class DirectoryJournal {
     this.#commit(chosen);
   }
 
-  /** A flush that failed: `operations` and all that builds on them count as clean and are not on the disk. */
-  failFlush(operations: ReadonlySet<Operation>): void {
+  /**
+   * Simulates a failed fsync: `operations` and all operations that depend on them are marked clean
+   * without becoming durable.
+   */
+  failSync(operations: ReadonlySet<Operation>): void {
     const dropped = new Set<string>();
     this.#pending = this.#pending.filter((operation) => {
       const drop =
@@ -75,7 +78,10 @@ export class DirectoryJournal {
     });
   }
 
-  /** The power fails: a prefix of the operations survives, or a subset that respects the order on each name. */
+  /**
+   * Simulates a power failure. Depending on `mode`, a prefix of the operations survives, or a
+   * subset that preserves the order per name.
+   */
   losePower(mode: SurvivalMode, random: SeededRandom): void {
     const pending = this.#pending;
     if (mode === "keep") this.#commit(new Set(pending));

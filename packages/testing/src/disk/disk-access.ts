@@ -1,20 +1,21 @@
 import type { DiskOperation } from "./faults.js";
 import type { SimulatedDisk } from "./simulated-disk.js";
 
-/** What a handle needs of the file system that opened it. */
+/** The part of the file system that an open file or lock uses. */
 export interface DiskAccess {
   readonly disk: SimulatedDisk;
-  /** Counts one handle less. */
+  /** Decrements the count of open handles. */
   closeHandle(): void;
   /**
-   * Runs an operation on the disk. Gives a promise that settles as an event of the process, and never after its death.
-   * @param strike - what a planned fault does before the operation rejects with its code.
+   * Runs an operation on the disk. The promise settles in an event of the process, and never
+   * settles after the process has died.
+   * @param onFault - Applies the side effects of an injected fault before the operation rejects.
    */
   run<T>(
     operation: DiskOperation,
     path: string,
     execute: () => T,
     durable?: boolean,
-    strike?: () => void,
+    onFault?: () => void,
   ): Promise<T>;
 }

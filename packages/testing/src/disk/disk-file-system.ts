@@ -6,9 +6,9 @@ import { DiskLock } from "./disk-lock.js";
 import type { DiskOperation } from "./faults.js";
 import { DirectoryNode, FileNode } from "./nodes.js";
 import type { SimulatedDisk } from "./simulated-disk.js";
-import { systemError } from "./system-error.js";
+import { createSystemError } from "./system-error.js";
 
-/** The file system of one life of a process, on its machine's disk. */
+/** The file system of one process incarnation, backed by a simulated disk. */
 export class DiskFileSystem implements FileSystem, DiskAccess {
   readonly disk: SimulatedDisk;
   readonly #lifetime: Lifetime;
@@ -22,10 +22,10 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     const { mode, durableWrites = false } = options;
     return this.run("open", path, () => {
       if (this.disk.openFiles >= this.disk.config.maxOpenFiles) {
-        this.disk.shortages += 1;
-        throw systemError("EMFILE", "open", path);
+        this.disk.resourceErrorCount += 1;
+        throw createSystemError("EMFILE", "open", path);
       }
-      const node = mode === "create" ? this.#create(path) : this.#existing(path);
+      const node = mode === "create" ? this.#create(path) : this.#findFile(path);
       this.disk.countHandle(this.#lifetime, 1);
       return new DiskFile(this, node, path, mode !== "read", durableWrites);
     });
@@ -49,21 +49,21 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     return this.run("makeDirectory", path, () => this.disk.namespace.makeDirectories(path));
   }
 
-  /** Makes durable what was done in the directory before the call. */
+  /** Makes durable the changes to the directory that completed before this call. */
   syncDirectory(path: string): Promise<void> {
     const { namespace } = this.disk;
-    const directory = this.#directoryNow(path);
-    const covered = directory === null ? null : namespace.journal.pendingIn(directory);
+    const directory = this.#findDirectory(path);
+    const covered = directory === null ? null : namespace.journal.getPending(directory);
     return this.run(
       "syncDirectory",
       path,
       () => {
         namespace.directory(path, "fsync");
-        if (covered !== null && this.disk.flushes) namespace.journal.flush(covered);
+        if (covered !== null && this.disk.isSyncEffective) namespace.journal.sync(covered);
       },
       true,
       () => {
-        if (covered !== null) namespace.journal.failFlush(covered);
+        if (covered !== null) namespace.journal.failSync(covered);
       },
     );
   }
@@ -73,7 +73,12 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
       const directory = this.disk.namespace.directory(path, "lock");
       const owner = this.disk.locks.get(directory);
       if (owner !== undefined)
-        throw systemError("ELOCKED", "lock", path, `process ${owner.pid} (${owner.name}) holds it`);
+        throw createSystemError(
+          "ELOCKED",
+          "lock",
+          path,
+          `held by process ${owner.pid} (${owner.name})`,
+        );
       return new DiskLock(this, directory, path, this.#lifetime);
     });
   }
@@ -87,17 +92,17 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     path: string,
     execute: () => T,
     durable = false,
-    strike?: () => void,
+    onFault?: () => void,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       if (!this.#lifetime.alive) return;
       this.disk.submit(operation, path, durable, this.#lifetime, () => {
-        const code = this.disk.faults.strike(operation, path);
+        const code = this.disk.faults.trigger(operation, path);
         try {
           if (code !== null) {
             this.disk.note("failure", `${code} at ${operation} of ${path}`);
-            strike?.();
-            throw systemError(code, operation, path, "a simulated fault");
+            onFault?.();
+            throw createSystemError(code, operation, path, "injected fault");
           }
           const result = execute();
           return () => resolve(result);
@@ -110,17 +115,17 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
 
   #create(path: string): FileNode {
     const { directory, name } = this.disk.namespace.parent(path, "open");
-    if (directory.cached.has(name)) throw systemError("EEXIST", "open", path);
+    if (directory.cached.has(name)) throw createSystemError("EEXIST", "open", path);
     return this.disk.namespace.createFile(directory, name);
   }
 
-  #existing(path: string): FileNode {
+  #findFile(path: string): FileNode {
     const entry = this.disk.namespace.find(path, "open");
     if (entry instanceof FileNode) return entry;
-    throw systemError("EISDIR", "open", path);
+    throw createSystemError("EISDIR", "open", path);
   }
 
-  #directoryNow(path: string): DirectoryNode | null {
+  #findDirectory(path: string): DirectoryNode | null {
     try {
       const entry = this.disk.namespace.find(path, "fsync");
       return entry instanceof DirectoryNode ? entry : null;

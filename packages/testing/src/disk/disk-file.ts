@@ -3,7 +3,7 @@ import { Slab } from "../slab.js";
 import type { DiskAccess } from "./disk-access.js";
 import type { DiskOperation } from "./faults.js";
 import type { FileNode } from "./nodes.js";
-import { systemError } from "./system-error.js";
+import { createSystemError } from "./system-error.js";
 
 const writes = new Slab(16 * 1024);
 
@@ -19,7 +19,7 @@ function join(buffers: readonly Uint8Array[]): Uint8Array {
   return joined;
 }
 
-/** One open handle. */
+/** An open file handle. */
 export class DiskFile implements File {
   readonly #access: DiskAccess;
   readonly #node: FileNode;
@@ -42,31 +42,32 @@ export class DiskFile implements File {
     this.#durableWrites = durableWrites;
   }
 
-  /** The bytes are captured at the call; what the caller does to the buffers later does not show. */
+  /** Copies the bytes at the time of the call, so later changes to the buffers have no effect. */
   write(buffers: readonly Uint8Array[], position: number): Promise<void> {
     const { failures } = this.#access.disk;
     const bytes = join(buffers);
     const execute = (): void => {
       if (bytes.length === 0) return;
       this.#reserve(position + bytes.length, "write");
-      const reached = this.#access.disk.silentFaults.positionFor(
+      const reached = this.#access.disk.silentFaults.resolvePosition(
         this.#path,
         position,
         this.#node.cached.size,
       );
-      if (this.#durableWrites && this.#access.disk.flushes) this.#node.writeThrough(reached, bytes);
+      if (this.#durableWrites && this.#access.disk.isSyncEffective)
+        this.#node.writeThrough(reached, bytes);
       else this.#node.change({ kind: "write", position: reached, bytes });
     };
-    const strike = (): void => {
+    const onFault = (): void => {
       this.#node.failWrite(position, bytes, failures);
       if (this.#durableWrites)
-        this.#node.failFlush(this.#node.version, failures.chance(1, 2), failures);
+        this.#node.failSync(this.#node.version, failures.chance(1, 2), failures);
     };
     return this.#run("write", execute, {
       position,
       durable: this.#durableWrites,
       writes: true,
-      strike,
+      onFault,
     });
   }
 
@@ -79,12 +80,12 @@ export class DiskFile implements File {
     return this.#run("read", execute, { position });
   }
 
-  /** Covers what was written before the call; a write that is still in flight may miss it. */
+  /** Covers the writes that completed before this call. A write still in flight may be missed. */
   sync(): Promise<void> {
     const { failures } = this.#access.disk;
     const covered = this.#node.version;
-    const strike = (): void => this.#node.failFlush(covered, failures.chance(1, 2), failures);
-    return this.#run("sync", () => this.#flush(covered), { durable: true, strike });
+    const onFault = (): void => this.#node.failSync(covered, failures.chance(1, 2), failures);
+    return this.#run("sync", () => this.#sync(covered), { durable: true, onFault });
   }
 
   truncate(size: number): Promise<void> {
@@ -110,29 +111,29 @@ export class DiskFile implements File {
   #run<T>(
     operation: DiskOperation,
     execute: () => T,
-    options: { position?: number; durable?: boolean; writes?: boolean; strike?: () => void } = {},
+    options: { position?: number; durable?: boolean; writes?: boolean; onFault?: () => void } = {},
   ): Promise<T> {
-    const { position = 0, durable = false, writes = false, strike } = options;
-    if (!this.#open || (writes && !this.#writable)) return this.#refuse("EBADF", operation);
-    if (!Number.isSafeInteger(position) || position < 0) return this.#refuse("EINVAL", operation);
-    return this.#access.run(operation, this.#path, execute, durable, strike);
+    const { position = 0, durable = false, writes = false, onFault } = options;
+    if (!this.#open || (writes && !this.#writable)) return this.#reject("EBADF", operation);
+    if (!Number.isSafeInteger(position) || position < 0) return this.#reject("EINVAL", operation);
+    return this.#access.run(operation, this.#path, execute, durable, onFault);
   }
 
-  #refuse(code: string, operation: DiskOperation): Promise<never> {
+  #reject(code: string, operation: DiskOperation): Promise<never> {
     return this.#access.run(operation, this.#path, () => {
-      throw systemError(code, operation, this.#path);
+      throw createSystemError(code, operation, this.#path);
     });
   }
 
-  /** Sizes change in the page cache first, so a full disk shows at once. */
+  /** The file grows in the page cache first, so a full disk is reported immediately. */
   #reserve(end: number, syscall: string): void {
     const growth = end - this.#node.cached.size;
     if (growth > 0 && !this.#access.disk.reserve(growth))
-      throw systemError("ENOSPC", syscall, this.#path);
+      throw createSystemError("ENOSPC", syscall, this.#path);
   }
 
-  /** An ordered journal that commits a change has committed all earlier ones of the file, so flushing takes a prefix. */
-  #flush(version: number): void {
-    if (this.#access.disk.flushes) this.#node.flush(version);
+  /** An ordered journal commits the changes to a file in order, so an fsync persists a prefix. */
+  #sync(version: number): void {
+    if (this.#access.disk.isSyncEffective) this.#node.sync(version);
   }
 }

@@ -2,21 +2,22 @@ import type { FileLock } from "@octopii/interfaces";
 import type { Lifetime } from "../world/lifetime.js";
 import type { DiskAccess } from "./disk-access.js";
 import type { DirectoryNode, FileNode } from "./nodes.js";
-import { systemError } from "./system-error.js";
+import { createSystemError } from "./system-error.js";
 
-/** The name of the file that a lock leaves in its directory. */
+/** The file that a lock creates in its directory. */
 const lockFileName = "lock";
 
 /**
- * A claim to a directory on a simulated disk. Who holds it is known without files; the lock file is there for those who look at the
- * directory, and follows the port: a dead owner's stays as it is until the claim is confirmed.
+ * A directory lock on a simulated disk. The disk tracks the owner in memory. The lock file exists
+ * only for code that lists the directory, and follows the `FileLock` contract: a dead owner's file
+ * is not replaced until the new lock is confirmed.
  */
 export class DiskLock implements FileLock {
   readonly #access: DiskAccess;
   readonly #directory: DirectoryNode;
   readonly #path: string;
   readonly #owner: Lifetime;
-  /** Null: a dead owner's file is in its place. */
+  /** Null while a dead owner's lock file is still in place. */
   #file: FileNode | null = null;
   #confirmed: Promise<void> | null = null;
   #released: Promise<void> | null = null;
@@ -32,7 +33,9 @@ export class DiskLock implements FileLock {
 
   confirm(): Promise<void> {
     if (this.#released !== null)
-      return Promise.reject(systemError("EBADF", "lock", this.#path, "the lock was released"));
+      return Promise.reject(
+        createSystemError("EBADF", "lock", this.#path, "the lock was released"),
+      );
     this.#confirmed ??= this.#access.run("lock", this.#path, () => {
       if (this.#file === null) this.#writeFile();
     });

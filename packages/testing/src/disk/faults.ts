@@ -1,6 +1,6 @@
 import { isBelow } from "./silent-faults.js";
 
-/** What a process can ask of a disk. */
+/** The operations of a simulated disk. */
 export type DiskOperation =
   | "open"
   | "read"
@@ -16,60 +16,65 @@ export type DiskOperation =
   | "syncDirectory"
   | "lock";
 
-/** A failure that waits for its operation. */
+/** An error to inject into a future operation. */
 export interface PlannedFault {
-  /** The error's code, such as `EIO` or `ENOSPC`. */
+  /** The error code, such as `EIO` or `ENOSPC`. */
   readonly code: string;
-  /** Only operations on this path, or on paths below it; an open file goes by the name that it was opened with. Default: any. */
+  /**
+   * Restricts the fault to this path and the paths below it. An open file is matched by the path
+   * that it was opened with. Default: all paths.
+   */
   readonly path?: string;
-  /** So many operations succeed before it strikes. Default 0. */
+  /** The number of matching operations that succeed before the first failure. Default: 0. */
   readonly skip?: number;
-  /** So many operations fail. Default 1; Infinity makes it stick. */
+  /** The number of operations that fail. `Infinity` makes the fault permanent. Default: 1. */
   readonly times?: number;
-  /** Told each time it strikes. Default: nobody is. */
-  readonly onStrike?: () => void;
+  /** Called each time the fault triggers. */
+  readonly onTrigger?: () => void;
 }
 
-/** Decides about every operation: the code of an error, or null to let it pass. Called when the operation is carried out. */
+/**
+ * Called when an operation executes. Returns an error code to fail it, or null to let it succeed.
+ */
 export type FaultHook = (operation: DiskOperation, path: string) => string | null;
 
 interface Plan {
   readonly operation: DiskOperation;
   readonly code: string;
   readonly path: string | null;
-  readonly onStrike: (() => void) | undefined;
+  readonly onTrigger: (() => void) | undefined;
   skip: number;
   left: number;
 }
 
-/** The failures that a disk has in store. */
+/** The errors to inject into the operations of one disk. */
 export class DiskFaults {
-  /** Asked after the planned faults. */
+  /** Called for each operation that no planned fault fails. */
   hook: FaultHook | null = null;
-  /** How many operations have failed so far, by kind. */
-  readonly struck: Partial<Record<DiskOperation, number>> = {};
+  /** The number of injected errors so far, by operation. */
+  readonly triggerCounts: Partial<Record<DiskOperation, number>> = {};
   #plans: Plan[] = [];
 
-  /** Lets a coming `operation` fail. */
+  /** Makes a future `operation` fail. */
   plan(operation: DiskOperation, fault: PlannedFault): void {
-    const { code, path = null, skip = 0, times = 1, onStrike } = fault;
-    if (times > 0) this.#plans.push({ operation, code, path, onStrike, skip, left: times });
+    const { code, path = null, skip = 0, times = 1, onTrigger } = fault;
+    if (times > 0) this.#plans.push({ operation, code, path, onTrigger, skip, left: times });
   }
 
-  /** Forgets all planned faults and the hook. */
+  /** Removes all planned faults and the hook. */
   clear(): void {
     this.#plans = [];
     this.hook = null;
   }
 
-  /** The code with which this operation fails, or null. */
-  strike(operation: DiskOperation, path: string): string | null {
-    const code = this.#codeFor(operation, path);
-    if (code !== null) this.struck[operation] = (this.struck[operation] ?? 0) + 1;
+  /** Triggers the matching fault and returns its error code, or returns null if there is none. */
+  trigger(operation: DiskOperation, path: string): string | null {
+    const code = this.#findErrorCode(operation, path);
+    if (code !== null) this.triggerCounts[operation] = (this.triggerCounts[operation] ?? 0) + 1;
     return code;
   }
 
-  #codeFor(operation: DiskOperation, path: string): string | null {
+  #findErrorCode(operation: DiskOperation, path: string): string | null {
     for (const plan of this.#plans) {
       if (plan.operation !== operation || !isBelow(plan.path, path)) continue;
       if (plan.skip > 0) {
@@ -78,7 +83,7 @@ export class DiskFaults {
       }
       plan.left -= 1;
       if (plan.left <= 0) this.#plans = this.#plans.filter((other) => other !== plan);
-      plan.onStrike?.();
+      plan.onTrigger?.();
       return plan.code;
     }
     return this.hook?.(operation, path) ?? null;

@@ -1,14 +1,14 @@
 import type { SparseBytes } from "./sparse-bytes.js";
 
-/** The unit that a disk writes whole or not at all, in bytes. */
+/** The size of an atomic disk write. */
 export const sectorBytes = 512;
 
-/** A change of a file that is in the page cache and not yet on the disk. */
+/** A file change that is in the page cache but not yet durable. */
 export type Mutation =
   | { readonly kind: "write"; readonly position: number; readonly bytes: Uint8Array }
   | { readonly kind: "truncate"; readonly size: number };
 
-/** Makes the change in `target`. */
+/** Applies the change to `target`. */
 export function applyMutation(target: SparseBytes, mutation: Mutation): void {
   if (mutation.kind === "write") target.write(mutation.bytes, mutation.position);
   else target.resize(mutation.size);
@@ -24,7 +24,9 @@ export function endSector(position: number, length: number): number {
   return length === 0 ? firstSector(position) : Math.ceil((position + length) / sectorBytes);
 }
 
-/** Writes that part of a change which lies in one sector, without growing the file's size beyond what it needs. */
+/**
+ * Applies the part of a write that falls in `sector`. The file grows only to the end of that part.
+ */
 export function applySector(
   target: SparseBytes,
   position: number,

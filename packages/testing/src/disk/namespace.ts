@@ -2,9 +2,11 @@ import type { SeededRandom } from "../random/seeded-random.js";
 import { DirectoryJournal } from "./directory-journal.js";
 import { DirectoryNode, type Entry, FileNode } from "./nodes.js";
 import type { SurvivalMode } from "./survival.js";
-import { systemError } from "./system-error.js";
+import { createSystemError } from "./system-error.js";
 
-/** Few paths are asked for again and again, and a name that was looked up before has its hash already. */
+/**
+ * Caches split paths. A few paths are used repeatedly, and V8 keeps the hash of a reused string.
+ */
 const splitPaths = new Map<string, readonly string[]>();
 const maxSplitPaths = 4096;
 
@@ -23,10 +25,10 @@ export function splitPath(path: string): readonly string[] {
   return parts;
 }
 
-/** Which image of the tree is walked. */
+/** Selects the page cache's or the disk's version of the tree. */
 type View = "cached" | "durable";
 
-/** The tree of directories and files, as processes see it and as the disk has it. */
+/** The tree of directories and files, in both its cached and its durable version. */
 export class Namespace {
   readonly journal: DirectoryJournal = new DirectoryJournal();
   #root = new DirectoryNode(1);
@@ -36,31 +38,31 @@ export class Namespace {
   find(path: string, syscall: string): Entry {
     const entry = this.walk(splitPath(path), "cached");
     if (entry !== null) return entry;
-    this.#explainMissing(path, syscall);
-    throw systemError("ENOENT", syscall, path);
+    this.#throwIfParentIsFile(path, syscall);
+    throw createSystemError("ENOENT", syscall, path);
   }
 
   /** The directory at `path`. @throws a system error `ENOENT` or `ENOTDIR`. */
   directory(path: string, syscall: string): DirectoryNode {
     const entry = this.find(path, syscall);
     if (entry instanceof DirectoryNode) return entry;
-    throw systemError("ENOTDIR", syscall, path);
+    throw createSystemError("ENOTDIR", syscall, path);
   }
 
-  /** The directory that holds `path`, and the last name in it. */
+  /** Returns the parent directory of `path` and the last path component. */
   parent(
     path: string,
     syscall: string,
   ): { readonly directory: DirectoryNode; readonly name: string } {
     const parts = splitPath(path);
     const name = parts.at(-1);
-    if (name === undefined) throw systemError("EISDIR", syscall, path);
+    if (name === undefined) throw createSystemError("EISDIR", syscall, path);
     const entry = this.walk(parts.slice(0, -1), "cached");
     if (entry instanceof DirectoryNode) return { directory: entry, name };
-    throw systemError(entry === null ? "ENOENT" : "ENOTDIR", syscall, path);
+    throw createSystemError(entry === null ? "ENOENT" : "ENOTDIR", syscall, path);
   }
 
-  /** What lies at `parts`, or null. */
+  /** Returns the entry at `parts`, or null. */
   walk(parts: readonly string[], view: View): Entry | null {
     let entry: Entry = this.#root;
     for (const part of parts) {
@@ -82,7 +84,7 @@ export class Namespace {
     let directory = this.#root;
     for (const name of splitPath(path)) {
       const entry = directory.cached.get(name);
-      if (entry instanceof FileNode) throw systemError("ENOTDIR", "mkdir", path);
+      if (entry instanceof FileNode) throw createSystemError("ENOTDIR", "mkdir", path);
       if (entry === undefined) {
         const made = new DirectoryNode(this.#nextId++);
         this.journal.perform([{ directory, name, entry: made }]);
@@ -94,33 +96,36 @@ export class Namespace {
   remove(path: string): void {
     const { directory, name } = this.parent(path, "unlink");
     const entry = directory.cached.get(name);
-    if (entry === undefined) throw systemError("ENOENT", "unlink", path);
-    if (entry instanceof DirectoryNode) throw systemError("EISDIR", "unlink", path);
+    if (entry === undefined) throw createSystemError("ENOENT", "unlink", path);
+    if (entry instanceof DirectoryNode) throw createSystemError("EISDIR", "unlink", path);
     this.journal.perform([{ directory, name, entry: null }]);
   }
 
   rename(from: string, to: string): void {
     const source = this.parent(from, "rename");
     const entry = source.directory.cached.get(source.name);
-    if (entry === undefined) throw systemError("ENOENT", "rename", from);
+    if (entry === undefined) throw createSystemError("ENOENT", "rename", from);
     const target = this.parent(to, "rename");
     const replaced = target.directory.cached.get(target.name);
     if (replaced === entry) return;
     if (entry instanceof DirectoryNode) this.#checkDirectoryRename(from, to, replaced);
-    else if (replaced instanceof DirectoryNode) throw systemError("EISDIR", "rename", to);
+    else if (replaced instanceof DirectoryNode) throw createSystemError("EISDIR", "rename", to);
     this.journal.perform([
       { directory: source.directory, name: source.name, entry: null },
       { directory: target.directory, name: target.name, entry },
     ]);
   }
 
-  /** The power fails: unsynced entries fare as `directoryMode` says, unsynced bytes as `fileMode`. */
+  /**
+   * Simulates a power failure. `directoryMode` applies to unsynced directory entries, and
+   * `fileMode` to unsynced file data.
+   */
   losePower(directoryMode: SurvivalMode, fileMode: SurvivalMode, random: SeededRandom): void {
     this.journal.losePower(directoryMode, random.fork("entries"));
     this.#reset(this.#root, fileMode, random, new Set());
   }
 
-  /** Every file of a view with its path, in order of path. */
+  /** Returns all files in `view`, sorted by path. */
   files(view: View): Map<string, FileNode> {
     const found = new Map<string, FileNode>();
     const visit = (directory: DirectoryNode, prefix: string): void => {
@@ -134,7 +139,7 @@ export class Namespace {
     return found;
   }
 
-  /** The sizes of all files that processes see, together. */
+  /** Returns the total size of all files that are visible to processes. */
   usedBytes(directory: DirectoryNode = this.#root): number {
     let bytes = 0;
     for (const entry of directory.cached.values())
@@ -159,21 +164,21 @@ export class Namespace {
   }
 
   #checkDirectoryRename(from: string, to: string, replaced: Entry | undefined): void {
-    if (replaced instanceof FileNode) throw systemError("ENOTDIR", "rename", to);
+    if (replaced instanceof FileNode) throw createSystemError("ENOTDIR", "rename", to);
     if (replaced !== undefined && replaced.cached.size > 0)
-      throw systemError("ENOTEMPTY", "rename", to);
+      throw createSystemError("ENOTEMPTY", "rename", to);
     const source = splitPath(from);
     const target = splitPath(to);
     if (source.every((part, index) => target[index] === part))
-      throw systemError("EINVAL", "rename", from);
+      throw createSystemError("EINVAL", "rename", from);
   }
 
-  /** A path through a file fails in another way than one that leads nowhere. */
-  #explainMissing(path: string, syscall: string): void {
+  /** A path that leads through a file fails with `ENOTDIR` instead of `ENOENT`. */
+  #throwIfParentIsFile(path: string, syscall: string): void {
     const parts = splitPath(path);
     for (let length = 1; length < parts.length; length += 1) {
       if (this.walk(parts.slice(0, length), "cached") instanceof FileNode)
-        throw systemError("ENOTDIR", syscall, path);
+        throw createSystemError("ENOTDIR", syscall, path);
     }
   }
 }

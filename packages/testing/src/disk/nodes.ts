@@ -1,27 +1,27 @@
 import type { SeededRandom } from "../random/seeded-random.js";
 import { applyMutation, type Mutation } from "./mutation.js";
 import { SparseBytes } from "./sparse-bytes.js";
-import { type SurvivalMode, settleFile, tearWrite } from "./survival.js";
+import { applySurvivingChanges, type SurvivalMode, tearWrite } from "./survival.js";
 
-/** Above this many changes or bytes, the page cache writes the oldest back on its own, as a kernel does. */
+/** Above either limit the oldest changes become durable, like kernel writeback. */
 const maxPendingChanges = 4096;
 const maxPendingBytes = 16 * 1024 * 1024;
 
-/** A file: what the page cache shows, what the disk has, and the changes between them in order. */
+/** A file: its cached content, its durable content, and the ordered changes between the two. */
 export class FileNode {
   readonly id: number;
   cached: SparseBytes = new SparseBytes();
   durable: SparseBytes = new SparseBytes();
   #pending: Mutation[] = [];
   #pendingBytes = 0;
-  /** The number of changes that ever left the pending list. */
+  /** The total number of changes removed from the pending list. */
   #settled = 0;
 
   constructor(id: number) {
     this.id = id;
   }
 
-  /** Counts every change made so far; a flush that starts now covers those. */
+  /** The number of changes made so far. An fsync that starts now covers them. */
   get version(): number {
     return this.#settled + this.#pending.length;
   }
@@ -31,23 +31,23 @@ export class FileNode {
     return this.#pending.length;
   }
 
-  /** Makes a change in the page cache. */
+  /** Applies a change to the page cache. */
   change(mutation: Mutation): void {
     applyMutation(this.cached, mutation);
     this.#pending.push(mutation);
     if (mutation.kind === "write") this.#pendingBytes += mutation.bytes.length;
     if (this.#pending.length > maxPendingChanges || this.#pendingBytes > maxPendingBytes) {
-      this.flush(this.#settled + Math.ceil(this.#pending.length / 2));
+      this.sync(this.#settled + Math.ceil(this.#pending.length / 2));
     }
   }
 
-  /** Writes through the page cache, as `O_DSYNC` does: what was written before and elsewhere is as unsafe as it was. */
+  /** Writes durably, like `O_DSYNC`. Earlier writes to other ranges remain unsynced. */
   writeThrough(position: number, bytes: Uint8Array): void {
-    // The new size goes through the journal, behind every earlier cut.
-    this.flush(this.#settled + this.#pending.findLastIndex(({ kind }) => kind === "truncate") + 1);
+    // The journal commits the new size after all earlier truncations.
+    this.sync(this.#settled + this.#pending.findLastIndex(({ kind }) => kind === "truncate") + 1);
     this.cached.write(bytes, position);
     this.durable.write(bytes, position);
-    // An older write that reaches the disk later does not bring back what it had put here.
+    // Patch older pending writes, so that their writeback cannot overwrite these bytes.
     for (const older of this.#pending) {
       if (older.kind !== "write") continue;
       const from = Math.max(position, older.position);
@@ -57,17 +57,18 @@ export class FileNode {
     }
   }
 
-  /** Puts all changes up to `version` on the disk. */
-  flush(version: number): void {
+  /** Makes all changes up to `version` durable. */
+  sync(version: number): void {
     for (const mutation of this.#take(version)) applyMutation(this.durable, mutation);
   }
 
   /**
-   * A flush that failed: each change up to `version` may have reached the disk, whole or torn, and counts as clean in any case. The
-   * page cache goes on to show the lost changes (`keepCache`), or what the disk has.
+   * Simulates a failed fsync. Each change up to `version` is persisted, torn or lost, and is marked
+   * clean in every case. If `keepCache` is true, reads still return the lost changes; otherwise
+   * they return the durable content.
    */
-  failFlush(version: number, keepCache: boolean, random: SeededRandom): void {
-    settleFile(
+  failSync(version: number, keepCache: boolean, random: SeededRandom): void {
+    applySurvivingChanges(
       this.durable,
       this.#take(version),
       random.pick(["lose", "prefix", "subset"] as const),
@@ -78,7 +79,7 @@ export class FileNode {
     for (const mutation of this.#pending) applyMutation(this.cached, mutation);
   }
 
-  /** A write that failed: some of its sectors may be in the page cache. */
+  /** Simulates a failed write. Some of its sectors may still reach the page cache. */
   failWrite(position: number, bytes: Uint8Array, random: SeededRandom): void {
     const image = this.cached.clone();
     tearWrite(image, position, bytes, random);
@@ -88,13 +89,15 @@ export class FileNode {
     if (length > 0) this.change({ kind: "write", position, bytes: torn });
   }
 
-  /** The power fails: the page cache is gone, and unsynced changes fare as `mode` says. */
+  /**
+   * Simulates a power failure. Drops the page cache; `mode` selects which unsynced changes survive.
+   */
   losePower(mode: SurvivalMode, random: SeededRandom): void {
-    settleFile(this.durable, this.#take(this.version), mode, random);
+    applySurvivingChanges(this.durable, this.#take(this.version), mode, random);
     this.cached = this.durable.clone();
   }
 
-  /** Flips bits at rest, under the page cache's feet and in it. */
+  /** Flips the bits of `mask` in both the durable and the cached content. */
   corrupt(offset: number, mask: number): void {
     for (const image of [this.durable, this.cached]) {
       if (offset >= image.size) continue;
@@ -114,10 +117,10 @@ export class FileNode {
   }
 }
 
-/** What a name in a directory leads to. */
+/** The target of a directory entry. */
 export type Entry = FileNode | DirectoryNode;
 
-/** A directory: the entries that processes see, and those that the disk has. */
+/** A directory: its cached entries and its durable entries. */
 export class DirectoryNode {
   readonly id: number;
   cached: Map<string, Entry> = new Map<string, Entry>();

@@ -1,7 +1,7 @@
 import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
 import { createOptionsError } from "../options.js";
 
-/** How long an operation takes: a minimum and, on top, an exponential-like share with a mean. Milliseconds. */
+/** The latency of an operation: `minMs` plus a roughly exponential delay with mean `meanMs`. */
 export interface Latency {
   readonly minMs: number;
   readonly meanMs: number;
@@ -9,21 +9,27 @@ export interface Latency {
 
 /** Options of a simulated disk. */
 export interface DiskOptions {
-  /** Default 0.02 ms and 0.06 ms more on average: a read that a fast SSD serves. */
+  /** Default: 0.02 ms plus a mean of 0.06 ms, typical of a fast SSD. */
   readonly readLatency?: Latency;
-  /** Into the page cache. Default 0.01 ms and 0.03 ms more on average. */
+  /** The latency of a write to the page cache. Default: 0.01 ms plus a mean of 0.03 ms. */
   readonly writeLatency?: Latency;
-  /** To stable storage; durable writes take it too. Default 0.05 ms and 0.15 ms more on average, as measured for fdatasync on NVMe. */
+  /**
+   * The latency of an fsync or a durable write. Default: 0.05 ms plus a mean of 0.15 ms, as
+   * measured for fdatasync on NVMe.
+   */
   readonly syncLatency?: Latency;
-  /** Of operations on names. Default 0.01 ms and 0.05 ms more on average. */
+  /**
+   * The latency of all other operations, such as open and rename. Default: 0.01 ms plus a mean of
+   * 0.05 ms.
+   */
   readonly metadataLatency?: Latency;
-  /** The bytes that all files may hold together. Default 1 TiB: never full. */
+  /** The maximum total size of all files. Default: 1 TiB, which is effectively unlimited. */
   readonly capacityBytes?: number;
-  /** The handles that may be open at once. Default 1,024, the customary soft limit. */
+  /** The maximum number of open file handles. Default: 1,024, the usual soft limit. */
   readonly maxOpenFiles?: number;
 }
 
-/** {@link DiskOptions}, complete. */
+/** {@link DiskOptions} with all defaults applied. */
 export type DiskConfig = Required<DiskOptions>;
 
 /** The defaults of {@link DiskOptions}. */

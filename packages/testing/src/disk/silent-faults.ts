@@ -1,36 +1,42 @@
 import type { SeededRandom } from "../random/seeded-random.js";
 import { splitPath } from "./namespace.js";
 
-/** A fault that nobody is told of, and that waits for its operation. */
+/** Corruption to inject into a future operation, which still reports success. */
 export interface SilentFault {
-  /** Only operations on this path, or on paths below it; an open file goes by the name that it was opened with. Default: any. */
+  /**
+   * Restricts the fault to this path and the paths below it. An open file is matched by the path
+   * that it was opened with. Default: all paths.
+   */
   readonly path?: string;
-  /** So many operations are spared before it strikes. Default 0. */
+  /** The number of matching operations to leave intact first. Default: 0. */
   readonly skip?: number;
-  /** So many operations are struck. Default 1; Infinity makes it stick. */
+  /** The number of operations to corrupt. `Infinity` makes the fault permanent. Default: 1. */
   readonly times?: number;
-  /** Told each time it strikes, which the process is not. Default: nobody is. */
-  readonly onStrike?: () => void;
+  /** Called each time the fault triggers. */
+  readonly onTrigger?: () => void;
 }
 
-/** What a disk may do without a word. `rotOnRead`: a read shows a flipped bit. `misdirect`: a write goes to another place of the file. */
+/**
+ * `rotOnRead`: a read returns one flipped bit. `misdirect`: a write goes to the wrong offset of its
+ * file.
+ */
 export type SilentFaultKind = "rotOnRead" | "misdirect";
 
 interface Plan {
   readonly kind: SilentFaultKind;
   readonly path: string | null;
-  readonly onStrike: (() => void) | undefined;
+  readonly onTrigger: (() => void) | undefined;
   skip: number;
   left: number;
 }
 
-/** Where a misdirected write lands is a multiple of this, in bytes: disks go wrong by whole sectors. */
+/** A misdirected write starts at a sector boundary, as on a real disk. */
 const sectorBytes = 512;
 
-/** The silent faults that a disk has in store. Only checksums find them. */
+/** The silent faults planned for one disk. Only checksums can detect them. */
 export class SilentFaults {
-  /** How many have struck, by kind. */
-  readonly struck: Record<SilentFaultKind, number> = { rotOnRead: 0, misdirect: 0 };
+  /** The number of faults triggered so far, by kind. */
+  readonly triggerCounts: Record<SilentFaultKind, number> = { rotOnRead: 0, misdirect: 0 };
   readonly #random: SeededRandom;
   #plans: Plan[] = [];
 
@@ -38,30 +44,33 @@ export class SilentFaults {
     this.#random = random;
   }
 
-  plan(kind: SilentFaultKind, { path, skip = 0, times = 1, onStrike }: SilentFault): void {
-    if (times > 0) this.#plans.push({ kind, path: path ?? null, onStrike, skip, left: times });
+  plan(kind: SilentFaultKind, { path, skip = 0, times = 1, onTrigger }: SilentFault): void {
+    if (times > 0) this.#plans.push({ kind, path: path ?? null, onTrigger, skip, left: times });
   }
 
   clear(): void {
     this.#plans = [];
   }
 
-  /** The first `length` bytes of `buffer` were read from `path`; one bit of them may flip on the way. */
+  /** Flips one bit in the first `length` bytes of `buffer` if a fault triggers for this read. */
   afterRead(path: string, buffer: Uint8Array, length: number): void {
-    if (length === 0 || !this.#strikes("rotOnRead", path)) return;
+    if (length === 0 || !this.#trigger("rotOnRead", path)) return;
     const at = this.#random.below(length);
     buffer[at] = (buffer[at] as number) ^ (1 << this.#random.below(8));
   }
 
-  /** Where a write to `path` really goes. @param size - of the file, before the write. */
-  positionFor(path: string, position: number, size: number): number {
-    if (!this.#strikes("misdirect", path)) return position;
+  /**
+   * Returns the offset at which a write to `path` actually lands.
+   * @param size - The file size before the write.
+   */
+  resolvePosition(path: string, position: number, size: number): number {
+    if (!this.#trigger("misdirect", path)) return position;
     const sectors = Math.floor(size / sectorBytes) + 1;
     const elsewhere = this.#random.below(sectors) * sectorBytes;
     return elsewhere === position ? position + sectorBytes : elsewhere;
   }
 
-  #strikes(kind: SilentFaultKind, path: string): boolean {
+  #trigger(kind: SilentFaultKind, path: string): boolean {
     const plan = this.#plans.find((one) => one.kind === kind && isBelow(one.path, path));
     if (plan === undefined) return false;
     if (plan.skip > 0) {
@@ -70,13 +79,13 @@ export class SilentFaults {
     }
     plan.left -= 1;
     if (plan.left <= 0) this.#plans = this.#plans.filter((other) => other !== plan);
-    this.struck[kind] += 1;
-    plan.onStrike?.();
+    this.triggerCounts[kind] += 1;
+    plan.onTrigger?.();
     return true;
   }
 }
 
-/** Whether `path` is `wanted`, or below it, however either is spelt. */
+/** Returns true if the normalised `path` equals `wanted` or is below it. Null matches all paths. */
 export function isBelow(wanted: string | null, path: string): boolean {
   if (wanted === null) return true;
   const names = splitPath(path);

@@ -2,29 +2,33 @@ import { TestingError } from "../errors.js";
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "../world/event-loop.js";
 import type { Lifetime } from "../world/lifetime.js";
-import { type EventKind, eventKind } from "../world/simulated-event.js";
+import { createEventKind, type EventKind } from "../world/simulated-event.js";
 import { DiskFaults, type DiskOperation, type PlannedFault } from "./faults.js";
 import { Namespace, splitPath } from "./namespace.js";
 import { DirectoryNode, FileNode } from "./nodes.js";
 import { type DiskConfig, type DiskOptions, type Latency, resolveDiskOptions } from "./options.js";
 import { type SilentFault, type SilentFaultKind, SilentFaults } from "./silent-faults.js";
-import type { Lead } from "./sparse-bytes.js";
+import type { PatternPrefix } from "./sparse-bytes.js";
 import type { SurvivalMode } from "./survival.js";
-import { systemError } from "./system-error.js";
+import { createSystemError } from "./system-error.js";
 
-/** How a disk comes through a power failure. */
+/** Controls the effect of a power failure on a disk. */
 export interface PowerLossOptions {
   /**
-   * What becomes of unsynced state. `seed` draws it: half of all failures keep a prefix of what was written, as an ordered journal
-   * does, half keep any sectors and entries. Default `seed`.
+   * Selects which unsynced changes survive. `seed` picks randomly, with equal probability, between
+   * `prefix` (like an ordered journal) and `subset` (arbitrary sectors and directory entries).
+   * Default: `seed`.
    */
   readonly unsynced?: "seed" | SurvivalMode;
 }
 
-/** The files that are on the disk for sure, by path. */
+/** The contents of the durable files, by path. */
 export type DiskImage = ReadonlyMap<string, Uint8Array>;
 
-/** Carries an operation out, and gives what tells its caller. A process that dies in between is never told. */
+/**
+ * Executes an operation and returns a function that settles the caller's promise. That function is
+ * not called if the process has died.
+ */
 export type Execute = () => () => void;
 
 interface InFlight {
@@ -48,24 +52,28 @@ const operations: readonly DiskOperation[] = [
   "lock",
 ];
 const kinds: ReadonlyMap<DiskOperation, EventKind> = new Map(
-  operations.map((name) => [name, eventKind(`disk:${name}`)]),
+  operations.map((name) => [name, createEventKind(`disk:${name}`)]),
 );
-const fallbackKind = eventKind("disk");
+const fallbackKind = createEventKind("disk");
 const syncing: ReadonlySet<DiskOperation> = new Set<DiskOperation>(["sync", "syncDirectory"]);
 
 /**
- * The disk of one machine. It outlives the processes that use it: after a crash it holds what was synced, and of the rest what the
- * seed leaves. Processes reach it through their `fileSystem`; tests and oracles through this class.
+ * The disk of one machine. It outlives the processes that use it: a crash keeps all synced data and
+ * a seed-dependent part of the unsynced data. Processes access it through their `fileSystem`; tests
+ * and oracles use this class.
  */
 export class SimulatedDisk {
   readonly name: string;
   readonly faults: DiskFaults = new DiskFaults();
-  /** What it does without a word: see {@link SimulatedDisk.failSilently}. */
+  /** See {@link SimulatedDisk.failSilently}. */
   readonly silentFaults: SilentFaults;
-  /** Syncs succeed without doing anything. No storage engine survives that: it proves that an oracle notices. */
+  /**
+   * If true, fsync reports success but persists nothing. No storage engine survives this; use it to
+   * verify that an oracle detects data loss.
+   */
   lieAboutSync = false;
-  /** How many operations were refused so far because the disk was full, or the process had too many files open. */
-  shortages = 0;
+  /** The number of operations that failed because the disk was full or too many files were open. */
+  resourceErrorCount = 0;
   readonly #loop: EventLoop;
   readonly #random: SeededRandom;
   readonly #latency: SeededRandom;
@@ -77,7 +85,7 @@ export class SimulatedDisk {
   #namespace = new Namespace();
   #powerLosses = 0;
   #stalledUntilUs = 0;
-  #usedAtMost = 0;
+  #usedBytesUpperBound = 0;
   #interrupting = false;
 
   /** Use `world.process(name).disk`. */
@@ -91,23 +99,29 @@ export class SimulatedDisk {
     this.#config = resolveDiskOptions(options);
   }
 
-  /** Changes options from now on, such as `capacityBytes` to fill the disk up. */
+  /** Changes options for future operations. For example, lower `capacityBytes` to fill the disk. */
   configure(options: DiskOptions): void {
     this.#config = resolveDiskOptions(options, this.#config);
   }
 
-  /** Lets a coming operation fail. A failed sync drops the unsynced state it covered, and the next sync succeeds. */
+  /**
+   * Makes a future operation fail. A failed fsync may drop the unsynced changes that it covered,
+   * and the next fsync succeeds.
+   */
   failNext(operation: DiskOperation, fault: PlannedFault): void {
     this.faults.plan(operation, fault);
   }
 
-  /** Lets a coming read show a flipped bit, or a coming write go to another place of its file. The operation succeeds. */
+  /**
+   * Makes a future read return a flipped bit, or a future write go to the wrong offset of its file.
+   * The operation reports success.
+   */
   failSilently(kind: SilentFaultKind, fault: SilentFault = {}): void {
     this.silentFaults.plan(kind, fault);
     this.note(kind, fault.path ?? "");
   }
 
-  /** No operation completes in the next `durationMs`. */
+  /** Prevents all operations from completing for the next `durationMs`. */
   stall(durationMs: number): void {
     this.#stalledUntilUs = Math.max(
       this.#stalledUntilUs,
@@ -116,48 +130,58 @@ export class SimulatedDisk {
     this.note("stall", durationMs);
   }
 
-  /** Flips the bits of `mask` in one byte of a file, at rest. @throws a system error if there is no such byte. */
+  /**
+   * Permanently flips the bits of `mask` in one byte of a file.
+   * @throws a system error if the file or the offset does not exist.
+   */
   flipByte(path: string, offset: number, mask = 0xff): void {
     const entry = this.#namespace.find(path, "flip");
-    if (!(entry instanceof FileNode)) throw systemError("EISDIR", "flip", path);
+    if (!(entry instanceof FileNode)) throw createSystemError("EISDIR", "flip", path);
     if (offset < 0 || offset >= Math.max(entry.durable.size, entry.cached.size))
-      throw systemError("EINVAL", "flip", path);
+      throw createSystemError("EINVAL", "flip", path);
     entry.corrupt(offset, mask);
     this.note("flip", `${path}@${offset}`);
   }
 
-  /** What a reader would find at `path` if the power failed now and everything unsynced were lost; null if there would be no file. */
+  /**
+   * Returns the content that `path` would have if all unsynced changes were lost now, or null if
+   * the file would not exist.
+   */
   readDurable(path: string): Uint8Array | null {
     const entry = this.#namespace.walk(splitPath(path), "durable");
     return entry instanceof FileNode ? entry.durable.toBytes() : null;
   }
 
-  /** What processes see at `path` now; null if there is no file. */
+  /** Returns the content of `path` as processes see it, or null if there is no such file. */
   readCached(path: string): Uint8Array | null {
     const entry = this.#namespace.walk(splitPath(path), "cached");
     return entry instanceof FileNode ? entry.cached.toBytes() : null;
   }
 
-  /** What processes see in `directory` now, sorted; nothing if there is no such directory. */
-  namesIn(directory: string): string[] {
+  /** Returns the sorted names in `directory` as processes see them. Empty if it does not exist. */
+  listDirectory(directory: string): string[] {
     const entry = this.#namespace.walk(splitPath(directory), "cached");
     return entry instanceof DirectoryNode ? [...entry.cached.keys()].sort() : [];
   }
 
   /**
-   * Whether a file right in `directory` would have `bytes` in a row, if the power failed now and everything unsynced were lost. For oracles.
-   * @param lead - other bytes that must stand before them.
+   * Returns true if the durable content of a file directly in `directory` contains `bytes`.
+   * Intended for oracles.
+   * @param prefix - Other bytes that must precede the match.
    */
-  durablyHolds(directory: string, bytes: Uint8Array, lead?: Lead): boolean {
+  containsDurable(directory: string, bytes: Uint8Array, prefix?: PatternPrefix): boolean {
     const entry = this.#namespace.walk(splitPath(directory), "durable");
     if (!(entry instanceof DirectoryNode)) return false;
-    // Names stand in the order in which they were made, and the newest file is the likeliest.
+    // Entries are in creation order, and the newest file is the most likely match.
     return [...entry.durable.values()]
       .reverse()
-      .some((file) => file instanceof FileNode && file.durable.holds(bytes, lead));
+      .some((file) => file instanceof FileNode && file.durable.contains(bytes, prefix));
   }
 
-  /** Every file that would survive if the power failed now and everything unsynced were lost. For oracles and for backups. */
+  /**
+   * Returns the files that would survive if all unsynced changes were lost now. Intended for
+   * oracles and simulated backups.
+   */
   durableImage(): DiskImage {
     return new Map(
       [...this.#namespace.files("durable")].map(([path, file]) => [path, file.durable.toBytes()]),
@@ -165,26 +189,27 @@ export class SimulatedDisk {
   }
 
   /**
-   * Puts an image in place of all that is on the disk: a stale backup, another machine's disk, or nothing.
-   * @throws {TestingError} `OCTOPII_TESTING_STATE` while a process is using the disk.
+   * Replaces the whole disk with `image`, to simulate a stale backup, a cloned disk or a wiped
+   * disk.
+   * @throws {TestingError} `OCTOPII_TESTING_STATE` if a process is using the disk.
    */
   restore(image: DiskImage): void {
     const user = [...this.#inFlight].find((operation) => operation.lifetime.alive);
     if (this.openFiles > 0 || user !== undefined) {
       throw new TestingError(
         "OCTOPII_TESTING_STATE",
-        `The disk of ${this.name} is in use; crash its process before you replace it.`,
+        `Cannot restore the disk of ${this.name} while it is in use. Crash its process first.`,
       );
     }
     this.#namespace = new Namespace();
-    this.#usedAtMost = 0;
+    this.#usedBytesUpperBound = 0;
     for (const [path, bytes] of image) {
-      this.#usedAtMost += bytes.length;
+      this.#usedBytesUpperBound += bytes.length;
       this.#namespace.makeDirectories(splitPath(path).slice(0, -1).join("/"));
       const { directory, name } = this.#namespace.parent(path, "restore");
       const file = this.#namespace.createFile(directory, name);
       file.change({ kind: "write", position: 0, bytes });
-      file.flush(file.version);
+      file.sync(file.version);
     }
     this.#namespace.journal.losePower("keep", this.#random);
     this.note("restore", image.size);
@@ -197,14 +222,14 @@ export class SimulatedDisk {
     return changes;
   }
 
-  /** Handles that processes have open now. */
+  /** The number of open file handles. */
   get openFiles(): number {
     let open = 0;
     for (const count of this.#handles.values()) open += count;
     return open;
   }
 
-  /** Files that processes see now. */
+  /** The number of files that are visible to processes. */
   get fileCount(): number {
     return this.#namespace.files("cached").size;
   }
@@ -224,35 +249,41 @@ export class SimulatedDisk {
     return this.#config;
   }
 
-  /** @internal False: a flush does nothing, because the disk lies, or because death came before it got anywhere. */
-  get flushes(): boolean {
+  /**
+   * @internal False if fsync has no effect: either `lieAboutSync` is set, or the process died
+   *   during the operation.
+   */
+  get isSyncEffective(): boolean {
     return !this.lieAboutSync && !this.#interrupting;
   }
 
-  /** @internal Draws what a failed operation leaves behind. */
+  /** @internal The random stream that selects the partial effects of failed operations. */
   get failures(): SeededRandom {
     return this.#failures;
   }
 
-  /** @internal The processes that hold directories. */
+  /** @internal The owner of each locked directory. */
   get locks(): Map<DirectoryNode, Lifetime> {
     return this.#locks;
   }
 
-  /** @internal Whether files may grow by `bytes` together. Counts exactly only when the rough sum of all growth says that it may matter. */
+  /**
+   * @internal Reserves `bytes` of space, or returns false if the disk is full. Computes the exact
+   *   usage only when a cheap upper bound exceeds the capacity.
+   */
   reserve(bytes: number): boolean {
-    if (this.#usedAtMost + bytes > this.#config.capacityBytes) {
-      this.#usedAtMost = this.#namespace.usedBytes();
-      if (this.#usedAtMost + bytes > this.#config.capacityBytes) {
-        this.shortages += 1;
+    if (this.#usedBytesUpperBound + bytes > this.#config.capacityBytes) {
+      this.#usedBytesUpperBound = this.#namespace.usedBytes();
+      if (this.#usedBytesUpperBound + bytes > this.#config.capacityBytes) {
+        this.resourceErrorCount += 1;
         return false;
       }
     }
-    this.#usedAtMost += bytes;
+    this.#usedBytesUpperBound += bytes;
     return true;
   }
 
-  /** @internal Carries `execute` out after the operation's latency, as an event of `lifetime`. */
+  /** @internal Runs `execute` after the operation's latency, as an event of `lifetime`. */
   submit(
     operation: DiskOperation,
     path: string,
@@ -270,7 +301,10 @@ export class SimulatedDisk {
     );
   }
 
-  /** @internal The process is gone, the machine lives on: the page cache stays. Operations in flight happen or not. */
+  /**
+   * @internal Handles the death of a process. The page cache survives, and each in-flight operation
+   *   takes effect with probability 1/2.
+   */
   loseProcess(lifetime: Lifetime): void {
     const random = this.#random.fork(`lost/${this.#powerLosses}`);
     this.#powerLosses += 1;
@@ -286,7 +320,7 @@ export class SimulatedDisk {
     this.#handles.delete(lifetime);
   }
 
-  /** @internal The power fails. Call {@link loseProcess} before. */
+  /** @internal Simulates a power failure. Call {@link loseProcess} first. */
   losePower(options: PowerLossOptions): void {
     const random = this.#random.fork(`power/${this.#powerLosses}`);
     const mode = options.unsynced ?? "seed";
@@ -308,17 +342,17 @@ export class SimulatedDisk {
   }
 
   #delayUs(operation: DiskOperation, durable: boolean): number {
-    const { minMs, meanMs } = this.#latencyOf(operation, durable);
+    const { minMs, meanMs } = this.#getLatency(operation, durable);
     return Math.round((minMs + this.#latency.exponential(meanMs)) * 1000);
   }
 
-  #latencyOf(operation: DiskOperation, durable: boolean): Latency {
+  #getLatency(operation: DiskOperation, durable: boolean): Latency {
     if (durable || syncing.has(operation)) return this.#config.syncLatency;
     if (operation === "read") return this.#config.readLatency;
     return operation === "write" ? this.#config.writeLatency : this.#config.metadataLatency;
   }
 
-  /** @internal Adds to the trace. */
+  /** @internal Adds a record to the trace. */
   note(kind: string, detail: number | string): void {
     this.#loop.trace.note(this.#loop.now, this.name, `disk:${kind}`, detail);
   }

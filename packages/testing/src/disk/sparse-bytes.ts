@@ -1,31 +1,37 @@
 import { Slab } from "../slab.js";
 
-/** The unit in which a page cache writes back, in bytes. */
+/** The unit of page cache writeback. */
 export const pageBytes = 4096;
 
 const zeros = new Uint8Array(pageBytes);
-/** The least that is kept of a page. */
+/** The minimum allocation for a page. */
 const minHeadBytes = 512;
 const heads = new Slab(4 * pageBytes);
 
-/** Where a search looks at a page and the beginning of the next; kept, because searches are many. */
-let searched = new Uint8Array(2 * pageBytes);
+/** A reused search buffer for one page and the start of the next. */
+let searchBuffer = new Uint8Array(2 * pageBytes);
 
-/** What must stand before a pattern, with `gap` bytes of any kind between the two: a checksum, say. */
-export interface Lead {
+/**
+ * Bytes that must precede a search pattern, with `gap` arbitrary bytes (such as a checksum) in
+ * between.
+ */
+export interface PatternPrefix {
   readonly bytes: Uint8Array;
   readonly gap: number;
 }
 
-/** The bytes of a file in pages; pages that hold nothing but zeros take no memory. */
+/** File content stored in pages. Pages that were only written with zeros use no memory. */
 export class SparseBytes {
   size = 0;
-  /** The beginning of each page, as far as it was written at least: most files are far shorter than a page. The rest is zeros. */
+  /**
+   * The head of each page, covering at least the written part; the rest is zeros. This saves memory
+   * because most files are much smaller than a page.
+   */
   readonly #pages = new Map<number, Uint8Array>();
-  /** The page that was written last. */
+  /** The index of the most recently written page. */
   #latest = 0;
 
-  /** Copies `bytes` to `position`, growing the file if they end behind it. */
+  /** Copies `bytes` to `position`, growing the file if necessary. */
   write(bytes: Uint8Array, position: number): void {
     let done = 0;
     while (done < bytes.length) {
@@ -39,7 +45,7 @@ export class SparseBytes {
     this.size = Math.max(this.size, position + bytes.length);
   }
 
-  /** Fills `into` from `position`. @returns how many bytes there were before the end of the file. */
+  /** Reads into `into` from `position` and returns the number of bytes read. */
   read(into: Uint8Array, position: number): number {
     const total = Math.max(0, Math.min(into.length, this.size - position));
     let isRestZero = false;
@@ -49,7 +55,7 @@ export class SparseBytes {
       const offset = at % pageBytes;
       const length = Math.min(pageBytes - offset, total - done);
       const page = this.#pages.get((at - offset) / pageBytes);
-      // Once for all gaps: a file that is filled ahead has hundreds.
+      // Zero the rest once instead of per hole: a preallocated file has hundreds of holes.
       if (!isRestZero && (page?.length ?? 0) < offset + length) {
         into.fill(0, done, total);
         isRestZero = true;
@@ -64,7 +70,7 @@ export class SparseBytes {
     return total;
   }
 
-  /** Cuts the file, or extends it with zeros. What was cut is gone: extending again gives zeros. */
+  /** Truncates the file, or extends it with zeros. Truncated bytes do not reappear on extension. */
   resize(size: number): void {
     if (size < this.size) {
       const keep = Math.ceil(size / pageBytes);
@@ -74,23 +80,31 @@ export class SparseBytes {
     this.size = size;
   }
 
-  /** All bytes, in an array of its own. */
+  /** Returns a copy of the whole content. */
   toBytes(): Uint8Array {
     const bytes = new Uint8Array(this.size);
     this.read(bytes, 0);
     return bytes;
   }
 
-  /** Whether `pattern` stands somewhere in it. Looks where it was written last, then from the end on. */
-  holds(pattern: Uint8Array, lead?: Lead): boolean {
-    if (this.#latestHolds(pattern, lead)) return true;
+  /**
+   * Returns true if the content contains `pattern`. Searches the most recently written page first,
+   * then backwards from the end.
+   */
+  contains(pattern: Uint8Array, prefix?: PatternPrefix): boolean {
+    if (this.#latestPageContains(pattern, prefix)) return true;
     const windowBytes = pageBytes + Math.max(0, pattern.length - 1);
-    if (searched.length < windowBytes) searched = new Uint8Array(windowBytes);
+    if (searchBuffer.length < windowBytes) searchBuffer = new Uint8Array(windowBytes);
     const isAt = (index: number): boolean => {
-      const length = this.read(searched.subarray(0, windowBytes), index * pageBytes);
-      return this.#isIn(Buffer.from(searched.buffer, 0, length), index, pattern, lead);
+      const length = this.read(searchBuffer.subarray(0, windowBytes), index * pageBytes);
+      return this.#windowContains(
+        Buffer.from(searchBuffer.buffer, 0, length),
+        index,
+        pattern,
+        prefix,
+      );
     };
-    // What ends in a page may begin in the one before it.
+    // A match that ends in this page may start in the previous one.
     const latest = this.#latest;
     if (isAt(latest) || (latest > 0 && isAt(latest - 1))) return true;
     const others = [...this.#pages.keys()].filter(
@@ -102,36 +116,41 @@ export class SparseBytes {
   clone(): SparseBytes {
     const copy = new SparseBytes();
     copy.size = this.size;
-    for (const [index, page] of this.#pages) copy.#pages.set(index, copyOf(page, page.length));
+    for (const [index, page] of this.#pages) copy.#pages.set(index, copyPage(page, page.length));
     return copy;
   }
 
-  /** Most searches end here, without a copy. */
-  #latestHolds(pattern: Uint8Array, lead?: Lead): boolean {
+  /** The fast path: most searches match in the most recently written page, and need no copy. */
+  #latestPageContains(pattern: Uint8Array, prefix?: PatternPrefix): boolean {
     const page = this.#pages.get(this.#latest);
     if (page === undefined) return false;
     const length = Math.min(page.length, this.size - this.#latest * pageBytes);
-    return this.#isIn(
+    return this.#windowContains(
       Buffer.from(page.buffer, page.byteOffset, length),
       this.#latest,
       pattern,
-      lead,
+      prefix,
     );
   }
 
-  /** @param window - what stands from the beginning of the page `index` on. */
-  #isIn(window: Buffer, index: number, pattern: Uint8Array, lead?: Lead): boolean {
-    if (lead === undefined) return window.includes(pattern as Buffer);
-    const found = new Uint8Array(lead.bytes.length);
+  /** @param window - The content starting at page `index`. */
+  #windowContains(
+    window: Buffer,
+    index: number,
+    pattern: Uint8Array,
+    prefix?: PatternPrefix,
+  ): boolean {
+    if (prefix === undefined) return window.includes(pattern as Buffer);
+    const found = new Uint8Array(prefix.bytes.length);
     for (
       let at = window.indexOf(pattern);
       at >= 0 && at < window.length;
       at = window.indexOf(pattern, at + 1)
     ) {
-      const position = index * pageBytes + at - lead.gap - found.length;
+      const position = index * pageBytes + at - prefix.gap - found.length;
       if (position < 0) continue;
       this.read(found, position);
-      if (Buffer.compare(found, lead.bytes) === 0) return true;
+      if (Buffer.compare(found, prefix.bytes) === 0) return true;
     }
     return false;
   }
@@ -141,7 +160,7 @@ export class SparseBytes {
     if (page === undefined && isZero(bytes)) return;
     const end = offset + bytes.length;
     if (page === undefined || page.length < end) {
-      page = copyOf(page, Math.min(pageBytes, Math.max(minHeadBytes, 2 * end)));
+      page = copyPage(page, Math.min(pageBytes, Math.max(minHeadBytes, 2 * end)));
       this.#pages.set(index, page);
     }
     page.set(bytes, offset);
@@ -149,13 +168,13 @@ export class SparseBytes {
   }
 }
 
-function copyOf(head: Uint8Array | undefined, length: number): Uint8Array {
+function copyPage(head: Uint8Array | undefined, length: number): Uint8Array {
   const copy = heads.allocate(length);
   if (head !== undefined) copy.set(head);
   return copy;
 }
 
-/** Whether there is nothing but zeros in at most a page of bytes: files are filled with them ahead of what is written. */
+/** Returns true if `bytes` (at most one page) is all zeros, as in a preallocation write. */
 function isZero(bytes: Uint8Array): boolean {
   return (
     bytes[0] === 0 &&

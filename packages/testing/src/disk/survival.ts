@@ -10,13 +10,17 @@ import {
 import { pageBytes, type SparseBytes } from "./sparse-bytes.js";
 
 /**
- * How unsynced changes fare when the power fails. `prefix`: the first few survive, the next may be torn, as on a file system with an
- * ordered journal. `subset`: each page, and within it each sector, is as new or as old as it likes. `lose` and `keep`: all or nothing.
+ * Selects which unsynced changes survive a power failure.
+ *
+ * - `prefix`: the first few survive and the next may be torn, as with an ordered journal.
+ * - `subset`: each page, and each sector within it, independently keeps an old or a new version.
+ * - `lose`: none survive.
+ * - `keep`: all survive.
  */
 export type SurvivalMode = "prefix" | "subset" | "lose" | "keep";
 
-/** The state of a file on the disk after a power failure with `pending` changes in the page cache. Changes `durable` in place. */
-export function settleFile(
+/** Applies to `durable` the parts of the `pending` changes that survive a power failure. */
+export function applySurvivingChanges(
   durable: SparseBytes,
   pending: readonly Mutation[],
   mode: SurvivalMode,
@@ -24,11 +28,11 @@ export function settleFile(
 ): void {
   if (pending.length === 0 || mode === "lose") return;
   if (mode === "keep") for (const mutation of pending) applyMutation(durable, mutation);
-  else if (mode === "prefix") settlePrefix(durable, pending, random);
-  else settleSubset(durable, pending, random);
+  else if (mode === "prefix") applyPrefix(durable, pending, random);
+  else applySubset(durable, pending, random);
 }
 
-function settlePrefix(
+function applyPrefix(
   durable: SparseBytes,
   pending: readonly Mutation[],
   random: SeededRandom,
@@ -40,7 +44,7 @@ function settlePrefix(
     tearWrite(durable, torn.position, torn.bytes, random);
 }
 
-/** Writes some sectors of `bytes`: mostly the first few, sometimes any. */
+/** Writes only some sectors of `bytes`: usually a prefix, sometimes an arbitrary subset. */
 export function tearWrite(
   target: SparseBytes,
   position: number,
@@ -58,22 +62,23 @@ export function tearWrite(
 }
 
 /**
- * Chooses for each touched sector which of its versions survives. A sector's content is cumulative, so a version contains all earlier
- * writes to that sector. Size changes go to the journal in order; a cut that was lost takes with it what was written behind it, and a
- * cut that was kept lets nothing older come back.
+ * Chooses a surviving version for each written sector. A version includes all earlier writes to
+ * that sector. Size changes are journaled in order: if a truncation is lost, so are the later
+ * writes beyond its offset, and if it survives, the truncated data never reappears.
  */
-function settleSubset(
+function applySubset(
   durable: SparseBytes,
   pending: readonly Mutation[],
   random: SeededRandom,
 ): void {
-  const sizes = sizeVersions(durable.size, pending);
+  const sizes = computeSizes(durable.size, pending);
   const kept = chooseEnd(pending.length, random);
-  const cuts = findCuts(pending, sizes);
-  const versions = chooseVersions(pending, cuts, kept, random);
+  const truncations = findTruncations(pending, sizes);
+  const versions = chooseVersions(pending, truncations, kept, random);
   pending.forEach((mutation, index) => {
     if (mutation.kind === "truncate") {
-      if (index < kept && cuts.has(index)) durable.resize(Math.min(durable.size, mutation.size));
+      if (index < kept && truncations.has(index))
+        durable.resize(Math.min(durable.size, mutation.size));
       return;
     }
     const end = endSector(mutation.position, mutation.bytes.length);
@@ -85,8 +90,8 @@ function settleSubset(
   durable.resize(sizes[kept] as number);
 }
 
-/** The file's size before any change and after each. */
-function sizeVersions(start: number, pending: readonly Mutation[]): number[] {
+/** Returns the initial file size, followed by the size after each change. */
+function computeSizes(start: number, pending: readonly Mutation[]): number[] {
   const sizes = [start];
   let size = start;
   for (const mutation of pending) {
@@ -99,30 +104,30 @@ function sizeVersions(start: number, pending: readonly Mutation[]): number[] {
   return sizes;
 }
 
-/** Where truncations cut the file shorter: index of the change → first sector that lost bytes. */
-function findCuts(
+/** Maps the index of each shrinking truncation to the first sector that lost bytes. */
+function findTruncations(
   pending: readonly Mutation[],
   sizes: readonly number[],
 ): ReadonlyMap<number, number> {
-  const cuts = new Map<number, number>();
+  const truncations = new Map<number, number>();
   pending.forEach((mutation, index) => {
     if (mutation.kind === "truncate" && mutation.size < (sizes[index] as number))
-      cuts.set(index, firstSector(mutation.size));
+      truncations.set(index, firstSector(mutation.size));
   });
-  return cuts;
+  return truncations;
 }
 
-/** All, none, or some: the ends are where bugs live. */
+/** Picks a number from 0 to `count`, biased towards both extremes, which expose the most bugs. */
 function chooseEnd(count: number, random: SeededRandom): number {
   const shape = random.below(3);
   if (shape === 0) return 0;
   return shape === 1 ? count : random.below(count + 1);
 }
 
-/** Per touched sector, the number of changes whose part in it survives. */
+/** Maps each written sector to the number of leading changes that survive in it. */
 function chooseVersions(
   pending: readonly Mutation[],
-  cuts: ReadonlyMap<number, number>,
+  truncations: ReadonlyMap<number, number>,
   kept: number,
   random: SeededRandom,
 ): ReadonlyMap<number, number> {
@@ -140,28 +145,28 @@ function chooseVersions(
   const versions = new Map<number, number>();
   for (const [sector, indexes] of touches) {
     const page = Math.floor((sector * sectorBytes) / pageBytes);
-    const fate = pages.get(page) ?? random.pick(["new", "old", "mixed"] as const);
-    pages.set(page, fate);
-    const [low, high] = versionRange(cuts, sector, kept, pending.length);
+    const pageState = pages.get(page) ?? random.pick(["new", "old", "mixed"] as const);
+    pages.set(page, pageState);
+    const [low, high] = getVersionRange(truncations, sector, kept, pending.length);
     const between = indexes
       .map((index) => index + 1)
       .filter((version) => version > low && version <= high);
-    if (fate === "mixed") versions.set(sector, random.pick([low, ...between]));
-    else versions.set(sector, fate === "new" ? high : low);
+    if (pageState === "mixed") versions.set(sector, random.pick([low, ...between]));
+    else versions.set(sector, pageState === "new" ? high : low);
   }
   return versions;
 }
 
-/** The versions that a sector can have, given which cuts survived. */
-function versionRange(
-  cuts: ReadonlyMap<number, number>,
+/** Returns the range of versions that a sector can have, given which truncations survived. */
+function getVersionRange(
+  truncations: ReadonlyMap<number, number>,
   sector: number,
   kept: number,
   count: number,
 ): readonly [number, number] {
   let low = 0;
   let high = count;
-  for (const [index, firstCut] of cuts) {
+  for (const [index, firstCut] of truncations) {
     if (sector < firstCut) continue;
     if (index < kept) low = Math.max(low, index);
     else high = Math.min(high, index);

@@ -1,4 +1,4 @@
-const words: Readonly<Record<string, string>> = {
+const descriptions: Readonly<Record<string, string>> = {
   EBADF: "bad file descriptor",
   EEXIST: "file already exists",
   EINVAL: "invalid argument",
@@ -12,15 +12,20 @@ const words: Readonly<Record<string, string>> = {
   ENOTEMPTY: "directory not empty",
 };
 
-/** An error as the operating system would give it. */
+/** An error with the shape of a Node.js system error. */
 export interface SystemError extends Error {
   readonly code: string;
   readonly syscall: string;
   readonly path: string;
 }
 
-/** Makes an error in the shape of Node's system errors. @param note - added to the message. */
-export function systemError(code: string, syscall: string, path: string, note = ""): SystemError {
-  const message = `${code}: ${words[code] ?? "simulated failure"}, ${syscall} '${path}'${note === "" ? "" : `: ${note}`}`;
+/** Creates a {@link SystemError}. `note` is appended to the message. */
+export function createSystemError(
+  code: string,
+  syscall: string,
+  path: string,
+  note = "",
+): SystemError {
+  const message = `${code}: ${descriptions[code] ?? "simulated failure"}, ${syscall} '${path}'${note === "" ? "" : `: ${note}`}`;
   return Object.assign(new Error(message), { code, syscall, path });
 }

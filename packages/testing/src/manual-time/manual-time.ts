@@ -1,7 +1,7 @@
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 
-/** Callbacks in one `advance` after which it is taken for endless. */
+/** More callbacks than this in one `advance()` are treated as an infinite loop. */
 const maxCallbacks = 1_000_000;
 
 interface Entry extends Timer {
@@ -9,23 +9,25 @@ interface Entry extends Timer {
   callback: (() => void) | null;
 }
 
-/** Time for unit tests: it passes when the test says so, and synchronously. */
+/** A clock and a scheduler for unit tests. Time passes only in `advance()`, synchronously. */
 export interface ManualTime {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  /** Callbacks that wait, turns included. */
+  /** The number of pending timers and `nextTurn` callbacks. */
   readonly pending: number;
   /**
-   * Runs every turn and timer that is due within `milliseconds`, in order of time and, at one time, of setting; turns run when
-   * everything due at their instant has run. `advance(0)` runs what is due now. Promise jobs do not run in between: await them.
-   * @throws {TestingError} `OCTOPII_TESTING_STANDSTILL` after a million callbacks; whatever a callback throws.
+   * Advances time by `milliseconds` and runs all callbacks that become due. Timers run in order of
+   * due time, then of creation. `nextTurn` callbacks run after all timers due at the same instant.
+   * `advance(0)` runs the callbacks that are due now. Microtasks do not run between callbacks, so
+   * await them separately. Errors thrown by callbacks propagate.
+   * @throws {TestingError} `OCTOPII_TESTING_LIVELOCK` after a million callbacks.
    */
   advance(milliseconds: number): void;
 }
 
 /** Options of {@link createManualTime}. */
 export interface ManualTimeOptions {
-  /** What `clock.wallTime()` gives at first. Default 1,767,225,600,000: the first moment of 2026, UTC. */
+  /** The initial `clock.wallTime()`. Default: 1,767,225,600,000 (2026-01-01T00:00:00Z). */
   readonly startWallTime?: number;
 }
 
@@ -53,12 +55,14 @@ class ManualTimeSource implements ManualTime {
 
   advance(milliseconds: number): void {
     if (!(milliseconds >= 0 && Number.isFinite(milliseconds))) {
-      throw new RangeError(`time advances by a finite number of milliseconds, not ${milliseconds}`);
+      throw new RangeError(
+        `milliseconds must be a finite, non-negative number, but got ${milliseconds}.`,
+      );
     }
     if (this.#advancing)
       throw new TestingError(
         "OCTOPII_TESTING_STATE",
-        "advance was called from a callback that advance runs.",
+        "advance() must not be called from a callback that it is running.",
       );
     this.#advancing = true;
     try {
@@ -72,8 +76,8 @@ class ManualTimeSource implements ManualTime {
     for (let callbacks = 0; ; callbacks += 1) {
       if (callbacks > maxCallbacks) {
         throw new TestingError(
-          "OCTOPII_TESTING_STANDSTILL",
-          `${maxCallbacks} callbacks ran in one advance; something re-arms itself.`,
+          "OCTOPII_TESTING_LIVELOCK",
+          `advance() ran ${maxCallbacks} callbacks without finishing. Check for a callback that reschedules itself.`,
         );
       }
       const first = this.#timers[0];
@@ -96,9 +100,7 @@ class ManualTimeSource implements ManualTime {
 
   #setTimer(delayMs: number, callback: () => void): Timer {
     if (!Number.isFinite(delayMs))
-      throw new RangeError(
-        `a timer's delay must be a finite number of milliseconds, not ${delayMs}`,
-      );
+      throw new RangeError(`delayMs must be a finite number, but got ${delayMs}.`);
     const entry: Entry = {
       due: this.#now + Math.max(0, delayMs),
       callback,
@@ -119,7 +121,7 @@ class ManualTimeSource implements ManualTime {
   }
 }
 
-/** Makes a clock and a scheduler that a test moves by hand. */
+/** Creates a clock and a scheduler that the test advances manually. */
 export function createManualTime(options: ManualTimeOptions = {}): ManualTime {
   return new ManualTimeSource(options.startWallTime ?? 1_767_225_600_000);
 }

@@ -6,8 +6,8 @@ export interface Address {
   readonly port: number;
 }
 
-/** Hosts that mean whoever says them. */
-const ownHosts: ReadonlySet<string> = new Set(["localhost", "127.0.0.1", "0.0.0.0", "::1", "::"]);
+/** Host names that refer to the local machine. */
+const localHosts: ReadonlySet<string> = new Set(["localhost", "127.0.0.1", "0.0.0.0", "::1", "::"]);
 
 /** @throws {TestingError} `OCTOPII_TESTING_ADDRESS_INVALID`. */
 export function parseAddress(text: string, ownHost: string): Address {
@@ -17,13 +17,13 @@ export function parseAddress(text: string, ownHost: string): Address {
   if (host === undefined || port > 65_535) {
     throw new TestingError(
       "OCTOPII_TESTING_ADDRESS_INVALID",
-      `"${text}" is no address; write host:port, with an IPv6 host in brackets.`,
+      `Invalid address "${text}". Use host:port, with an IPv6 host in brackets.`,
     );
   }
-  return { host: ownHosts.has(host) ? ownHost : host, port };
+  return { host: localHosts.has(host) ? ownHost : host, port };
 }
 
-/** The other way round. */
+/** Formats an address as `host:port`, with an IPv6 host in brackets. */
 export function formatAddress(address: Address): string {
   return address.host.includes(":")
     ? `[${address.host}]:${address.port}`

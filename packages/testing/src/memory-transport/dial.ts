@@ -1,25 +1,30 @@
-import type { Connection, ConnectOptions, IdentityRefusal, Timer } from "@octopii/interfaces";
+import type { Connection, ConnectOptions, IdentityRejection, Timer } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 import { formatAddress, parseAddress } from "./address.js";
-import { afterAttempts, answerAttempts, type Hello, judge } from "./hello.js";
+import {
+  type HandshakeRequest,
+  identifyPeer,
+  limitAttempts,
+  maxResponseAttempts,
+} from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryTransportConfig } from "./options.js";
 import type { TransportCore } from "./transport-core.js";
 
-/** Who gets no answer says hello again after this time, then after twice as long, and so on. As in RFC 9002 §6.2. */
+/** The initial handshake retransmission delay. It doubles on each retry, as in RFC 9002 §6.2. */
 const firstRetryMs = 250;
-/** What fits into the system's timers. */
-const longestWaitMs = 2 ** 31 - 1;
+/** The longest delay that `setTimeout` supports. */
+const maxTimerDelayMs = 2 ** 31 - 1;
 
-/** One attempt to connect. */
+/** One connection attempt. */
 export class Dial {
   readonly connected: Promise<Connection>;
   readonly #core: TransportCore;
   readonly #address: string;
   readonly #peerHost: string;
-  readonly #hello: Hello;
+  readonly #request: HandshakeRequest;
   readonly #signal: AbortSignal | null;
-  readonly #onOver: (dial: Dial) => void;
+  readonly #onFinished: (dial: Dial) => void;
   #settle: { resolve: (connection: Connection) => void; reject: (error: unknown) => void } | null =
     null;
   #deadline: Timer | null = null;
@@ -31,21 +36,21 @@ export class Dial {
     core: TransportCore,
     address: string,
     options: ConnectOptions,
-    onOver: (dial: Dial) => void,
+    onFinished: (dial: Dial) => void,
   ) {
-    const parsed = parseAddress(address, core.station.host);
+    const parsed = parseAddress(address, core.endpoint.host);
     this.#core = core;
     this.#peerHost = parsed.host;
     this.#address = formatAddress(parsed);
     this.#signal = options.signal ?? null;
-    this.#onOver = onOver;
-    this.#hello = {
-      station: core.station,
+    this.#onFinished = onFinished;
+    this.#request = {
+      endpoint: core.endpoint,
       chain: core.chain,
       config: core.config,
-      answeredBy: null,
+      respondedBy: null,
       onAccepted: (server, chain, config) => this.#accepted(server, chain, config),
-      onRefused: (reason, isIdentity) => this.#refused(reason, isIdentity ? "remote" : null),
+      onRejected: (reason, isIdentity) => this.#onRejected(reason, isIdentity ? "remote" : null),
     };
     this.connected = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject };
@@ -53,7 +58,7 @@ export class Dial {
     this.#begin(options.timeoutMs ?? core.config.connectTimeoutMs);
   }
 
-  /** Ends the attempt; does nothing once it is over. */
+  /** Fails the attempt. Does nothing if it has already finished. */
   fail(error: unknown): void {
     const settle = this.#finish();
     settle?.reject(error);
@@ -61,30 +66,32 @@ export class Dial {
 
   #begin(timeoutMs: number): void {
     if (!(timeoutMs > 0 && Number.isFinite(timeoutMs))) {
-      this.fail(new RangeError(`timeoutMs must be a number above 0, not ${timeoutMs}`));
+      this.fail(
+        new RangeError(`timeoutMs must be a finite number greater than 0, but got ${timeoutMs}.`),
+      );
       return;
     }
     this.#signal?.addEventListener("abort", this.#onAbort);
-    this.#deadline = this.#core.station.scheduler.setTimer(
-      Math.min(timeoutMs, longestWaitMs),
+    this.#deadline = this.#core.endpoint.scheduler.setTimer(
+      Math.min(timeoutMs, maxTimerDelayMs),
       () => {
-        const message = `Nobody answered at ${this.#address} within ${timeoutMs} ms; check the address and that the peer runs.`;
+        const message = `Connection to ${this.#address} timed out after ${timeoutMs} ms. Check the address and that the peer is running.`;
         this.fail(
           new TestingError("OCTOPII_TESTING_CONNECT_TIMEOUT", message, { outcome: "failed" }),
         );
       },
     );
-    this.#sayHello(firstRetryMs);
+    this.#sendHandshake(firstRetryMs);
   }
 
-  #sayHello(retryMs: number): void {
-    const { network, station } = this.#core;
+  #sendHandshake(retryMs: number): void {
+    const { network, endpoint } = this.#core;
     const arrive = (): void => {
       const listener = network.listenerAt(this.#address);
-      listener?.station.enter(() => listener.receiveHello(this.#hello));
+      listener?.endpoint.enter(() => listener.receiveHandshake(this.#request));
     };
-    network.wire.send(station, this.#peerHost, arrive, () => this.#settle === null);
-    this.#retry = station.scheduler.setTimer(retryMs, () => this.#sayHello(retryMs * 2));
+    network.wire.send(endpoint, this.#peerHost, arrive, () => this.#settle === null);
+    this.#retry = endpoint.scheduler.setTimer(retryMs, () => this.#sendHandshake(retryMs * 2));
   }
 
   #accepted(
@@ -92,14 +99,14 @@ export class Dial {
     chain: readonly Uint8Array[],
     config: MemoryTransportConfig,
   ): void {
-    if (this.#settle === null) return this.#decline(server);
-    const verdict = judge(this.#core.identify, chain);
-    if (!verdict.accepted) {
-      this.#decline(server);
-      return this.#refused(verdict.reason, "local");
+    if (this.#settle === null) return this.#closeServerEnd(server);
+    const identification = identifyPeer(this.#core.identify, chain);
+    if (!identification.accepted) {
+      this.#closeServerEnd(server);
+      return this.#onRejected(identification.reason, "local");
     }
-    const connection = this.#core.adopt({
-      peer: verdict.peer,
+    const connection = this.#core.createConnection({
+      peer: identification.peer,
       peerHost: this.#peerHost,
       remoteAddress: this.#address,
       peerConfig: config,
@@ -111,26 +118,24 @@ export class Dial {
     this.#finish()?.resolve(connection);
   }
 
-  /** The listener made its end already; tell it that there will be no other. */
-  #decline(server: MemoryConnection): void {
-    const { network, station } = this.#core;
+  /** Closes the server end that the listener has already created. */
+  #closeServerEnd(server: MemoryConnection): void {
+    const { network, endpoint } = this.#core;
     const arrive = (): void =>
-      server.station.enter(() =>
-        server.receive([
-          { kind: "close", code: 0, reason: "The attempt to connect was given up." },
-        ]),
+      server.endpoint.enter(() =>
+        server.receive([{ kind: "close", code: 0, reason: "The connection attempt was aborted." }]),
       );
-    network.wire.send(station, this.#peerHost, arrive, afterAttempts(answerAttempts));
+    network.wire.send(endpoint, this.#peerHost, arrive, limitAttempts(maxResponseAttempts));
   }
 
-  /** @param by - who did not accept the other's identity; null if it was something else. */
-  #refused(reason: string, by: IdentityRefusal["by"] | null): void {
-    const message = `The connection to ${this.#address} was refused: ${reason}`;
-    const refusal: IdentityRefusal | null = by === null ? null : { by, reason };
+  /** @param by - The side that rejected the other's identity, or null for any other cause. */
+  #onRejected(reason: string, by: IdentityRejection["by"] | null): void {
+    const message = `Connection to ${this.#address} was rejected: ${reason}`;
+    const rejection: IdentityRejection | null = by === null ? null : { by, reason };
     this.fail(
-      new TestingError("OCTOPII_TESTING_PEER_REFUSED", message, {
+      new TestingError("OCTOPII_TESTING_PEER_REJECTED", message, {
         outcome: "failed",
-        ...(refusal !== null && { details: { refusal } }),
+        ...(rejection !== null && { details: { rejection } }),
       }),
     );
   }
@@ -145,7 +150,7 @@ export class Dial {
     this.#deadline?.cancel();
     this.#retry?.cancel();
     this.#signal?.removeEventListener("abort", this.#onAbort);
-    this.#onOver(this);
+    this.#onFinished(this);
     return settle;
   }
 }

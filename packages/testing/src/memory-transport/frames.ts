@@ -1,10 +1,10 @@
-/** What a stream is. In every frame of it, because any may come first. */
+/** The properties of a stream. Every stream frame carries them, because any may arrive first. */
 export interface StreamOpening {
   readonly protocol: string;
   readonly unidirectional: boolean;
 }
 
-/** The next part of one direction of a stream. Parts are applied in order of `sequence`. */
+/** A segment of one direction of a stream. Segments are applied in `sequence` order. */
 export interface StreamFrame {
   readonly kind: "stream";
   readonly id: number;
@@ -12,21 +12,24 @@ export interface StreamFrame {
   readonly opening: StreamOpening;
   readonly bytes: Uint8Array | null;
   readonly end: boolean;
-  /** The sender gave this direction up, with this code. */
+  /** The reset code if the sender aborted this direction, otherwise null. */
   readonly reset: number | null;
 }
 
-/** What travels between the two ends of a connection. All but stream frames may overtake each other: limits only grow. */
+/**
+ * A frame between the two ends of a connection. Only stream frames need ordering, because limits
+ * never decrease.
+ */
 export type Frame =
   | StreamFrame
-  /** The reader takes bytes up to this offset of the stream. */
+  /** The receiver accepts bytes up to this stream offset. */
   | { readonly kind: "streamLimit"; readonly id: number; readonly limit: number }
-  /** The reader takes so many bytes on all streams together, since the beginning. */
+  /** The receiver accepts this cumulative number of bytes across all streams. */
   | { readonly kind: "connectionLimit"; readonly limit: number }
-  /** The peer may open so many streams, since the beginning. */
+  /** The peer may open this cumulative number of streams. */
   | { readonly kind: "streamCount"; readonly limit: number }
   | { readonly kind: "stop"; readonly id: number; readonly code: number }
-  /** The reader has everything up to the end of the stream. */
+  /** The receiver has received the whole stream, including its end. */
   | { readonly kind: "endReceived"; readonly id: number }
   | { readonly kind: "ping"; readonly sentAt: number | null }
   | { readonly kind: "pong"; readonly sentAt: number | null }

@@ -8,86 +8,86 @@ import type {
 } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 import { checkCode, checkProtocol } from "./codes.js";
+import type { Endpoint, Wire } from "./endpoint.js";
 import type { Frame } from "./frames.js";
-import { Liveness } from "./liveness.js";
+import { IdleMonitor } from "./idle-monitor.js";
 import type { MemoryStream } from "./memory-stream.js";
 import type { ConnectionLimits } from "./options.js";
 import { Outbox } from "./outbox.js";
-import { RoundTrip } from "./round-trip.js";
-import type { Station, Wire } from "./station.js";
+import { RoundTripEstimator } from "./round-trip-estimator.js";
 import { StreamTable } from "./stream-table.js";
 
-/** A closing notice that gets lost is sent again so often; then the peer finds out by the silence. */
-const closeAttempts = 8;
-/** The most characters of a close reason that travel, as a QUIC packet has little room for more. */
-const maxReason = 1024;
+/** The maximum number of times that a close frame is sent. If all are lost, the peer times out. */
+const maxCloseAttempts = 8;
+/** Close reasons are truncated to this length, roughly what fits in a QUIC packet. */
+const maxReasonChars = 1024;
 
-/** What a connection is made of. */
-export interface ConnectionParts {
-  readonly station: Station;
+/** Constructor options of {@link MemoryConnection}. */
+export interface ConnectionOptions {
+  readonly endpoint: Endpoint;
   readonly wire: Wire;
   readonly peer: PeerIdentity;
   readonly peerHost: string;
   readonly remoteAddress: string;
   readonly limits: ConnectionLimits;
-  /** This end called `connect`. */
+  /** True if this end called `connect()`. */
   readonly initiator: boolean;
   /** Called when the first packet of the peer arrives, before it is handled. */
   readonly onConfirmed: (connection: MemoryConnection) => void;
-  readonly onGone: (connection: MemoryConnection) => void;
+  readonly onClosed: (connection: MemoryConnection) => void;
 }
 
-/** One end of a connection between two stations. */
+/** One end of a connection between two endpoints. */
 export class MemoryConnection implements Connection {
   readonly peer: PeerIdentity;
   readonly remoteAddress: string;
   readonly closed: Promise<ConnectionClose>;
   onStream: ((stream: Stream) => void) | null = null;
-  readonly #parts: ConnectionParts;
+  readonly #options: ConnectionOptions;
   readonly #streams: StreamTable;
   readonly #outbox: Outbox;
-  readonly #liveness: Liveness;
-  readonly #roundTrip: RoundTrip;
-  readonly #notes: MemoryStream[] = [];
+  readonly #idleMonitor: IdleMonitor;
+  readonly #roundTrip: RoundTripEstimator;
+  readonly #callbackQueue: MemoryStream[] = [];
   #settleClosed: (close: ConnectionClose) => void = () => undefined;
   #remote: MemoryConnection | null = null;
   #confirmed = false;
   #isClosed = false;
   #turnDue = false;
-  #telling = false;
-  /** Notes made now are told before the event ends. */
+  #dispatching = false;
+  /** True during an event that will dispatch any callbacks queued now. */
   #inEvent = false;
   #received = 0;
   #consumed = 0;
   #receiveLimit: number;
 
-  constructor(parts: ConnectionParts) {
-    const { station, limits } = parts;
-    this.#parts = parts;
-    this.peer = parts.peer;
-    this.remoteAddress = parts.remoteAddress;
+  constructor(options: ConnectionOptions) {
+    const { endpoint, limits } = options;
+    this.#options = options;
+    this.peer = options.peer;
+    this.remoteAddress = options.remoteAddress;
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve;
     });
     this.#outbox = new Outbox(limits.peer.connectionWindowBytes);
     this.#receiveLimit = limits.own.connectionWindowBytes;
-    this.#roundTrip = new RoundTrip(station.clock);
-    this.#streams = new StreamTable(limits, this.#session(), parts.initiator);
-    const giveUp = (): void =>
-      this.#finish({ by: "timeout", code: 0, reason: "The peer fell silent." }, true);
-    this.#liveness = new Liveness(
-      station.scheduler,
+    this.#roundTrip = new RoundTripEstimator(endpoint.clock);
+    this.#streams = new StreamTable(limits, this.#session(), options.initiator);
+    const onTimeout = (): void =>
+      this.#finish({ by: "timeout", code: 0, reason: "The idle timeout expired." }, true);
+    this.#idleMonitor = new IdleMonitor(
+      endpoint.scheduler,
       limits.own.idleTimeoutMs,
       () => this.#ping(),
-      giveUp,
+      onTimeout,
     );
-    this.#liveness.start();
+    this.#idleMonitor.start();
   }
 
-  /** Names the other end; from now on frames can leave. */
+  /** Links this end to the remote end. No frames are sent before this call. */
   bind(remote: MemoryConnection): void {
     this.#remote = remote;
-    if (this.#parts.initiator) this.#ping();
+    if (this.#options.initiator) this.#ping();
   }
 
   openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
@@ -95,7 +95,7 @@ export class MemoryConnection implements Connection {
     if (this.#isClosed) {
       throw new TestingError(
         "OCTOPII_TESTING_CLOSED",
-        `The connection to ${this.peer.name} is closed; connect again.`,
+        `The connection to ${this.peer.name} is closed. Open a new connection.`,
       );
     }
     return this.#streams.open({ protocol, unidirectional: options.unidirectional ?? false });
@@ -104,9 +104,9 @@ export class MemoryConnection implements Connection {
   close(code: number, reason: string): void {
     checkCode(code);
     if (this.#isClosed) return;
-    const words = reason.slice(0, maxReason);
-    this.sendClose(code, words);
-    this.#finish({ by: "local", code, reason: words }, false);
+    const truncated = reason.slice(0, maxReasonChars);
+    this.sendClose(code, truncated);
+    this.#finish({ by: "local", code, reason: truncated }, false);
   }
 
   stats(): ConnectionStats {
@@ -118,17 +118,26 @@ export class MemoryConnection implements Connection {
     };
   }
 
-  /** Forgets the connection without a word to the peer, which goes on believing in it until it hears nothing for long enough. */
-  vanish(): void {
+  /**
+   * Drops the connection without notifying the peer, whose end stays open until its idle timeout.
+   */
+  drop(): void {
     this.#asEvent(() =>
       this.#finish(
-        { by: "timeout", code: 0, reason: "The connection was lost at this end alone." },
+        {
+          by: "timeout",
+          code: 0,
+          reason: "The connection was dropped locally by an injected fault.",
+        },
         true,
       ),
     );
   }
 
-  /** Gives up one stream that `choose` picks, both directions, as a stack does that has run out of something. False if there is none. */
+  /**
+   * Aborts both directions of the stream that `choose` selects, as a transport does when it runs
+   * out of resources. Returns false if there are no streams.
+   */
   resetStream(choose: (count: number) => number, code: number): boolean {
     const streams = this.#isClosed ? [] : this.#streams.all();
     const stream = streams.length === 0 ? undefined : streams[choose(streams.length)];
@@ -142,35 +151,35 @@ export class MemoryConnection implements Connection {
     return this.#isClosed;
   }
 
-  /** The station's process, for who has to reach this end. */
-  get station(): Station {
-    return this.#parts.station;
+  /** The process that owns this end. */
+  get endpoint(): Endpoint {
+    return this.#options.endpoint;
   }
 
-  /** A packet from the peer. */
+  /** Handles a packet from the peer. */
   receive(frames: readonly Frame[]): void {
     if (this.#isClosed) return;
-    this.#liveness.heard();
+    this.#idleMonitor.recordActivity();
     this.#asEvent(() => {
       if (!this.#confirmed) this.#confirm(frames);
       for (const frame of frames) if (!this.#isClosed) this.#handle(frame);
-      this.#tell();
+      this.#dispatchCallbacks();
     });
   }
 
-  /** Tells the peer that it is over, without waiting for our turn. */
+  /** Sends a close frame immediately, bypassing the outbox. */
   sendClose(code: number, reason: string): void {
     let attempts = 0;
     this.#transmit([{ kind: "close", code, reason }], () => {
       attempts += 1;
-      return attempts > closeAttempts;
+      return attempts > maxCloseAttempts;
     });
   }
 
-  /** A peer that closes before it said anything never became a connection. */
+  /** If the peer's first frame is a close, the connection is never reported to the listener. */
   #confirm(frames: readonly Frame[]): void {
     this.#confirmed = true;
-    if (frames[0]?.kind !== "close") this.#parts.onConfirmed(this);
+    if (frames[0]?.kind !== "close") this.#options.onConfirmed(this);
   }
 
   #handle(frame: Frame): void {
@@ -180,7 +189,7 @@ export class MemoryConnection implements Connection {
         const stream = this.#streams.forFrame(frame.id, frame.opening);
         if (stream === null) return this.#consume(frame.bytes?.length ?? 0);
         stream.receive(frame);
-        return this.#note(stream);
+        return this.#queueCallbacks(stream);
       }
       case "streamLimit":
         return this.#streams.find(frame.id)?.receiveLimit(frame.limit);
@@ -196,7 +205,7 @@ export class MemoryConnection implements Connection {
       case "ping":
         return this.#send({ kind: "pong", sentAt: frame.sentAt });
       case "pong":
-        return this.#roundTrip.answered(frame.sentAt);
+        return this.#roundTrip.addSample(frame.sentAt);
       case "close":
         return this.#finish({ by: "remote", code: frame.code, reason: frame.reason }, true);
     }
@@ -208,16 +217,16 @@ export class MemoryConnection implements Connection {
         this.#outbox.enqueue(stream);
         this.#wake();
       },
-      notify: (stream) => this.#note(stream),
+      notify: (stream) => this.#queueCallbacks(stream),
       control: (frame) => this.#send(frame),
       consumed: (bytes) => this.#consume(bytes),
       remove: (stream) => {
         this.#streams.remove(stream);
-        // The peer may be waiting for the room that this one leaves.
+        // The peer may be waiting for the stream credit that this frees.
         if (!stream.local) this.#wake();
       },
       accept: (stream) => {
-        // Whoever has closed the connection hears of no more streams, nor refuses them.
+        // After a close, new streams are neither delivered nor rejected.
         if (this.#isClosed) return true;
         if (this.onStream === null) return false;
         this.onStream(stream);
@@ -228,14 +237,14 @@ export class MemoryConnection implements Connection {
 
   #consume(bytes: number): void {
     this.#consumed += bytes;
-    const window = this.#parts.limits.own.connectionWindowBytes;
+    const window = this.#options.limits.own.connectionWindowBytes;
     if ((this.#receiveLimit - this.#consumed) * 2 > window) return;
     this.#receiveLimit = this.#consumed + window;
     this.#send({ kind: "connectionLimit", limit: this.#receiveLimit });
   }
 
   #ping(): void {
-    this.#send({ kind: "ping", sentAt: this.#roundTrip.asked() });
+    this.#send({ kind: "ping", sentAt: this.#roundTrip.getTimestamp() });
   }
 
   #send(frame: Frame): void {
@@ -244,24 +253,27 @@ export class MemoryConnection implements Connection {
     this.#wake();
   }
 
-  #note(stream: MemoryStream): void {
-    if (!stream.noted) {
-      stream.noted = true;
-      this.#notes.push(stream);
+  #queueCallbacks(stream: MemoryStream): void {
+    if (!stream.callbacksQueued) {
+      stream.callbacksQueued = true;
+      this.#callbackQueue.push(stream);
     }
     if (!this.#inEvent) this.#wake();
   }
 
-  /** Asks for a turn: the owner's calls never lead straight back to its callbacks, and what it writes leaves together. */
+  /**
+   * Schedules a turn. Deferring the work keeps callbacks out of the owner's calls, and batches
+   * writes.
+   */
   #wake(): void {
     if (this.#turnDue) return;
     this.#turnDue = true;
-    this.#parts.station.scheduler.nextTurn(() => {
+    this.#options.endpoint.scheduler.nextTurn(() => {
       this.#turnDue = false;
       this.#asEvent(() => {
-        this.#tell();
-        this.#flush();
-        this.#tell();
+        this.#dispatchCallbacks();
+        this.#sendPackets();
+        this.#dispatchCallbacks();
       });
     });
   }
@@ -275,20 +287,24 @@ export class MemoryConnection implements Connection {
     }
   }
 
-  #tell(): void {
-    if (this.#telling) return;
-    this.#telling = true;
+  #dispatchCallbacks(): void {
+    if (this.#dispatching) return;
+    this.#dispatching = true;
     try {
-      for (let stream = this.#notes.shift(); stream !== undefined; stream = this.#notes.shift()) {
-        stream.noted = false;
-        stream.tell();
+      for (
+        let stream = this.#callbackQueue.shift();
+        stream !== undefined;
+        stream = this.#callbackQueue.shift()
+      ) {
+        stream.callbacksQueued = false;
+        stream.dispatchCallbacks();
       }
     } finally {
-      this.#telling = false;
+      this.#dispatching = false;
     }
   }
 
-  #flush(): void {
+  #sendPackets(): void {
     if (this.#isClosed || this.#remote === null) return;
     const limit = this.#streams.creditDue();
     if (limit !== null) this.#outbox.put({ kind: "streamCount", limit });
@@ -304,35 +320,38 @@ export class MemoryConnection implements Connection {
   #transmit(packet: readonly Frame[], abandoned: () => boolean): void {
     const remote = this.#remote;
     if (remote === null) return;
-    const arrive = (): void => remote.station.enter(() => remote.receive(packet));
-    this.#parts.wire.send(
-      this.#parts.station,
-      this.#parts.peerHost,
+    const arrive = (): void => remote.endpoint.enter(() => remote.receive(packet));
+    this.#options.wire.send(
+      this.#options.endpoint,
+      this.#options.peerHost,
       arrive,
       abandoned,
-      sizeOf(packet),
+      estimateSize(packet),
     );
   }
 
-  /** @param inEvent - nobody's call is on the stack, so the owners of streams can be told at once. */
+  /**
+   * @param inEvent - True if no call by the owner is on the stack, so stream callbacks can run
+   *   immediately.
+   */
   #finish(close: ConnectionClose, inEvent: boolean): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#liveness.stop();
+    this.#idleMonitor.stop();
     this.#outbox.clear();
     for (const stream of this.#streams.all()) stream.lose(close.code);
-    this.#parts.onGone(this);
+    this.#options.onClosed(this);
     this.#settleClosed(close);
-    if (inEvent) this.#tell();
+    if (inEvent) this.#dispatchCallbacks();
   }
 }
 
-/** About what a frame takes besides the bytes of a stream. */
-const frameBytes = 24;
+/** The approximate size of a frame, excluding stream data. */
+const frameOverheadBytes = 24;
 
-function sizeOf(packet: readonly Frame[]): number {
+function estimateSize(packet: readonly Frame[]): number {
   let bytes = 0;
   for (const frame of packet)
-    bytes += frameBytes + (frame.kind === "stream" ? (frame.bytes?.length ?? 0) : 0);
+    bytes += frameOverheadBytes + (frame.kind === "stream" ? (frame.bytes?.length ?? 0) : 0);
   return bytes;
 }

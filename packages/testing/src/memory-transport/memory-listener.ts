@@ -1,11 +1,17 @@
-import type { Connection, Listener } from "@octopii/interfaces";
-import { afterAttempts, answerAttempts, type Hello, judge } from "./hello.js";
+import type { Connection } from "@octopii/interfaces";
+import type { Endpoint } from "./endpoint.js";
+import {
+  type HandshakeListener,
+  type HandshakeRequest,
+  identifyPeer,
+  limitAttempts,
+  maxResponseAttempts,
+} from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
-import type { Station } from "./station.js";
 import type { TransportCore } from "./transport-core.js";
 
 /** Accepts connections at one address. */
-export class MemoryListener implements Listener {
+export class MemoryListener implements HandshakeListener {
   readonly address: string;
   readonly #core: TransportCore;
   readonly #onConnection: (connection: Connection) => void;
@@ -21,8 +27,8 @@ export class MemoryListener implements Listener {
     this.#onConnection = onConnection;
   }
 
-  get station(): Station {
-    return this.#core.station;
+  get endpoint(): Endpoint {
+    return this.#core.endpoint;
   }
 
   close(): Promise<void> {
@@ -34,37 +40,37 @@ export class MemoryListener implements Listener {
     return Promise.resolve();
   }
 
-  /** Somebody wants to connect. */
-  receiveHello(hello: Hello): void {
-    if (this.#closed || hello.answeredBy === this) return;
-    hello.answeredBy = this;
-    const verdict = judge(this.#core.identify, hello.chain);
-    if (!verdict.accepted) return this.#refuse(hello, verdict.reason, true);
+  /** Accepts or rejects a connection attempt. */
+  receiveHandshake(request: HandshakeRequest): void {
+    if (this.#closed || request.respondedBy === this) return;
+    request.respondedBy = this;
+    const identification = identifyPeer(this.#core.identify, request.chain);
+    if (!identification.accepted) return this.#reject(request, identification.reason, true);
     if (this.#core.connections.size >= this.#core.config.maxConnections) {
-      return this.#refuse(
-        hello,
-        `The peer has as many connections as it takes (${this.#core.config.maxConnections}).`,
+      return this.#reject(
+        request,
+        `The peer has reached its limit of ${this.#core.config.maxConnections} connections (maxConnections).`,
         false,
       );
     }
-    const { station, network, chain, config } = this.#core;
-    const connection = this.#core.adopt({
-      peer: verdict.peer,
-      peerHost: hello.station.host,
-      remoteAddress: hello.station.host,
-      peerConfig: hello.config,
+    const { endpoint, network, chain, config } = this.#core;
+    const connection = this.#core.createConnection({
+      peer: identification.peer,
+      peerHost: request.endpoint.host,
+      remoteAddress: request.endpoint.host,
+      peerConfig: request.config,
       initiator: false,
       onConfirmed: (confirmed) => this.#confirm(confirmed),
     });
     const arrive = (): void =>
-      hello.station.enter(() => hello.onAccepted(connection, chain, config));
-    network.wire.send(station, hello.station.host, arrive, () => connection.isClosed);
+      request.endpoint.enter(() => request.onAccepted(connection, chain, config));
+    network.wire.send(endpoint, request.endpoint.host, arrive, () => connection.isClosed);
   }
 
-  #refuse(hello: Hello, reason: string, isIdentity: boolean): void {
-    const { station, network } = this.#core;
-    const arrive = (): void => hello.station.enter(() => hello.onRefused(reason, isIdentity));
-    network.wire.send(station, hello.station.host, arrive, afterAttempts(answerAttempts));
+  #reject(request: HandshakeRequest, reason: string, isIdentity: boolean): void {
+    const { endpoint, network } = this.#core;
+    const arrive = (): void => request.endpoint.enter(() => request.onRejected(reason, isIdentity));
+    network.wire.send(endpoint, request.endpoint.host, arrive, limitAttempts(maxResponseAttempts));
   }
 
   #confirm(connection: MemoryConnection): void {

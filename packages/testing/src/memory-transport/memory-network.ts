@@ -1,28 +1,31 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { Endpoint, Wire } from "./endpoint.js";
+import type { HandshakeListener } from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
-import type { MemoryListener } from "./memory-listener.js";
-import type { Station, Wire } from "./station.js";
 
 const firstFreePort = 49_152;
 const lastPort = 65_535;
 
-/** Where the transports of one process, or of one simulated world, find each other. */
+/** Connects the in-memory transports of one process or one simulated world. */
 export class MemoryNetwork {
   /** @internal */
   readonly wire: Wire;
-  readonly #stationOf: (host: string) => Station;
-  readonly #listeners = new Map<string, MemoryListener>();
+  readonly #getEndpoint: (host: string) => Endpoint;
+  readonly #listeners = new Map<string, HandshakeListener>();
   readonly #connections = new Set<MemoryConnection>();
   #nextPort = firstFreePort;
   #isCut = false;
 
   /** Use {@link createMemoryNetwork}, or `world.process(name).transport`. */
-  constructor(wire: Wire, stationOf: (host: string) => Station) {
+  constructor(wire: Wire, getEndpoint: (host: string) => Endpoint) {
     this.wire = wire;
-    this.#stationOf = stationOf;
+    this.#getEndpoint = getEndpoint;
   }
 
-  /** From now on nothing arrives, and nobody is told. In a simulated world `world.network` does that, and can heal it. */
+  /**
+   * Silently and permanently drops all packets. In a simulation, use `world.network` instead, whose
+   * faults can be healed.
+   */
   cut(): void {
     this.#isCut = true;
   }
@@ -33,17 +36,17 @@ export class MemoryNetwork {
   }
 
   /** @internal */
-  station(host: string): Station {
-    return this.#stationOf(host);
+  endpoint(host: string): Endpoint {
+    return this.#getEndpoint(host);
   }
 
-  /** @internal Who accepts connections at `address` now. */
-  listenerAt(address: string): MemoryListener | null {
+  /** @internal Returns the live listener at `address`, or null. */
+  listenerAt(address: string): HandshakeListener | null {
     const listener = this.#listeners.get(address);
-    return listener?.station.alive() === true ? listener : null;
+    return listener?.endpoint.alive() === true ? listener : null;
   }
 
-  /** @internal A port of `host` that nobody listens on; 0 if there is none. */
+  /** @internal Returns an unused port of `host`, or 0 if there is none. */
   freePort(host: string): number {
     for (let tried = firstFreePort; tried <= lastPort; tried += 1) {
       const port = this.#nextPort;
@@ -53,40 +56,40 @@ export class MemoryNetwork {
     return 0;
   }
 
-  /** @internal A connection has come about at one end. */
+  /** @internal Registers one end of a new connection. */
   track(connection: MemoryConnection): void {
     this.#connections.add(connection);
   }
 
-  /** @internal Its end. */
+  /** @internal Unregisters a closed end. */
   untrack(connection: MemoryConnection): void {
     this.#connections.delete(connection);
   }
 
-  /** @internal The ends of connections that the process which runs at `host` has now. */
+  /** @internal Returns the connection ends of the current process at `host`. */
   connectionsAt(host: string): MemoryConnection[] {
-    // Who dies says nothing, so its ends are still there.
+    // A dead process never closes its connections, so remove them here.
     for (const connection of this.#connections)
-      if (!connection.station.alive()) this.#connections.delete(connection);
-    return [...this.#connections].filter(({ station }) => station.host === host);
+      if (!connection.endpoint.alive()) this.#connections.delete(connection);
+    return [...this.#connections].filter(({ endpoint }) => endpoint.host === host);
   }
 
   /** @internal */
-  register(listener: MemoryListener): void {
+  register(listener: HandshakeListener): void {
     this.#listeners.set(listener.address, listener);
   }
 
   /** @internal */
-  unregister(listener: MemoryListener): void {
+  unregister(listener: HandshakeListener): void {
     if (this.#listeners.get(listener.address) === listener)
       this.#listeners.delete(listener.address);
   }
 }
 
 /**
- * A network for transports that live in one process: nothing gets lost, and everything arrives a turn later.
- * @param scheduler - runs deliveries and timeouts: the system's in plain tests, a manual one, or a simulated one.
- * @param clock - measures round trips. Default: they stay unmeasured.
+ * Creates a lossless network for transports in one process. Packets arrive on the next turn.
+ * @param scheduler - Runs deliveries and timeouts. It can be real, manual or simulated.
+ * @param clock - Measures round-trip times. Default: null, which disables the measurement.
  */
 export function createMemoryNetwork(
   scheduler: Scheduler,

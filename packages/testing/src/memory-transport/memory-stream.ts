@@ -1,38 +1,41 @@
 import type { Stream, StreamClose } from "@octopii/interfaces";
-import { checkCode, streamRefused } from "./codes.js";
+import { checkCode, streamRejectedCode } from "./codes.js";
 import type { Frame, StreamFrame, StreamOpening } from "./frames.js";
 import type { ConnectionLimits } from "./options.js";
 import { ReceiveSide } from "./receive-side.js";
 import { SendSide } from "./send-side.js";
 
-/** The most that one stream puts into a packet before the next one has its turn, in bytes. */
+/** The maximum number of bytes that a stream sends per round-robin turn. */
 const quantumBytes = 16 * 1024;
 
-/** What a stream needs of its connection. */
+/** The part of a connection that its streams use. */
 export interface StreamSession {
-  /** The stream may have something to send. */
+  /** Schedules the stream for sending. */
   readonly queue: (stream: MemoryStream) => void;
-  /** The stream has something to tell its owner. */
+  /** Schedules the stream's pending callbacks. */
   readonly notify: (stream: MemoryStream) => void;
   readonly control: (frame: Frame) => void;
-  /** Bytes of the connection's window are free again. */
+  /** Frees `bytes` of the connection's flow control window. */
   readonly consumed: (bytes: number) => void;
-  /** Both directions are over. */
+  /** Removes a stream whose two directions have both finished. */
   readonly remove: (stream: MemoryStream) => void;
-  /** Offers a stream to the connection's owner; false if nobody takes it. */
+  /** Delivers an incoming stream to `onStream`. Returns false if `onStream` is null. */
   readonly accept: (stream: MemoryStream) => boolean;
 }
 
-/** One end of a stream. Calls change state and leave notes; the connection calls the owner back from its own turns. */
+/**
+ * One end of a stream. Its methods only change state and queue callbacks; the connection dispatches
+ * them later.
+ */
 export class MemoryStream implements Stream {
   readonly opening: StreamOpening;
   readonly local: boolean;
-  /** Below zero until the peer's credit lets the stream be announced. */
+  /** Negative until the peer grants credit for the stream. */
   id: number;
-  /** The connection has it in its queue of senders. */
+  /** True while the stream is in the connection's send queue. */
   queued = false;
-  /** The connection has it in its queue of notes. */
-  noted = false;
+  /** True while the stream is in the connection's callback queue. */
+  callbacksQueued = false;
   onDrain: (() => void) | null = null;
   onReadable: (() => void) | null = null;
   onClose: ((close: StreamClose) => void) | null = null;
@@ -83,10 +86,10 @@ export class MemoryStream implements Stream {
     return this.#resetCode;
   }
 
-  /** Bytes or news could leave now if the connection's window has room. */
+  /** True if the stream has a frame to send, provided that the connection's window has room. */
   get wantsToSend(): boolean {
     if (this.#resetDue !== null) return true;
-    if (this.#send.over) return false;
+    if (this.#send.isDone) return false;
     return (this.#nextSequence === 0 && this.local) || this.#send.sendable > 0 || this.#send.endDue;
   }
 
@@ -102,7 +105,7 @@ export class MemoryStream implements Stream {
     this.#session.consumed(chunk.length);
     const limit = this.#receive.creditDue();
     if (limit !== null) this.#session.control({ kind: "streamLimit", id: this.id, limit });
-    if (this.#receive.finished) this.#checkOver();
+    if (this.#receive.finished) this.#closeIfDone();
     return chunk;
   }
 
@@ -114,25 +117,25 @@ export class MemoryStream implements Stream {
 
   reset(code: number): void {
     checkCode(code);
-    if (this.#send.over) return;
-    this.#send.cut("reset", { by: "local", code });
+    if (this.#send.isDone) return;
+    this.#send.abort("reset", { by: "local", code });
     this.#resetDue = code;
     this.#error ??= { by: "local", code };
     this.#session.queue(this);
-    this.#checkOver();
+    this.#closeIfDone();
   }
 
   stop(code: number): void {
     checkCode(code);
-    if (this.#receive.over) return;
-    this.#session.consumed(this.#receive.cut("stopped"));
+    if (this.#receive.isDone) return;
+    this.#session.consumed(this.#receive.abort("stopped"));
     this.#error ??= { by: "local", code };
     if (this.id >= 0) this.#session.control({ kind: "stop", id: this.id, code });
     else this.#stopDue = code;
-    this.#checkOver();
+    this.#closeIfDone();
   }
 
-  /** The peer's credit lets the stream begin. */
+  /** Assigns the stream's ID once the peer has granted credit for it. */
   announce(id: number): void {
     this.id = id;
     this.#session.queue(this);
@@ -149,14 +152,14 @@ export class MemoryStream implements Stream {
     const end = this.#send.endDue;
     if (bytes === null && !end && reset === null && !announces) return null;
     if (end) this.#send.state = "sent";
-    if (this.#send.drained()) this.#noteDrain();
+    if (this.#send.drained()) this.#queueDrain();
     const sequence = this.#nextSequence;
     this.#nextSequence += 1;
     return { kind: "stream", id: this.id, sequence, opening: this.opening, bytes, end, reset };
   }
 
   receive(frame: StreamFrame): void {
-    if (this.#receive.over) {
+    if (this.#receive.isDone) {
       this.#session.consumed(frame.bytes?.length ?? 0);
       return;
     }
@@ -171,34 +174,34 @@ export class MemoryStream implements Stream {
   }
 
   receiveStop(code: number): void {
-    if (this.#send.over) return;
-    this.#send.cut("stopped", { by: "stopped", code });
+    if (this.#send.isDone) return;
+    this.#send.abort("stopped", { by: "stopped", code });
     this.#error ??= { by: "stopped", code };
-    // A writer that waits for room would wait for ever; its next write tells it why.
-    if (this.#send.wantsDrain) this.#noteDrain();
-    this.#checkOver();
+    // Wake a blocked writer, which would otherwise hang. Its next write throws with the cause.
+    if (this.#send.wantsDrain) this.#queueDrain();
+    this.#closeIfDone();
   }
 
   receiveEndReceived(): void {
     if (this.#send.state !== "sent") return;
     this.#send.state = "finished";
-    this.#checkOver();
+    this.#closeIfDone();
   }
 
-  /** The connection is gone. */
+  /** Aborts the stream because its connection has closed. */
   lose(code: number): void {
     if (this.#removed) return;
-    if (!this.#send.over) this.#send.cut("lost", { by: "connection", code });
-    this.#receive.cut("lost");
+    if (!this.#send.isDone) this.#send.abort("lost", { by: "connection", code });
+    this.#receive.abort("lost");
     this.#error ??= { by: "connection", code };
-    this.#checkOver();
+    this.#closeIfDone();
   }
 
-  /** Tells the owner what there is to tell, one call at a time. */
-  tell(): void {
+  /** Runs the pending callbacks, one at a time. */
+  dispatchCallbacks(): void {
     if (this.#offerDue) {
       this.#offerDue = false;
-      if (!this.#session.accept(this)) this.#refuse();
+      if (!this.#session.accept(this)) this.#reject();
     }
     if (this.#readableDue) {
       this.#readableDue = false;
@@ -214,18 +217,18 @@ export class MemoryStream implements Stream {
     this.onClose?.({ error: this.#error });
   }
 
-  #refuse(): void {
-    this.reset(streamRefused);
-    this.stop(streamRefused);
+  #reject(): void {
+    this.reset(streamRejectedCode);
+    this.stop(streamRejectedCode);
   }
 
   #apply(frame: StreamFrame): void {
     if (frame.reset !== null) {
-      this.#session.consumed(this.#receive.cut("reset"));
+      this.#session.consumed(this.#receive.abort("reset"));
       this.#error ??= { by: "reset", code: frame.reset };
       this.#resetCode = frame.reset;
-      this.#noteReadable();
-      this.#checkOver();
+      this.#queueReadable();
+      this.#closeIfDone();
       return;
     }
     if (frame.bytes !== null) this.#receive.keep(frame.bytes);
@@ -234,22 +237,22 @@ export class MemoryStream implements Stream {
       this.#session.control({ kind: "endReceived", id: this.id });
     }
     if (frame.bytes === null && !frame.end) return;
-    this.#noteReadable();
-    this.#checkOver();
+    this.#queueReadable();
+    this.#closeIfDone();
   }
 
-  #noteReadable(): void {
+  #queueReadable(): void {
     this.#readableDue = true;
     this.#session.notify(this);
   }
 
-  #noteDrain(): void {
+  #queueDrain(): void {
     this.#drainDue = true;
     this.#session.notify(this);
   }
 
-  #checkOver(): void {
-    if (this.#removed || !this.#send.over || !this.#receive.over) return;
+  #closeIfDone(): void {
+    if (this.#removed || !this.#send.isDone || !this.#receive.isDone) return;
     this.#removed = true;
     this.#closeDue = true;
     this.#session.notify(this);

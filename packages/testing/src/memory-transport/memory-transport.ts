@@ -8,11 +8,11 @@ import type {
 import { TestingError } from "../errors.js";
 import { formatAddress, parseAddress } from "./address.js";
 import { Dial } from "./dial.js";
-import { transportClosed } from "./hello.js";
+import { encodeFakeCertificate, identifyFakeCertificate } from "./fake-certificate.js";
+import { transportClosed } from "./handshake.js";
 import { MemoryListener } from "./memory-listener.js";
 import type { MemoryNetwork } from "./memory-network.js";
 import { type MemoryTransportOptions, resolveMemoryTransportOptions } from "./options.js";
-import { encodeStandInCertificate, identifyStandIn } from "./stand-in-certificate.js";
 import { TransportCore } from "./transport-core.js";
 
 class MemoryTransport implements Transport {
@@ -26,19 +26,19 @@ class MemoryTransport implements Transport {
 
   async listen(options: ListenOptions): Promise<Listener> {
     this.#checkOpen();
-    const { network, station } = this.#core;
-    // No promise of a dead process settles.
-    if (!station.alive()) return new Promise(() => undefined);
-    const wanted = parseAddress(options.address, station.host);
-    if (wanted.host !== station.host) {
+    const { network, endpoint } = this.#core;
+    // Promises of a dead process never settle.
+    if (!endpoint.alive()) return new Promise(() => undefined);
+    const wanted = parseAddress(options.address, endpoint.host);
+    if (wanted.host !== endpoint.host) {
       throw new TestingError(
         "OCTOPII_TESTING_ADDRESS_INVALID",
-        `This transport is at ${station.host} and cannot listen at ${options.address}; use ${station.host}:${wanted.port}.`,
+        `Cannot listen on ${options.address} because this transport's host is ${endpoint.host}; use ${endpoint.host}:${wanted.port}.`,
       );
     }
-    const port = wanted.port === 0 ? network.freePort(station.host) : wanted.port;
-    const address = formatAddress({ host: station.host, port });
-    if (port === 0 || network.listenerAt(address) !== null) throw addressInUse(address);
+    const port = wanted.port === 0 ? network.freePort(endpoint.host) : wanted.port;
+    const address = formatAddress({ host: endpoint.host, port });
+    if (port === 0 || network.listenerAt(address) !== null) throw createAddressInUseError(address);
     const listener = new MemoryListener(this.#core, address, options.onConnection);
     network.register(listener);
     this.#core.listeners.add(listener);
@@ -51,12 +51,12 @@ class MemoryTransport implements Transport {
     const { connections, config } = this.#core;
     if (connections.size + this.#dials.size >= config.maxConnections) {
       throw new TestingError(
-        "OCTOPII_TESTING_PEER_REFUSED",
-        `This transport has ${config.maxConnections} connections, as many as it may (maxConnections); close some first.`,
+        "OCTOPII_TESTING_PEER_REJECTED",
+        `This transport has reached its limit of ${config.maxConnections} connections (maxConnections). Close a connection first.`,
         { outcome: "failed" },
       );
     }
-    const dial = new Dial(this.#core, address, options, (over) => this.#dials.delete(over));
+    const dial = new Dial(this.#core, address, options, (finished) => this.#dials.delete(finished));
     this.#dials.add(dial);
     return dial.connected;
   }
@@ -70,7 +70,7 @@ class MemoryTransport implements Transport {
     const { connections, listeners } = this.#core;
     const error = new TestingError(
       "OCTOPII_TESTING_CLOSED",
-      "The transport was closed while it connected.",
+      "The transport was closed during the connection attempt.",
       { outcome: "failed" },
     );
     for (const dial of this.#dials) dial.fail(error);
@@ -82,24 +82,25 @@ class MemoryTransport implements Transport {
 
   #checkOpen(): void {
     if (this.#closing === null) return;
-    throw new TestingError("OCTOPII_TESTING_CLOSED", "This transport is closed; make another.");
+    throw new TestingError("OCTOPII_TESTING_CLOSED", "This transport is closed. Create a new one.");
   }
 }
 
-function addressInUse(address: string): TestingError {
+function createAddressInUseError(address: string): TestingError {
   const cause = Object.assign(new Error(`listen EADDRINUSE: address already in use ${address}`), {
     code: "EADDRINUSE",
   });
   return new TestingError(
     "OCTOPII_TESTING_ADDRESS_IN_USE",
-    `${address} is taken; choose another port, or 0 for a free one.`,
+    `Address ${address} is already in use. Choose another port, or port 0 for any free port.`,
     { cause },
   );
 }
 
 /**
- * A transport without sockets and without cryptography: peers are who they say they are.
- * @param network - where its peers are: {@link createMemoryNetwork}.
+ * Creates a transport that uses no sockets and no cryptography. Peer identities are not
+ * authenticated.
+ * @param network - The network that it shares with its peers. See {@link createMemoryNetwork}.
  * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`.
  */
 export function createMemoryTransport(
@@ -107,9 +108,15 @@ export function createMemoryTransport(
   options: MemoryTransportOptions,
 ): Transport {
   const config = resolveMemoryTransportOptions(options);
-  const chain = options.certificateChain ?? [encodeStandInCertificate(options.identity)];
-  const station = network.station(options.host ?? "localhost");
+  const chain = options.certificateChain ?? [encodeFakeCertificate(options.identity)];
+  const endpoint = network.endpoint(options.host ?? "localhost");
   return new MemoryTransport(
-    new TransportCore(network, station, config, chain, options.identify ?? identifyStandIn),
+    new TransportCore(
+      network,
+      endpoint,
+      config,
+      chain,
+      options.identify ?? identifyFakeCertificate,
+    ),
   );
 }

@@ -4,40 +4,46 @@ import { createOptionsError } from "../options.js";
 
 /** The limits of the in-memory transport. */
 export interface MemoryTransportLimits {
-  /** How long `connect` waits unless it is told otherwise. Default 5,000 ms. */
+  /** The default timeout of `connect()`. Default: 5,000 ms. */
   readonly connectTimeoutMs?: number;
-  /** How long a peer may be silent before its connection is given up; up to a quarter more passes in practice. Default 10,000 ms. */
+  /**
+   * A connection is closed if no packet arrives for this long. Detection can take up to 25% longer.
+   * Default: 10,000 ms.
+   */
   readonly idleTimeoutMs?: number;
-  /** What a peer may send on one stream before it is read. Default 256 KiB. */
+  /** The maximum number of unread bytes per stream. Default: 256 KiB. */
   readonly streamWindowBytes?: number;
-  /** What a peer may send on all streams of a connection before it is read. Default 4 MiB. */
+  /** The maximum number of unread bytes per connection. Default: 4 MiB. */
   readonly connectionWindowBytes?: number;
-  /** From here on `write` gives false. Default 256 KiB: one window, so that a reader never waits for a writer's turn. */
+  /**
+   * `write()` returns false once this many bytes are buffered. Default: 256 KiB, one stream window,
+   * so that the writer can keep the window full.
+   */
   readonly sendBufferBytes?: number;
-  /** Streams that a peer may have open towards us at once. Default 1,024. */
+  /** The maximum number of concurrent streams that a peer may open. Default: 1,024. */
   readonly maxStreams?: number;
-  /** Streams of ours that may wait for the peer's credit. Default 16,384. */
+  /** The maximum number of local streams waiting for credit from the peer. Default: 16,384. */
   readonly maxWaitingStreams?: number;
-  /** Connections that a transport has at once. Default 1,024. */
+  /** The maximum number of concurrent connections. Default: 1,024. */
   readonly maxConnections?: number;
 }
 
 /** Options of {@link createMemoryTransport}. */
 export interface MemoryTransportOptions extends MemoryTransportLimits {
-  /** Who this side is; peers see it as `connection.peer`. */
+  /** The local identity. Peers see it as `connection.peer`. */
   readonly identity: PeerIdentity;
-  /** The name of the machine in addresses. Default `localhost`. */
+  /** The host name in this transport's addresses. Default: `localhost`. */
   readonly host?: string;
-  /** What this side shows as its certificate chain. Default: one stand-in for a certificate that carries `identity`. */
+  /** The certificate chain to present. Default: one fake certificate that encodes `identity`. */
   readonly certificateChain?: readonly Uint8Array[];
-  /** Judges the peer's chain. Default: reads the stand-in and accepts everybody. */
+  /** Accepts or rejects a peer's chain. Default: accepts any well-formed fake certificate. */
   readonly identify?: Identify;
 }
 
-/** {@link MemoryTransportLimits}, complete. */
+/** {@link MemoryTransportLimits} with all defaults applied. */
 export type MemoryTransportConfig = Required<MemoryTransportLimits>;
 
-/** What both ends of a connection allow: our own limits bind the peer, the peer's bind us. */
+/** The limits of both ends of a connection. Each end's receive limits constrain the other end. */
 export interface ConnectionLimits {
   readonly own: MemoryTransportConfig;
   readonly peer: MemoryTransportConfig;

@@ -1,19 +1,19 @@
 import type { Frame } from "./frames.js";
 import type { MemoryStream } from "./memory-stream.js";
 
-/** The most bytes of streams that travel together, and so get lost together. */
-const packetBytes = 64 * 1024;
-/** The most frames that travel together. */
-const packetFrames = 256;
+/** The maximum stream data per packet. A packet is delivered or lost as a whole. */
+const maxPacketBytes = 64 * 1024;
+/** The maximum number of frames per packet. */
+const maxPacketFrames = 256;
 
-/** What one end of a connection has to send: frames that are ready, and streams that have more, each in its turn. */
+/** The send queue of a connection: control frames first, then streams in round-robin order. */
 export class Outbox {
   bytesSent = 0;
   #limit: number;
   #ready: Frame[] = [];
   #senders: MemoryStream[] = [];
 
-  /** @param windowBytes - what the peer takes on all streams before it gives more credit. */
+  /** @param windowBytes - The peer's initial connection-level flow control window. */
   constructor(windowBytes: number) {
     this.#limit = windowBytes;
   }
@@ -22,7 +22,7 @@ export class Outbox {
     this.#ready.push(frame);
   }
 
-  /** Puts a stream in line unless it is there. */
+  /** Adds a stream to the queue, if it has something to send and is not already queued. */
   enqueue(stream: MemoryStream): void {
     if (stream.queued || stream.id < 0 || !stream.wantsToSend) return;
     stream.queued = true;
@@ -38,14 +38,20 @@ export class Outbox {
     this.#senders = [];
   }
 
-  /** The next packet; null when nothing may leave. */
+  /** Returns the next packet, or null if nothing can be sent now. */
   nextPacket(): Frame[] | null {
-    const packet = this.#ready.splice(0, packetFrames);
+    const packet = this.#ready.splice(0, maxPacketFrames);
     let bytes = 0;
     let idle = 0;
-    while (bytes < packetBytes && packet.length < packetFrames && idle < this.#senders.length) {
+    while (
+      bytes < maxPacketBytes &&
+      packet.length < maxPacketFrames &&
+      idle < this.#senders.length
+    ) {
       const stream = this.#senders.shift() as MemoryStream;
-      const frame = stream.nextFrame(Math.min(this.#limit - this.bytesSent, packetBytes - bytes));
+      const frame = stream.nextFrame(
+        Math.min(this.#limit - this.bytesSent, maxPacketBytes - bytes),
+      );
       if (stream.wantsToSend) this.#senders.push(stream);
       else stream.queued = false;
       if (frame === null) {

@@ -1,14 +1,17 @@
 import type { StreamFrame } from "./frames.js";
 
-/** `open`, then `ended` when the peer's end arrived; or cut short by the peer (`reset`), by us (`stopped`), or with the connection. */
+/**
+ * `ended`: the peer's end arrived. `reset`: the peer aborted. `stopped`: this side aborted. `lost`:
+ * the connection closed. `none`: this side opened a unidirectional stream.
+ */
 export type ReceiveState = "open" | "ended" | "reset" | "stopped" | "lost" | "none";
 
-/** What one end of a stream has received, in order, and what it lets the peer send. */
+/** The receiving side of a stream: reorders frames, buffers data and grants flow control credit. */
 export class ReceiveSide {
   state: ReceiveState;
   readonly #windowBytes: number;
   readonly #early = new Map<number, StreamFrame>();
-  /** The frame whose turn it is: most come in order, and need not go through the map. */
+  /** The next frame in sequence. Most frames arrive in order and bypass the map. */
   #due: StreamFrame | null = null;
   readonly #chunks: Uint8Array[] = [];
   #nextSequence = 0;
@@ -26,12 +29,12 @@ export class ReceiveSide {
     return this.state === "ended" && this.#chunks.length === 0;
   }
 
-  /** Nothing more will come from this side. */
-  get over(): boolean {
+  /** True if there will be no more data to read. */
+  get isDone(): boolean {
     return this.finished || (this.state !== "open" && this.state !== "ended");
   }
 
-  /** Takes a frame in, and gives the next one in order if it is there. */
+  /** Buffers a frame. `next()` returns the buffered frames in sequence order. */
   arrive(frame: StreamFrame): void {
     if (frame.sequence === this.#nextSequence) this.#due = frame;
     else this.#early.set(frame.sequence, frame);
@@ -56,7 +59,7 @@ export class ReceiveSide {
     return chunk;
   }
 
-  /** The new limit to tell the peer, once half of the window was read. */
+  /** Returns a new limit to send to the peer once half of the window has been read, or null. */
   creditDue(): number | null {
     if (this.state !== "open" || (this.#limit - this.#consumed) * 2 > this.#windowBytes)
       return null;
@@ -64,8 +67,8 @@ export class ReceiveSide {
     return this.#limit;
   }
 
-  /** Drops everything unread. @returns how many bytes that was. */
-  cut(state: "reset" | "stopped" | "lost"): number {
+  /** Discards all unread data and returns its size in bytes. */
+  abort(state: "reset" | "stopped" | "lost"): number {
     let dropped = this.#due?.bytes?.length ?? 0;
     for (const chunk of this.#chunks) dropped += chunk.length;
     for (const frame of this.#early.values()) dropped += frame.bytes?.length ?? 0;

@@ -3,24 +3,24 @@ import type { StreamClose } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 import { Slab } from "../slab.js";
 
-/** Writes that were taken although earlier ones gave false may add up to so many send buffers. */
+/** The hard limit on data written after `write()` returned false, in send buffers. */
 const maxOverrunBuffers = 16;
 const slabBytes = 4096;
 
 /**
- * `open`, then `ending` once the owner ended it, `sent` when the peer was told, `finished` when the peer has it all; or cut short by us
- * (`reset`), by the peer (`stopped`), or with the connection (`lost`).
+ * `ending`: the owner called `end()`. `sent`: the end was sent. `finished`: the peer acknowledged
+ * the end. `reset`: this side aborted. `stopped`: the peer aborted. `lost`: the connection closed.
  */
 export type SendState = "open" | "ending" | "sent" | "finished" | "reset" | "stopped" | "lost";
 
-/** The bytes that one end of a stream has to send, and how far it may. */
+/** The sending side of a stream: its buffer and its flow control limit. */
 export class SendSide {
   state: SendState;
-  /** The owner was told to wait and wants to know when it may go on. */
+  /** True if `write()` returned false and the owner is waiting for `onDrain`. */
   wantsDrain = false;
-  /** Why it was cut short; null while it was not. */
-  cutBy: StreamClose["error"] = null;
-  /** Bytes that the owner wrote and that are not under way. */
+  /** The cause of the abort, or null if this side was not aborted. */
+  abortError: StreamClose["error"] = null;
+  /** The number of bytes written but not yet sent. */
   buffered = 0;
   #sent = 0;
   #limit: number;
@@ -28,7 +28,7 @@ export class SendSide {
   readonly #bufferBytes: number;
   readonly #queue: Uint8Array[] = [];
   #headOffset = 0;
-  /** One for each stream: where in its buffer a reader finds a chunk must not depend on other worlds. */
+  /** Per stream, so that a chunk's `byteOffset` does not depend on other simulations. */
   readonly #slab = new Slab(slabBytes);
 
   constructor(exists: boolean, windowBytes: number, bufferBytes: number) {
@@ -37,8 +37,8 @@ export class SendSide {
     this.#bufferBytes = bufferBytes;
   }
 
-  /** Nothing more will leave on this side, and the peer need not be waited for. */
-  get over(): boolean {
+  /** True if nothing remains to be sent or acknowledged. */
+  get isDone(): boolean {
     return (
       this.state === "finished" ||
       this.state === "reset" ||
@@ -47,12 +47,12 @@ export class SendSide {
     );
   }
 
-  /** Bytes that may leave now as far as this stream goes. */
+  /** The number of buffered bytes that the stream's flow control limit allows to be sent. */
   get sendable(): number {
     return Math.min(this.buffered, this.#limit - this.#sent);
   }
 
-  /** The end may be told now. */
+  /** True if the end of the stream is ready to be sent. */
   get endDue(): boolean {
     return this.state === "ending" && this.buffered === 0;
   }
@@ -70,9 +70,11 @@ export class SendSide {
     return false;
   }
 
-  /** Takes up to `most` bytes, copied: the writer's array must not show through at the reader's end. */
-  take(most: number): Uint8Array {
-    const length = Math.min(most, this.sendable);
+  /**
+   * Dequeues up to `maxBytes`. Returns a copy, so that the reader never shares the writer's memory.
+   */
+  take(maxBytes: number): Uint8Array {
+    const length = Math.min(maxBytes, this.sendable);
     const taken = this.#slab.allocate(length);
     let filled = 0;
     while (filled < length) {
@@ -93,7 +95,7 @@ export class SendSide {
     return taken;
   }
 
-  /** Whether the owner should hear that there is room again. Answers yes once. */
+  /** Returns true, once, when `onDrain` should be called. */
   drained(): boolean {
     if (!this.wantsDrain || this.state !== "open" || this.buffered * 2 > this.#bufferBytes)
       return false;
@@ -106,10 +108,10 @@ export class SendSide {
     this.#limit = Math.max(this.#limit, limit);
   }
 
-  /** Drops what was not sent. */
-  cut(state: "reset" | "stopped" | "lost", error: NonNullable<StreamClose["error"]>): void {
+  /** Aborts this side and discards unsent data. */
+  abort(state: "reset" | "stopped" | "lost", error: NonNullable<StreamClose["error"]>): void {
     this.state = state;
-    this.cutBy = error;
+    this.abortError = error;
     this.#queue.length = 0;
     this.#headOffset = 0;
     this.buffered = 0;
@@ -117,23 +119,21 @@ export class SendSide {
 
   #checkWritable(): void {
     if (this.state === "open") return;
-    const details = { error: this.cutBy };
+    const details = { error: this.abortError };
     if (this.state === "lost") {
       throw new TestingError(
         "OCTOPII_TESTING_CLOSED",
-        "The connection of this stream is closed; open another.",
+        "Cannot write to the stream because its connection is closed. Open a new connection.",
         { details },
       );
     }
     const why =
       this.state === "stopped"
-        ? "the peer gave up reading it"
-        : "it was ended or reset, or is the peer's alone";
-    throw new TestingError(
-      "OCTOPII_TESTING_STREAM_ENDED",
-      `This stream cannot be written: ${why}.`,
-      { details },
-    );
+        ? "the peer stopped reading"
+        : "it was ended or reset, or is receive-only";
+    throw new TestingError("OCTOPII_TESTING_STREAM_ENDED", `Cannot write to the stream: ${why}.`, {
+      details,
+    });
   }
 
   #countOverrun(bytes: number): void {
@@ -141,15 +141,15 @@ export class SendSide {
     if (this.#overrun <= this.#bufferBytes * maxOverrunBuffers) return;
     throw new TestingError(
       "OCTOPII_TESTING_STREAM_OVERRUN",
-      `${this.buffered} bytes wait on this stream, which holds ${this.#bufferBytes}; stop writing when write gives false, go on at onDrain.`,
+      `Send buffer overrun: ${this.buffered} bytes are queued, but sendBufferBytes is ${this.#bufferBytes}. When write() returns false, wait for onDrain.`,
     );
   }
 }
 
-/** Anything else would go out as other bytes than its owner means. */
+/** Other types would be silently coerced to the wrong bytes. */
 function checkBytes(bytes: unknown): void {
   if (bytes instanceof Uint8Array || types.isUint8Array(bytes)) return;
   throw new TypeError(
-    `write takes a Uint8Array, not ${bytes === null ? "null" : `a value of type ${typeof bytes}`}; encode text with TextEncoder.`,
+    `write() requires a Uint8Array, but got ${bytes === null ? "null" : `a value of type ${typeof bytes}`}. Encode text with TextEncoder.`,
   );
 }

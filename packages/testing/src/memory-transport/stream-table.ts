@@ -4,8 +4,8 @@ import { MemoryStream, type StreamSession } from "./memory-stream.js";
 import type { ConnectionLimits } from "./options.js";
 
 /**
- * The streams of one end of a connection. Ids count up in steps of two from 0 for the end that connected and from 1 for the other, so
- * neither has to ask (after RFC 9000 §2.1).
+ * The streams of one end of a connection. The dialer uses even IDs and the listener uses odd IDs,
+ * so they need no coordination (as in RFC 9000 §2.1).
  */
 export class StreamTable {
   readonly #limits: ConnectionLimits;
@@ -13,9 +13,9 @@ export class StreamTable {
   readonly #parity: 0 | 1;
   readonly #live = new Map<number, MemoryStream>();
   readonly #waiting = new Set<MemoryStream>();
-  /** Ids of the peer's streams that were overtaken by later ones. */
-  readonly #overtaken = new Set<number>();
-  /** What the peer asked of its streams before they were announced: such a request may overtake the stream. Code by id. */
+  /** Indexes of the peer's streams that have not arrived yet, although later ones have. */
+  readonly #missing = new Set<number>();
+  /** The codes of stop frames that arrived before the first frame of their stream, by stream ID. */
   readonly #earlyStops = new Map<number, number>();
   #announced = 0;
   #mayAnnounce: number;
@@ -39,18 +39,20 @@ export class StreamTable {
     return this.#live.get(id);
   }
 
-  /** Every stream, announced or waiting. */
+  /** Returns all streams, including those waiting for credit. */
   all(): MemoryStream[] {
     return [...this.#live.values(), ...this.#waiting];
   }
 
-  /** @throws {TestingError} `OCTOPII_TESTING_TOO_MANY_STREAMS` when as many wait for credit as may. */
+  /**
+   * @throws {TestingError} `OCTOPII_TESTING_TOO_MANY_STREAMS` if `maxWaitingStreams` is reached.
+   */
   open(opening: StreamOpening): MemoryStream {
     const waits = this.#announced >= this.#mayAnnounce;
     if (waits && this.#waiting.size >= this.#limits.own.maxWaitingStreams) {
       throw new TestingError(
         "OCTOPII_TESTING_TOO_MANY_STREAMS",
-        `${this.#waiting.size} streams wait for the peer's credit already (maxWaitingStreams); close some before you open more.`,
+        `Cannot open a stream: ${this.#waiting.size} streams are already waiting for credit (maxWaitingStreams). Close some streams first.`,
       );
     }
     const stream = new MemoryStream(this.#session, -1, true, opening, this.#limits);
@@ -59,7 +61,7 @@ export class StreamTable {
     return stream;
   }
 
-  /** The peer lets us open streams up to `limit` since the beginning. */
+  /** Raises the cumulative number of streams that this side may open. */
   raise(limit: number): void {
     this.#mayAnnounce = Math.max(this.#mayAnnounce, limit);
     for (const stream of this.#waiting) {
@@ -69,7 +71,10 @@ export class StreamTable {
     }
   }
 
-  /** The stream that the peer's frame belongs to, made if it is new; null if it is over, or breaks the limit. */
+  /**
+   * Returns the stream for an incoming frame, creating it if it is new. Returns null if the stream
+   * has closed or exceeds the stream limit.
+   */
   forFrame(id: number, opening: StreamOpening): MemoryStream | null {
     const known = this.#live.get(id);
     if (known !== undefined) return known;
@@ -81,16 +86,16 @@ export class StreamTable {
     return stream;
   }
 
-  /** The peer reads no more of a stream. */
+  /** Handles a stop frame from the peer. */
   stop(id: number, code: number): void {
     const stream = this.#live.get(id);
     if (stream !== undefined) return stream.receiveStop(code);
     const index = id >>> 1;
-    const isToCome =
+    const isExpected =
       id % 2 !== this.#parity &&
       index < this.#peerLimit &&
-      (index >= this.#peerSeen || this.#overtaken.has(index));
-    if (isToCome) this.#earlyStops.set(id, code);
+      (index >= this.#peerSeen || this.#missing.has(index));
+    if (isExpected) this.#earlyStops.set(id, code);
   }
 
   remove(stream: MemoryStream): void {
@@ -99,7 +104,7 @@ export class StreamTable {
     this.#peerClosed += 1;
   }
 
-  /** The limit to tell the peer, if it grew since the last time. */
+  /** Returns the stream limit to send to the peer, or null if it has not increased. */
   creditDue(): number | null {
     const limit = this.#peerClosed + this.#limits.own.maxStreams;
     if (limit <= this.#peerLimit) return null;
@@ -115,9 +120,9 @@ export class StreamTable {
   }
 
   #isNew(index: number): boolean {
-    if (index < this.#peerSeen) return this.#overtaken.delete(index);
+    if (index < this.#peerSeen) return this.#missing.delete(index);
     if (index >= this.#peerLimit) return false;
-    for (let skipped = this.#peerSeen; skipped < index; skipped += 1) this.#overtaken.add(skipped);
+    for (let skipped = this.#peerSeen; skipped < index; skipped += 1) this.#missing.add(skipped);
     this.#peerSeen = index + 1;
     return true;
   }

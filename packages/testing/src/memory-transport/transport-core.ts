@@ -1,11 +1,11 @@
 import type { Identify, PeerIdentity } from "@octopii/interfaces";
+import type { Endpoint } from "./endpoint.js";
+import type { HandshakeListener } from "./handshake.js";
 import { MemoryConnection } from "./memory-connection.js";
-import type { MemoryListener } from "./memory-listener.js";
 import type { MemoryNetwork } from "./memory-network.js";
 import type { MemoryTransportConfig } from "./options.js";
-import type { Station } from "./station.js";
 
-/** What differs from one connection of a transport to the next. */
+/** The per-connection arguments of {@link TransportCore.createConnection}. */
 export interface NewConnection {
   readonly peer: PeerIdentity;
   readonly peerHost: string;
@@ -15,35 +15,35 @@ export interface NewConnection {
   readonly onConfirmed: (connection: MemoryConnection) => void;
 }
 
-/** What the parts of one transport share. */
+/** The state shared by a transport, its listeners and its connection attempts. */
 export class TransportCore {
   readonly network: MemoryNetwork;
-  readonly station: Station;
+  readonly endpoint: Endpoint;
   readonly config: MemoryTransportConfig;
   readonly chain: readonly Uint8Array[];
   readonly identify: Identify;
   readonly connections: Set<MemoryConnection> = new Set<MemoryConnection>();
-  readonly listeners: Set<MemoryListener> = new Set<MemoryListener>();
+  readonly listeners: Set<HandshakeListener> = new Set<HandshakeListener>();
 
   constructor(
     network: MemoryNetwork,
-    station: Station,
+    endpoint: Endpoint,
     config: MemoryTransportConfig,
     chain: readonly Uint8Array[],
     identify: Identify,
   ) {
     this.network = network;
-    this.station = station;
+    this.endpoint = endpoint;
     this.config = config;
     this.chain = chain;
     this.identify = identify;
   }
 
-  /** Makes our end of a connection. */
-  adopt(connection: NewConnection): MemoryConnection {
+  /** Creates and registers the local end of a connection. */
+  createConnection(connection: NewConnection): MemoryConnection {
     const { peer, peerHost, remoteAddress, peerConfig, initiator, onConfirmed } = connection;
     const made = new MemoryConnection({
-      station: this.station,
+      endpoint: this.endpoint,
       wire: this.network.wire,
       peer,
       peerHost,
@@ -51,9 +51,9 @@ export class TransportCore {
       limits: { own: this.config, peer: peerConfig },
       initiator,
       onConfirmed,
-      onGone: (gone) => {
-        this.connections.delete(gone);
-        this.network.untrack(gone);
+      onClosed: (closed) => {
+        this.connections.delete(closed);
+        this.network.untrack(closed);
       },
     });
     this.network.track(made);

@@ -3,13 +3,13 @@ import type { EventLoop } from "../world/event-loop.js";
 import type { Lifetime } from "../world/lifetime.js";
 import type { SimulatedNetwork } from "./simulated-network.js";
 
-/** The most that one datagram carries, in bytes: what UDP over IPv4 can. */
+/** The maximum datagram payload, as for UDP over IPv4. */
 export const maxDatagramBytes = 65_507;
 
-/** Finds the socket that a host has open now. */
+/** Returns the socket of the newest process at `host`, or null. */
 export type SocketLookup = (host: string) => DatagramSocket | null;
 
-/** Sends single messages to other hosts: lost, doubled and out of order as the network has it. */
+/** Sends datagrams to other hosts. The simulated network may lose, duplicate or reorder them. */
 export class DatagramSocket {
   /** Called with each message that arrives. The receiver owns the bytes. */
   onDatagram: ((bytes: Uint8Array, from: string) => void) | null = null;
@@ -34,11 +34,14 @@ export class DatagramSocket {
     this.#lookup = lookup;
   }
 
-  /** Sends `bytes`, which are captured at the call, to whoever runs at the host `to` when they arrive. @throws RangeError if too long. */
+  /**
+   * Sends a copy of `bytes` to the process that is running at host `to` when they arrive.
+   * @throws RangeError if `bytes` exceeds {@link maxDatagramBytes}.
+   */
   send(to: string, bytes: Uint8Array): void {
     if (bytes.length > maxDatagramBytes) {
       throw new RangeError(
-        `a datagram carries at most ${maxDatagramBytes} bytes, not ${bytes.length}`,
+        `A datagram must not exceed ${maxDatagramBytes} bytes, but got ${bytes.length}.`,
       );
     }
     if (!this.#lifetime.alive) return;

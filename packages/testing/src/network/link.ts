@@ -4,18 +4,24 @@ import type { LinkConfig } from "./options.js";
 
 const million = 1_000_000;
 
-/** One direction between two hosts. Each sort of fault draws from its own numbers, so that removing one leaves the others as they were. */
+/**
+ * One direction between two hosts. Each kind of fault has its own random stream, so disabling one
+ * does not affect the others.
+ */
 export class Link {
   readonly from: string;
   readonly to: string;
-  /** Owns the arrivals, so that they stand in the trace as the receiver's. Never ends: the network outlives processes. */
+  /**
+   * Owns the arrival events, so that the trace attributes them to the receiver. It never dies,
+   * because the network outlives processes.
+   */
   readonly arrivals: Lifetime;
   config: LinkConfig;
-  /** How many faults cut this link now. */
+  /** The number of active faults that cut this link. */
   cuts = 0;
-  /** How many faults hold its messages back now. */
+  /** The number of active faults that clog this link. */
   clogs = 0;
-  /** What waits for the link to become free. */
+  /** Messages held until the link is unclogged. */
   held: (() => void)[] = [];
   readonly #delays: SeededRandom;
   readonly #losses: SeededRandom;
@@ -37,7 +43,7 @@ export class Link {
     return this.#delayUs(this.#delays);
   }
 
-  /** The delay of a message that takes a way of its own: a duplicate, or one that was held back. */
+  /** Draws the delay of a duplicate, or of a message released from a clog. */
   drawExtraDelayUs(): number {
     return this.#delayUs(this.#extraDelays);
   }

@@ -1,21 +1,24 @@
 import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
 import { createOptionsError } from "../options.js";
 
-/** How the network treats messages on one link, in one direction. */
+/** The behaviour of a link, which is one direction between two hosts. */
 export interface LinkOptions {
-  /** The least a message takes, in milliseconds. Default 0.1 ms: two machines in one rack. */
+  /** The minimum delay. Default: 0.1 ms, typical of two machines in one rack. */
   readonly minDelayMs?: number;
-  /** What it takes on top, on average, exponential-like; what makes messages overtake each other. Default 0.2 ms. */
+  /** The mean of a roughly exponential extra delay, which causes reordering. Default: 0.2 ms. */
   readonly meanDelayMs?: number;
-  /** So many in a million messages get lost. An integer, because a ratio must mean the same on every machine. Default 0. */
+  /**
+   * Lost messages per million. An integer, so that results are identical on every machine. Default:
+   * 0.
+   */
   readonly lossPerMillion?: number;
-  /** So many in a million messages arrive twice. Default 0. */
+  /** Duplicated messages per million. Default: 0. */
   readonly duplicatePerMillion?: number;
-  /** Larger messages are lost, always, as on a path whose MTU nobody was told of. Default: none is too large. */
+  /** Larger messages are always dropped, as in an MTU black hole. Default: unlimited. */
   readonly maxPacketBytes?: number;
 }
 
-/** {@link LinkOptions}, complete. */
+/** {@link LinkOptions} with all defaults applied. */
 export type LinkConfig = Required<LinkOptions>;
 
 /** The defaults of {@link LinkOptions}. */

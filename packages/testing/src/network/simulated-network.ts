@@ -1,12 +1,12 @@
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "../world/event-loop.js";
-import { eventKind } from "../world/simulated-event.js";
+import { createEventKind } from "../world/simulated-event.js";
 import { Link } from "./link.js";
 import { type LinkConfig, type LinkOptions, resolveLinkOptions } from "./options.js";
 
-/** A fault that is in force until it is healed. */
+/** A fault that stays active until it is healed. */
 export interface NetworkFault {
-  /** Ends this fault. Others on the same links stay. Repeating the call does nothing. */
+  /** Ends this fault. Other faults on the same links stay active. Idempotent. */
   heal(): void;
 }
 
@@ -18,17 +18,17 @@ interface Rule extends NetworkFault {
   readonly applies: (from: string, to: string) => boolean;
 }
 
-/** A clogged link drops what comes after this many messages, as a full queue does. */
+/** A clogged link holds this many messages and drops the rest, like a full queue. */
 const maxHeld = 4096;
 
-const arrival = eventKind("net:arrival");
+const arrival = createEventKind("net:arrival");
 
 /**
- * The network between the hosts of a world. Messages take time, get lost, come twice, overtake each other; partitions also cut what is
- * in flight. A host's messages to itself arrive always.
+ * The network between the hosts of a world. It delays, loses, duplicates and reorders messages.
+ * Partitions also drop messages that are in flight. A host's messages to itself are never lost.
  */
 export class SimulatedNetwork {
-  /** Messages that were cut, lost (`tooLarge`: for their size) and delivered since the world began. */
+  /** Message counters since the start of the simulation. `lost` includes `tooLarge`. */
   readonly counts: {
     sent: number;
     delivered: number;
@@ -57,7 +57,7 @@ export class SimulatedNetwork {
     this.#defaults = resolveLinkOptions(options);
   }
 
-  /** Changes all links, existing and to come, from now on. */
+  /** Changes the options of all existing and future links. */
   configure(options: LinkOptions): void {
     this.#defaults = resolveLinkOptions(options, this.#defaults);
     for (const link of this.#allLinks()) link.config = resolveLinkOptions(options, link.config);
@@ -69,66 +69,72 @@ export class SimulatedNetwork {
     link.config = resolveLinkOptions(options, link.config);
   }
 
-  /** Hosts in different groups no longer hear each other; hosts in no group notice nothing. */
+  /** Cuts all links between hosts in different groups. Hosts in no group are unaffected. */
   partition(...groups: readonly (readonly string[])[]): NetworkFault {
-    const groupOf = new Map<string, number>();
+    const groupByHost = new Map<string, number>();
     for (const [index, group] of groups.entries())
-      for (const host of group) groupOf.set(host, index);
-    return this.#impose(
+      for (const host of group) groupByHost.set(host, index);
+    return this.#addFault(
       "cuts",
       `partition ${groups.map((group) => group.join(",")).join(" | ")}`,
       (from, to) => {
-        const left = groupOf.get(from);
-        const right = groupOf.get(to);
+        const left = groupByHost.get(from);
+        const right = groupByHost.get(to);
         return left !== undefined && right !== undefined && left !== right;
       },
     );
   }
 
-  /** Splits `hosts` in two by seed, the smaller part at least one host. */
+  /** Randomly partitions `hosts` into two halves whose sizes differ by at most one. */
   splitInHalves(hosts: readonly string[], random: SeededRandom): NetworkFault {
     const shuffled = random.shuffle([...hosts]);
     const middle = Math.floor(shuffled.length / 2);
     return this.partition(shuffled.slice(0, middle), shuffled.slice(middle));
   }
 
-  /** Everybody hears the first of `hosts`, and the others only those who stand on the same side of it. */
+  /**
+   * Partitions `hosts` into two halves, except for the first host, which stays connected to both.
+   */
   bridge(hosts: readonly string[]): NetworkFault {
     const [middle, ...others] = hosts;
     const left = new Set(others.slice(0, Math.ceil(others.length / 2)));
-    return this.#imposeAmong(
+    return this.#restrictLinks(
       hosts,
       "bridge",
       (from, to) => from === middle || to === middle || left.has(from) === left.has(to),
     );
   }
 
-  /** Each of `hosts` hears only the one before it and the one after it. */
+  /** Leaves each of `hosts` connected only to its predecessor and its successor in the list. */
   chain(hosts: readonly string[]): NetworkFault {
-    const place = new Map(hosts.map((host, index) => [host, index]));
+    const positions = new Map(hosts.map((host, index) => [host, index]));
     const isNext = (from: string, to: string): boolean =>
-      Math.abs((place.get(from) ?? 0) - (place.get(to) ?? 0)) === 1;
-    return this.#imposeAmong(hosts, "chain", isNext);
+      Math.abs((positions.get(from) ?? 0) - (positions.get(to) ?? 0)) === 1;
+    return this.#restrictLinks(hosts, "chain", isNext);
   }
 
   /**
-   * Each of `hosts`, as they stand in a circle, hears only so many neighbours that it sees a majority, itself included; and no two see the
-   * same one. Source: Jepsen's majorities-ring.
+   * Arranges `hosts` in a ring and connects each only to enough neighbours to form a majority,
+   * counting itself. With more than three hosts, the majorities differ. Source: Jepsen's
+   * majorities-ring nemesis.
    */
   majorityRing(hosts: readonly string[]): NetworkFault {
-    const place = new Map(hosts.map((host, index) => [host, index]));
+    const positions = new Map(hosts.map((host, index) => [host, index]));
     const { length } = hosts;
     const reach = Math.ceil(Math.floor(length / 2) / 2);
     const isNear = (from: string, to: string): boolean => {
-      const distance = Math.abs((place.get(from) ?? 0) - (place.get(to) ?? 0));
+      const distance = Math.abs((positions.get(from) ?? 0) - (positions.get(to) ?? 0));
       return Math.min(distance, length - distance) <= reach;
     };
-    return this.#imposeAmong(hosts, "majority ring", isNear);
+    return this.#restrictLinks(hosts, "majority ring", isNear);
   }
 
-  /** Cuts a host off from all others. `in`: it is heard and hears nothing. `out`: it hears and is not heard. Default `both`. */
+  /**
+   * Isolates a host. `in` drops only its incoming messages, and `out` only its outgoing messages.
+   * Default: `both`.
+   */
   isolate(host: string, direction: Direction = "both"): NetworkFault {
-    return this.#impose("cuts", `isolate ${host} ${direction}`, (from, to) => {
+    return this.#addFault("cuts", `isolate ${host} ${direction}`, (from, to) => {
       if (from === to) return false;
       return (direction !== "in" && from === host) || (direction !== "out" && to === host);
     });
@@ -136,28 +142,31 @@ export class SimulatedNetwork {
 
   /** Cuts one direction between two hosts. */
   cut(from: string, to: string): NetworkFault {
-    return this.#impose(
+    return this.#addFault(
       "cuts",
       `cut ${from}>${to}`,
       (source, target) => source === from && target === to,
     );
   }
 
-  /** Holds all messages of one direction back, those in flight too, and delivers them once it is healed. */
+  /** Holds all messages in one direction, including those in flight, until the fault is healed. */
   clog(from: string, to: string): NetworkFault {
-    return this.#impose(
+    return this.#addFault(
       "clogs",
       `clog ${from}>${to}`,
       (source, target) => source === from && target === to,
     );
   }
 
-  /** Ends all partitions, isolations, cuts and clogs. Loss, delay and duplication stay as configured. */
+  /**
+   * Ends all partitions, isolations, cuts and clogs. Loss, delay and duplication stay as
+   * configured.
+   */
   heal(): void {
     for (const rule of [...this.#rules]) rule.heal();
   }
 
-  /** Whether a message from one host could reach the other now. */
+  /** Returns true unless the link from one host to the other is cut. */
   reachable(from: string, to: string): boolean {
     return this.link(from, to).cuts === 0;
   }
@@ -179,8 +188,10 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Sends one message. `arrive` runs when it arrives, twice if it was duplicated; `lost`, if there is one, when its fate is sealed.
-   * @param bytes - its size: a link may lose what is too large for it. Draws the same numbers whatever the faults, so that each fault can be taken away alone.
+   * Sends one message. Calls `arrive` on delivery (twice for a duplicate), or `lost` if the message
+   * is dropped. Always draws the same random numbers, so that removing one fault does not affect
+   * the others.
+   * @param bytes - The message size, which is checked against `maxPacketBytes`.
    */
   transmit(link: Link, arrive: () => void, lost: (() => void) | null, bytes: number = 0): void {
     this.counts.sent += 1;
@@ -225,27 +236,27 @@ export class SimulatedNetwork {
     lost?.();
   }
 
-  /** Lets only those of `hosts` hear each other for whom `hears` holds. Who is none of them notices nothing. */
-  #imposeAmong(
+  /** Cuts each link among `hosts` for which `isConnected` returns false. */
+  #restrictLinks(
     hosts: readonly string[],
     what: string,
-    hears: (from: string, to: string) => boolean,
+    isConnected: (from: string, to: string) => boolean,
   ): NetworkFault {
     const among = new Set(hosts);
-    return this.#impose("cuts", `${what} ${hosts.join(",")}`, (from, to) => {
-      return from !== to && among.has(from) && among.has(to) && !hears(from, to);
+    return this.#addFault("cuts", `${what} ${hosts.join(",")}`, (from, to) => {
+      return from !== to && among.has(from) && among.has(to) && !isConnected(from, to);
     });
   }
 
-  #impose(effect: Rule["effect"], description: string, applies: Rule["applies"]): NetworkFault {
-    const rule: Rule = { effect, applies, heal: () => this.#lift(rule, description) };
+  #addFault(effect: Rule["effect"], description: string, applies: Rule["applies"]): NetworkFault {
+    const rule: Rule = { effect, applies, heal: () => this.#removeFault(rule, description) };
     this.#rules.add(rule);
     for (const link of this.#allLinks()) if (applies(link.from, link.to)) link[effect] += 1;
     this.#loop.trace.note(this.#loop.now, "world", "net:fault", description);
     return rule;
   }
 
-  #lift(rule: Rule, description: string): void {
+  #removeFault(rule: Rule, description: string): void {
     if (!this.#rules.delete(rule)) return;
     this.#loop.trace.note(this.#loop.now, "world", "net:heal", description);
     for (const link of this.#allLinks()) {

@@ -1,15 +1,18 @@
-import type { Station, Wire } from "../memory-transport/station.js";
+import type { Endpoint, Wire } from "../memory-transport/endpoint.js";
 import type { EventLoop } from "../world/event-loop.js";
 import type { Lifetime } from "../world/lifetime.js";
-import { eventKind } from "../world/simulated-event.js";
+import { createEventKind } from "../world/simulated-event.js";
 import type { Link } from "./link.js";
 import type { SimulatedNetwork } from "./simulated-network.js";
 
-/** The first wait before a lost packet is sent again is at least this, as in TCP (RFC 9293 asks for far more, kernels do with less). */
+/**
+ * The minimum retransmission timeout. RFC 9293 specifies a much longer one for TCP, but kernels use
+ * less.
+ */
 const minRetryMs = 10;
 const maxRetryMs = 2_000;
 
-const retransmit = eventKind("net:retransmit");
+const retransmit = createEventKind("net:retransmit");
 
 interface Packet {
   readonly link: Link;
@@ -22,26 +25,27 @@ interface Packet {
 }
 
 /**
- * Carries packets over the simulated network and sends lost ones again, so that loss shows as delay. It knows the fate of each packet,
- * so no acknowledgements travel; duplicates are dropped where they arrive.
+ * Carries packets over the simulated network and retransmits lost ones, so that loss appears as
+ * delay. The network reports each loss directly, so there are no acknowledgements. Duplicates are
+ * dropped on arrival.
  */
 export class SimulatedWire implements Wire {
   readonly #network: SimulatedNetwork;
   readonly #loop: EventLoop;
-  readonly #lifetimeOf: (station: Station) => Lifetime;
+  readonly #getLifetime: (endpoint: Endpoint) => Lifetime;
 
   constructor(
     network: SimulatedNetwork,
     loop: EventLoop,
-    lifetimeOf: (station: Station) => Lifetime,
+    getLifetime: (endpoint: Endpoint) => Lifetime,
   ) {
     this.#network = network;
     this.#loop = loop;
-    this.#lifetimeOf = lifetimeOf;
+    this.#getLifetime = getLifetime;
   }
 
   send(
-    from: Station,
+    from: Endpoint,
     toHost: string,
     arrive: () => void,
     abandoned: () => boolean,
@@ -52,7 +56,7 @@ export class SimulatedWire implements Wire {
     const retryMs = Math.min(maxRetryMs, Math.max(minRetryMs, 4 * (minDelayMs + meanDelayMs)));
     this.#attempt({
       link,
-      sender: this.#lifetimeOf(from),
+      sender: this.#getLifetime(from),
       arrive,
       abandoned,
       bytes,

@@ -1,11 +1,12 @@
 import type { Random } from "@octopii/interfaces";
-import { deriveKey, type RandomKey, type Seed, seedKey } from "./seeding.js";
+import { deriveKey, deriveRootKey, type RandomKey, type Seed } from "./seed.js";
 
-const WORD = 2 ** 32;
+const wordRange = 2 ** 32;
 
 /**
- * A repeatable source of random numbers. Numbers come from sfc32, chosen because it needs 32-bit integers only and passes PractRand;
- * forks come from the seed and the name alone, so what one part draws never shifts another.
+ * A deterministic random number generator. It uses sfc32, which needs only 32-bit integer
+ * arithmetic and passes PractRand. A fork depends only on the seed and its name, so drawing from
+ * one stream never affects another.
  *
  * Source: sfc32 by Chris Doty-Humphrey (PractRand).
  */
@@ -53,11 +54,14 @@ export class SeededRandom implements Random {
     return new SeededRandom(deriveKey(this.#key, name));
   }
 
-  /** A uniform integer in `[0, bound)`, without modulo bias. @param bound - an integer from 1 to 2^32. */
+  /**
+   * A uniform integer in `[0, bound)`, without modulo bias. @param bound - an integer from 1 to
+   * 2^32.
+   */
   below(bound: number): number {
-    if (!Number.isInteger(bound) || bound < 1 || bound > WORD)
-      throw new RangeError(`bound must be an integer from 1 to 2^32, not ${bound}`);
-    const limit = WORD - (WORD % bound);
+    if (!Number.isInteger(bound) || bound < 1 || bound > wordRange)
+      throw new RangeError(`bound must be an integer from 1 to 2^32, but got ${bound}.`);
+    const limit = wordRange - (wordRange % bound);
     let word = this.uint32();
     while (word >= limit) word = this.uint32();
     return word % bound;
@@ -68,18 +72,23 @@ export class SeededRandom implements Random {
     return low + this.below(high - low + 1);
   }
 
-  /** True in `numerator` of `denominator` cases. Integers, because the same ratio must mean the same on every machine. */
+  /**
+   * Returns true with probability `numerator / denominator`. Both are integers, so that results are
+   * identical on every machine.
+   */
   chance(numerator: number, denominator: number): boolean {
     return this.below(denominator) < numerator;
   }
 
-  /** One of `items`. @throws RangeError if there are none. */
+  /** Returns a random element. @throws RangeError if `items` is empty. */
   pick<T>(items: readonly T[]): T {
-    if (items.length === 0) throw new RangeError("cannot pick from an empty list");
+    if (items.length === 0) throw new RangeError("Cannot pick from an empty array.");
     return items[this.below(items.length)] as T;
   }
 
-  /** Shuffles `items` in place and gives them back. Source: Fisher and Yates, in Durstenfeld's form. */
+  /**
+   * Shuffles `items` in place and returns the array. Source: Fisher-Yates, Durstenfeld's version.
+   */
   shuffle<T>(items: T[]): T[] {
     for (let last = items.length - 1; last > 0; last -= 1) {
       const chosen = this.below(last + 1);
@@ -91,18 +100,19 @@ export class SeededRandom implements Random {
   }
 
   /**
-   * A number above 0 with mean `mean` whose tail halves like an exponential one, at most 22 times the mean. Built from a count of
-   * leading zeros instead of a logarithm, so that it is the same to the last bit wherever it runs.
+   * Returns a positive, roughly exponentially distributed number with the given mean, at most 22
+   * times the mean. It counts leading zeros instead of taking a logarithm, so that results are
+   * bit-identical on every platform.
    */
   exponential(mean: number): number {
     const word = this.uint32() || 1;
     const halvings = Math.clz32(word);
-    const fraction = halvings === 31 ? 0 : ((word << (halvings + 1)) >>> 0) / WORD;
+    const fraction = halvings === 31 ? 0 : ((word << (halvings + 1)) >>> 0) / wordRange;
     return (mean * (halvings + 1 - fraction)) / 1.5;
   }
 }
 
-/** The root of all random numbers that `seed` gives. */
+/** Creates the root generator for `seed`. */
 export function createRandom(seed: Seed): SeededRandom {
-  return new SeededRandom(seedKey(seed));
+  return new SeededRandom(deriveRootKey(seed));
 }

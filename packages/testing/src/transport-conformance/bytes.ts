@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-/** `length` bytes in which every position is recognisable, so that anything lost, doubled or moved shows. */
+/** Returns position-dependent bytes, so that lost, duplicated or reordered data is detected. */
 export function pattern(length: number, salt = 0): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let index = 0; index < length; index += 1)
@@ -8,13 +8,13 @@ export function pattern(length: number, salt = 0): Uint8Array {
   return bytes;
 }
 
-/** Compares bulk without printing it. */
+/** Compares large arrays and reports only the first difference. */
 export function assertSameBytes(actual: Uint8Array, expected: Uint8Array, what: string): void {
   const length = Math.min(actual.length, expected.length);
   for (let index = 0; index < length; index += 1) {
     if (actual[index] !== expected[index]) {
       assert.fail(
-        `${what}: byte ${index} of ${expected.length} is ${actual[index]} and should be ${expected[index]}`,
+        `${what}: byte ${index} of ${expected.length} is ${actual[index]}, expected ${expected[index]}`,
       );
     }
   }

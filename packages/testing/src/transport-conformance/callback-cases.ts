@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
 import type { CaseTable } from "./case-table.js";
-import type { Lab } from "./lab.js";
+import type { Harness } from "./harness.js";
 import type { StreamProbe } from "./stream-probe.js";
 
-/** Notices callbacks that come from inside an owner's call or from inside another callback. */
-class Reentrancy {
-  readonly offences: string[] = [];
+/** Detects callbacks that run inside a call by the owner or inside another callback. */
+class ReentrancyGuard {
+  readonly violations: string[] = [];
   #calls: string[] = [];
   #callbacks: string[] = [];
 
-  /** An owner's call. */
+  /** Wraps a call from the owner to the transport. */
   call<T>(name: string, run: () => T): T {
     this.#calls.push(name);
     try {
@@ -20,11 +20,11 @@ class Reentrancy {
     }
   }
 
-  /** The transport's callback. */
+  /** Wraps a callback from the transport to the owner. */
   callback<A extends unknown[]>(name: string, run: (...values: A) => void): (...values: A) => void {
     return (...values) => {
       const around = this.#calls.at(-1) ?? this.#callbacks.at(-1);
-      if (around !== undefined) this.offences.push(`${name} was called from inside ${around}`);
+      if (around !== undefined) this.violations.push(`${name} was called from inside ${around}`);
       const outer = this.#calls;
       this.#calls = [];
       this.#callbacks.push(name);
@@ -38,11 +38,11 @@ class Reentrancy {
   }
 }
 
-/** Puts the guard around everything that can happen on one end of a stream; reads, answers and ends from inside the callbacks. */
+/** Guards all callbacks of a stream. Reads, and optionally echoes and ends, inside `onReadable`. */
 function guardStream(
-  guard: Reentrancy,
+  guard: ReentrancyGuard,
   stream: Stream,
-  answers: boolean,
+  shouldEcho: boolean,
   onClosed: () => void,
 ): void {
   stream.onReadable = guard.callback("onReadable", () => {
@@ -52,15 +52,15 @@ function guardStream(
       chunk = guard.call("read", () => stream.read())
     ) {
       const piece = chunk;
-      if (answers) guard.call("write", () => stream.write(piece));
+      if (shouldEcho) guard.call("write", () => stream.write(piece));
     }
-    if (stream.ended && answers) guard.call("end", () => stream.end());
+    if (stream.ended && shouldEcho) guard.call("end", () => stream.end());
   });
   stream.onDrain = guard.callback("onDrain", () => undefined);
   stream.onClose = guard.callback("onClose", onClosed);
 }
 
-/** Resolves `done` when something has happened often enough. */
+/** Resolves `done` after `count` calls to `decrement()`. */
 class Countdown {
   readonly done: Promise<void>;
   #left: number;
@@ -73,48 +73,49 @@ class Countdown {
     });
   }
 
-  note(): void {
+  decrement(): void {
     this.#left -= 1;
     if (this.#left === 0) this.#resolve();
   }
 }
 
-async function neverReentrant(lab: Lab): Promise<void> {
-  const guard = new Reentrancy();
-  const { client, server } = await lab.pair();
-  // Each of the six opened ends closes, and each echo's other end; whether the other streams are ever seen there is the transport's affair.
+async function neverReentrant(harness: Harness): Promise<void> {
+  const guard = new ReentrancyGuard();
+  const { client, server } = await harness.pair();
+  // Six opened ends and two accepted echo ends must close. The transport need not deliver the other
+  // streams to the peer.
   const closes = new Countdown(8);
   const echoes = new Countdown(2);
   const onStream = guard.callback("onStream", (stream: Stream) => {
     const isEcho = stream.protocol === "echo";
-    guardStream(guard, stream, isEcho, () => closes.note());
-    if (isEcho) echoes.note();
+    guardStream(guard, stream, isEcho, () => closes.decrement());
+    if (isEcho) echoes.decrement();
   });
   for (const connection of [client, server]) connection.onStream = onStream;
   for (const connection of [client, server]) {
     const echo = guard.call("openStream", () => connection.openStream("echo"));
-    guardStream(guard, echo, false, () => closes.note());
+    guardStream(guard, echo, false, () => closes.decrement());
     guard.call("write", () => echo.write(new Uint8Array(100_000)));
     guard.call("end", () => echo.end());
     const dropped = guard.call("openStream", () => connection.openStream("dropped"));
-    guardStream(guard, dropped, false, () => closes.note());
+    guardStream(guard, dropped, false, () => closes.decrement());
     guard.call("reset", () => dropped.reset(1));
     guard.call("stop", () => dropped.stop(1));
     const lost = guard.call("openStream", () => connection.openStream("lost"));
-    guardStream(guard, lost, false, () => closes.note());
+    guardStream(guard, lost, false, () => closes.decrement());
     guard.call("write", () => lost.write(new Uint8Array(10)));
   }
-  await lab.within(echoes.done, "both echoes at their other ends");
-  await lab.pause();
+  await harness.withTimeout(echoes.done, "both echo streams to be accepted");
+  await harness.sleep();
   guard.call("close", () => client.close(1, "done"));
-  await lab.within(closes.done, "the close of every stream");
-  await lab.pause();
-  assert.deepEqual(guard.offences, []);
+  await harness.withTimeout(closes.done, "all streams to close");
+  await harness.sleep();
+  assert.deepEqual(guard.violations, []);
 }
 
-async function closeFromCallback(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
-  const { opener, acceptor } = await lab.open(pair);
+async function closeFromCallback(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
+  const { opener, acceptor } = await harness.open(pair);
   let depth = 0;
   let nested = 0;
   acceptor.stream.onReadable = () => {
@@ -127,62 +128,71 @@ async function closeFromCallback(lab: Lab): Promise<void> {
     nested = Math.max(nested, depth);
     onClose?.(close);
   };
-  opener.say("close, please");
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the closer"), {
+  opener.writeText("close, please");
+  assert.deepEqual(await harness.withTimeout(acceptor.closed, "onClose at the closing end"), {
     error: { by: "connection", code: 8 },
   });
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the peer"), {
+  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the peer"), {
     error: { by: "connection", code: 8 },
   });
   assert.equal(nested, 0, "onClose was called from inside close");
 }
 
-async function closeOnceAndLast(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function closeOnceAndLast(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   const endings = ["end", "reset", "connection"] as const;
   const probes: StreamProbe[] = [];
   for (const ending of endings) {
-    const { opener, acceptor } = await lab.open(pair);
+    const { opener, acceptor } = await harness.open(pair);
     probes.push(opener, acceptor);
-    opener.say("x");
+    opener.writeText("x");
     if (ending === "end") for (const probe of [opener, acceptor]) probe.stream.end();
     if (ending === "reset") for (const probe of [opener, acceptor]) probe.stream.reset(2);
   }
-  await lab.pause();
+  await harness.sleep();
   pair.client.close(0, "");
-  await lab.within(Promise.all(probes.map((probe) => probe.closed)), "onClose of every stream");
-  await lab.pause();
+  await harness.withTimeout(
+    Promise.all(probes.map((probe) => probe.closed)),
+    "onClose of every stream",
+  );
+  await harness.sleep();
   for (const probe of probes)
-    assert.deepEqual([probe.closes, probe.late], [1, 0], "onClose comes once, and last");
+    assert.deepEqual(
+      [probe.closes, probe.late],
+      [1, 0],
+      "onClose must be called exactly once, and last",
+    );
 }
 
-/** Peers that vanish, attempts that fail: nothing of it may surface as a rejection that nobody could handle. The lab checks. */
-async function noStrayRejections(lab: Lab): Promise<void> {
-  const listener = await lab.listen();
-  const pair = await lab.pairAt(listener.address);
+/** Closed peers and failed attempts must cause no unhandled rejection. The harness checks this. */
+async function noUnhandledRejections(harness: Harness): Promise<void> {
+  const listener = await harness.listen();
+  const pair = await harness.pairAt(listener.address);
   const abandoned = pair.client.openStream("abandoned");
   abandoned.write(new Uint8Array(1_000_000));
   const controller = new AbortController();
   const attempts = [
-    lab.fixture.client.connect(lab.fixture.unreachableAddress, { signal: controller.signal }),
-    lab.fixture.client.connect(lab.fixture.unreachableAddress, { timeoutMs: 20 }),
+    harness.fixture.client.connect(harness.fixture.unreachableAddress, {
+      signal: controller.signal,
+    }),
+    harness.fixture.client.connect(harness.fixture.unreachableAddress, { timeoutMs: 20 }),
   ];
   const outcomes = Promise.allSettled(attempts);
-  await lab.pause(5);
-  controller.abort(new Error("no longer wanted"));
-  await lab.within(lab.fixture.server.close(), "close of the server");
-  const settled = await lab.within(outcomes, "both attempts");
+  await harness.sleep(5);
+  controller.abort(new Error("aborted by the test"));
+  await harness.withTimeout(harness.fixture.server.close(), "close() of the server");
+  const settled = await harness.withTimeout(outcomes, "both attempts");
   assert.deepEqual(
     settled.map((outcome) => outcome.status),
     ["rejected", "rejected"],
   );
-  await lab.within(pair.client.closed, "closed at the client");
+  await harness.withTimeout(pair.client.closed, "closed at the client");
 }
 
-/** Cases about when callbacks come. */
+/** Cases for the timing of callbacks. */
 export const callbackCases: CaseTable = {
-  "callbacks never come from inside a call or another callback": neverReentrant,
-  "closing from a callback does not call back at once": closeFromCallback,
-  "onClose comes once, and nothing after it": closeOnceAndLast,
-  "no rejection goes unhandled": noStrayRejections,
+  "never runs a callback inside a call or another callback": neverReentrant,
+  "defers onClose when close() is called from a callback": closeFromCallback,
+  "calls onClose exactly once, and last": closeOnceAndLast,
+  "leaves no rejection unhandled": noUnhandledRejections,
 };

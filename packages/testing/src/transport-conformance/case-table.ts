@@ -1,4 +1,4 @@
-import type { Lab } from "./lab.js";
+import type { Harness } from "./harness.js";
 
-/** Cases by name. */
-export type CaseTable = Readonly<Record<string, (lab: Lab) => Promise<void>>>;
+/** Conformance cases by title. */
+export type CaseTable = Readonly<Record<string, (harness: Harness) => Promise<void>>>;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
 import type { CaseTable } from "./case-table.js";
-import type { Lab, Pair } from "./lab.js";
+import type { Harness, Pair } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
 const piece = 16 * 1024;
 
-/** How the streams of a crowd come to their end: each way has to make room for others. */
+/** Ways to finish a stream. Each must return the stream's credit. */
 const endings: readonly ((opener: Stream, index: number) => void)[] = [
   (opener) => opener.end(),
   (opener) => {
@@ -20,8 +20,8 @@ const endings: readonly ((opener: Stream, index: number) => void)[] = [
   },
 ];
 
-/** Takes every stream of the peer, and ends, refuses or gives up its own direction in turns. */
-function takeAll(pair: Pair): void {
+/** Accepts and drains every stream at the server, and resets or stops some of them. */
+function drainAllStreams(pair: Pair): void {
   let count = 0;
   pair.server.onStream = (stream) => {
     count += 1;
@@ -39,106 +39,117 @@ function takeAll(pair: Pair): void {
   };
 }
 
-async function streamsWithoutEnd(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
-  takeAll(pair);
-  const atOnce = 250;
+async function streamCreditIsReplenished(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
+  drainAllStreams(pair);
+  const batchSize = 250;
   for (const unidirectional of [false, true]) {
-    for (let opened = 0; opened < lab.config.streamTotal; opened += atOnce) {
-      const probes = Array.from({ length: atOnce }, (_, index) => {
+    for (let opened = 0; opened < harness.config.streamTotal; opened += batchSize) {
+      const probes = Array.from({ length: batchSize }, (_, index) => {
         const stream = pair.client.openStream("one-of-many", { unidirectional });
         const probe = new StreamProbe(stream);
         endings[index % endings.length]?.(stream, index);
         return probe;
       });
-      const what = `the end of streams ${opened} to ${opened + atOnce}: does what is over make room for more?`;
-      await lab.within(Promise.all(probes.map(({ closed }) => closed)), what);
+      const what = `streams ${opened} to ${opened + batchSize} to close (do closed streams return their credit?)`;
+      await harness.withTimeout(Promise.all(probes.map(({ closed }) => closed)), what);
     }
   }
 }
 
-/** Sends `bytes` on each of many streams, of which the reader does with them what `reader` says, until all windows were used up. */
+/**
+ * Sends `connectionBytes` over many streams, to exceed every window. `reader` handles each accepted
+ * stream.
+ */
 async function sendBeyondWindows(
-  lab: Lab,
+  harness: Harness,
   pair: Pair,
   title: string,
   reader: (stream: StreamProbe) => void,
 ): Promise<void> {
   const bytes = 8 * piece;
-  for (let sent = 0; sent < lab.config.connectionBytes; sent += bytes) {
+  for (let sent = 0; sent < harness.config.connectionBytes; sent += bytes) {
     const opener = new StreamProbe(pair.client.openStream("beyond", { unidirectional: true }));
-    const acceptor = await lab.within(
+    const acceptor = await harness.withTimeout(
       pair.serverStreams.next(),
       `onStream after ${sent} bytes that were ${title}`,
     );
-    const given = opener.send(new Uint8Array(bytes), piece).catch(() => undefined);
+    const sending = opener.send(new Uint8Array(bytes), piece).catch(() => undefined);
     reader(acceptor);
-    await lab.within(given, `room to write after ${sent} bytes that were ${title}`);
+    await harness.withTimeout(sending, `buffer space after ${sent} bytes that were ${title}`);
     if (opener.closes === 0) opener.stream.end();
-    await lab.within(acceptor.closed, `the end of a stream after ${sent} bytes that were ${title}`);
+    await harness.withTimeout(
+      acceptor.closed,
+      `the end of a stream after ${sent} bytes that were ${title}`,
+    );
   }
 }
 
-async function bytesWithoutEnd(lab: Lab): Promise<void> {
-  await sendBeyondWindows(lab, await lab.pair(), "read", (acceptor) => acceptor.startReading());
+async function windowIsReplenished(harness: Harness): Promise<void> {
+  await sendBeyondWindows(harness, await harness.pair(), "read", (acceptor) =>
+    acceptor.startReading(),
+  );
 }
 
-async function discardedWithoutEnd(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
-  await sendBeyondWindows(lab, pair, "given up while they came", (acceptor) =>
+async function discardedBytesReturnCredit(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
+  await sendBeyondWindows(harness, pair, "discarded in flight", (acceptor) =>
     acceptor.stream.stop(1),
   );
   const room = 4 * piece;
-  for (let sent = 0; sent < lab.config.connectionBytes; sent += room) {
+  for (let sent = 0; sent < harness.config.connectionBytes; sent += room) {
     const opener = new StreamProbe(pair.client.openStream("left", { unidirectional: true }));
-    const acceptor = await lab.within(
+    const acceptor = await harness.withTimeout(
       pair.serverStreams.next(),
-      `onStream after ${sent} bytes that nobody read`,
+      `onStream after ${sent} unread bytes`,
     );
-    const came = new Promise<void>((resolve) => {
+    const readable = new Promise<void>((resolve) => {
       acceptor.stream.onReadable = resolve;
     });
     opener.stream.write(new Uint8Array(room));
-    await lab.within(came, `bytes after ${sent} that nobody read`);
-    // Given up by one side or the other, with its bytes in the stream.
+    await harness.withTimeout(readable, `data after ${sent} unread bytes`);
+    // Abort from alternating sides while the stream has unread data.
     if ((sent / room) % 2 === 0) acceptor.stream.stop(1);
     else opener.stream.reset(1);
-    await lab.within(
+    await harness.withTimeout(
       Promise.all([opener.closed, acceptor.closed]),
-      "the end of a stream that was given up",
+      "an aborted stream to close",
     );
   }
 }
 
-async function tooManyWait(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function tooManyWaitingStreams(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   const probes: StreamProbe[] = [];
-  const { maxOpenStreams } = lab.config;
+  const { maxOpenStreams } = harness.config;
   assert.throws(
     () => {
       while (probes.length <= maxOpenStreams)
         probes.push(new StreamProbe(pair.client.openStream("waits")));
     },
     (error) => !(error instanceof assert.AssertionError),
-    `${maxOpenStreams} streams were opened although the peer ends none`,
+    `opened ${maxOpenStreams} streams without an error, although the peer closes none`,
   );
   assert.ok(
-    probes.length >= lab.config.streamCount,
+    probes.length >= harness.config.streamCount,
     `only ${probes.length} streams may be open at once`,
   );
   for (const { stream } of probes) {
     stream.reset(1);
     stream.stop(1);
   }
-  await lab.within(Promise.all(probes.map(({ closed }) => closed)), "the end of all streams");
-  await lab.pause();
+  await harness.withTimeout(
+    Promise.all(probes.map(({ closed }) => closed)),
+    "all streams to close",
+  );
+  await harness.sleep();
   new StreamProbe(pair.client.openStream("has room again")).stream.end();
 }
 
-/** Cases about limits that have to grow again, and one that must not give way. */
+/** Cases for flow control credit, and for the limit on streams waiting for credit. */
 export const creditCases: CaseTable = {
-  "streams can be opened for as long as the connection lives": streamsWithoutEnd,
-  "bytes can be sent for as long as the connection lives": bytesWithoutEnd,
-  "bytes that nobody reads make room once they are given up": discardedWithoutEnd,
-  "too many streams that wait for credit are refused": tooManyWait,
+  "replenishes stream credit indefinitely": streamCreditIsReplenished,
+  "replenishes the connection window indefinitely": windowIsReplenished,
+  "returns the credit of unread bytes when a stream is aborted": discardedBytesReturnCredit,
+  "throws when too many streams wait for credit": tooManyWaitingStreams,
 };

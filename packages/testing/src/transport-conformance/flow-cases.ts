@@ -1,70 +1,70 @@
 import assert from "node:assert/strict";
 import { assertSameBytes, pattern } from "./bytes.js";
 import type { CaseTable } from "./case-table.js";
-import type { Lab, Pair, StreamPair } from "./lab.js";
+import type { Harness, Pair, StreamPair } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
-const PIECE = 64 * 1024;
+const chunkBytes = 64 * 1024;
 
-/** Writes until told to wait. @returns what was taken. */
-function fill(lab: Lab, probe: StreamProbe): number {
-  const piece = new Uint8Array(PIECE).fill(1);
-  for (let taken = PIECE; ; taken += PIECE) {
+/** Writes until `write()` returns false, and returns the number of bytes written. */
+function fill(harness: Harness, probe: StreamProbe): number {
+  const piece = new Uint8Array(chunkBytes).fill(1);
+  for (let taken = chunkBytes; ; taken += chunkBytes) {
     assert.ok(
-      taken <= lab.config.maxBufferedBytes,
-      `write never gave false in ${taken} bytes although nobody reads`,
+      taken <= harness.config.maxBufferedBytes,
+      `write() never returned false in ${taken} bytes, although the peer is not reading`,
     );
     if (!probe.stream.write(piece)) return taken;
   }
 }
 
-/** Fills until the writer is no longer woken: buffers and windows are full. */
-async function saturate(lab: Lab, probe: StreamProbe): Promise<number> {
+/** Writes until `onDrain` stops firing, which means that all buffers and windows are full. */
+async function saturate(harness: Harness, probe: StreamProbe): Promise<number> {
   let total = 0;
   for (;;) {
-    total += fill(lab, probe);
+    total += fill(harness, probe);
     assert.ok(
-      total <= lab.config.maxBufferedBytes,
-      `${total} bytes were taken although nobody reads`,
+      total <= harness.config.maxBufferedBytes,
+      `the stream accepted ${total} bytes, although the peer is not reading`,
     );
     const drains = probe.drains;
-    await lab.pause();
+    await harness.sleep();
     if (probe.drains === drains) return total;
   }
 }
 
-async function backPressure(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), { acceptorReads: false });
-  const total = await saturate(lab, opener);
+async function backPressure(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair(), { acceptorReads: false });
+  const total = await saturate(harness, opener);
   assert.equal(acceptor.receivedBytes, 0);
   acceptor.startReading();
   opener.stream.end();
-  await lab.within(acceptor.finished, "everything that was taken");
+  await harness.withTimeout(acceptor.finished, "all written bytes");
   assert.equal(
     acceptor.receivedBytes,
     total,
-    "bytes that were taken must arrive, also those of the write that gave false",
+    "all written bytes must arrive, including those of a write() that returned false",
   );
 }
 
-async function backPressureBackwards(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function backPressureBackwards(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   const opener = new StreamProbe(pair.client.openStream("conformance/1"), false);
-  const acceptor = await lab.within(pair.serverStreams.next(), "onStream");
-  const total = await saturate(lab, acceptor);
+  const acceptor = await harness.withTimeout(pair.serverStreams.next(), "onStream");
+  const total = await saturate(harness, acceptor);
   opener.startReading();
   acceptor.stream.end();
-  await lab.within(opener.finished, "everything that was taken");
+  await harness.withTimeout(opener.finished, "all written bytes");
   assert.equal(opener.receivedBytes, total);
 }
 
-/** The stream lives on in its other direction, so that nothing but `onDrain` can tell the writer. */
-async function stopWakesWriter(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), { acceptorReads: false });
-  await saturate(lab, opener);
-  const piece = new Uint8Array(PIECE);
+/** The other direction stays open, so only `onDrain` can notify the writer. */
+async function stopWakesWriter(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair(), { acceptorReads: false });
+  await saturate(harness, opener);
+  const piece = new Uint8Array(chunkBytes);
   const stopped = new Promise<void>((resolve) => {
-    // Room may come first, of the bytes that the reader threw away: then the writer goes on until it is told to stop.
+    // Discarded bytes may free buffer space before the stop arrives, so write until it throws.
     opener.stream.onDrain = () => {
       try {
         while (opener.stream.write(piece));
@@ -74,77 +74,83 @@ async function stopWakesWriter(lab: Lab): Promise<void> {
     };
   });
   acceptor.stream.stop(3);
-  await lab.within(stopped, "onDrain at a writer that waits for room and is stopped");
+  await harness.withTimeout(stopped, "onDrain at a blocked writer after a stop");
   assert.equal(opener.closes, 0);
 }
 
-async function drainOncePerFalse(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), { acceptorReads: false });
+async function drainOncePerFalse(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair(), { acceptorReads: false });
   const before = opener.drains;
-  assert.equal(before, 0, "nobody was told to wait yet");
-  await saturate(lab, opener);
+  assert.equal(before, 0, "onDrain was called before write() returned false");
+  await saturate(harness, opener);
   const drained = opener.drains;
   acceptor.startReading();
   opener.stream.end();
-  await lab.within(acceptor.finished, "everything that was taken");
-  await lab.pause();
+  await harness.withTimeout(acceptor.finished, "all written bytes");
+  await harness.sleep();
   assert.ok(
     opener.drains - drained <= 1,
-    `${opener.drains - drained} calls of onDrain for one false`,
+    `onDrain was called ${opener.drains - drained} times after write() returned false once`,
   );
 }
 
-async function overrun(lab: Lab): Promise<void> {
-  const { opener } = await lab.open(await lab.pair(), { acceptorReads: false });
-  const piece = new Uint8Array(PIECE);
+async function overrun(harness: Harness): Promise<void> {
+  const { opener } = await harness.open(await harness.pair(), { acceptorReads: false });
+  const piece = new Uint8Array(chunkBytes);
   assert.throws(() => {
-    for (let written = 0; written <= lab.config.maxOverrunBytes; written += PIECE)
+    for (let written = 0; written <= harness.config.maxOverrunBytes; written += chunkBytes)
       opener.stream.write(piece);
-  }, `write took more than ${lab.config.maxOverrunBytes} bytes from a writer who ignored false`);
+  }, `write() accepted more than ${harness.config.maxOverrunBytes} bytes from a writer that ignored back-pressure`);
 }
 
-async function bothWaysAtOnce(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
-  const there = pattern(lab.config.largeBytes / 2, 1);
-  const back = pattern(lab.config.largeBytes / 2, 2);
-  await lab.within(Promise.all([opener.send(there), acceptor.send(back)]), "both transfers");
+async function bothWaysAtOnce(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
+  const there = pattern(harness.config.largeBytes / 2, 1);
+  const back = pattern(harness.config.largeBytes / 2, 2);
+  await harness.withTimeout(
+    Promise.all([opener.send(there), acceptor.send(back)]),
+    "both transfers",
+  );
   opener.stream.end();
   acceptor.stream.end();
-  await lab.within(Promise.all([opener.finished, acceptor.finished]), "both ends");
-  assertSameBytes(acceptor.bytes(), there, "there");
-  assertSameBytes(opener.bytes(), back, "back");
+  await harness.withTimeout(
+    Promise.all([opener.finished, acceptor.finished]),
+    "the end of both directions",
+  );
+  assertSameBytes(acceptor.bytes(), there, "client to server");
+  assertSameBytes(opener.bytes(), back, "server to client");
 }
 
-async function oneLargeWrite(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
-  const bytes = pattern(lab.config.largeBytes);
+async function oneLargeWrite(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
+  const bytes = pattern(harness.config.largeBytes);
   opener.stream.write(bytes.slice());
   opener.stream.end();
-  await lab.within(acceptor.finished, "the end");
+  await harness.withTimeout(acceptor.finished, "the end of the stream");
   assertSameBytes(acceptor.bytes(), bytes, "received");
 }
 
-async function tinyWrites(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
+async function tinyWrites(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
   const bytes = pattern(5_000);
-  await lab.within(opener.send(bytes, 1), "room to write");
+  await harness.withTimeout(opener.send(bytes, 1), "buffer space");
   opener.stream.end();
-  await lab.within(acceptor.finished, "the end");
+  await harness.withTimeout(acceptor.finished, "the end of the stream");
   assertSameBytes(acceptor.bytes(), bytes, "received");
 }
 
-async function independentStreams(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
-  const stuck = await lab.open(pair, { acceptorReads: false });
-  await saturate(lab, stuck.opener);
-  const free = await lab.open(pair);
-  free.opener.say("overtakes");
+async function independentStreams(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
+  const stuck = await harness.open(pair, { acceptorReads: false });
+  await saturate(harness, stuck.opener);
+  const free = await harness.open(pair);
+  free.opener.writeText("overtakes");
   free.opener.stream.end();
-  await lab.within(free.acceptor.finished, "a stream beside one that nobody reads");
+  await harness.withTimeout(free.acceptor.finished, "the end of a stream while another is blocked");
   assert.equal(free.acceptor.text(), "overtakes");
 }
 
-/** Answers each stream with what it says. */
+/** Makes the server echo every stream. */
 function echo(pair: Pair): void {
   pair.server.onStream = (stream) => {
     stream.onReadable = () => {
@@ -154,67 +160,67 @@ function echo(pair: Pair): void {
   };
 }
 
-async function manyStreams(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function manyStreams(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   echo(pair);
-  const probes = Array.from({ length: lab.config.streamCount }, (_, index) => {
+  const probes = Array.from({ length: harness.config.streamCount }, (_, index) => {
     const probe = new StreamProbe(pair.client.openStream(`echo/${index}`));
-    probe.say(`stream ${index}`);
+    probe.writeText(`stream ${index}`);
     return probe;
   });
   for (const probe of probes) probe.stream.end();
-  await lab.within(Promise.all(probes.map((probe) => probe.closed)), "all streams");
+  await harness.withTimeout(Promise.all(probes.map((probe) => probe.closed)), "all streams");
   for (const [index, probe] of probes.entries()) assert.equal(probe.text(), `stream ${index}`);
-  await lab.pause();
+  await harness.sleep();
   assert.equal(pair.client.stats().openStreams, 0);
 }
 
-async function streamAfterStream(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function streamAfterStream(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   echo(pair);
   for (let index = 0; index < 300; index += 1) {
     const probe = new StreamProbe(pair.client.openStream("echo"));
-    probe.say(`turn ${index}`);
+    probe.writeText(`turn ${index}`);
     probe.stream.end();
-    await lab.within(probe.closed, `stream ${index}`);
+    await harness.withTimeout(probe.closed, `stream ${index}`);
     assert.equal(probe.text(), `turn ${index}`);
   }
 }
 
-async function closeDuringTransfer(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
-  const streams: StreamPair[] = [await lab.open(pair), await lab.open(pair)];
-  const bytes = pattern(lab.config.largeBytes);
+async function closeDuringTransfer(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
+  const streams: StreamPair[] = [await harness.open(pair), await harness.open(pair)];
+  const bytes = pattern(harness.config.largeBytes);
   const transfers = streams.map(({ opener }) => opener.send(bytes).catch(() => undefined));
-  await lab.pause(2);
+  await harness.sleep(2);
   pair.server.close(13, "in the middle");
   for (const { opener, acceptor } of streams) {
-    assert.deepEqual(await lab.within(acceptor.closed, "onClose at the closer"), {
+    assert.deepEqual(await harness.withTimeout(acceptor.closed, "onClose at the closing end"), {
       error: { by: "connection", code: 13 },
     });
-    assert.deepEqual(await lab.within(opener.closed, "onClose at the peer"), {
+    assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the peer"), {
       error: { by: "connection", code: 13 },
     });
   }
   assert.equal(
-    (await lab.within(pair.client.closed, "closed at the peer")).reason,
+    (await harness.withTimeout(pair.client.closed, "closed at the peer")).reason,
     "in the middle",
   );
-  await lab.within(Promise.all(transfers), "the end of all transfers");
+  await harness.withTimeout(Promise.all(transfers), "the end of all transfers");
 }
 
-/** Cases about amounts: windows, buffers, many streams, large and tiny writes. */
+/** Cases for back-pressure, large and tiny writes, and many streams. */
 export const flowCases: CaseTable = {
-  "a writer waits for its reader": backPressure,
-  "an answering writer waits for its reader too": backPressureBackwards,
-  "a stop wakes a writer that may still read": stopWakesWriter,
-  "onDrain comes once for each false": drainOncePerFalse,
-  "a writer that never waits is stopped by an error": overrun,
-  "large transfers both ways at once": bothWaysAtOnce,
-  "one large write": oneLargeWrite,
-  "many writes of one byte": tinyWrites,
-  "a stream that nobody reads does not hold others up": independentStreams,
-  "very many streams at once": manyStreams,
-  "stream after stream": streamAfterStream,
-  "the connection closes in the middle of a transfer": closeDuringTransfer,
+  "applies back-pressure to the opener of a stream": backPressure,
+  "applies back-pressure to the acceptor of a stream": backPressureBackwards,
+  "calls onDrain when a blocked bidirectional stream is stopped": stopWakesWriter,
+  "calls onDrain once each time write returns false": drainOncePerFalse,
+  "throws when a writer keeps ignoring back-pressure": overrun,
+  "transfers large data in both directions concurrently": bothWaysAtOnce,
+  "delivers one large write": oneLargeWrite,
+  "delivers many one-byte writes": tinyWrites,
+  "does not let an unread stream block other streams": independentStreams,
+  "handles many concurrent streams": manyStreams,
+  "handles many sequential streams": streamAfterStream,
+  "closes all streams when the connection closes during a transfer": closeDuringTransfer,
 };

@@ -1,62 +1,73 @@
 import assert from "node:assert/strict";
-import type { IdentityRefusal } from "@octopii/interfaces";
+import type { IdentityRejection } from "@octopii/interfaces";
 import type { CaseTable } from "./case-table.js";
-import type { Lab } from "./lab.js";
-import { refusalReason } from "./options.js";
+import type { Harness } from "./harness.js";
+import { rejectionReason } from "./options.js";
 
-/** Why a dial failed; the case fails if it did not. */
-async function failureOf(lab: Lab, dial: Promise<unknown>): Promise<unknown> {
-  const outcome = await lab.within(
+/** Returns the error of a connection attempt. Fails the case if the attempt succeeds. */
+async function captureError(harness: Harness, dial: Promise<unknown>): Promise<unknown> {
+  const outcome = await harness.withTimeout(
     dial.then(
       () => null,
       (error: unknown) => ({ error }),
     ),
-    "the end of the dial",
+    "connect to settle",
   );
-  assert.ok(outcome !== null, "a connection came about although one side refuses the other");
+  assert.ok(outcome !== null, "connect() resolved, but it should have failed");
   return outcome.error;
 }
 
-const refusalOf = (error: unknown): IdentityRefusal | undefined =>
-  (error as { details?: { refusal?: IdentityRefusal } }).details?.refusal;
+const getRejection = (error: unknown): IdentityRejection | undefined =>
+  (error as { details?: { rejection?: IdentityRejection } }).details?.rejection;
 
-async function refusedByDialer(lab: Lab): Promise<void> {
-  const listener = await lab.listen();
-  const refusal = refusalOf(
-    await failureOf(lab, lab.fixture.stranger.transport.connect(listener.address)),
+async function rejectedByDialer(harness: Harness): Promise<void> {
+  const listener = await harness.listen();
+  const rejection = getRejection(
+    await captureError(harness, harness.fixture.rejectingPeer.transport.connect(listener.address)),
   );
-  assert.equal(refusal?.by, "local");
-  assert.ok(refusal.reason.includes(refusalReason), `the reason is "${refusal.reason}"`);
-  await lab.pause();
+  assert.equal(rejection?.by, "local");
+  assert.ok(rejection.reason.includes(rejectionReason), `the reason is "${rejection.reason}"`);
+  await harness.sleep();
   assert.equal(
-    lab.accepted.size,
+    harness.accepted.size,
     0,
-    "the listener was given a connection that its peer had refused",
+    "onConnection was called although the dialer rejected the listener",
   );
 }
 
-async function refusedByListener(lab: Lab): Promise<void> {
-  const { transport, listenAddress } = lab.fixture.stranger;
-  const listening = transport.listen({ address: listenAddress, onConnection: lab.accepted.put });
-  const listener = await lab.within(listening, "listen");
-  const refusal = refusalOf(await failureOf(lab, lab.fixture.client.connect(listener.address)));
-  assert.equal(refusal?.by, "remote");
-  assert.ok(refusal.reason.includes(refusalReason), `the reason is "${refusal.reason}"`);
-  assert.equal(lab.accepted.size, 0, "a peer that was refused became a connection");
-}
-
-async function noRefusalWithoutOne(lab: Lab): Promise<void> {
-  const { connectTimeoutMs } = lab.config;
-  const silence = await failureOf(
-    lab,
-    lab.fixture.client.connect(lab.fixture.unreachableAddress, { timeoutMs: connectTimeoutMs }),
+async function rejectedByListener(harness: Harness): Promise<void> {
+  const { transport, listenAddress } = harness.fixture.rejectingPeer;
+  const listening = transport.listen({
+    address: listenAddress,
+    onConnection: harness.accepted.put,
+  });
+  const listener = await harness.withTimeout(listening, "listen");
+  const rejection = getRejection(
+    await captureError(harness, harness.fixture.client.connect(listener.address)),
   );
-  assert.equal(refusalOf(silence), undefined, "nobody refused anybody");
+  assert.equal(rejection?.by, "remote");
+  assert.ok(rejection.reason.includes(rejectionReason), `the reason is "${rejection.reason}"`);
+  assert.equal(harness.accepted.size, 0, "onConnection was called for a rejected peer");
 }
 
-/** Cases about who may talk to whom. */
+async function unreachableIsNotRejection(harness: Harness): Promise<void> {
+  const { connectTimeoutMs } = harness.config;
+  const error = await captureError(
+    harness,
+    harness.fixture.client.connect(harness.fixture.unreachableAddress, {
+      timeoutMs: connectTimeoutMs,
+    }),
+  );
+  assert.equal(
+    getRejection(error),
+    undefined,
+    "an unreachable peer must not set details.rejection",
+  );
+}
+
+/** Cases for identity rejection. */
 export const identityCases: CaseTable = {
-  "a dialer that refuses its peer says so in details.refusal": refusedByDialer,
-  "a dialer that its peer refuses learns why in details.refusal": refusedByListener,
-  "a peer that does not answer refuses nobody": noRefusalWithoutOne,
+  "sets details.rejection when the dialer rejects the listener": rejectedByDialer,
+  "sets details.rejection when the listener rejects the dialer": rejectedByListener,
+  "does not set details.rejection for an unreachable peer": unreachableIsNotRejection,
 };

@@ -1,9 +1,9 @@
-/** Things that arrive by callback, to be awaited one by one. */
+/** A queue that a callback fills and a test awaits, one item at a time. */
 export class Inbox<T> {
   readonly #items: T[] = [];
   readonly #waiting: ((item: T) => void)[] = [];
 
-  /** Things that nobody asked for yet. */
+  /** The number of items that have not been taken yet. */
   get size(): number {
     return this.#items.length;
   }

@@ -1,46 +1,50 @@
 /**
- * What every `Transport` must do, as cases for any test runner.
+ * A conformance suite for `Transport` implementations. It works with any test runner.
  *
  * @packageDocumentation
  */
-import { anyOrderCases } from "./any-order-cases.js";
-import { anytimeCases } from "./anytime-cases.js";
+
 import { callbackCases } from "./callback-cases.js";
 import { connectionCases } from "./connection-cases.js";
 import { creditCases } from "./credit-cases.js";
 import { flowCases } from "./flow-cases.js";
+import { Harness } from "./harness.js";
 import { identityCases } from "./identity-cases.js";
-import { Lab } from "./lab.js";
-import { lateCases } from "./late-cases.js";
+import { idleTimeoutCases, idleTimeoutMs } from "./idle-timeout-cases.js";
+import { interruptionCases } from "./interruption-cases.js";
+import { lateCallbackCases } from "./late-callback-cases.js";
 import {
   resolveTransportSuiteOptions,
   type TransportFactory,
   type TransportSuiteOptions,
 } from "./options.js";
-import { silenceCases, silenceMs } from "./silence-cases.js";
+import { randomOperationCases } from "./random-operation-cases.js";
 import { streamCases } from "./stream-cases.js";
 
-export { type SeverableTransport, severable } from "../adapters/severed-tcp.js";
+export { createRelayedTransport, type RelayedTransport } from "../adapters/relayed-transport.js";
 export {
-  refusalReason,
+  rejectionReason,
   type TransportFactory,
   type TransportFixture,
-  type TransportNeeds,
+  type TransportRequirements,
   type TransportSuiteOptions,
 } from "./options.js";
 
-/** One thing that a transport must do. */
+/** One conformance test case. */
 export interface TransportCase {
-  /** The transport's name and what is tested. */
+  /** The transport's name, followed by the title of the case. */
   readonly name: string;
-  /** Rejects with an `AssertionError` when the transport does something else. Run one case at a time. */
+  /**
+   * Rejects with an `AssertionError` if the transport violates the contract. Run cases serially.
+   */
   run(): Promise<void>;
 }
 
 /**
- * The cases for one transport: `for (const { name, run } of testTransport(…)) test(name, run);`.
- * @param name - stands before the name of each case.
- * @param factory - makes two fresh transports for each case; the suite closes them.
+ * Returns the cases for one transport. Register them with `for (const { name, run } of
+ * testTransport(…)) test(name, run);`.
+ * @param name - The prefix of each case name.
+ * @param factory - Creates new transports for each case. The suite closes them.
  */
 export function testTransport(
   name: string,
@@ -54,27 +58,27 @@ export function testTransport(
     flowCases,
     creditCases,
     callbackCases,
-    lateCases,
+    lateCallbackCases,
     identityCases,
-    anytimeCases,
-    anyOrderCases,
-    silenceCases,
+    interruptionCases,
+    randomOperationCases,
+    idleTimeoutCases,
   ];
   return tables.flatMap((table) =>
     Object.entries(table).map(([title, body]) => ({
       name: `${name}: ${title}`,
       run: async () => {
-        const lab = new Lab(
-          await factory({ idleTimeoutMs: table === silenceCases ? silenceMs : null }),
+        const harness = new Harness(
+          await factory({ idleTimeoutMs: table === idleTimeoutCases ? idleTimeoutMs : null }),
           config,
         );
         let failed = true;
         try {
-          await body(lab);
+          await body(harness);
           failed = false;
         } finally {
-          // The case's own failure says more than what follows from it.
-          await (failed ? lab.close().catch(() => undefined) : lab.close());
+          // Do not let a cleanup error hide the original failure.
+          await (failed ? harness.close().catch(() => undefined) : harness.close());
         }
       },
     })),

@@ -1,73 +1,88 @@
 import type { PeerIdentity, Scheduler, Transport } from "@octopii/interfaces";
 
-/** What the `identify` of {@link TransportFixture.stranger} has to give as its reason. */
-export const refusalReason: string = "nobody is welcome here";
+/**
+ * The reason that the `identify` function of {@link TransportFixture.rejectingPeer} must return.
+ */
+export const rejectionReason: string = "this peer rejects all identities";
 
-/** Two transports that trust each other, made afresh for every case. */
+/** The transports of one case. `server` and `client` must trust each other. */
 export interface TransportFixture {
   readonly server: Transport;
   readonly client: Transport;
-  /** Where `server` can listen, with port 0. `client` reaches it at the address that the listener then gives. */
+  /** An address with port 0 for `server` to listen on. `client` connects to the bound address. */
   readonly listenAddress: string;
-  /** A well-formed address where nobody ever answers. */
+  /** A well-formed address that never responds. */
   readonly unreachableAddress: string;
-  /** A third transport, whose `identify` refuses everybody with {@link refusalReason}, and an address where it can listen, with port 0. */
-  readonly stranger: { readonly transport: Transport; readonly listenAddress: string };
-  /** Who `client` sees. */
+  /**
+   * A third transport whose `identify` rejects every peer with {@link rejectionReason}, and an
+   * address with port 0 for it to listen on.
+   */
+  readonly rejectingPeer: { readonly transport: Transport; readonly listenAddress: string };
+  /** The identity that `client` should see. */
   readonly serverIdentity: PeerIdentity;
-  /** Who `server` sees. */
+  /** The identity that `server` should see. */
   readonly clientIdentity: PeerIdentity;
   /**
-   * Cuts the network between `server` and `client`, for good: from now on nothing of either arrives, and neither is told. Asked for only by
-   * {@link TransportNeeds.idleTimeoutMs}.
+   * Silently and permanently drops all traffic between `server` and `client`. Required only if
+   * {@link TransportRequirements.idleTimeoutMs} is set.
    */
   readonly cut?: () => void;
-  /** Runs after the transports were closed: removes what they left. */
+  /** Releases the fixture's resources. Called after the transports have been closed. */
   readonly dispose?: () => Promise<void>;
 }
 
-/** What a case needs that others do not. */
-export interface TransportNeeds {
-  /** After so long a silent peer has to count as lost, and the fixture has to have `cut`. Null: however the transport has it by default. */
+/** The special requirements of one case. */
+export interface TransportRequirements {
+  /**
+   * If set, the transports must use this idle timeout and the fixture must provide `cut`. If null,
+   * they use their default.
+   */
   readonly idleTimeoutMs: number | null;
 }
 
-/** Makes the transports of one case. */
-export type TransportFactory = (needs: TransportNeeds) => Promise<TransportFixture>;
+/** Creates the transports of one case. */
+export type TransportFactory = (needs: TransportRequirements) => Promise<TransportFixture>;
 
 /** Options of {@link testTransport}. */
 export interface TransportSuiteOptions {
-  /** Time that the transports live in: the system's for real ones, a simulated process's in a simulated world. */
+  /** The scheduler that the transports run on: real or simulated. */
   readonly scheduler: Scheduler;
-  /** How long to wait for anything that must happen. Default 10,000 ms; generous, because only failures wait so long. */
+  /** The timeout for expected events. Only a failing case waits this long. Default: 10,000 ms. */
   readonly waitMs?: number;
-  /** How long to wait before believing that something does not happen. Default 50 ms. */
+  /** How long to wait when checking that an event does not occur. Default: 50 ms. */
   readonly quietMs?: number;
-  /** How long `connect` to nobody is told to wait. Default 300 ms. */
+  /** The `timeoutMs` for connecting to an unreachable address. Default: 300 ms. */
   readonly connectTimeoutMs?: number;
-  /** How much a stream may take while nobody reads, before `write` must have given false. Default 16 MiB. */
+  /** `write()` must return false before a stream has this many unread bytes. Default: 16 MiB. */
   readonly maxBufferedBytes?: number;
-  /** How much a stream may take from a writer who ignores that, before `write` must throw. Default 64 MiB. */
+  /**
+   * `write()` must throw before it has accepted this many bytes from a writer that ignores
+   * back-pressure. Default: 64 MiB.
+   */
   readonly maxOverrunBytes?: number;
-  /** Size of the large transfers. Default 8 MiB. */
+  /** The size of large transfers. Default: 8 MiB. */
   readonly largeBytes?: number;
-  /** Streams that are open at once. Default 1,200. */
+  /** The number of concurrent streams to test. Default: 1,200. */
   readonly streamCount?: number;
   /**
-   * Streams of each kind that one connection has to carry in its life. Default 5,000. It must be more than may be open at once, or a credit
-   * that never grows stays unseen: give the transports a lower limit where that is too slow.
+   * The total number of streams of each kind (unidirectional and bidirectional) to open on one
+   * connection. It must exceed the transport's stream limit, or the suite cannot detect credit that
+   * is never replenished. If that is too slow, lower the transport's limit. Default: 5,000.
    */
   readonly streamTotal?: number;
-  /** Bytes that one connection has to carry in its life. Default 80 MiB. It must be more than the window of a whole connection; likewise. */
+  /**
+   * The total number of bytes to send on one connection. For the same reason, it must exceed the
+   * connection's flow control window. Default: 80 MiB.
+   */
   readonly connectionBytes?: number;
-  /** How many streams may be opened that nobody ends, before `openStream` must throw. Default 20,000. */
+  /** `openStream()` must throw before more than this many streams are open. Default: 20,000. */
   readonly maxOpenStreams?: number;
 }
 
-/** {@link TransportSuiteOptions}, complete. */
+/** {@link TransportSuiteOptions} with all defaults applied. */
 export type TransportSuiteConfig = Required<TransportSuiteOptions>;
 
-/** Fills in the defaults. */
+/** Applies the defaults. */
 export function resolveTransportSuiteOptions(options: TransportSuiteOptions): TransportSuiteConfig {
   return {
     scheduler: options.scheduler,

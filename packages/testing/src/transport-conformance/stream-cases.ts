@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
 import { assertSameBytes, pattern } from "./bytes.js";
 import type { CaseTable } from "./case-table.js";
-import { type Lab, watchStreams } from "./lab.js";
+import { type Harness, watchStreams } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
-const ordinary = { error: null };
+const cleanClose = { error: null };
 
-async function ordered(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
+async function ordered(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
   const bytes = pattern(300_000);
   for (
     let position = 0, piece = 1;
@@ -16,125 +16,140 @@ async function ordered(lab: Lab): Promise<void> {
     position += piece, piece = (piece * 7 + 3) % 9_001
   ) {
     piece = Math.max(1, piece);
-    await lab.within(opener.send(bytes.slice(position, position + piece), piece), "room to write");
+    await harness.withTimeout(
+      opener.send(bytes.slice(position, position + piece), piece),
+      "buffer space",
+    );
   }
   opener.stream.end();
-  await lab.within(acceptor.finished, "the end");
+  await harness.withTimeout(acceptor.finished, "the end of the stream");
   assertSameBytes(acceptor.bytes(), bytes, "received");
 }
 
-async function protocols(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function protocols(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   for (const protocol of ["a", "octopii/raft/1", "~".repeat(64), "with a space"]) {
     const opener = new StreamProbe(pair.client.openStream(protocol));
     assert.equal(opener.stream.protocol, protocol);
     assert.equal(
-      (await lab.within(pair.serverStreams.next(), "onStream")).stream.protocol,
+      (await harness.withTimeout(pair.serverStreams.next(), "onStream")).stream.protocol,
       protocol,
     );
   }
   for (const protocol of ["", "x".repeat(65), "tab\t", "ümlaut"]) {
     assert.throws(
       () => pair.client.openStream(protocol),
-      `the protocol ${JSON.stringify(protocol)} must be refused`,
+      `the protocol ${JSON.stringify(protocol)} must be rejected`,
     );
   }
 }
 
-async function halfClose(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
-  opener.say("question");
+async function halfClose(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
+  opener.writeText("request");
   opener.stream.end();
   opener.stream.end();
-  await lab.within(acceptor.finished, "the end of the question");
-  assert.equal(acceptor.text(), "question");
+  await harness.withTimeout(acceptor.finished, "the end of the request");
+  assert.equal(acceptor.text(), "request");
   assert.equal(acceptor.stream.ended, true);
   assert.equal(opener.stream.ended, false);
-  await lab.pause();
+  await harness.sleep();
   assert.equal(acceptor.closes + opener.closes, 0, "one direction is still open");
-  acceptor.say("answer");
+  acceptor.writeText("response");
   acceptor.stream.end();
-  await lab.within(opener.finished, "the end of the answer");
-  assert.equal(opener.text(), "answer");
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), ordinary);
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), ordinary);
+  await harness.withTimeout(opener.finished, "the end of the response");
+  assert.equal(opener.text(), "response");
+  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the opener"), cleanClose);
+  assert.deepEqual(
+    await harness.withTimeout(acceptor.closed, "onClose at the acceptor"),
+    cleanClose,
+  );
 }
 
-async function unidirectional(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), { unidirectional: true });
+async function unidirectional(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair(), { unidirectional: true });
   assert.throws(
     () => acceptor.stream.write(new Uint8Array(1)),
     "the acceptor of a unidirectional stream cannot write",
   );
   assert.equal(opener.stream.read(), null);
-  opener.say("one way");
+  opener.writeText("one way");
   opener.stream.end();
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), ordinary);
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), ordinary);
+  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the opener"), cleanClose);
+  assert.deepEqual(
+    await harness.withTimeout(acceptor.closed, "onClose at the acceptor"),
+    cleanClose,
+  );
   assert.equal(acceptor.text(), "one way");
 }
 
-async function bothEndsOpen(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function bothEndsOpen(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   const fromServer = new StreamProbe(pair.server.openStream("from-server"));
   const fromClient = new StreamProbe(pair.client.openStream("from-client"));
-  fromServer.say("s");
-  fromClient.say("c");
+  fromServer.writeText("s");
+  fromClient.writeText("c");
   fromServer.stream.end();
   fromClient.stream.end();
-  const atClient = await lab.within(pair.clientStreams.next(), "onStream at the client");
-  const atServer = await lab.within(pair.serverStreams.next(), "onStream at the server");
+  const atClient = await harness.withTimeout(pair.clientStreams.next(), "onStream at the client");
+  const atServer = await harness.withTimeout(pair.serverStreams.next(), "onStream at the server");
   atClient.startReading();
   atServer.startReading();
-  await lab.within(Promise.all([atClient.finished, atServer.finished]), "both ends");
+  await harness.withTimeout(
+    Promise.all([atClient.finished, atServer.finished]),
+    "the end of both directions",
+  );
   assert.deepEqual([atClient.stream.protocol, atClient.text()], ["from-server", "s"]);
   assert.deepEqual([atServer.stream.protocol, atServer.text()], ["from-client", "c"]);
 }
 
-async function emptyStream(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
+async function emptyStream(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
   opener.stream.end();
-  await lab.within(acceptor.finished, "the end");
+  await harness.withTimeout(acceptor.finished, "the end of the stream");
   assert.equal(acceptor.stream.ended, true);
   assert.equal(acceptor.receivedBytes, 0);
 }
 
-async function silentOpen(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function silentOpen(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   const opener = new StreamProbe(pair.client.openStream("silent"));
-  const { stream } = await lab.within(pair.serverStreams.next(), "onStream before any byte");
+  const { stream } = await harness.withTimeout(
+    pair.serverStreams.next(),
+    "onStream before any byte",
+  );
   assert.equal(stream.read(), null);
   assert.equal(stream.ended, false);
   assert.equal(opener.closes, 0);
 }
 
-async function reset(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), { unidirectional: true });
-  opener.say("never mind");
+async function reset(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair(), { unidirectional: true });
+  opener.writeText("never mind");
   opener.stream.reset(77);
   assert.throws(() => opener.stream.write(new Uint8Array(1)));
   opener.stream.end();
   opener.stream.reset(78);
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the reader"), {
+  assert.deepEqual(await harness.withTimeout(acceptor.closed, "onClose at the reader"), {
     error: { by: "reset", code: 77 },
   });
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the writer"), {
+  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the writer"), {
     error: { by: "local", code: 77 },
   });
   assert.deepEqual(
     [acceptor.stream.ended, acceptor.stream.resetCode],
     [false, 77],
-    "a reset is no end",
+    "a reset must set resetCode and leave ended false",
   );
-  assert.equal(opener.stream.resetCode, null, "the peer has reset nothing");
+  assert.equal(opener.stream.resetCode, null, "resetCode must stay null after a local reset");
 }
 
-async function resetWhileWriting(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
-  opener.say("half a question");
+async function resetWhileWriting(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
+  opener.writeText("partial request");
   opener.stream.reset(77);
   assert.equal(
-    await lab.within(
+    await harness.withTimeout(
       acceptor.resetByPeer,
       "onReadable at a reader that has not ended its own direction",
     ),
@@ -144,83 +159,80 @@ async function resetWhileWriting(lab: Lab): Promise<void> {
     [acceptor.stream.read(), acceptor.stream.ended, acceptor.closes],
     [null, false, 0],
   );
-  acceptor.say("the answer all the same");
+  acceptor.writeText("response after reset");
   acceptor.stream.end();
-  await lab.within(opener.finished, "the end of the answer");
-  assert.deepEqual([opener.text(), opener.stream.resetCode], ["the answer all the same", null]);
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), {
+  await harness.withTimeout(opener.finished, "the end of the response");
+  assert.deepEqual([opener.text(), opener.stream.resetCode], ["response after reset", null]);
+  assert.deepEqual(await harness.withTimeout(acceptor.closed, "onClose at the acceptor"), {
     error: { by: "reset", code: 77 },
   });
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), {
+  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the opener"), {
     error: { by: "local", code: 77 },
   });
 }
 
-async function resetBehindBytes(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), { acceptorReads: false });
-  opener.say("left unread");
-  await lab.pause();
+async function resetBehindBytes(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair(), { acceptorReads: false });
+  opener.writeText("left unread");
+  await harness.sleep();
   opener.stream.reset(77);
   assert.equal(
-    await lab.within(
-      acceptor.resetByPeer,
-      "onReadable at a reader that has left bytes where they were",
-    ),
+    await harness.withTimeout(acceptor.resetByPeer, "onReadable at a reader with unread data"),
     77,
   );
   acceptor.stream.end();
-  await lab.within(acceptor.closed, "onClose at the acceptor");
+  await harness.withTimeout(acceptor.closed, "onClose at the acceptor");
 }
 
-async function whyNoWrite(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
-  // Each direction has a reason of its own.
+async function writeReportsStopCode(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
+  // Each direction must report its own stop code.
   acceptor.stream.stop(4);
   opener.stream.stop(9);
-  await lab.pause();
-  const why = (stream: Stream): unknown => {
+  await harness.sleep();
+  const getWriteError = (stream: Stream): unknown => {
     try {
       stream.write(new Uint8Array(1));
     } catch (error) {
       return (error as { readonly details?: { readonly error?: unknown } }).details?.error;
     }
-    return assert.fail("a direction that the peer has stopped takes bytes");
+    return assert.fail("write() did not throw after the peer stopped the stream");
   };
-  assert.deepEqual(why(opener.stream), { by: "stopped", code: 4 });
-  assert.deepEqual(why(acceptor.stream), { by: "stopped", code: 9 });
+  assert.deepEqual(getWriteError(opener.stream), { by: "stopped", code: 4 });
+  assert.deepEqual(getWriteError(acceptor.stream), { by: "stopped", code: 9 });
 }
 
-async function stop(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), { unidirectional: true });
-  opener.say("go on");
+async function stop(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair(), { unidirectional: true });
+  opener.writeText("go on");
   acceptor.stream.stop(99);
   acceptor.stream.stop(98);
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the writer"), {
+  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the writer"), {
     error: { by: "stopped", code: 99 },
   });
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the reader"), {
+  assert.deepEqual(await harness.withTimeout(acceptor.closed, "onClose at the reader"), {
     error: { by: "local", code: 99 },
   });
   assert.equal(acceptor.stream.read(), null);
 }
 
-async function giveUp(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
-  opener.say("a call");
+async function abortStream(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
+  opener.writeText("a call");
   opener.stream.reset(5);
   opener.stream.stop(5);
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the one who gave up"), {
+  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the aborting end"), {
     error: { by: "local", code: 5 },
   });
-  const { error } = await lab.within(acceptor.closed, "onClose at the other");
+  const { error } = await harness.withTimeout(acceptor.closed, "onClose at the peer");
   assert.ok(
     error !== null && (error.by === "reset" || error.by === "stopped") && error.code === 5,
     JSON.stringify(error),
   );
 }
 
-async function stopWakesWriter(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), {
+async function stopWakesWriter(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair(), {
     unidirectional: true,
     acceptorReads: false,
   });
@@ -228,23 +240,23 @@ async function stopWakesWriter(lab: Lab): Promise<void> {
   let taken = 0;
   while (opener.stream.write(piece)) {
     taken += piece.length;
-    assert.ok(taken <= lab.config.maxBufferedBytes, "write never gave false");
+    assert.ok(taken <= harness.config.maxBufferedBytes, "write() never returned false");
   }
   acceptor.stream.stop(3);
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the waiting writer"), {
+  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the waiting writer"), {
     error: { by: "stopped", code: 3 },
   });
 }
 
-async function writeAfterEnd(lab: Lab): Promise<void> {
-  const { opener } = await lab.open(await lab.pair());
+async function writeAfterEnd(harness: Harness): Promise<void> {
+  const { opener } = await harness.open(await harness.pair());
   opener.stream.end();
   assert.throws(() => opener.stream.write(new Uint8Array(1)));
 }
 
-async function refusesCodes(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
-  const { opener } = await lab.open(pair);
+async function rejectsInvalidCodes(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
+  const { opener } = await harness.open(pair);
   for (const code of [-1, 1.5, 2 ** 32, Number.NaN]) {
     assert.throws(() => opener.stream.reset(code));
     assert.throws(() => opener.stream.stop(code));
@@ -253,45 +265,49 @@ async function refusesCodes(lab: Lab): Promise<void> {
   assert.equal(opener.closes, 0);
 }
 
-async function nobodyListens(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function noStreamHandler(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   pair.server.onStream = null;
   const opener = new StreamProbe(pair.client.openStream("unwanted"));
-  opener.say("hello?");
-  await lab.within(opener.resetByPeer, "onReadable at the opener of a refused stream");
-  // The refusal ends the peer's direction, and asks for no more; an opener that has not heard that yet gives up its own.
+  opener.writeText("hello?");
+  await harness.withTimeout(opener.resetByPeer, "onReadable at the opener of a rejected stream");
+  // The rejection resets and stops the stream, but the stop may not have arrived yet. Reset the
+  // local side so that the stream closes.
   opener.stream.reset(1);
-  const { error } = await lab.within(opener.closed, "onClose at the opener");
-  assert.ok(error !== null, "a refused stream does not come to an ordinary end");
+  const { error } = await harness.withTimeout(opener.closed, "onClose at the opener");
+  assert.ok(error !== null, "a rejected stream must close with an error");
   assert.equal(pair.serverStreams.size, 0);
   watchStreams(pair.server, pair.serverStreams);
-  await lab.open(pair);
+  await harness.open(pair);
 }
 
-async function closeTakesStreams(lab: Lab): Promise<void> {
-  const pair = await lab.pair();
+async function closeClosesStreams(harness: Harness): Promise<void> {
+  const pair = await harness.pair();
   const streams = [
-    await lab.open(pair),
-    await lab.open(pair),
-    await lab.open(pair, { unidirectional: true }),
+    await harness.open(pair),
+    await harness.open(pair),
+    await harness.open(pair, { unidirectional: true }),
   ];
   pair.client.close(42, "all of them");
   for (const { opener, acceptor } of streams) {
     const expected = { error: { by: "connection", code: 42 } };
-    assert.deepEqual(await lab.within(opener.closed, "onClose at the closer"), expected);
-    assert.deepEqual(await lab.within(acceptor.closed, "onClose at the peer"), expected);
+    assert.deepEqual(
+      await harness.withTimeout(opener.closed, "onClose at the closing end"),
+      expected,
+    );
+    assert.deepEqual(await harness.withTimeout(acceptor.closed, "onClose at the peer"), expected);
     assert.throws(() => opener.stream.write(new Uint8Array(1)));
     opener.stream.end();
     opener.stream.reset(1);
     opener.stream.stop(1);
   }
-  await lab.pause();
+  await harness.sleep();
   for (const { opener, acceptor } of streams)
     assert.deepEqual([opener.closes, acceptor.closes, opener.late, acceptor.late], [1, 1, 0, 0]);
 }
 
-async function refusesOtherThanBytes(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair());
+async function rejectsNonBytes(harness: Harness): Promise<void> {
+  const { opener, acceptor } = await harness.open(await harness.pair());
   for (const value of [
     "text",
     5,
@@ -304,31 +320,31 @@ async function refusesOtherThanBytes(lab: Lab): Promise<void> {
   ]) {
     assert.throws(() => opener.stream.write(value as Uint8Array), TypeError);
   }
-  opener.say("bytes");
+  opener.writeText("bytes");
   opener.stream.end();
-  await lab.within(acceptor.finished, "the end");
+  await harness.withTimeout(acceptor.finished, "the end of the stream");
   assert.equal(acceptor.text(), "bytes");
 }
 
-/** Cases about single streams. */
+/** Cases for single streams. */
 export const streamCases: CaseTable = {
-  "bytes arrive complete and in order": ordered,
-  "the protocol's name reaches the peer, and bad names are refused": protocols,
-  "one direction ends while the other goes on": halfClose,
-  "a unidirectional stream goes one way": unidirectional,
-  "both ends can open streams": bothEndsOpen,
-  "a stream may end without a byte": emptyStream,
-  "the peer sees a stream before its first byte": silentOpen,
-  "a reset reaches the reader with its code": reset,
-  "a reset reaches a reader whose own direction goes on": resetWhileWriting,
-  "a reset reaches a reader who has left bytes unread": resetBehindBytes,
-  "a stop reaches the writer with its code": stop,
-  "a write on a direction that was cut says why that one was": whyNoWrite,
-  "reset and stop together end a stream at both ends": giveUp,
-  "a stop ends the wait of a writer": stopWakesWriter,
-  "writing after the end is refused": writeAfterEnd,
-  "what is no Uint8Array is refused, and nothing of it is sent": refusesOtherThanBytes,
-  "codes that do not fit are refused": refusesCodes,
-  "streams are refused while nobody listens for them": nobodyListens,
-  "closing the connection closes every stream once": closeTakesStreams,
+  "delivers bytes completely and in order": ordered,
+  "delivers the protocol name and rejects invalid names": protocols,
+  "keeps one direction open after the other ends": halfClose,
+  "allows only the opener to write to a unidirectional stream": unidirectional,
+  "lets both ends open streams": bothEndsOpen,
+  "ends a stream that carried no data": emptyStream,
+  "announces a stream before its first byte": silentOpen,
+  "delivers a reset and its code to the reader": reset,
+  "delivers a reset while the other direction is open": resetWhileWriting,
+  "delivers a reset to a reader with unread data": resetBehindBytes,
+  "delivers a stop and its code to the writer": stop,
+  "reports the stop code of each direction when write throws": writeReportsStopCode,
+  "closes a stream at both ends after reset and stop": abortStream,
+  "closes a blocked unidirectional stream when it is stopped": stopWakesWriter,
+  "throws on write after end": writeAfterEnd,
+  "throws on a write that is not a Uint8Array and sends nothing": rejectsNonBytes,
+  "throws on invalid reset, stop and close codes": rejectsInvalidCodes,
+  "rejects streams while onStream is null": noStreamHandler,
+  "closes every stream exactly once when the connection closes": closeClosesStreams,
 };

@@ -1,19 +1,21 @@
 import { concatBytes } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 
-/** Owns one end of a stream: reads it, writes it with regard for back-pressure, and notes how it ended. */
+/**
+ * Wraps one end of a stream: collects its data, writes with back-pressure and records callbacks.
+ */
 export class StreamProbe {
   readonly stream: Stream;
   readonly closed: Promise<StreamClose>;
   /** Resolves when the peer's direction ended or the stream closed. */
   readonly finished: Promise<void>;
-  /** Resolves when the peer gave its direction up, with its code. */
+  /** Resolves with the reset code when the peer resets its direction. */
   readonly resetByPeer: Promise<number>;
   readonly chunks: Uint8Array[] = [];
   receivedBytes = 0;
   drains = 0;
   closes = 0;
-  /** Callbacks that came after `onClose`. */
+  /** The number of callbacks that ran after `onClose`. */
   late = 0;
   #reading: boolean;
   #resumeWriting: (() => void) | null = null;
@@ -21,7 +23,7 @@ export class StreamProbe {
   #settleReset: (code: number) => void = () => undefined;
   #settleClosed: (close: StreamClose) => void = () => undefined;
 
-  /** @param reading - false: bytes stay in the stream until `startReading`. */
+  /** @param reading - If false, data stays in the stream until `startReading()` is called. */
   constructor(stream: Stream, reading = true) {
     this.stream = stream;
     this.#reading = reading;
@@ -39,7 +41,7 @@ export class StreamProbe {
     stream.onClose = (close) => this.#onClose(close);
   }
 
-  /** What was read so far. */
+  /** Returns the bytes read so far. */
   bytes(): Uint8Array {
     return concatBytes(this.chunks);
   }
@@ -53,7 +55,9 @@ export class StreamProbe {
     this.#pump();
   }
 
-  /** Writes `bytes` in pieces of `pieceBytes`, waiting whenever it is told to. Gives up when the stream closes. */
+  /**
+   * Writes `bytes` in chunks of `pieceBytes`, respecting back-pressure. Stops if the stream closes.
+   */
   async send(bytes: Uint8Array, pieceBytes: number = 64 * 1024): Promise<void> {
     for (let position = 0; position < bytes.length && this.closes === 0; position += pieceBytes) {
       if (this.stream.write(bytes.slice(position, position + pieceBytes))) continue;
@@ -63,16 +67,16 @@ export class StreamProbe {
     }
   }
 
-  say(text: string): void {
+  writeText(text: string): void {
     this.stream.write(new TextEncoder().encode(text));
   }
 
-  /** {@link say}, unless the peer has stopped the stream meanwhile. */
-  trySay(text: string): void {
+  /** Like {@link writeText}, but ignores errors. */
+  tryWriteText(text: string): void {
     try {
-      this.say(text);
+      this.writeText(text);
     } catch {
-      // The word of that is the owner's to hear, and it has none.
+      // The peer has stopped the stream, which the callers expect.
     }
   }
 

@@ -1,5 +1,6 @@
 /**
- * A bad network between real sockets: a proxy that loses, delays, reorders, doubles, corrupts and cuts off what passes through it, by a seed.
+ * A UDP proxy that injects seeded faults between real sockets: loss, delay, reordering,
+ * duplication, corruption and partitions.
  *
  * @packageDocumentation
  */

@@ -1,16 +1,18 @@
 import { integer, OptionValidator, withDefaults } from "@octopii/common";
 import { createOptionsError } from "../options.js";
-import type { Seed } from "../random/seeding.js";
+import type { Seed } from "../random/seed.js";
 
-/** What becomes of datagrams, of each alone. Shares are in a million, as in the simulated network. */
+/** The faults that the proxy applies to each datagram independently. All default to 0. */
 export interface UdpFaults {
-  /** So many are lost. */
+  /** Lost datagrams per million. */
   readonly lossPerMillion: number;
-  /** So many come twice. */
+  /** Duplicated datagrams per million. */
   readonly duplicatePerMillion: number;
-  /** Of so many one byte is changed. */
+  /** Datagrams per million in which one byte is changed. */
   readonly corruptPerMillion: number;
-  /** How long each takes at least, and at most, in milliseconds. One that takes longer is overtaken by those behind it. */
+  /**
+   * The delay is uniform between `minDelayMs` and `maxDelayMs`. Unequal delays cause reordering.
+   */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
 }
@@ -26,9 +28,11 @@ export const udpFaultDefaults: UdpFaults = {
 
 /** Options of {@link openUdpProxy}. */
 export interface UdpProxyOptions extends Partial<UdpFaults> {
-  /** Where datagrams go in the end: an IPv4 address and a port. */
+  /** The IPv4 `host:port` to forward datagrams to. */
   readonly target: string;
-  /** What happens follows from it, and from the order in which datagrams come, which is the system's. */
+  /**
+   * Seeds the faults. They also depend on the arrival order, which the operating system controls.
+   */
   readonly seed: Seed;
 }
 

@@ -5,8 +5,8 @@ const initialCapacity = 256;
 const compactionMinimum = 1024;
 
 /**
- * A binary heap of events, ordered by time and then by rank. Keys lie in typed arrays beside the events, because reading a double
- * from an object's field allocates.
+ * A binary heap of events, ordered by time and then by rank. The keys are stored in parallel typed
+ * arrays, because reading a double from an object field allocates.
  */
 export class EventHeap {
   #times = new Float64Array(initialCapacity);
@@ -18,7 +18,7 @@ export class EventHeap {
     return this.#events.length;
   }
 
-  /** How many events there are whose time will come, by the name of whose they are; those of the dead are left out. */
+  /** Counts the pending events by owner name, excluding cancelled events and dead owners. */
   countByOwner(): Map<string, number> {
     const counts = new Map<string, number>();
     for (const { callback, lifetime } of this.#events) {
@@ -28,12 +28,12 @@ export class EventHeap {
     return counts;
   }
 
-  /** The time of the first event. Only when there is one. */
+  /** The time of the first event. The heap must not be empty. */
   get firstTime(): number {
     return this.#times[0] as number;
   }
 
-  /** The rank of the first event. Only when there is one. */
+  /** The rank of the first event. The heap must not be empty. */
   get firstRank(): number {
     return this.#ranks[0] as number;
   }
@@ -45,7 +45,7 @@ export class EventHeap {
     this.#siftUp(index, time, rank, event);
   }
 
-  /** Takes the first event out. */
+  /** Removes and returns the first event, or returns null if the heap is empty. */
   pop(): SimulatedEvent | null {
     const events = this.#events;
     const first = events[0];
@@ -57,15 +57,18 @@ export class EventHeap {
     return first;
   }
 
-  /** Counts an event that was cancelled where it lies; sweeps when most are, so that re-armed timers do not pile up. */
+  /**
+   * Records a cancellation. Compacts the heap when most events are cancelled, so that frequently
+   * reset timers do not accumulate.
+   */
   noteCancelled(): void {
     this.#cancelled += 1;
     if (this.#cancelled > compactionMinimum && this.#cancelled * 2 > this.#events.length)
       this.#compact(null);
   }
 
-  /** Takes the events of one life out, each with its time. */
-  takeAllOf(lifetime: Lifetime): [time: number, event: SimulatedEvent][] {
+  /** Removes and returns the pending events of `lifetime`, each with its due time. */
+  removeByOwner(lifetime: Lifetime): [time: number, event: SimulatedEvent][] {
     const all = this.#events.map((event, index): [number, SimulatedEvent] => [
       this.#times[index] as number,
       event,
@@ -74,7 +77,7 @@ export class EventHeap {
     return all.filter(([, event]) => event.lifetime === lifetime && event.callback !== null);
   }
 
-  /** Drops what was cancelled, and all of `without`. */
+  /** Removes all cancelled events and all events of `without`. */
   #compact(without: Lifetime | null): void {
     const events = this.#events;
     let kept = 0;

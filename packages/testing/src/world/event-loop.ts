@@ -6,9 +6,9 @@ import type { Trace } from "./trace.js";
 
 const ranksPerPhase = 2 ** 32;
 
-/** Why the loop stopped for good. */
+/** Describes the event that permanently stopped the loop. */
 export interface EventFailure {
-  readonly code: "OCTOPII_TESTING_EVENT_THREW" | "OCTOPII_TESTING_STANDSTILL";
+  readonly code: "OCTOPII_TESTING_EVENT_THREW" | "OCTOPII_TESTING_LIVELOCK";
   readonly error: unknown;
   readonly node: string;
   readonly kind: string;
@@ -18,14 +18,16 @@ export interface EventFailure {
 /**
  * The virtual event loop. Time is counted in whole microseconds.
  *
- * An instant has phases, as a turn of Node's loop has: in even phases what is due happens, in an order that the seed shuffles; in odd
- * ones the turns that were asked for before. What is asked for in a phase for the same instant lands in the same phase if that is
- * sensible, else in the next of its sort.
+ * Each instant has phases, like a turn of the Node.js event loop. Even phases run due events
+ * (timers, I/O completions, arrivals) in a seeded random order. Odd phases run the `nextTurn`
+ * callbacks that were scheduled earlier. A zero-delay event joins the current phase if that is
+ * even, and otherwise the next even phase. A `nextTurn` callback always waits for the next odd
+ * phase.
  */
 export class EventLoop {
-  /** Virtual microseconds since the world began. */
+  /** Virtual microseconds since the start of the simulation. */
   now = 0;
-  /** Events that ran. */
+  /** The number of events executed. */
   executed = 0;
   /** Set by the first event that threw; nothing runs after it. */
   failure: EventFailure | null = null;
@@ -42,17 +44,17 @@ export class EventLoop {
     this.#maxEventsPerInstant = maxEventsPerInstant;
   }
 
-  /** Nothing is left in the queue but what was cancelled, or is of the dead. */
+  /** True if all queued events are cancelled or belong to dead processes. */
   get idle(): boolean {
     return this.#heap.countByOwner().size === 0;
   }
 
-  /** What is due later, counted by process. */
+  /** Returns the number of pending events per process. */
   pendingByProcess(): Map<string, number> {
     return this.#heap.countByOwner();
   }
 
-  /** Has `callback` run as a thing that is due `delayUs` from now: a timer, a completion, an arrival. */
+  /** Schedules a timer, an I/O completion or an arrival to run `delayUs` from now. */
   post(
     delayUs: number,
     lifetime: Lifetime,
@@ -65,22 +67,22 @@ export class EventLoop {
     return event;
   }
 
-  /** Has `callback` run after everything that is due at this instant. */
+  /** Schedules `callback` to run after all events that are due at this instant. */
   postTurn(lifetime: Lifetime, kind: EventKind, callback: () => void): SimulatedEvent {
     const event = new SimulatedEvent(lifetime, kind, 0, true, callback, this.#heap);
     this.#insert(0, event);
     return event;
   }
 
-  /** Puts events that were held back into the queue again, due now. */
+  /** Requeues events that were held during a pause, to run now. */
   repost(events: readonly SimulatedEvent[]): void {
     for (const event of events) if (event.callback !== null) this.#insert(0, event);
   }
 
-  /** No time passes for the events of `lifetime` until {@link thaw}. */
+  /** Stops time for the events of `lifetime` until {@link thaw} is called. */
   freeze(lifetime: Lifetime): void {
     lifetime.frozen = this.#heap
-      .takeAllOf(lifetime)
+      .removeByOwner(lifetime)
       .map(([time, event]) => [time - this.now, event]);
   }
 
@@ -90,7 +92,7 @@ export class EventLoop {
     for (const [delayUs, event] of frozen ?? []) this.#insert(delayUs, event);
   }
 
-  /** Runs the next event that is due by `limitUs`. False if there is none. */
+  /** Runs the next event that is due by `limitUs`. Returns false if there is none. */
   step(limitUs: number): boolean {
     const heap = this.#heap;
     while (heap.size > 0 && heap.firstTime <= limitUs) {
@@ -99,7 +101,8 @@ export class EventLoop {
       const event = heap.pop();
       if (event === null || event.callback === null || event.lifetime.state === "dead") continue;
       if (event.lifetime.state === "paused") {
-        // It will be due at once when the pause ends, which must not be before its time.
+        // A held event runs as soon as the process resumes, so advance time to keep it from firing
+        // early.
         this.advanceTo(time);
         event.lifetime.held.push(event);
         continue;
@@ -111,7 +114,7 @@ export class EventLoop {
     return false;
   }
 
-  /** Moves time to `timeUs`, where nothing earlier is left to do. */
+  /** Advances time to `timeUs`. No earlier event may be pending. */
   advanceTo(timeUs: number): void {
     if (timeUs <= this.now) return;
     this.now = timeUs;
@@ -140,8 +143,8 @@ export class EventLoop {
     this.#phase = Math.floor(rank / ranksPerPhase);
     this.#eventsAtInstant += 1;
     if (this.#eventsAtInstant <= this.#maxEventsPerInstant) return;
-    const words = `time stands still: ${this.#eventsAtInstant} events in one instant; something re-arms itself without a delay`;
-    this.#fail("OCTOPII_TESTING_STANDSTILL", new Error(words), event);
+    const message = `Livelock: ${this.#eventsAtInstant} events ran without time advancing. Check for a callback that reschedules itself with no delay.`;
+    this.#fail("OCTOPII_TESTING_LIVELOCK", new Error(message), event);
   }
 
   #execute(event: SimulatedEvent, callback: () => void): void {

@@ -1,23 +1,17 @@
-import { hashText } from "../random/seeding.js";
-import type { SimulatedEvent } from "./simulated-event.js";
-
-/** Whether the callbacks of a process run, wait, or are gone for good. */
-export type LifetimeState = "running" | "paused" | "dead";
+import { hashText } from "../random/seed.js";
+import type { EventOwner, LifetimeState, SimulatedEvent } from "./simulated-event.js";
 
 /**
- * What an event belongs to: one life of one simulated process, or the world itself. When the life ends its events vanish without
- * running; while it is paused they wait.
+ * The owner of events: one incarnation of a simulated process, or the world itself. Its events are
+ * held while it is paused, and discarded when it dies.
  */
-export class Lifetime {
-  /** The node's name, as in the trace. */
+export class Lifetime implements EventOwner {
   readonly name: string;
   readonly nameHash: number;
-  /** What stands for a process id in messages; 0 for the world. */
+  /** The process ID shown in messages, or 0 for the world. */
   readonly pid: number;
   state: LifetimeState = "running";
-  /** Events that came due while paused, in order. */
   held: SimulatedEvent[] = [];
-  /** While its machine sleeps: its events, each with the microseconds that it has yet to wait. Otherwise null. */
   frozen: [delayUs: number, event: SimulatedEvent][] | null = null;
 
   constructor(name: string, pid: number) {

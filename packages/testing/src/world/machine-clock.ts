@@ -4,8 +4,8 @@ import type { EventLoop } from "./event-loop.js";
 const perMillion = 1_000_000;
 
 /**
- * The clock chip of one machine. It may run fast or slow against the world, and its wall time may be stepped; its monotonic time
- * never goes back.
+ * The hardware clock of one machine. It can drift relative to the world's time, and its wall time
+ * can be stepped. Its monotonic time never decreases.
  */
 export class MachineClock {
   readonly #loop: EventLoop;
@@ -15,30 +15,32 @@ export class MachineClock {
   #anchorMs = 0;
   #wallOffsetMs = 0;
   #isStopped = false;
-  /** What monotonic time showed when it was last stopped, and how much had elapsed when it went on. */
-  #shownMs = 0;
+  /** The monotonic time at the last `stop()`, and the elapsed time at the last `start()`. */
+  #stoppedAtMs = 0;
   #startedAtMs = 0;
 
-  /** @param wallStart - the wall time at the world's beginning, in milliseconds since 1970. */
+  /** @param wallStart - The wall time at the start of the simulation, in Unix milliseconds. */
   constructor(loop: EventLoop, wallStart: number) {
     this.#loop = loop;
     this.#wallStart = wallStart;
   }
 
-  /** Milliseconds that this machine counted since the world began. */
+  /** Returns the milliseconds that this clock has counted since the start of the simulation. */
   elapsed(): number {
     if (this.#rate === 1) return this.#anchorMs + (this.#loop.now - this.#anchorUs) / 1000;
     return this.#anchorMs + ((this.#loop.now - this.#anchorUs) / 1000) * this.#rate;
   }
 
-  /** The same, without the time that the machine slept. */
+  /** Like `elapsed()`, but excludes the time that the machine was suspended. */
   monotonic(): number {
-    return this.#isStopped ? this.#shownMs : this.#shownMs + (this.elapsed() - this.#startedAtMs);
+    return this.#isStopped
+      ? this.#stoppedAtMs
+      : this.#stoppedAtMs + (this.elapsed() - this.#startedAtMs);
   }
 
-  /** Monotonic time stands still until {@link start}. */
+  /** Stops monotonic time until {@link start} is called. */
   stop(): void {
-    this.#shownMs = this.monotonic();
+    this.#stoppedAtMs = this.monotonic();
     this.#isStopped = true;
   }
 
@@ -52,8 +54,9 @@ export class MachineClock {
   }
 
   /**
-   * From now on the clock gains `partsPerMillion` on the world, or loses if negative. Timers that are set already keep their moment.
-   * @param partsPerMillion - an integer from -900,000 to 10,000,000.
+   * Sets the drift: a positive value makes the clock run fast, and a negative value slow. Existing
+   * timers are not rescheduled.
+   * @param partsPerMillion - An integer from -900,000 to 10,000,000.
    */
   setRate(partsPerMillion: number): void {
     if (
@@ -62,7 +65,7 @@ export class MachineClock {
       partsPerMillion > 10_000_000
     ) {
       throw new RangeError(
-        `a clock's rate must be an integer from -900000 to 10000000 parts per million, not ${partsPerMillion}`,
+        `partsPerMillion must be an integer from -900000 to 10000000, but got ${partsPerMillion}.`,
       );
     }
     this.#anchorMs = this.elapsed();
@@ -70,20 +73,20 @@ export class MachineClock {
     this.#rate = 1 + partsPerMillion / perMillion;
   }
 
-  /** Steps the wall time by `milliseconds`, either way. Monotonic time does not notice. */
+  /** Steps the wall time forwards or backwards. Monotonic time is unaffected. */
   stepWall(milliseconds: number): void {
     if (!Number.isFinite(milliseconds))
-      throw new RangeError(`a wall clock steps by a finite number, not ${milliseconds}`);
+      throw new RangeError(`The wall clock step must be a finite number, but got ${milliseconds}.`);
     this.#wallOffsetMs += milliseconds;
   }
 
-  /** How many world microseconds pass while this clock counts `delayMs`; at least one for any delay above zero. */
+  /** Converts a delay on this clock to world microseconds, rounding up. */
   worldDelayUs(delayMs: number): number {
     return Math.ceil((delayMs * 1000) / this.#rate);
   }
 }
 
-/** What a process sees of its machine's clock: monotonic time begins with the process. */
+/** A process's view of its machine's clock. Monotonic time is 0 when the process starts. */
 export class ProcessClock implements Clock {
   readonly #machine: MachineClock;
   readonly #bootMs: number;

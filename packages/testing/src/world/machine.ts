@@ -8,42 +8,41 @@ import type { SimulatedNetwork } from "../network/simulated-network.js";
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "./event-loop.js";
 import type { MachineClock } from "./machine-clock.js";
-import type { SimulatedProcess } from "./simulated-process.js";
-import type { SimulatedStation } from "./simulated-station.js";
+import type { SimulatedEndpoint } from "./simulated-endpoint.js";
 
-/** What a machine and the processes on it are given. */
+/** Options of a machine and of all processes that run on it. */
 export interface ProcessOptions {
-  /** Who the process is to its peers. Default: its name, no cluster, no node id. */
+  /** The identity that peers see. Default: the machine name, with no cluster and no node ID. */
   readonly identity?: PeerIdentity;
-  /** Judges the certificate chains of its peers. Default: believes their stand-in certificates. */
+  /** Accepts or rejects a peer's chain. Default: accepts any well-formed fake certificate. */
   readonly identify?: Identify;
-  /** What it shows as its certificate chain. Default: a stand-in that carries `identity`. */
+  /** The certificate chain to present. Default: one fake certificate that encodes `identity`. */
   readonly certificateChain?: readonly Uint8Array[];
   readonly transport?: MemoryTransportLimits;
   readonly disk?: DiskOptions;
 }
 
-/** What all machines of a world share. */
-export interface WorldParts {
+/** The state shared by all machines of a world. */
+export interface WorldContext {
   readonly loop: EventLoop;
   readonly random: SeededRandom;
   readonly network: SimulatedNetwork;
   readonly memoryNetwork: MemoryNetwork;
-  /** A process id that no other process of the world has. */
+  /** Returns a process ID that is unique within the world. */
   readonly nextPid: () => number;
   readonly socketAt: (host: string) => DatagramSocket | null;
 }
 
-/** What stays when a process dies: the place, the clock, the disk. */
-export interface Machine {
+/** The state that survives the death of a process: the host name, the clock and the disk. */
+export interface Machine<Process> {
   readonly name: string;
   readonly options: ProcessOptions;
   readonly clock: MachineClock;
   readonly disk: SimulatedDisk;
-  readonly parts: WorldParts;
-  /** Processes that were started here so far. */
+  readonly context: WorldContext;
+  /** The number of processes started on this machine. */
   starts: number;
-  current: SimulatedProcess | null;
-  /** The life of the current process, as its transports see it. */
-  station: SimulatedStation | null;
+  current: Process | null;
+  /** The transport endpoint of the current process. */
+  endpoint: SimulatedEndpoint | null;
 }

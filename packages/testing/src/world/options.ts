@@ -15,34 +15,37 @@ import {
 } from "../memory-transport/options.js";
 import { type LinkOptions, resolveLinkOptions } from "../network/options.js";
 import { createOptionsError } from "../options.js";
-import type { Seed } from "../random/seeding.js";
+import type { Seed } from "../random/seed.js";
 import type { MicrotaskMode } from "./runner.js";
 import type { TraceRecord } from "./trace.js";
 
 /** Options of {@link createSimulation}. */
 export interface SimulationOptions {
-  /** Everything random follows from it. */
+  /** Determines all random choices. */
   readonly seed: Seed;
-  /** How all links behave until they are configured one by one. */
+  /** The default options of all links. */
   readonly network?: LinkOptions;
-  /** How all disks behave unless their process says otherwise. */
+  /** The default options of all disks. */
   readonly disk?: DiskOptions;
-  /** The limits of all transports unless their process says otherwise. */
+  /** The default limits of all transports. */
   readonly transport?: MemoryTransportLimits;
-  /** The wall time when the world begins. Default 1,767,225,600,000: the first moment of 2026, UTC. */
+  /** The initial wall time. Default: 1,767,225,600,000 (2026-01-01T00:00:00Z). */
   readonly startWallTime?: number;
-  /** Sees every record of the trace. Default: none, which is fastest. */
+  /** Called with each trace record. Default: none, which is fastest. */
   readonly traceSink?: (record: TraceRecord) => void;
   /**
-   * How promise jobs run between events. `auto`: by V8's own checkpoint where it can be called, which is about ten times faster.
-   * `portable`: by a turn of the real loop per event. Both give the same run. Default `auto`.
+   * How microtasks are run between events. `auto` uses V8's microtask checkpoint if available,
+   * which is about ten times faster. `portable` uses one turn of the real event loop per event.
+   * Both produce the same run. Default: `auto`.
    */
   readonly microtasks?: MicrotaskMode;
-  /** More events than this at one virtual instant are taken for a loop that lets no time pass. Default 1,000,000. */
+  /**
+   * More events than this at one virtual instant are reported as a livelock. Default: 1,000,000.
+   */
   readonly maxEventsPerInstant?: number;
 }
 
-/** {@link SimulationOptions} with its own defaults filled in. */
+/** The scalar {@link SimulationOptions}, with defaults applied. */
 export interface SimulationConfig {
   readonly startWallTime: number;
   readonly microtasks: MicrotaskMode;

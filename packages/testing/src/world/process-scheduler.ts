@@ -2,13 +2,13 @@ import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { EventLoop } from "./event-loop.js";
 import type { Lifetime } from "./lifetime.js";
 import type { MachineClock } from "./machine-clock.js";
-import { eventKind } from "./simulated-event.js";
+import { createEventKind } from "./simulated-event.js";
 
-const TIMER = eventKind("timer");
-const turn = eventKind("turn");
-const inert: Timer = { cancel: () => undefined };
+const timerKind = createEventKind("timer");
+const turn = createEventKind("turn");
+const noopTimer: Timer = { cancel: () => undefined };
 
-/** Timers and turns of one life of a process. They go silent when it ends. */
+/** The scheduler of one process incarnation. No callback runs after the process has died. */
 export class ProcessScheduler implements Scheduler {
   readonly #loop: EventLoop;
   readonly #lifetime: Lifetime;
@@ -20,15 +20,19 @@ export class ProcessScheduler implements Scheduler {
     this.#clock = clock;
   }
 
-  /** @throws RangeError if the delay is not a finite number, which a real timer would take for 1 ms. */
+  /** @throws RangeError if the delay is not finite. A real timer would silently use 1 ms. */
   setTimer(delayMs: number, callback: () => void): Timer {
     if (!Number.isFinite(delayMs))
-      throw new RangeError(
-        `a timer's delay must be a finite number of milliseconds, not ${delayMs}`,
-      );
-    if (!this.#lifetime.alive) return inert;
-    if (delayMs <= 0) return this.#loop.postTurn(this.#lifetime, TIMER, callback);
-    return this.#loop.post(this.#clock.worldDelayUs(delayMs), this.#lifetime, TIMER, 0, callback);
+      throw new RangeError(`delayMs must be a finite number, but got ${delayMs}.`);
+    if (!this.#lifetime.alive) return noopTimer;
+    if (delayMs <= 0) return this.#loop.postTurn(this.#lifetime, timerKind, callback);
+    return this.#loop.post(
+      this.#clock.worldDelayUs(delayMs),
+      this.#lifetime,
+      timerKind,
+      0,
+      callback,
+    );
   }
 
   nextTurn(callback: () => void): void {

@@ -1,29 +1,30 @@
-import { inMacrotask } from "../adapters/macrotask.js";
-import { microtaskDrain } from "../adapters/microtask-drain.js";
+import { runInMacrotask } from "../adapters/macrotask.js";
+import { getMicrotaskDrain } from "../adapters/microtask-drain.js";
 import { TestingError } from "../errors.js";
 import type { EventLoop } from "./event-loop.js";
 
-/** How promise jobs are run between events. */
+/** How microtasks are run between events. */
 export type MicrotaskMode = "auto" | "portable";
 
-/** When a run ends. */
+/** The stop conditions of a run. */
 export interface RunGoal {
-  /** Checked before the first and after every event, when all promise jobs are done. */
+  /** Checked before the first event and after each event, once all microtasks have run. */
   readonly reached: () => boolean;
-  /** Events after this are left for later. Virtual microseconds. */
+  /** Events due after this virtual time stay in the queue. */
   readonly limitUs: number;
   readonly maxEvents: number;
 }
 
-/** How a run ended: the goal was reached, no event is left by the limit, or as many events ran as were allowed. */
-export type RunEnd = "reached" | "quiet" | "events";
+/** Why a run ended: it reached its goal, no event is due by `limitUs`, or it hit `maxEvents`. */
+export type RunEnd = "reached" | "idle" | "events";
 
-/** So many events pass between two turns of the real loop, so that signals, messages and reports get through. */
+/** Yield to the real event loop after this many events, so that signals and I/O are handled. */
 const eventsPerMacrotask = 4096;
 
 /**
- * Drives the virtual loop from the real one. Between two events all promise jobs run: by V8's own checkpoint where that can be called,
- * else by a turn of the real loop per event. Both give the same run.
+ * Drives the virtual event loop from the real one. All microtasks run between two events, through
+ * V8's microtask checkpoint if available and otherwise through a turn of the real loop. Both
+ * produce the same run.
  */
 export class Runner {
   readonly #loop: EventLoop;
@@ -37,10 +38,10 @@ export class Runner {
     this.#seed = seed;
   }
 
-  /** Rejects with what an event threw, wrapped so that the message names the seed. */
+  /** If an event throws, rejects with a wrapping error whose message includes the seed. */
   run(goal: RunGoal): Promise<RunEnd> {
     if (this.#running) {
-      const message = `seed ${this.#seed}: the world is running already; wait for the other run to end first.`;
+      const message = `seed ${this.#seed}: another run is in progress. Wait for it to finish first.`;
       return Promise.reject(new TestingError("OCTOPII_TESTING_STATE", message));
     }
     this.#running = true;
@@ -55,24 +56,24 @@ export class Runner {
           reject(error);
           return;
         }
-        if (end === null) return inMacrotask(pump);
+        if (end === null) return runInMacrotask(pump);
         this.#running = false;
         resolve(end);
       };
-      inMacrotask(pump);
+      runInMacrotask(pump);
     });
   }
 
   #batch(goal: RunGoal, lastEvent: number): RunEnd | null {
     const loop = this.#loop;
-    const drain = this.#mode === "auto" ? microtaskDrain() : null;
+    const drain = this.#mode === "auto" ? getMicrotaskDrain() : null;
     const batchEnd = loop.executed + (drain === null ? 1 : eventsPerMacrotask);
     for (;;) {
       this.#throwFailure();
       if (goal.reached()) return "reached";
       if (loop.executed >= lastEvent) return "events";
       if (loop.executed >= batchEnd) return null;
-      if (!loop.step(goal.limitUs)) return "quiet";
+      if (!loop.step(goal.limitUs)) return "idle";
       if (drain === null) return null;
       drain();
     }
@@ -81,8 +82,8 @@ export class Runner {
   #throwFailure(): void {
     const failure = this.#loop.failure;
     if (failure === null) return;
-    const words = failure.error instanceof Error ? failure.error.message : String(failure.error);
-    const message = `seed ${this.#seed}: in a ${failure.kind} of ${failure.node} at ${failure.timeMs} ms: ${words}`;
+    const cause = failure.error instanceof Error ? failure.error.message : String(failure.error);
+    const message = `seed ${this.#seed}: ${failure.kind} event of ${failure.node} failed at ${failure.timeMs} ms: ${cause}`;
     throw new TestingError(failure.code, message, {
       cause: failure.error,
       details: { seed: this.#seed, node: failure.node, kind: failure.kind, timeMs: failure.timeMs },

@@ -1,36 +1,52 @@
 import type { Timer } from "@octopii/interfaces";
-import { hashText } from "../random/seeding.js";
-import type { Lifetime } from "./lifetime.js";
+import { hashText } from "../random/seed.js";
 
-/** What sort of event it is, for the trace. Made once per sort, so that events carry no strings of their own. */
+/**
+ * The type of an event in the trace. Created once per type, so that its name is hashed only once.
+ */
 export interface EventKind {
   readonly name: string;
   readonly hash: number;
 }
 
-/** Names a sort of event. */
-export function eventKind(name: string): EventKind {
+/** Creates an {@link EventKind}. */
+export function createEventKind(name: string): EventKind {
   return { name, hash: hashText(name) };
 }
 
-/** What an event needs of the heap that it lies in. */
+/** The state of a simulated process. */
+export type LifetimeState = "running" | "paused" | "dead";
+
+/** The process that an event belongs to, as the event loop sees it. */
+export interface EventOwner {
+  /** The node name in the trace. */
+  readonly name: string;
+  readonly nameHash: number;
+  readonly state: LifetimeState;
+  /** The events that became due while the process was paused, in order. */
+  readonly held: SimulatedEvent[];
+  /** While the machine is suspended, its events with their remaining delays. Otherwise null. */
+  readonly frozen: [delayUs: number, event: SimulatedEvent][] | null;
+}
+
+/** The part of the heap that its events use. */
 export interface CancellationCounter {
   noteCancelled(): void;
 }
 
-/** One thing that will happen. Doubles as the timer that its owner cancels. */
+/** A scheduled callback. It also serves as the `Timer` that its owner can cancel. */
 export class SimulatedEvent implements Timer {
-  readonly lifetime: Lifetime;
+  readonly lifetime: EventOwner;
   readonly kind: EventKind;
   readonly detail: number | string;
-  /** A turn runs after all that is due at its instant. */
+  /** True for a `nextTurn` callback, which runs after all events due at the same instant. */
   readonly isTurn: boolean;
-  /** Null once it ran or was cancelled. */
+  /** Null once the event has run or been cancelled. */
   callback: (() => void) | null;
   readonly #counter: CancellationCounter;
 
   constructor(
-    lifetime: Lifetime,
+    lifetime: EventOwner,
     kind: EventKind,
     detail: number | string,
     isTurn: boolean,

@@ -9,59 +9,61 @@ import type { MemoryTransportLimits } from "../memory-transport/options.js";
 import { DatagramSocket } from "../network/datagram-socket.js";
 import { createOptionsError } from "../options.js";
 import type { SeededRandom } from "../random/seeded-random.js";
-import { Lifetime, type LifetimeState } from "./lifetime.js";
+import { Lifetime } from "./lifetime.js";
 import type { Machine } from "./machine.js";
 import { ProcessClock } from "./machine-clock.js";
 import { ProcessScheduler } from "./process-scheduler.js";
-import { SimulatedStation } from "./simulated-station.js";
+import { SimulatedEndpoint } from "./simulated-endpoint.js";
+import type { LifetimeState } from "./simulated-event.js";
 
 /**
- * One life of one process, and every port that the code in it needs. Its machine (name, disk, clock chip) outlives it: `restart` begins
- * another life there, with fresh ports.
+ * One incarnation of a process, with all the dependencies that its code needs. The machine (name,
+ * disk and hardware clock) outlives it: `restart()` starts a new incarnation there, with new
+ * dependencies.
  */
 export class SimulatedProcess {
-  /** The name of the machine; also its host in addresses. */
+  /** The machine name, which is also its host name in addresses. */
   readonly name: string;
-  /** 1 for the first life on this machine, and one more for each. */
+  /** 1 for the first process on this machine, incremented on each restart. */
   readonly incarnation: number;
-  /** Monotonic time begins with the process. */
+  /** Monotonic time is 0 when the process starts. */
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: SeededRandom;
   readonly fileSystem: FileSystem;
-  /** The disk itself, for faults and oracles; it outlives the process. */
+  /** The underlying disk, for fault injection and oracles. It outlives the process. */
   readonly disk: SimulatedDisk;
   readonly datagrams: DatagramSocket;
-  readonly #machine: Machine;
+  readonly #machine: Machine<SimulatedProcess>;
   readonly #lifetime: Lifetime;
   readonly #mounted: SimulatedDisk[] = [];
   #transport: Transport | null = null;
 
   /** Use `world.process(name)` and {@link SimulatedProcess.restart}. */
-  constructor(machine: Machine) {
-    const { parts } = machine;
+  constructor(machine: Machine<SimulatedProcess>) {
+    const { context } = machine;
     this.#machine = machine;
     this.name = machine.name;
     machine.starts += 1;
     this.incarnation = machine.starts;
-    this.#lifetime = new Lifetime(machine.name, parts.nextPid());
+    this.#lifetime = new Lifetime(machine.name, context.nextPid());
     this.clock = new ProcessClock(machine.clock);
-    this.scheduler = new ProcessScheduler(parts.loop, this.#lifetime, machine.clock);
-    this.random = parts.random.fork(`process/${machine.name}/${this.incarnation}`);
+    this.scheduler = new ProcessScheduler(context.loop, this.#lifetime, machine.clock);
+    this.random = context.random.fork(`process/${machine.name}/${this.incarnation}`);
     this.disk = machine.disk;
     this.fileSystem = new DiskFileSystem(machine.disk, this.#lifetime);
     this.datagrams = new DatagramSocket(
       machine.name,
-      parts.network,
-      parts.loop,
+      context.network,
+      context.loop,
       this.#lifetime,
-      parts.socketAt,
+      context.socketAt,
     );
-    machine.station = new SimulatedStation(
+    machine.endpoint = new SimulatedEndpoint(
       machine.name,
       this.scheduler,
       this.clock,
-      parts.loop,
+      context.loop,
       this.#lifetime,
     );
     machine.current = this;
@@ -72,22 +74,22 @@ export class SimulatedProcess {
     return this.#lifetime.state;
   }
 
-  /** The transport of this process; made when it is first asked for. */
+  /** The default transport of this process, created on first access. */
   get transport(): Transport {
     this.#transport ??= this.createTransport();
     return this.#transport;
   }
 
-  /** Another transport at this host, for code that closes one and starts anew in the same life. */
+  /** Creates another transport on this host, for code that closes and reopens its transport. */
   createTransport(limits: MemoryTransportLimits = {}): Transport {
     if (this.#machine.current !== this) {
       throw new TestingError(
         "OCTOPII_TESTING_STATE",
-        `This life of ${this.name} is over; use the process that restart gave.`,
+        `This incarnation of ${this.name} has been replaced. Use the process that restart() returned.`,
       );
     }
     const { identity, identify, certificateChain, transport } = this.#machine.options;
-    return createMemoryTransport(this.#machine.parts.memoryNetwork, {
+    return createMemoryTransport(this.#machine.context.memoryNetwork, {
       ...transport,
       ...limits,
       host: this.name,
@@ -97,54 +99,64 @@ export class SimulatedProcess {
     });
   }
 
-  /** The files of another machine's disk, as on storage that two machines share by mistake. */
+  /** Returns a file system on another machine's disk, to simulate accidentally shared storage. */
   mount(disk: SimulatedDisk): FileSystem {
     this.#mounted.push(disk);
     return new DiskFileSystem(disk, this.#lifetime);
   }
 
-  /** One stream of this process, which `random` picks, is given up by its stack, both ways. False if it has none, or does not run. */
+  /**
+   * Aborts both directions of a random stream on a random connection. Returns false if the process
+   * is not running or no stream was found.
+   */
   resetStream(random: SeededRandom, code: number = 0): boolean {
     return this.#breakConnection(random, (connection) =>
       connection.resetStream((count) => random.below(count), code),
     );
   }
 
-  /** Loses one connection at this end alone: the peer goes on believing in it until it hears nothing for long enough. */
+  /**
+   * Drops a random connection at this end only. The peer's end stays open until its idle timeout.
+   * Returns false if the process is not running or has no connections.
+   */
   loseConnection(random: SeededRandom): boolean {
     return this.#breakConnection(random, (connection) => {
-      connection.vanish();
+      connection.drop();
       return true;
     });
   }
 
   #breakConnection(random: SeededRandom, how: (connection: MemoryConnection) => boolean): boolean {
-    const connections = this.#machine.parts.memoryNetwork.connectionsAt(this.name);
+    const connections = this.#machine.context.memoryNetwork.connectionsAt(this.name);
     if (this.state !== "running" || connections.length === 0) return false;
     const connection = random.pick(connections);
     let done = false;
-    connection.station.enter(() => {
+    connection.endpoint.enter(() => {
       done = how(connection);
     });
     if (done) this.#note("break", 0);
     return done;
   }
 
-  /** From now on the machine's clock gains `partsPerMillion` on the world, or loses if negative; for later lives too. */
+  /**
+   * Sets the drift of the machine's clock: a positive value makes it run fast, and a negative value
+   * slow. The drift persists across restarts.
+   */
   setClockRate(partsPerMillion: number): void {
     this.#machine.clock.setRate(partsPerMillion);
     this.#note("clock-rate", partsPerMillion);
   }
 
-  /** Steps the machine's wall time, either way. */
+  /** Steps the machine's wall time forwards or backwards. */
   stepWallClock(milliseconds: number): void {
     this.#machine.clock.stepWall(milliseconds);
     this.#note("clock-step", milliseconds);
   }
 
   /**
-   * The power fails: no callback of this process runs any more, what it had under way is gone without a word to anybody, and its disk
-   * loses unsynced state, also where the process was dead already. Does nothing once another life has begun.
+   * Simulates a power failure. No further callback of this process runs, its pending operations
+   * never settle, and peers are not notified. The disk may lose unsynced data, even if the process
+   * was already dead. Does nothing after a restart.
    */
   crash(options: PowerLossOptions = {}): void {
     checkPowerLoss(options);
@@ -152,12 +164,12 @@ export class SimulatedProcess {
     if (this.#machine.current === this) this.disk.losePower(options);
   }
 
-  /** The process dies and the machine lives on (`kill -9`): as {@link SimulatedProcess.crash}, but the page cache stays. */
+  /** Simulates `kill -9`. Like {@link SimulatedProcess.crash}, but the page cache survives. */
   kill(): void {
     this.#end("kill");
   }
 
-  /** No callback runs until `resume`; time goes on. What comes due or arrives in the meantime waits. */
+  /** Holds all callbacks and incoming messages until `resume()`. The clock keeps running. */
   pause(): void {
     if (this.#lifetime.state !== "running") return;
     this.#lifetime.state = "paused";
@@ -165,17 +177,18 @@ export class SimulatedProcess {
   }
 
   /**
-   * The machine sleeps until `resume`: as {@link SimulatedProcess.pause}, but its monotonic clock and its timers stand still, so the process cannot
-   * tell by them that it was away. Wall time goes on.
+   * Suspends the machine until `resume()`. Like {@link SimulatedProcess.pause}, but the monotonic
+   * clock and the timers also stop, so the process cannot use them to detect the gap. Wall time
+   * keeps running.
    */
   suspend(): void {
     if (this.#lifetime.state !== "running") return;
     this.pause();
     this.#machine.clock.stop();
-    this.#machine.parts.loop.freeze(this.#lifetime);
+    this.#machine.context.loop.freeze(this.#lifetime);
   }
 
-  /** Ends a pause, or a sleep. What waited is due now, in an order that the seed decides. */
+  /** Ends a pause or a suspension. Held events become due now, in a seeded random order. */
   resume(): void {
     if (this.#lifetime.state !== "paused") return;
     this.#lifetime.state = "running";
@@ -183,11 +196,14 @@ export class SimulatedProcess {
     const held = this.#lifetime.held;
     this.#lifetime.held = [];
     this.#machine.clock.start();
-    this.#machine.parts.loop.thaw(this.#lifetime);
-    this.#machine.parts.loop.repost(held);
+    this.#machine.context.loop.thaw(this.#lifetime);
+    this.#machine.context.loop.repost(held);
   }
 
-  /** Begins another life on the same machine: same disk, same host, fresh ports. Crashes this one if it lives. */
+  /**
+   * Starts a new incarnation with the same disk and host name. Crashes the current one first if it
+   * is alive.
+   */
   restart(): SimulatedProcess {
     const newest = this.#machine.current;
     if (newest !== null && newest.state !== "dead") newest.crash();
@@ -205,7 +221,7 @@ export class SimulatedProcess {
   }
 
   #note(kind: string, detail: number): void {
-    const { loop } = this.#machine.parts;
+    const { loop } = this.#machine.context;
     loop.trace.note(loop.now, this.name, `process:${kind}`, detail);
   }
 }

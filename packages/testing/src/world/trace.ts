@@ -1,20 +1,20 @@
-import { hashText } from "../random/seeding.js";
+import { hashText } from "../random/seed.js";
 
-/** One line of a trace, ready to be written as NDJSON. */
+/** One trace record. It can be serialised as a line of NDJSON. */
 export interface TraceRecord {
   /** Virtual milliseconds. */
   readonly time: number;
-  /** The process it happened in, or `world`. */
+  /** The name of the process, or `world`. */
   readonly node: string;
   readonly kind: string;
   readonly detail: number | string;
 }
 
-const WORD = 2 ** 32;
+const wordRange = 2 ** 32;
 
 /**
- * A rolling 64-bit hash over everything that happens, and an optional sink that sees each record. Two runs with one hash did the same
- * things at the same times in the same order.
+ * A rolling 64-bit hash of all trace records, and an optional sink that receives each record. Runs
+ * with equal hashes executed the same events at the same times and in the same order.
  */
 export class Trace {
   #low = 0x6f63746f;
@@ -34,13 +34,16 @@ export class Trace {
     );
   }
 
-  /** Adds a fact that is no event of the loop: a fault, a crash, a vote. @param timeUs - virtual microseconds. */
+  /**
+   * Adds a record that is not a loop event, such as a fault, a crash or a vote.
+   * @param timeUs - The virtual time in microseconds.
+   */
   note(timeUs: number, node: string, kind: string, detail: number | string): void {
     this.#feed(timeUs, this.#hashName(node), this.#hashName(kind), detail);
     this.#sink?.({ time: timeUs / 1000, node, kind, detail });
   }
 
-  /** Adds an event whose names were hashed before. */
+  /** Adds an event whose node and kind hashes are precomputed. */
   event(
     timeUs: number,
     node: string,
@@ -55,13 +58,13 @@ export class Trace {
 
   #feed(timeUs: number, nodeHash: number, kindHash: number, detail: number | string): void {
     this.#word(timeUs);
-    this.#word(Math.floor(timeUs / WORD));
+    this.#word(Math.floor(timeUs / wordRange));
     this.#word(nodeHash);
     this.#word(kindHash);
     if (typeof detail === "number") {
       this.#word(detail);
-      if (detail >= WORD) this.#word(Math.floor(detail / WORD));
-      if (!Number.isInteger(detail)) this.#word((detail % 1) * WORD);
+      if (detail >= wordRange) this.#word(Math.floor(detail / wordRange));
+      if (!Number.isInteger(detail)) this.#word((detail % 1) * wordRange);
     } else this.#word(hashText(detail));
   }
 
@@ -72,7 +75,7 @@ export class Trace {
     this.#high = (this.#high << 17) | (this.#high >>> 15);
   }
 
-  /** Names come from a small set that the world's author chose: nodes and kinds. */
+  /** The cache stays small, because it holds only node names and kinds. */
   #hashName(name: string): number {
     let hash = this.#kindHashes.get(name);
     if (hash === undefined) {

@@ -1,27 +1,27 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { SimulatedDisk } from "../disk/simulated-disk.js";
 import { TestingError } from "../errors.js";
+import type { Endpoint } from "../memory-transport/endpoint.js";
 import { MemoryNetwork } from "../memory-transport/memory-network.js";
-import type { Station } from "../memory-transport/station.js";
 import { SimulatedNetwork } from "../network/simulated-network.js";
 import { SimulatedWire } from "../network/simulated-wire.js";
 import { createRandom, type SeededRandom } from "../random/seeded-random.js";
 import { EventLoop } from "./event-loop.js";
 import { Lifetime } from "./lifetime.js";
-import type { Machine, ProcessOptions, WorldParts } from "./machine.js";
+import type { Machine, ProcessOptions, WorldContext } from "./machine.js";
 import { MachineClock, ProcessClock } from "./machine-clock.js";
 import { resolveSimulationOptions, type SimulationOptions } from "./options.js";
 import { ProcessScheduler } from "./process-scheduler.js";
 import { Runner } from "./runner.js";
+import { SimulatedEndpoint } from "./simulated-endpoint.js";
 import { SimulatedProcess } from "./simulated-process.js";
-import { SimulatedStation } from "./simulated-station.js";
 import { Trace } from "./trace.js";
 
-/** How far a run may go. */
+/** The limits of a run. */
 export interface RunOptions {
-  /** Default 10,000,000: about a minute of real time. */
+  /** The maximum number of events. Default: 10,000,000, about a minute of real time. */
   readonly maxEvents?: number;
-  /** Virtual milliseconds within which the condition must hold. Default 3,600,000, an hour. */
+  /** The virtual time limit for reaching the goal. Default: 3,600,000 (one hour). */
   readonly withinMs?: number;
 }
 
@@ -30,8 +30,8 @@ const defaultWithinMs = 3_600_000;
 const world = "world";
 
 /**
- * A world in which only the seed decides: time, chance, disks and the network, and any number of processes that see nothing else.
- * Nothing happens in it except while one of the `run…` functions runs.
+ * A deterministic simulation of time, randomness, disks, the network and any number of processes.
+ * Events run only during a call to one of the `run…` methods.
  */
 export class World {
   readonly seed: string;
@@ -42,8 +42,8 @@ export class World {
   readonly #startWallTime: number;
   readonly #loop: EventLoop;
   readonly #runner: Runner;
-  readonly #machines = new Map<string, Machine>();
-  readonly #parts: WorldParts;
+  readonly #machines = new Map<string, Machine<SimulatedProcess>>();
+  readonly #context: WorldContext;
   readonly #ownClock: Clock;
   readonly #ownScheduler: Scheduler;
   #pids = 0;
@@ -67,14 +67,14 @@ export class World {
     const machineClock = new MachineClock(this.#loop, config.startWallTime);
     this.#ownClock = new ProcessClock(machineClock);
     this.#ownScheduler = new ProcessScheduler(this.#loop, lifetime, machineClock);
-    const lifetimeOf = (station: Station): Lifetime =>
-      station instanceof SimulatedStation ? station.lifetime : lifetime;
-    const wire = new SimulatedWire(this.network, this.#loop, lifetimeOf);
-    this.#parts = {
+    const getLifetime = (endpoint: Endpoint): Lifetime =>
+      endpoint instanceof SimulatedEndpoint ? endpoint.lifetime : lifetime;
+    const wire = new SimulatedWire(this.network, this.#loop, getLifetime);
+    this.#context = {
       loop: this.#loop,
       random: this.random,
       network: this.network,
-      memoryNetwork: new MemoryNetwork(wire, (host) => this.#stationAt(host)),
+      memoryNetwork: new MemoryNetwork(wire, (host) => this.#getEndpoint(host)),
       nextPid: () => {
         this.#pids += 1;
         return this.#pids;
@@ -83,37 +83,46 @@ export class World {
     };
   }
 
-  /** Virtual milliseconds since the world began. */
+  /** Returns the virtual milliseconds since the start of the simulation. */
   now(): number {
     return this.#loop.now / 1000;
   }
 
-  /** Events that ran so far. */
+  /** The number of events executed so far. */
   get events(): number {
     return this.#loop.executed;
   }
 
   /**
-   * What each living process waits for: its timers, its disk, messages on their way to it. One that goes up and up is a leak. Takes time in
-   * proportion to their number.
+   * Returns the number of pending events (timers, disk operations and incoming messages) of each
+   * live process. A count that keeps growing indicates a leak. Takes time linear in the number of
+   * events.
    */
   pendingByProcess(): ReadonlyMap<string, number> {
     return this.#loop.pendingByProcess();
   }
 
-  /** The clock of a process, or the world's own, which no fault touches. */
+  /**
+   * Returns the clock of a process or, without `name`, the world's clock, which faults never
+   * affect.
+   */
   clock(name?: string): Clock {
     return name === undefined ? this.#ownClock : this.process(name).clock;
   }
 
-  /** The scheduler of a process, or the world's own, whose callbacks outlive every process: the place for faults and for checks. */
+  /**
+   * Returns the scheduler of a process or, without `name`, the world's scheduler. The world's
+   * callbacks survive all crashes, so use it for fault injection and checks.
+   */
   scheduler(name?: string): Scheduler {
     return name === undefined ? this.#ownScheduler : this.process(name).scheduler;
   }
 
   /**
-   * The newest process on the machine `name`, alive or dead; started now if there was none.
-   * @param options - taken when the machine is new. @throws {TestingError} `OCTOPII_TESTING_STATE` if they come later.
+   * Returns the newest process on machine `name`, alive or dead. The first call creates the machine
+   * and starts its process.
+   * @param options - Allowed only in the first call.
+   * @throws {TestingError} `OCTOPII_TESTING_STATE` if `options` is passed for an existing machine.
    */
   process(name: string, options?: ProcessOptions): SimulatedProcess {
     const machine = this.#machines.get(name);
@@ -121,37 +130,42 @@ export class World {
       if (options === undefined) return machine.current;
       throw new TestingError(
         "OCTOPII_TESTING_STATE",
-        `Machine ${name} exists already; give its options with the first call.`,
+        `Machine ${name} already exists. Pass its options in the first call to process().`,
       );
     }
     return new SimulatedProcess(this.#addMachine(name, options ?? {}));
   }
 
-  /** The newest process of every machine, in the order in which the machines came. */
+  /** Returns the newest process of each machine, in order of machine creation. */
   processes(): SimulatedProcess[] {
     return [...this.#machines.values()].flatMap((machine) => machine.current ?? []);
   }
 
-  /** Adds a fact to the trace and its hash: what an oracle saw, what a workload did. */
+  /** Adds a custom record to the trace and its hash, for example from an oracle or a workload. */
   note(node: string, kind: string, detail: number | string = 0): void {
     this.trace.note(this.#loop.now, node, kind, detail);
   }
 
-  /** The hash over everything that happened, as 16 hexadecimal digits. */
+  /** Returns the hash of the trace so far, as 16 hexadecimal digits. */
   traceHash(): string {
     return this.trace.hash();
   }
 
-  /** Lets `milliseconds` pass. @throws as {@link World.runUntil}. */
+  /** Runs for `milliseconds` of virtual time. Throws like {@link World.runUntil}. */
   runFor(milliseconds: number, options: RunOptions = {}): Promise<void> {
     return this.runUntil(this.now() + milliseconds, options);
   }
 
   /**
-   * Runs until the virtual time `goal`, or until the function `goal` gives true; it is asked before the first and after every event.
-   * @throws {TestingError} `OCTOPII_TESTING_EVENT_THREW` when a callback throws, with its error as cause; `OCTOPII_TESTING_LIMIT` when
-   * events or time are used up; `OCTOPII_TESTING_QUIET` when nothing is left to happen; `OCTOPII_TESTING_STANDSTILL` when time stops;
-   * `OCTOPII_TESTING_STATE` when another run is going on. Every message names the seed.
+   * Runs until the virtual time `goal`, or until the predicate `goal` returns true. The predicate
+   * is checked before the first event and after each event.
+   *
+   * @throws {TestingError} whose message includes the seed:
+   * - `OCTOPII_TESTING_EVENT_THREW` if a callback throws. `cause` is its error.
+   * - `OCTOPII_TESTING_LIMIT` if `maxEvents` or `withinMs` is exceeded.
+   * - `OCTOPII_TESTING_IDLE` if no events remain.
+   * - `OCTOPII_TESTING_LIVELOCK` if events keep running without time advancing.
+   * - `OCTOPII_TESTING_STATE` if another run is in progress.
    */
   async runUntil(goal: number | (() => boolean), options: RunOptions = {}): Promise<void> {
     if (typeof goal === "number") return this.#runToTime(goal, options);
@@ -159,13 +173,13 @@ export class World {
     const limitUs = this.#loop.now + Math.ceil(withinMs * 1000);
     const end = await this.#runner.run({ reached: goal, limitUs, maxEvents });
     if (end === "reached") return;
-    if (end === "events") throw this.#limitError(`${maxEvents} events ran`);
-    if (!this.#loop.idle) throw this.#limitError(`${withinMs} ms passed`);
-    const message = `seed ${this.seed}: nothing is left to happen at ${this.now()} ms, and the condition does not hold.`;
-    throw new TestingError("OCTOPII_TESTING_QUIET", message);
+    if (end === "events") throw this.#limitError(`maxEvents (${maxEvents})`);
+    if (!this.#loop.idle) throw this.#limitError(`withinMs (${withinMs})`);
+    const message = `seed ${this.seed}: no events remain at ${this.now()} ms, and the run has not reached its goal.`;
+    throw new TestingError("OCTOPII_TESTING_IDLE", message);
   }
 
-  /** Runs until `promise` settles, and gives or throws what it settled with. @throws as {@link World.runUntil}. */
+  /** Runs until `promise` settles, and returns its result. Throws like {@link World.runUntil}. */
   async runUntilSettled<T>(promise: Promise<T>, options: RunOptions = {}): Promise<T> {
     let settled = false;
     const note = (): void => {
@@ -176,64 +190,70 @@ export class World {
     return promise;
   }
 
-  /** Runs until nothing is left to happen. For worlds without periodic timers. @throws as {@link World.runUntil}. */
-  async runUntilQuiet(options: RunOptions = {}): Promise<void> {
+  /**
+   * Runs until no events remain. Not suitable for code with periodic timers. Throws like
+   * {@link World.runUntil}.
+   */
+  async runUntilIdle(options: RunOptions = {}): Promise<void> {
     const { maxEvents = defaultMaxEvents, withinMs = defaultWithinMs } = options;
     const limitUs = this.#loop.now + Math.ceil(withinMs * 1000);
     const end = await this.#runner.run({ reached: () => false, limitUs, maxEvents });
-    if (end === "events") throw this.#limitError(`${maxEvents} events ran`);
-    if (!this.#loop.idle) throw this.#limitError(`${withinMs} ms passed`);
+    if (end === "events") throw this.#limitError(`maxEvents (${maxEvents})`);
+    if (!this.#loop.idle) throw this.#limitError(`withinMs (${withinMs})`);
   }
 
   async #runToTime(timeMs: number, options: RunOptions): Promise<void> {
     if (!Number.isFinite(timeMs))
-      throw new RangeError(`a run ends at a finite time, not ${timeMs}`);
+      throw new RangeError(`The end time of a run must be finite, but got ${timeMs}.`);
     const limitUs = Math.round(timeMs * 1000);
     const { maxEvents = defaultMaxEvents } = options;
     const end = await this.#runner.run({ reached: () => false, limitUs, maxEvents });
-    if (end === "events") throw this.#limitError(`${maxEvents} events ran`);
+    if (end === "events") throw this.#limitError(`maxEvents (${maxEvents})`);
     this.#loop.advanceTo(limitUs);
   }
 
   #limitError(what: string): TestingError {
     const details = { seed: this.seed, timeMs: this.now(), events: this.events };
-    const message = `seed ${this.seed}: ${what} by ${this.now()} ms, and the run is not at its end.`;
+    const message = `seed ${this.seed}: the run hit ${what} at ${this.now()} ms before reaching its goal.`;
     return new TestingError("OCTOPII_TESTING_LIMIT", message, { details });
   }
 
-  #addMachine(name: string, options: ProcessOptions): Machine {
+  #addMachine(name: string, options: ProcessOptions): Machine<SimulatedProcess> {
     if (!/^[A-Za-z0-9._-]{1,64}$/.test(name) || name === world) {
       throw new RangeError(
-        `a machine's name is 1 to 64 letters, digits, dots, dashes or underscores, and not "world": ${name}`,
+        `Invalid machine name "${name}". Use 1 to 64 letters, digits, dots, dashes or underscores; "world" is reserved.`,
       );
     }
     const disk = { ...this.#options.disk, ...options.disk };
     const transport = { ...this.#options.transport, ...options.transport };
-    const machine: Machine = {
+    const machine: Machine<SimulatedProcess> = {
       name,
       options: { ...options, transport },
       clock: new MachineClock(this.#loop, this.#startWallTime),
       disk: new SimulatedDisk(name, this.#loop, this.random.fork(`disk/${name}`), disk),
-      parts: this.#parts,
+      context: this.#context,
       starts: 0,
       current: null,
-      station: null,
+      endpoint: null,
     };
     this.#machines.set(name, machine);
     return machine;
   }
 
-  #stationAt(host: string): Station {
-    const station = this.#machines.get(host)?.station;
-    if (station) return station;
+  #getEndpoint(host: string): Endpoint {
+    const endpoint = this.#machines.get(host)?.endpoint;
+    if (endpoint) return endpoint;
     throw new TestingError(
       "OCTOPII_TESTING_STATE",
-      `There is no machine ${host}; start a process there first.`,
+      `Machine ${host} does not exist. Start it with world.process() first.`,
     );
   }
 }
 
-/** Makes a world. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
+/**
+ * Creates a simulated world.
+ * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ */
 export function createSimulation(options: SimulationOptions): World {
   return new World(options);
 }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { pageBytes, SparseBytes } from "../../src/disk/sparse-bytes.js";
 import { createRandom } from "../../src/index.js";
 
-test("sparse bytes read and hold what a plain array does, through writes, cuts and copies", () => {
+test("matches a plain array across writes, resizes and clones", () => {
   const random = createRandom(1);
   const plain = Buffer.alloc(6 * pageBytes);
   let sparse = new SparseBytes();
@@ -16,7 +16,7 @@ test("sparse bytes read and hold what a plain array does, through writes, cuts a
       plain.fill(0, sparse.size);
     }
     const expected = plain.subarray(0, sparse.size);
-    expect(sparse.holds(bytes)).toBe(expected.includes(Buffer.from(bytes)));
+    expect(sparse.contains(bytes)).toBe(expected.includes(Buffer.from(bytes)));
     if (random.chance(1, 5)) sparse = sparse.clone();
     const from = random.below(2 * pageBytes);
     const into = Buffer.alloc(random.below(4 * pageBytes), 0xaa);

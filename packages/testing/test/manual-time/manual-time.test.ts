@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { createManualTime } from "../../src/index.js";
 
 describe("createManualTime", () => {
-  test("runs timers in order of time, then of setting, and turns after what is due", () => {
+  test("runs timers by due time, then by creation order, then runs turns", () => {
     const { clock, scheduler, advance } = bind();
     const order: string[] = [];
     scheduler.setTimer(10, () => {
@@ -18,7 +18,7 @@ describe("createManualTime", () => {
     expect(clock.now()).toBe(10);
   });
 
-  test("zero and negative delays mean the next turn; advance(0) runs it", () => {
+  test("treats zero and negative delays as the next turn", () => {
     const { scheduler, advance } = bind();
     const order: number[] = [];
     scheduler.setTimer(0, () => order.push(1));
@@ -29,7 +29,7 @@ describe("createManualTime", () => {
     expect(order).toEqual([1, 2, 3]);
   });
 
-  test("cancels, re-arms, counts what waits", () => {
+  test("cancels, reschedules and counts pending timers", () => {
     const time = createManualTime({ startWallTime: 1_000 });
     let ticks = 0;
     const tick = (): void => {
@@ -49,7 +49,7 @@ describe("createManualTime", () => {
     expect(time.clock.wallTime()).toBe(1_100);
   });
 
-  test("throws what a callback throws, and goes on afterwards", () => {
+  test("propagates a callback's error and remains usable", () => {
     const { scheduler, advance } = bind();
     scheduler.setTimer(1, () => {
       throw new Error("a bug");
@@ -63,7 +63,7 @@ describe("createManualTime", () => {
     expect(later).toBe(true);
   });
 
-  test("refuses what cannot be: time going back, advancing from a callback, turns without end", () => {
+  test("rejects invalid durations, reentrant calls and infinite loops", () => {
     const { scheduler, advance } = bind();
     expect(() => advance(-1)).toThrow(RangeError);
     expect(() => scheduler.setTimer(Number.POSITIVE_INFINITY, () => undefined)).toThrow(RangeError);
@@ -71,9 +71,7 @@ describe("createManualTime", () => {
     expect(() => advance(0)).toThrow(/called from a callback/);
     const spin = (): void => scheduler.nextTurn(spin);
     spin();
-    expect(() => advance(0)).toThrow(
-      expect.objectContaining({ code: "OCTOPII_TESTING_STANDSTILL" }),
-    );
+    expect(() => advance(0)).toThrow(expect.objectContaining({ code: "OCTOPII_TESTING_LIVELOCK" }));
   });
 });
 

@@ -23,7 +23,7 @@ async function connected(
   return { world, client, server: await world.runUntilSettled(accepted), streams };
 }
 
-test("a stream that is reset by the stack ends at both ends, and its connection goes on", async () => {
+test("resetStream closes a stream at both ends and keeps the connection", async () => {
   const { world, client, streams } = await connected();
   const stream = client.openStream("work");
   const closes: StreamClose[] = [];
@@ -34,7 +34,7 @@ test("a stream that is reset by the stack ends at both ends, and its connection 
   if (other !== undefined) other.onClose = (close) => closes.push(close);
   expect(world.process("client").resetStream(createRandom(1), 7)).toBe(true);
   await world.runUntil(() => closes.length === 2);
-  // Which of the two the other end hears of first is the network's affair.
+  // The peer may receive either the reset or the stop first.
   expect(closes.map(({ error }) => [error?.code, error?.by === "local"]).sort()).toEqual([
     [7, false],
     [7, true],
@@ -44,7 +44,7 @@ test("a stream that is reset by the stack ends at both ends, and its connection 
   await world.runUntil(() => streams.length === 2);
 });
 
-test("a connection that is lost at one end is believed in at the other until it is silent for too long", async () => {
+test("loseConnection leaves the peer's end open until its idle timeout", async () => {
   const { world, client, server } = await connected();
   const ends: [string, ConnectionClose["by"]][] = [];
   void client.closed.then(({ by }) => ends.push(["client", by]));
@@ -60,7 +60,7 @@ test("a connection that is lost at one end is believed in at the other until it 
   expect(world.process("client").loseConnection(createRandom(1))).toBe(false);
 });
 
-test("two machines that share a disk see the same files and the same locks, and die apart", async () => {
+test("shares files and locks on a mounted disk, and tracks handles per process", async () => {
   const world = createSimulation({ seed: 6 });
   const owner = world.process("owner");
   const twin = world.process("twin");
@@ -76,7 +76,7 @@ test("two machines that share a disk see the same files and the same locks, and 
   expect(owner.disk.openFiles).toBe(0);
 });
 
-test("a stream that is given up at once ends at the other end too, whichever word of it comes first", async () => {
+test("closes an aborted stream at the peer in any frame order", async () => {
   for (let seed = 0; seed < 40; seed++) {
     const { world, client, streams } = await connected(seed, 20);
     let ended = 0;

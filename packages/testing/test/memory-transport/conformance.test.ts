@@ -3,9 +3,9 @@ import type { PeerIdentity } from "@octopii/interfaces";
 import { describe, test } from "vitest";
 import { createMemoryNetwork, createMemoryTransport } from "../../src/index.js";
 import {
-  refusalReason,
+  rejectionReason,
   type TransportFixture,
-  type TransportNeeds,
+  type TransportRequirements,
   testTransport,
 } from "../../src/transport-conformance/index.js";
 import { realClock, realScheduler } from "./real-time.js";
@@ -13,29 +13,29 @@ import { realClock, realScheduler } from "./real-time.js";
 const serverIdentity: PeerIdentity = { name: "server", cluster: "test", nodeId: 1 };
 const clientIdentity: PeerIdentity = { name: "client", cluster: null, nodeId: null };
 
-async function fixture({ idleTimeoutMs }: TransportNeeds): Promise<TransportFixture> {
+async function fixture({ idleTimeoutMs }: TransportRequirements): Promise<TransportFixture> {
   const network = createMemoryNetwork(realScheduler, realClock);
-  const patience = idleTimeoutMs === null ? {} : { idleTimeoutMs };
+  const idleOptions = idleTimeoutMs === null ? {} : { idleTimeoutMs };
   return {
     server: createMemoryTransport(network, {
       host: "server",
       identity: serverIdentity,
-      ...patience,
+      ...idleOptions,
     }),
     client: createMemoryTransport(network, {
       host: "client",
       identity: clientIdentity,
-      ...patience,
+      ...idleOptions,
     }),
     listenAddress: "server:0",
-    unreachableAddress: "nobody:1",
-    stranger: {
+    unreachableAddress: "unreachable:1",
+    rejectingPeer: {
       transport: createMemoryTransport(network, {
-        host: "stranger",
-        identity: { name: "stranger", cluster: null, nodeId: null },
-        identify: () => ({ accepted: false, reason: refusalReason }),
+        host: "rejecting",
+        identity: { name: "rejecting", cluster: null, nodeId: null },
+        identify: () => ({ accepted: false, reason: rejectionReason }),
       }),
-      listenAddress: "stranger:0",
+      listenAddress: "rejecting:0",
     },
     serverIdentity,
     clientIdentity,
@@ -43,7 +43,7 @@ async function fixture({ idleTimeoutMs }: TransportNeeds): Promise<TransportFixt
   };
 }
 
-describe("the in-memory transport keeps the transport contract", () => {
+describe("in-memory transport conformance", () => {
   for (const { name, run } of testTransport("memory", fixture, {
     scheduler: realScheduler,
     waitMs: 5_000,

@@ -2,7 +2,7 @@ import type { Connection, ConnectionClose, Stream } from "@octopii/interfaces";
 import { describe, expect, test } from "vitest";
 import { createSimulation, type SimulationOptions, type World } from "../../src/index.js";
 
-interface Lab {
+interface Harness {
   readonly world: World;
   readonly client: Connection;
   readonly server: Connection;
@@ -10,8 +10,8 @@ interface Lab {
   readonly streams: Stream[];
 }
 
-/** Two processes, connected; the server notes every byte in order. */
-async function connect(options: SimulationOptions): Promise<Lab> {
+/** Connects two processes. The server records every byte that it receives. */
+async function connect(options: SimulationOptions): Promise<Harness> {
   const world = createSimulation({ transport: { idleTimeoutMs: 1_000 }, ...options });
   const received: number[] = [];
   const streams: Stream[] = [];
@@ -34,7 +34,7 @@ async function connect(options: SimulationOptions): Promise<Lab> {
   return { world, client, server: await world.runUntilSettled(accepted), received, streams };
 }
 
-/** Watches a promise without waiting for it. */
+/** Returns a function that gives the promise's value, or null while it is pending. */
 function watch(closed: Promise<ConnectionClose>): () => ConnectionClose | null {
   let seen: ConnectionClose | null = null;
   void closed.then((close) => {
@@ -45,8 +45,8 @@ function watch(closed: Promise<ConnectionClose>): () => ConnectionClose | null {
 
 const numbers = Array.from({ length: 200 }, (_, index) => index);
 
-describe("streams over a bad network", () => {
-  test("arrive complete and in order whatever is lost, doubled and overtaken", async () => {
+describe("streams over a faulty network", () => {
+  test("delivers all bytes in order despite loss, duplication and reordering", async () => {
     for (let seed = 0; seed < 20; seed += 1) {
       const network = {
         minDelayMs: 1,
@@ -69,7 +69,7 @@ describe("streams over a bad network", () => {
     }
   });
 
-  test("streams of one connection overtake each other", async () => {
+  test("reorders different streams of one connection", async () => {
     const orders = new Set<string>();
     for (let seed = 0; seed < 20; seed += 1) {
       const { world, client, streams } = await connect({
@@ -87,7 +87,7 @@ describe("streams over a bad network", () => {
     expect(orders.size).toBeGreaterThan(3);
   });
 
-  test("a short partition only delays", async () => {
+  test("delays data during a short partition", async () => {
     const { world, client, received } = await connect({ seed: 1 });
     const stream = client.openStream("numbers");
     stream.write(new Uint8Array([1]));
@@ -102,7 +102,7 @@ describe("streams over a bad network", () => {
     expect(client.stats().openStreams).toBe(1);
   });
 
-  test("a partition cuts what is in flight; a longer one than the idle timeout ends the connection at both ends", async () => {
+  test("drops in-flight data and times out both ends during a long partition", async () => {
     const { world, client, server, received } = await connect({
       seed: 2,
       network: { minDelayMs: 20 },
@@ -125,7 +125,7 @@ describe("streams over a bad network", () => {
     expect(received).toEqual([]);
   });
 
-  test("a one-way cut ends the connection too, first where nothing is heard", async () => {
+  test("times out after a one-way cut, at the receiving end first", async () => {
     const { world, client, server } = await connect({ seed: 3 });
     const [clientEnd, serverEnd] = [watch(client.closed), watch(server.closed)];
     world.network.cut("client", "server");
@@ -135,7 +135,7 @@ describe("streams over a bad network", () => {
     expect(clientEnd()?.by).toBe("timeout");
   });
 
-  test("idle connections stay, and measure their round trip", async () => {
+  test("keeps idle connections open and measures their round-trip time", async () => {
     const { world, client, server } = await connect({
       seed: 4,
       network: { minDelayMs: 10, meanDelayMs: 0 },
@@ -147,8 +147,8 @@ describe("streams over a bad network", () => {
   });
 });
 
-describe("processes that come and go", () => {
-  test("a crash is silent: the peer notices by the idle timeout", async () => {
+describe("process failures", () => {
+  test("detects a crashed peer only by the idle timeout", async () => {
     const { world, client, server } = await connect({ seed: 1 });
     const [clientEnd, serverEnd] = [watch(client.closed), watch(server.closed)];
     world.process("server").crash();
@@ -159,12 +159,12 @@ describe("processes that come and go", () => {
     expect(serverEnd()).toBeNull();
   });
 
-  test("a restarted process takes its address again and knows nothing of old connections", async () => {
+  test("lets a restarted process reuse its address, without old connections", async () => {
     const { world, client, received } = await connect({ seed: 2 });
-    const reborn = world.process("server").restart();
+    const restarted = world.process("server").restart();
     let accepted = 0;
     await world.runUntilSettled(
-      reborn.transport.listen({ address: "server:1", onConnection: () => (accepted += 1) }),
+      restarted.transport.listen({ address: "server:1", onConnection: () => (accepted += 1) }),
     );
     client.openStream("numbers").write(new Uint8Array([1]));
     await world.runFor(500);
@@ -174,7 +174,7 @@ describe("processes that come and go", () => {
     expect(accepted).toBe(1);
   });
 
-  test("connecting waits for a listener that comes late, and over a lossy network", async () => {
+  test("retries connect until a late listener appears on a lossy network", async () => {
     for (let seed = 0; seed < 10; seed += 1) {
       const world = createSimulation({ seed, network: { lossPerMillion: 400_000 } });
       const connecting = world
@@ -192,7 +192,7 @@ describe("processes that come and go", () => {
     }
   });
 
-  test("nobody there: the attempt ends at its deadline, in virtual time", async () => {
+  test("times out connect in virtual time, and rejects invalid arguments", async () => {
     const world = createSimulation({ seed: 3 });
     const { transport } = world.process("client");
     await expect(
@@ -213,7 +213,7 @@ describe("processes that come and go", () => {
     ).rejects.toThrow(/use client:1/);
   });
 
-  test("a paused peer is no dead peer if it wakes in time", async () => {
+  test("keeps the connection if a paused peer resumes before the idle timeout", async () => {
     const { world, client, received } = await connect({ seed: 5 });
     const stream = client.openStream("numbers");
     world.process("server").pause();

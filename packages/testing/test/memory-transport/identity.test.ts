@@ -4,15 +4,15 @@ import {
   createManualTime,
   createMemoryNetwork,
   createMemoryTransport,
-  encodeStandInCertificate,
-  identifyStandIn,
+  encodeFakeCertificate,
+  identifyFakeCertificate,
 } from "../../src/index.js";
 
 const alice: PeerIdentity = { name: "alice", cluster: "c", nodeId: 1 };
 const bob: PeerIdentity = { name: "bob", cluster: "c", nodeId: 2 };
-const refuseAll = (): Identification => ({ accepted: false, reason: "Strangers are not welcome." });
+const rejectAll = (): Identification => ({ accepted: false, reason: "Unknown peer." });
 
-/** Lets promise jobs and turns run until nothing changes. */
+/** Runs enough microtasks and turns for all pending work to finish. */
 async function settle(time: ReturnType<typeof createManualTime>): Promise<void> {
   for (let round = 0; round < 20; round += 1) {
     time.advance(0);
@@ -44,44 +44,44 @@ async function attempt(identifyAlice?: () => Identification, identifyBob?: () =>
 }
 
 describe("identities", () => {
-  test("are what each end was given", async () => {
+  test("reports the configured identity of each peer", async () => {
     const { outcome, accepted } = await attempt();
     expect(outcome).toEqual(alice);
     expect(accepted.map(({ peer }) => peer)).toEqual([bob]);
   });
 
-  test("are judged by the hook of the server, and a refusal says why", async () => {
-    const { outcome, accepted } = await attempt(refuseAll);
+  test("reports the reason when the server rejects the client", async () => {
+    const { outcome, accepted } = await attempt(rejectAll);
     expect(outcome).toMatchObject({
-      code: "OCTOPII_TESTING_PEER_REFUSED",
-      message: expect.stringContaining("Strangers are not welcome."),
-      details: { refusal: { by: "remote", reason: expect.stringContaining("Strangers") } },
+      code: "OCTOPII_TESTING_PEER_REJECTED",
+      message: expect.stringContaining("Unknown peer."),
+      details: { rejection: { by: "remote", reason: expect.stringContaining("Unknown peer") } },
     });
     expect(accepted).toEqual([]);
   });
 
-  test("are judged by the hook of the client, and the server hears of no connection", async () => {
-    const { outcome, accepted, time } = await attempt(undefined, refuseAll);
+  test("does not call onConnection when the client rejects the server", async () => {
+    const { outcome, accepted, time } = await attempt(undefined, rejectAll);
     expect(outcome).toMatchObject({
-      code: "OCTOPII_TESTING_PEER_REFUSED",
-      details: { refusal: { by: "local" } },
+      code: "OCTOPII_TESTING_PEER_REJECTED",
+      details: { rejection: { by: "local" } },
     });
     await settle(time);
     expect(accepted).toEqual([]);
   });
 
-  test("a hook that throws refuses", async () => {
+  test("treats an exception from identify as a rejection", async () => {
     const { outcome } = await attempt(() => {
       throw new Error("a bug in the hook");
     });
     expect(outcome).toMatchObject({
-      code: "OCTOPII_TESTING_PEER_REFUSED",
+      code: "OCTOPII_TESTING_PEER_REJECTED",
       message: expect.stringContaining("a bug in the hook"),
     });
   });
 
-  test("come from stand-in certificates, which are checked", () => {
-    expect(identifyStandIn([encodeStandInCertificate(alice)])).toEqual({
+  test("accepts only well-formed fake certificates", () => {
+    expect(identifyFakeCertificate([encodeFakeCertificate(alice)])).toEqual({
       accepted: true,
       peer: alice,
     });
@@ -89,15 +89,15 @@ describe("identities", () => {
     for (const chain of [
       [],
       [text("-----BEGIN")],
-      [text("octopii stand-in certificate 1\n{")],
-      [text('octopii stand-in certificate 1\n{"name":1}')],
-      [text('octopii stand-in certificate 1\n{"name":"x","cluster":null,"nodeId":0}')],
+      [text("octopii fake certificate 1\n{")],
+      [text('octopii fake certificate 1\n{"name":1}')],
+      [text('octopii fake certificate 1\n{"name":"x","cluster":null,"nodeId":0}')],
     ]) {
-      expect(identifyStandIn(chain).accepted).toBe(false);
+      expect(identifyFakeCertificate(chain).accepted).toBe(false);
     }
   });
 
-  test("closing the transports leaves no timer behind", async () => {
+  test("leaves no timers after the transports close", async () => {
     const { server, client, time } = await attempt();
     await client.close();
     await settle(time);
@@ -107,7 +107,7 @@ describe("identities", () => {
   });
 });
 
-test("bad limits are refused together", () => {
+test("reports all invalid limits together", () => {
   const network = createMemoryNetwork(createManualTime().scheduler);
   expect(() =>
     createMemoryTransport(network, {
@@ -119,7 +119,7 @@ test("bad limits are refused together", () => {
   ).toThrow(/idleTimeoutMs.*sendBufferBytes.*maxStreams/);
 });
 
-test("connections beyond the limit are refused at either end", async () => {
+test("rejects connections beyond maxConnections at either end", async () => {
   const time = createManualTime();
   const network = createMemoryNetwork(time.scheduler, time.clock);
   const server = createMemoryTransport(network, { host: "a", identity: alice, maxConnections: 1 });
@@ -133,9 +133,9 @@ test("connections beyond the limit are refused at either end", async () => {
   await settle(time);
   const settled = await outcomes;
   expect(settled.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "rejected"]);
-  // No room is no judgement of who somebody is.
+  // Reaching the connection limit is not an identity rejection.
   for (const outcome of settled.slice(1))
-    expect(outcome).toMatchObject({ reason: { code: "OCTOPII_TESTING_PEER_REFUSED" } });
+    expect(outcome).toMatchObject({ reason: { code: "OCTOPII_TESTING_PEER_REJECTED" } });
   for (const outcome of settled.slice(1))
-    expect(outcome).not.toHaveProperty("reason.details.refusal");
+    expect(outcome).not.toHaveProperty("reason.details.rejection");
 });

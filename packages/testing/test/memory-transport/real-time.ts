@@ -1,6 +1,6 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 
-/** Node's own time, for the tests in which time is real. */
+/** The system clock, for tests that run in real time. */
 export const realClock: Clock = { now: () => performance.now(), wallTime: () => Date.now() };
 
 export const realScheduler: Scheduler = {

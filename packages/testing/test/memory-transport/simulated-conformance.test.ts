@@ -1,35 +1,35 @@
 import { describe, expect, test } from "vitest";
 import { createSimulation, type SimulationOptions, type World } from "../../src/index.js";
 import {
-  refusalReason,
-  type TransportNeeds,
+  rejectionReason,
+  type TransportRequirements,
   testTransport,
 } from "../../src/transport-conformance/index.js";
 
 const serverIdentity = { name: "server", cluster: "simulated", nodeId: 1 };
 const clientIdentity = { name: "client", cluster: "simulated", nodeId: 2 };
 
-const patience = (idleTimeoutMs: number | null) =>
+const idleOptions = (idleTimeoutMs: number | null) =>
   idleTimeoutMs === null ? {} : { idleTimeoutMs };
 
-/** The suite in a simulated world: the same cases, with virtual waits, so generous ones cost nothing. */
+/** Creates the suite in a simulated world, where long timeouts cost no real time. */
 function suite(world: World, waitMs: number) {
-  const factory = async ({ idleTimeoutMs }: TransportNeeds) => ({
+  const factory = async ({ idleTimeoutMs }: TransportRequirements) => ({
     server: world.process("server", {
       identity: serverIdentity,
-      transport: patience(idleTimeoutMs),
+      transport: idleOptions(idleTimeoutMs),
     }).transport,
     client: world.process("client", {
       identity: clientIdentity,
-      transport: patience(idleTimeoutMs),
+      transport: idleOptions(idleTimeoutMs),
     }).transport,
     listenAddress: "server:0",
-    unreachableAddress: "nobody:1",
-    stranger: {
-      transport: world.process("stranger", {
-        identify: () => ({ accepted: false, reason: refusalReason }),
+    unreachableAddress: "unreachable:1",
+    rejectingPeer: {
+      transport: world.process("rejecting", {
+        identify: () => ({ accepted: false, reason: rejectionReason }),
       }).transport,
-      listenAddress: "stranger:0",
+      listenAddress: "rejecting:0",
     },
     serverIdentity,
     clientIdentity,
@@ -45,7 +45,10 @@ function suite(world: World, waitMs: number) {
   });
 }
 
-/** On a calm network waits are shorter than the transport's own timers, so that nothing may hang until one of them wakes it. */
+/**
+ * On the calm network `waitMs` is shorter than the transport's timers, so that a timer cannot
+ * hide a missed wake-up.
+ */
 const conditions: Readonly<
   Record<string, Omit<SimulationOptions, "seed"> & { readonly waitMs: number }>
 > = {
@@ -58,14 +61,14 @@ const conditions: Readonly<
 const names = suite(createSimulation({ seed: 0 }), 1).map(({ name }) => name);
 
 for (const [condition, { waitMs, ...options }] of Object.entries(conditions)) {
-  describe(`the in-memory transport on a ${condition} simulated network keeps the transport contract`, () => {
+  describe(`in-memory transport conformance on a ${condition} simulated network`, () => {
     for (const [index, name] of names.entries()) {
       test(name, async () => {
         const world = createSimulation({ seed: `${condition}/${index}`, ...options });
         const run =
           suite(world, waitMs)[index]?.run ??
           (() => Promise.reject(new Error("the suite has changed")));
-        // A world of its own per case: the run ends when the case does, whatever it left behind.
+        // Each case has its own world, so leftover events do not affect other cases.
         await expect(world.runUntilSettled(run())).resolves.toBeUndefined();
       });
     }

@@ -10,13 +10,13 @@ import {
 const hosts = ["a", "b", "c", "d", "e"];
 
 function reach(network: SimulatedNetwork): Record<string, string> {
-  const hears = (from: string): string =>
+  const listReachable = (from: string): string =>
     hosts.filter((to) => to !== from && network.reachable(from, to)).join("");
-  return Object.fromEntries(hosts.map((host) => [host, hears(host)]));
+  return Object.fromEntries(hosts.map((host) => [host, listReachable(host)]));
 }
 
-describe("a partition's shape", () => {
-  const everybody = { a: "bcde", b: "acde", c: "abde", d: "abce", e: "abcd" };
+describe("partition shapes", () => {
+  const fullyConnected = { a: "bcde", b: "acde", c: "abde", d: "abce", e: "abcd" };
   const shapes: readonly [string, (world: World) => NetworkFault, Record<string, string>][] = [
     [
       "bridge",
@@ -29,7 +29,11 @@ describe("a partition's shape", () => {
       ({ network }) => network.majorityRing(hosts),
       { a: "be", b: "ac", c: "bd", d: "ce", e: "ad" },
     ],
-    ["majority ring of three", ({ network }) => network.majorityRing(["a", "b", "c"]), everybody],
+    [
+      "majority ring of three",
+      ({ network }) => network.majorityRing(["a", "b", "c"]),
+      fullyConnected,
+    ],
   ];
 
   test.each(shapes)("%s", (_name, impose, expected) => {
@@ -38,17 +42,17 @@ describe("a partition's shape", () => {
     expect(reach(world.network)).toEqual(expected);
     expect(world.network.reachable("a", "outsider")).toBe(true);
     fault.heal();
-    expect(reach(world.network)).toEqual(everybody);
+    expect(reach(world.network)).toEqual(fullyConnected);
   });
 });
 
-test("a path that is too narrow loses what is large, and only that", async () => {
+test("drops only messages larger than maxPacketBytes", async () => {
   const world = createSimulation({ seed: 2, network: { maxPacketBytes: 1_200 } });
-  const got: number[] = [];
-  world.process("b").datagrams.onDatagram = (bytes) => got.push(bytes.length);
+  const received: number[] = [];
+  world.process("b").datagrams.onDatagram = (bytes) => received.push(bytes.length);
   for (const bytes of [1, 1_200, 1_201, maxDatagramBytes])
     world.process("a").datagrams.send("b", new Uint8Array(bytes));
   await world.runFor(1_000);
-  expect(got.sort((x, y) => x - y)).toEqual([1, 1_200]);
+  expect(received.sort((x, y) => x - y)).toEqual([1, 1_200]);
   expect(world.network.counts).toMatchObject({ lost: 2, tooLarge: 2 });
 });

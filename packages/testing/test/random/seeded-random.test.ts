@@ -8,17 +8,17 @@ function draw(seed: number | string, count = 8): number[] {
 }
 
 describe("SeededRandom", () => {
-  test("repeats itself for one seed, as a number or as text, and differs for another", () => {
+  test("produces one sequence per seed, whether number or string", () => {
     expect(draw(7)).toEqual(draw("7"));
     expect(draw(7)).not.toEqual(draw(8));
     expect(draw("a")).not.toEqual(draw("b"));
   });
 
-  test("its numbers never change from one release to the next", () => {
+  test("produces the same numbers in every release", () => {
     expect(draw(42, 4)).toEqual(golden);
   });
 
-  test("a fork depends on seed and name alone", () => {
+  test("derives a fork from the seed and the name alone", () => {
     const fresh = createRandom(1).fork("net").uint32();
     const used = createRandom(1);
     used.bytes(1_000);
@@ -30,7 +30,7 @@ describe("SeededRandom", () => {
     );
   });
 
-  test("below and between stay in range and reach both ends", () => {
+  test("keeps below and between in range and reaches both bounds", () => {
     const random = createRandom("range");
     const seen = new Set(Array.from({ length: 500 }, () => random.between(-2, 2)));
     expect([...seen].sort((a, b) => a - b)).toEqual([-2, -1, 0, 1, 2]);
@@ -44,7 +44,7 @@ describe("SeededRandom", () => {
       expect(() => random.below(bound)).toThrow(RangeError);
   });
 
-  test("bits are balanced and chances are kept", () => {
+  test("produces balanced bits and accurate probabilities", () => {
     const random = createRandom("statistics");
     const ones = new Array<number>(32).fill(0);
     for (let draws = 0; draws < 20_000; draws += 1) {
@@ -59,7 +59,7 @@ describe("SeededRandom", () => {
     expect(random.chance(5, 5)).toBe(true);
   });
 
-  test("exponential has the mean it was asked for", () => {
+  test("draws exponential values with the requested mean", () => {
     const random = createRandom("mean");
     let sum = 0;
     let most = 0;
@@ -74,7 +74,7 @@ describe("SeededRandom", () => {
     expect(most).toBeLessThanOrEqual(220);
   });
 
-  test("shuffle permutes, pick picks, bytes fill", () => {
+  test("implements shuffle, pick and bytes", () => {
     const random = createRandom("helpers");
     const items = Array.from({ length: 50 }, (_, index) => index);
     const shuffled = random.shuffle([...items]);
@@ -87,5 +87,5 @@ describe("SeededRandom", () => {
   });
 });
 
-/** Changing these changes what every recorded seed means: not in a patch release. */
+/** Changing these values invalidates all recorded seeds. Never do so in a patch release. */
 const golden = [3876493204, 2853020710, 529830747, 255085384];

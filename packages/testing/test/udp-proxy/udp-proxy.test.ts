@@ -1,8 +1,8 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { createRandom } from "../../src/index.js";
-import { delivered, fateOf } from "../../src/udp-proxy/fate.js";
+import { applyCorruption, applyFaults } from "../../src/udp-proxy/apply-faults.js";
 import {
   openUdpProxy,
   type UdpFaults,
@@ -27,7 +27,7 @@ async function socket(): Promise<Socket> {
   return opened;
 }
 
-/** Sends numbered datagrams through a proxy to a socket that sends each back; gives those that came. */
+/** Sends numbered datagrams through a proxy to an echo socket, and returns those that come back. */
 async function exchange(
   count: number,
   faults: Partial<UdpFaults>,
@@ -35,9 +35,15 @@ async function exchange(
   during?: (proxy: UdpProxy) => void,
 ) {
   const [target, client] = [await socket(), await socket()];
-  target.on("message", (datagram, { port }) => target.send(datagram, port, "127.0.0.1"));
-  proxy = await openUdpProxy({ target: `127.0.0.1:${target.address().port}`, seed, ...faults });
-  during?.(proxy);
+  let echoed = 0;
+  target.on("message", (datagram, { port }) => {
+    echoed += 1;
+    target.send(datagram, port, "127.0.0.1");
+  });
+  const address = `127.0.0.1:${target.address().port}`;
+  const opened = await openUdpProxy({ target: address, seed, ...faults });
+  proxy = opened;
+  during?.(opened);
   const seen: Buffer[] = [];
   client.on("message", (datagram) => seen.push(datagram));
   const port = Number(proxy.address.split(":")[1]);
@@ -45,18 +51,24 @@ async function exchange(
     client.send(Buffer.from([i >> 8, i, 7, 7, 7]), port, "127.0.0.1");
     if (i % 50 === 49) await new Promise((resolve) => setTimeout(resolve, 2));
   }
-  // Until nothing has come for a while; on a busy machine the last may take long.
-  for (let before = -1; before !== seen.length; ) {
-    before = seen.length;
-    await new Promise((resolve) => setTimeout(resolve, 120));
-  }
+  // Wait until the proxy has handled every datagram and the client has received every echo.
+  await vi.waitFor(
+    () => {
+      const { received, delivered, lost } = opened.stats;
+      const copies = faults.duplicatePerMillion === 1_000_000 ? 2 : 1;
+      expect(received).toBe(count + echoed);
+      expect(delivered).toBe((received - lost) * copies);
+      expect(echoed + seen.length).toBe(delivered);
+    },
+    { timeout: 20_000, interval: 10 },
+  );
   return seen;
 }
 
-const numberOf = (datagram: Buffer) => datagram.readUInt16BE(0);
+const getNumber = (datagram: Buffer) => datagram.readUInt16BE(0);
 
-describe("what becomes of a datagram", () => {
-  it("follows from the seed", () => {
+describe("applyFaults", () => {
+  it("is determined by the seed", () => {
     const faults = {
       lossPerMillion: 300_000,
       duplicatePerMillion: 300_000,
@@ -66,7 +78,7 @@ describe("what becomes of a datagram", () => {
     };
     const run = (seed: number) => {
       const random = createRandom(seed);
-      return Array.from({ length: 200 }, () => fateOf(100, faults, random));
+      return Array.from({ length: 200 }, () => applyFaults(100, faults, random));
     };
     expect(run(5)).toEqual(run(5));
     expect(run(5)).not.toEqual(run(6));
@@ -75,42 +87,46 @@ describe("what becomes of a datagram", () => {
     expect(lost).toBeLessThan(90);
   });
 
-  it("changes exactly one byte of a damaged copy, and never the original", () => {
+  it("corrupts exactly one byte of the copy and leaves the original intact", () => {
     const random = createRandom(3);
     const datagram = new Uint8Array(50);
     for (let i = 0; i < 100; i += 1) {
-      const [arrival] = fateOf(50, { ...udpFaultDefaults, corruptPerMillion: 1_000_000 }, random);
+      const [arrival] = applyFaults(
+        50,
+        { ...udpFaultDefaults, corruptPerMillion: 1_000_000 },
+        random,
+      );
       if (arrival === undefined) throw new Error("lost");
-      expect(delivered(datagram, arrival).filter((byte) => byte !== 0)).toHaveLength(1);
+      expect(applyCorruption(datagram, arrival).filter((byte) => byte !== 0)).toHaveLength(1);
     }
     expect(datagram.every((byte) => byte === 0)).toBe(true);
   });
 });
 
 describe("the UDP proxy", () => {
-  it("passes everything on, in order, where nothing is wrong", async () => {
+  it("forwards all datagrams in order when no faults are set", async () => {
     const seen = await exchange(300, {});
-    expect(seen.map(numberOf)).toEqual(Array.from({ length: 300 }, (_, i) => i));
+    expect(seen.map(getNumber)).toEqual(Array.from({ length: 300 }, (_, i) => i));
   });
 
-  it("loses, doubles and damages", async () => {
+  it("loses, duplicates and corrupts datagrams", async () => {
     expect((await exchange(400, { lossPerMillion: 1_000_000 })).length).toBe(0);
     await proxy?.close();
     expect((await exchange(50, { duplicatePerMillion: 1_000_000 })).length).toBe(200);
     await proxy?.close();
-    const damaged = (await exchange(100, { corruptPerMillion: 1_000_000 })).filter(
+    const corrupted = (await exchange(100, { corruptPerMillion: 1_000_000 })).filter(
       (datagram) => datagram.subarray(2).toString("hex") !== "070707",
     );
-    expect(damaged.length).toBeGreaterThan(20);
+    expect(corrupted.length).toBeGreaterThan(20);
   });
 
-  it("lets datagrams overtake each other", async () => {
-    const numbers = (await exchange(200, { maxDelayMs: 20 })).map(numberOf);
+  it("reorders datagrams", async () => {
+    const numbers = (await exchange(200, { maxDelayMs: 20 })).map(getNumber);
     expect(numbers).toHaveLength(200);
     expect(numbers).not.toEqual([...numbers].sort((a, b) => a - b));
   });
 
-  it("cuts off one direction or both, and heals", async () => {
+  it("cuts one or both directions, and heals", async () => {
     expect(await exchange(20, {}, 1, (opened) => opened.cut())).toEqual([]);
     expect(proxy?.stats).toEqual({ received: 20, delivered: 0, lost: 20 });
     await proxy?.close();
@@ -124,18 +140,21 @@ describe("the UDP proxy", () => {
     expect(healed).toHaveLength(20);
   });
 
-  it("cuts off what is on its way, too", async () => {
+  it("drops datagrams in flight when cut", async () => {
     const seen = await exchange(
       20,
-      { minDelayMs: 60, maxDelayMs: 60 },
+      { minDelayMs: 1_000, maxDelayMs: 1_000 },
       1,
-      (opened) => void setTimeout(() => opened.cut(), 30),
+      (opened) =>
+        void vi
+          .waitUntil(() => opened.stats.received === 20, { timeout: 20_000, interval: 1 })
+          .then(() => opened.cut()),
     );
     expect(seen).toEqual([]);
     expect(proxy?.stats).toEqual({ received: 20, delivered: 0, lost: 20 });
   });
 
-  it("wants faults that make sense", async () => {
+  it("rejects invalid fault options", async () => {
     await expect(
       openUdpProxy({ target: "127.0.0.1:1", seed: 1, lossPerMillion: -1, minDelayMs: 5 }),
     ).rejects.toThrow(/lossPerMillion .*maxDelayMs/);

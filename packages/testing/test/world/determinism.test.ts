@@ -6,15 +6,15 @@ import { runScenario, type ScenarioResult } from "./scenario.js";
 
 const run = promisify(execFile);
 
-describe("the same seed gives the same run", () => {
-  test("twice in one process", async () => {
+describe("determinism", () => {
+  test("repeats a run within one process", async () => {
     const first = await runScenario(1);
     expect(first.events).toBeGreaterThan(2_000);
     expect(first.messages).toBeGreaterThan(500);
     expect(await runScenario(1)).toEqual(first);
   });
 
-  test("whether or not somebody watches the trace", async () => {
+  test("produces the same run with and without a trace sink", async () => {
     const records: TraceRecord[] = [];
     const watched = await runScenario(2, { traceSink: (record) => records.push(record) });
     expect(await runScenario(2)).toEqual(watched);
@@ -26,13 +26,13 @@ describe("the same seed gives the same run", () => {
       expect(time).toBeGreaterThanOrEqual(records[index - 1]?.time ?? 0);
   });
 
-  test("with promise jobs run by V8's checkpoint and by turns of the real loop", async () => {
+  test("produces the same run in both microtask modes", async () => {
     expect(await runScenario(3, { microtasks: "portable" })).toEqual(
       await runScenario(3, { microtasks: "auto" }),
     );
   });
 
-  test("in other processes, with other hash seeds, heaps and time zones", async () => {
+  test("repeats a run in processes with other hash seeds, heaps and time zones", async () => {
     const child = new URL("./scenario-child.ts", import.meta.url).pathname;
     const inChild = async (flags: readonly string[], zone: string): Promise<ScenarioResult> => {
       const { stdout } = await run(process.execPath, [...flags, "--import", "tsx", child, "4"], {
@@ -45,7 +45,7 @@ describe("the same seed gives the same run", () => {
     expect(await inChild(["--hash-seed=12345", "--random-seed=99"], "America/Lima")).toEqual(here);
   });
 
-  test("and another seed another run", async () => {
+  test("produces different runs for different seeds", async () => {
     const hashes = new Set<string>();
     for (let seed = 10; seed < 20; seed += 1) hashes.add((await runScenario(seed)).hash);
     expect(hashes.size).toBe(10);

@@ -2,12 +2,12 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { EventHeap } from "../../src/world/event-heap.js";
 import { Lifetime } from "../../src/world/lifetime.js";
-import { eventKind, SimulatedEvent } from "../../src/world/simulated-event.js";
+import { createEventKind, SimulatedEvent } from "../../src/world/simulated-event.js";
 
 const lifetime = new Lifetime("test", 0);
-const kind = eventKind("test");
+const kind = createEventKind("test");
 
-test("events come out by time and rank, whatever was cancelled and whenever the heap was swept", () => {
+test("pops events by time and rank regardless of cancellations", () => {
   const entry = fc.record({
     time: fc.nat(20),
     rank: fc.nat(20),
@@ -40,7 +40,7 @@ test("events come out by time and rank, whatever was cancelled and whenever the 
   );
 });
 
-test("cancelled events do not pile up", () => {
+test("does not accumulate cancelled events", () => {
   const heap = new EventHeap();
   const keep = new SimulatedEvent(lifetime, kind, 0, false, () => undefined, heap);
   heap.push(5, 0, keep);

@@ -7,7 +7,7 @@ import {
   type World,
 } from "../../src/index.js";
 
-/** What a run of the scenario came to. */
+/** The outcome of one run of the scenario. */
 export interface ScenarioResult {
   readonly hash: string;
   readonly events: number;
@@ -29,7 +29,7 @@ function echo(stream: Stream): void {
   };
 }
 
-/** Writes records to a file, some synced and some not, for as long as the process lives. */
+/** Appends records to a file until the process dies, and fsyncs only some of them. */
 async function writeLog(process: SimulatedProcess): Promise<void> {
   const { fileSystem, scheduler, random } = process;
   const path = `/log-${process.incarnation}`;
@@ -45,7 +45,7 @@ async function writeLog(process: SimulatedProcess): Promise<void> {
   }
 }
 
-async function talk(process: SimulatedProcess, peer: string): Promise<void> {
+async function callPeer(process: SimulatedProcess, peer: string): Promise<void> {
   const { scheduler, random, transport } = process;
   for (;;) {
     let connection: Connection | null = null;
@@ -71,7 +71,7 @@ async function talk(process: SimulatedProcess, peer: string): Promise<void> {
   }
 }
 
-async function live(process: SimulatedProcess): Promise<void> {
+async function startProcess(process: SimulatedProcess): Promise<void> {
   process.datagrams.onDatagram = (bytes, from) => {
     if (bytes.length > 1) process.datagrams.send(from, bytes.subarray(1));
   };
@@ -83,38 +83,38 @@ async function live(process: SimulatedProcess): Promise<void> {
   for (const peer of names) {
     if (peer === process.name) continue;
     process.datagrams.send(peer, process.random.bytes(30));
-    void talk(process, peer);
+    void callPeer(process, peer);
   }
 }
 
-function plague(world: World): void {
+function injectFaults(world: World): void {
   const random = world.random.fork("plague");
   const scheduler = world.scheduler();
-  const strike = (): void => {
+  const injectFault = (): void => {
     const victim = world.process(random.pick(names));
     const fault = random.pick(["crash", "kill", "pause", "isolate", "clog", "stall"] as const);
     if (fault === "crash") victim.crash();
     if (fault === "kill") victim.kill();
     if (fault === "pause") victim.pause();
     if (fault === "stall") victim.disk.stall(30);
-    const cure =
+    const networkFault =
       fault === "isolate"
         ? world.network.isolate(victim.name)
         : fault === "clog"
           ? world.network.clog(victim.name, "a")
           : null;
     scheduler.setTimer(random.between(20, 200), () => {
-      cure?.heal();
+      networkFault?.heal();
       victim.resume();
       if (world.process(victim.name).state === "dead")
-        void live(world.process(victim.name).restart());
+        void startProcess(world.process(victim.name).restart());
     });
-    scheduler.setTimer(random.between(50, 300), strike);
+    scheduler.setTimer(random.between(50, 300), injectFault);
   };
-  scheduler.setTimer(100, strike);
+  scheduler.setTimer(100, injectFault);
 }
 
-/** Three processes that use every port, under every sort of fault, for two virtual seconds. */
+/** Runs three processes that use every dependency, under mixed faults, for two virtual seconds. */
 export async function runScenario(
   seed: number | string,
   options: ScenarioOptions = {},
@@ -131,8 +131,8 @@ export async function runScenario(
     transport: { idleTimeoutMs: 400 },
   });
   for (const name of names) world.process(name);
-  for (const process of world.processes()) void live(process);
-  plague(world);
+  for (const process of world.processes()) void startProcess(process);
+  injectFaults(world);
   await world.runFor(2_000);
   const files = world.processes().flatMap(({ name, disk }) => {
     return [...disk.durableImage()].map(

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { createSimulation, isTestingError, type TraceRecord } from "../../src/index.js";
 
 describe("virtual time", () => {
-  test("moves from event to event and stops where it was told", async () => {
+  test("advances from event to event and stops at the requested time", async () => {
     const world = createSimulation({ seed: 1 });
     const times: number[] = [];
     for (const delay of [30, 10, 20.5])
@@ -15,7 +15,7 @@ describe("virtual time", () => {
     expect(world.clock().wallTime() - world.clock().now()).toBe(Date.UTC(2026, 0, 1));
   });
 
-  test("a timer never fires early, and fires once", async () => {
+  test("fires each timer once and never early", async () => {
     const world = createSimulation({ seed: 2 });
     const { clock, scheduler } = world.process("n");
     let fired = 0;
@@ -31,7 +31,7 @@ describe("virtual time", () => {
     expect(fired).toBe(4);
   });
 
-  test("cancelled timers do not run, at any time and however often cancelled", async () => {
+  test("never runs cancelled timers", async () => {
     const world = createSimulation({ seed: 3 });
     const { scheduler } = world.process("n");
     const ran: string[] = [];
@@ -48,7 +48,7 @@ describe("virtual time", () => {
     expect(ran).toEqual(["early"]);
   });
 
-  test("turns run after everything that is due at their instant, promise jobs before the next event", async () => {
+  test("runs turns after all due events, and microtasks before the next event", async () => {
     for (let seed = 0; seed < 30; seed += 1) {
       const world = createSimulation({ seed, disk: { metadataLatency: { minMs: 0, meanMs: 0 } } });
       const { scheduler, fileSystem } = world.process("n");
@@ -76,7 +76,7 @@ describe("virtual time", () => {
     }
   });
 
-  test("the order of what is due together is the seed's", async () => {
+  test("orders simultaneous events by the seed", async () => {
     const orders = new Set<string>();
     for (let seed = 0; seed < 40; seed += 1) {
       const world = createSimulation({ seed });
@@ -91,7 +91,7 @@ describe("virtual time", () => {
 });
 
 describe("runs", () => {
-  test("a predicate is asked after every event", async () => {
+  test("checks the predicate after every event", async () => {
     const world = createSimulation({ seed: 1 });
     let count = 0;
     const tick = (): void => {
@@ -105,7 +105,7 @@ describe("runs", () => {
     expect(count).toBe(50);
   });
 
-  test("runUntilSettled gives and throws what the promise does", async () => {
+  test("returns or throws the promise's result from runUntilSettled", async () => {
     const world = createSimulation({ seed: 1 });
     const { scheduler } = world.process("n");
     const later = (error: Error | null) =>
@@ -116,7 +116,7 @@ describe("runs", () => {
     await expect(world.runUntilSettled(later(new Error("no")))).rejects.toThrow("no");
   });
 
-  test("end with an error that names the seed when something throws, and never go on", async () => {
+  test("fails permanently, naming the seed, when a callback throws", async () => {
     for (const microtasks of ["auto", "portable"] as const) {
       const world = createSimulation({ seed: "bad-luck", microtasks });
       const bug = new Error("a bug");
@@ -131,18 +131,18 @@ describe("runs", () => {
       expect(isTestingError(error, "OCTOPII_TESTING_EVENT_THREW")).toBe(true);
       expect(error).toMatchObject({
         cause: bug,
-        message: "seed bad-luck: in a timer of n7 at 3 ms: a bug",
+        message: "seed bad-luck: timer event of n7 failed at 3 ms: a bug",
       });
       await expect(world.runFor(10)).rejects.toThrow("a bug");
       expect(after).toBe(0);
     }
   });
 
-  test("end with an error when events, time or things to do run out", async () => {
+  test("fails when idle, at an event or time limit, and on livelock", async () => {
     const world = createSimulation({ seed: 9, maxEventsPerInstant: 1_000 });
     const { scheduler } = world.process("n");
     await expect(world.runUntil(() => false)).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_QUIET",
+      code: "OCTOPII_TESTING_IDLE",
     });
     const tick = (): void => void scheduler.setTimer(1, tick);
     tick();
@@ -153,18 +153,18 @@ describe("runs", () => {
     await expect(world.runUntil(() => false, { withinMs: 100 })).rejects.toMatchObject({
       code: "OCTOPII_TESTING_LIMIT",
     });
-    await expect(world.runUntilQuiet({ withinMs: 100 })).rejects.toMatchObject({
+    await expect(world.runUntilIdle({ withinMs: 100 })).rejects.toMatchObject({
       code: "OCTOPII_TESTING_LIMIT",
     });
     const spin = (): void => scheduler.nextTurn(spin);
     spin();
     await expect(world.runFor(5)).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_STANDSTILL",
+      code: "OCTOPII_TESTING_LIVELOCK",
       message: expect.stringMatching(/^seed 9: /),
     });
   });
 
-  test("cannot overlap", async () => {
+  test("rejects concurrent runs", async () => {
     const world = createSimulation({ seed: 1 });
     const first = world.runFor(10);
     await expect(world.runFor(10)).rejects.toMatchObject({ code: "OCTOPII_TESTING_STATE" });
@@ -172,7 +172,7 @@ describe("runs", () => {
     expect(world.now()).toBe(10);
   });
 
-  test("refuse bad options all at once", () => {
+  test("reports all invalid options together", () => {
     const make = () =>
       createSimulation({ seed: Number.NaN, maxEventsPerInstant: 0, startWallTime: -1 });
     expect(make).toThrow(/seed must.*startWallTime must.*maxEventsPerInstant must/);
@@ -184,30 +184,30 @@ describe("runs", () => {
 });
 
 describe("processes", () => {
-  test("a crash silences timers, turns, completions, messages and connections", async () => {
+  test("runs no timers, turns, completions or deliveries after a crash", async () => {
     const world = createSimulation({ seed: 5 });
     const victim = world.process("victim");
     const peer = world.process("peer");
-    const heard: string[] = [];
-    victim.scheduler.setTimer(10, () => heard.push("timer"));
-    victim.scheduler.nextTurn(() => heard.push("turn"));
-    void victim.fileSystem.makeDirectory("/x").finally(() => heard.push("completion"));
-    victim.datagrams.onDatagram = () => heard.push("datagram");
+    const calls: string[] = [];
+    victim.scheduler.setTimer(10, () => calls.push("timer"));
+    victim.scheduler.nextTurn(() => calls.push("turn"));
+    void victim.fileSystem.makeDirectory("/x").finally(() => calls.push("completion"));
+    victim.datagrams.onDatagram = () => calls.push("datagram");
     peer.datagrams.send("victim", new Uint8Array(3));
-    void victim.transport.connect("peer:1").finally(() => heard.push("connect"));
+    void victim.transport.connect("peer:1").finally(() => calls.push("connect"));
     victim.crash();
     victim.crash();
-    victim.scheduler.setTimer(1, () => heard.push("timer after death"));
-    victim.scheduler.nextTurn(() => heard.push("turn after death"));
-    void victim.fileSystem.makeDirectory("/y").finally(() => heard.push("completion after death"));
+    victim.scheduler.setTimer(1, () => calls.push("timer after death"));
+    victim.scheduler.nextTurn(() => calls.push("turn after death"));
+    void victim.fileSystem.makeDirectory("/y").finally(() => calls.push("completion after death"));
     victim.datagrams.send("peer", new Uint8Array(3));
-    peer.datagrams.onDatagram = () => heard.push("message of the dead");
+    peer.datagrams.onDatagram = () => calls.push("message from a dead process");
     await world.runFor(60_000);
-    expect(heard).toEqual([]);
+    expect(calls).toEqual([]);
     expect(victim.state).toBe("dead");
   });
 
-  test("a restart gives fresh ports on the same disk and host", async () => {
+  test("restarts with new dependencies on the same disk and host", async () => {
     const world = createSimulation({ seed: 6 });
     const first = world.process("n");
     const opened = first.fileSystem.open("/f", { mode: "create", durableWrites: true });
@@ -227,14 +227,14 @@ describe("processes", () => {
     await world.runFor(100);
     expect(world.network.counts.delivered).toBe(1);
     expect(() => first.createTransport()).toThrow(/restart/);
-    expect(() => world.process("n", {})).toThrow(/exists already/);
+    expect(() => world.process("n", {})).toThrow(/already exists/);
   });
 
-  test("a pause holds everything back, and time goes on", async () => {
+  test("holds all callbacks during a pause while time advances", async () => {
     const world = createSimulation({ seed: 7 });
     const sleeper = world.process("sleeper");
-    const heard: [string, number][] = [];
-    const note = (what: string) => () => void heard.push([what, sleeper.clock.now()]);
+    const calls: [string, number][] = [];
+    const note = (what: string) => () => void calls.push([what, sleeper.clock.now()]);
     sleeper.scheduler.setTimer(10, note("timer"));
     const cancelled = sleeper.scheduler.setTimer(20, note("cancelled"));
     void sleeper.fileSystem.makeDirectory("/x").then(note("completion"));
@@ -242,15 +242,15 @@ describe("processes", () => {
     world.process("peer").datagrams.send("sleeper", new Uint8Array(1));
     sleeper.pause();
     await world.runFor(500);
-    expect(heard).toEqual([]);
+    expect(calls).toEqual([]);
     cancelled.cancel();
     sleeper.resume();
     await world.runFor(1);
-    expect(heard.map(([what]) => what).sort()).toEqual(["completion", "datagram", "timer"]);
-    expect(new Set(heard.map(([, time]) => time))).toEqual(new Set([500]));
+    expect(calls.map(([what]) => what).sort()).toEqual(["completion", "datagram", "timer"]);
+    expect(new Set(calls.map(([, time]) => time))).toEqual(new Set([500]));
   });
 
-  test("clocks drift and step, and monotonic time does not step", async () => {
+  test("drifts and steps clocks without stepping monotonic time", async () => {
     const world = createSimulation({ seed: 8 });
     const fast = world.process("fast");
     const steady = world.process("steady");
@@ -273,7 +273,7 @@ describe("processes", () => {
   });
 });
 
-test("notes are part of the trace", async () => {
+test("includes notes in the trace", async () => {
   const hash = async (detail: string | number) => {
     const records: TraceRecord[] = [];
     const world = createSimulation({ seed: 1, traceSink: (record) => records.push(record) });
@@ -288,7 +288,7 @@ test("notes are part of the trace", async () => {
   expect(await hash(1)).toMatch(/^[0-9a-f]{16}$/);
 });
 
-test("what each living process waits for can be counted", async () => {
+test("counts the pending events of each live process", async () => {
   const world = createSimulation({ seed: 1 });
   const [first, second] = [world.process("n1"), world.process("n2")];
   for (let i = 1; i <= 3; i += 1) first.scheduler.setTimer(i * 10, () => undefined);

@@ -1,8 +1,8 @@
 import type { Identify } from "@octopii/interfaces";
 import { createSimulation, type SimulationOptions, type World } from "@octopii/testing";
 import {
-  refusalReason,
-  type TransportNeeds,
+  rejectionReason,
+  type TransportRequirements,
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
@@ -20,7 +20,7 @@ const limits = {
   connectionWindowBytes: 1024 * 1024,
   streamWindowBytes: 128 * 1024,
 };
-const rejectAll: Identify = () => ({ accepted: false, reason: refusalReason });
+const rejectAll: Identify = () => ({ accepted: false, reason: rejectionReason });
 
 /**
  * Tests the session logic (dialing, Retry, routing, limits, streams) with a fake engine on a
@@ -45,12 +45,12 @@ function suite(world: World, waitMs: number) {
   };
   const idleOptions = (idleTimeoutMs: number | null) =>
     idleTimeoutMs === null ? {} : { idleTimeoutMs };
-  const factory = async ({ idleTimeoutMs }: TransportNeeds) => ({
+  const factory = async ({ idleTimeoutMs }: TransportRequirements) => ({
     server: make("server", 1, idleOptions(idleTimeoutMs)),
     client: make("client", 2, idleOptions(idleTimeoutMs)),
     listenAddress: "server:0",
     unreachableAddress: "blackhole:1",
-    stranger: {
+    rejectingPeer: {
       transport: make("rejecting", 3, { identify: rejectAll }),
       listenAddress: "rejecting:0",
     },

@@ -1,10 +1,10 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { createRandom, type SeededRandom } from "../../random/seeded-random.js";
-import { delivered, fateOf } from "../fate.js";
+import { applyCorruption, applyFaults } from "../apply-faults.js";
 import { resolveUdpFaults, type UdpFaults, type UdpProxyOptions } from "../options.js";
 
-/** What passed, and what did not. */
+/** Datagram counters for both directions combined. */
 export interface UdpProxyStats {
   readonly received: number;
   readonly delivered: number;
@@ -15,23 +15,32 @@ type Direction = "toTarget" | "fromTarget";
 
 /** An open proxy. */
 export interface UdpProxy {
-  /** Where to send in place of the target: `host:port`. */
+  /** The `host:port` to send to instead of the target. */
   readonly address: string;
   readonly stats: UdpProxyStats;
-  /** Changes the network; what is not named stays. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`. */
+  /**
+   * Changes the given fault options and keeps the others.
+   * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`.
+   */
   configure(faults: Partial<UdpFaults>): void;
-  /** Lets nothing through, in one direction or both, until {@link heal}; not what is on its way either. */
+  /**
+   * Drops all datagrams in one direction (default: both), including those in flight, until
+   * {@link heal} is called.
+   */
   cut(direction?: Direction): void;
   heal(): void;
   close(): Promise<void>;
 }
 
-/** Addresses that may send through one proxy: tests have few. Others are not heard. */
+/** Datagrams from additional client addresses are ignored. Tests use only a few. */
 const maxClients = 64;
-/** Datagrams on their way at one time; more are lost, as in a router. */
-const maxInProgress = 10_000;
+/** Beyond this many delayed datagrams, new ones are dropped, as in a router. */
+const maxInFlight = 10_000;
 
-/** Opens a proxy on loopback. Each client gets a socket of its own toward the target, as behind a NAT. */
+/**
+ * Opens a proxy on loopback. Each client gets a socket of its own toward the target, as behind a
+ * NAT.
+ */
 export async function openUdpProxy(options: UdpProxyOptions): Promise<UdpProxy> {
   const faults = resolveUdpFaults(options);
   const [host = "", port = ""] = options.target.split(":");
@@ -44,12 +53,12 @@ async function openSocket(): Promise<Socket> {
   socket.bind(0, "127.0.0.1");
   await once(socket, "listening");
   socket.setRecvBufferSize(4 * 1024 * 1024);
-  // A target that is gone shows as an error of the socket; here it is a lost datagram.
+  // An unreachable target causes a socket error. Treat it as a lost datagram.
   socket.on("error", () => undefined);
   return socket;
 }
 
-interface Place {
+interface SocketAddress {
   readonly host: string;
   readonly port: number;
 }
@@ -57,7 +66,7 @@ interface Place {
 class RunningProxy implements UdpProxy {
   readonly address: string;
   readonly #front: Socket;
-  readonly #target: Place;
+  readonly #target: SocketAddress;
   readonly #random: Readonly<Record<Direction, SeededRandom>>;
   readonly #clients = new Map<string, Promise<Socket>>();
   readonly #timers = new Set<NodeJS.Timeout>();
@@ -66,7 +75,7 @@ class RunningProxy implements UdpProxy {
   #cut = { toTarget: false, fromTarget: false };
   #closed = false;
 
-  constructor(front: Socket, target: Place, faults: UdpFaults, random: SeededRandom) {
+  constructor(front: Socket, target: SocketAddress, faults: UdpFaults, random: SeededRandom) {
     this.#front = front;
     this.#target = target;
     this.#faults = faults;
@@ -111,7 +120,7 @@ class RunningProxy implements UdpProxy {
     );
   }
 
-  #fromClient(datagram: Uint8Array, client: Place): void {
+  #fromClient(datagram: Uint8Array, client: SocketAddress): void {
     const key = `${client.host}:${client.port}`;
     let upstream = this.#clients.get(key);
     if (upstream === undefined) {
@@ -122,23 +131,23 @@ class RunningProxy implements UdpProxy {
     void upstream.then((socket) => this.#pass(datagram, socket, this.#target, "toTarget"));
   }
 
-  async #openUpstream(client: Place): Promise<Socket> {
+  async #openUpstream(client: SocketAddress): Promise<Socket> {
     const socket = await openSocket();
     socket.on("message", (datagram) => this.#pass(datagram, this.#front, client, "fromTarget"));
     return socket;
   }
 
-  #pass(datagram: Uint8Array, socket: Socket, to: Place, direction: Direction): void {
+  #pass(datagram: Uint8Array, socket: Socket, to: SocketAddress, direction: Direction): void {
     if (this.#closed) return;
     this.#stats.received += 1;
-    // Drawn in any case: a partition does not shift what happens after it.
-    const arrivals = fateOf(datagram.length, this.#faults, this.#random[direction]);
-    if (this.#cut[direction] || arrivals.length === 0 || this.#timers.size >= maxInProgress) {
+    // Draw even during a partition, so that it does not shift later random numbers.
+    const arrivals = applyFaults(datagram.length, this.#faults, this.#random[direction]);
+    if (this.#cut[direction] || arrivals.length === 0 || this.#timers.size >= maxInFlight) {
       this.#stats.lost += 1;
       return;
     }
     for (const arrival of arrivals) {
-      const bytes = delivered(datagram, arrival);
+      const bytes = applyCorruption(datagram, arrival);
       this.#after(arrival.delayMs, () => {
         if (this.#cut[direction]) {
           this.#stats.lost += 1;

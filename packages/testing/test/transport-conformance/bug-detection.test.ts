@@ -2,24 +2,24 @@ import type { Connection, Stream, Transport } from "@octopii/interfaces";
 import { describe, expect, test } from "vitest";
 import { createSimulation } from "../../src/index.js";
 import {
-  refusalReason,
-  type TransportNeeds,
+  rejectionReason,
+  type TransportRequirements,
   testTransport,
 } from "../../src/transport-conformance/index.js";
 
 const identity = (name: string) => ({ name, cluster: null, nodeId: null });
 
-/** A transport with one bug: `breakStream` and `breakConnection` spoil what the sound one makes. */
+/** A bug to inject into a correct transport. */
 interface Bug {
   readonly breakStream?: (stream: Stream) => void;
   readonly breakConnection?: (connection: Connection) => void;
-  /** What a refusal tells in place of its reason. */
+  /** Replaces the reason of an identity rejection. */
   readonly otherReason?: string;
-  /** `connect` waits for as long as it likes. */
+  /** Makes `connect()` ignore `timeoutMs`. */
   readonly ignoresTimeout?: true;
 }
 
-function spoil(connection: Connection, bug: Bug): Connection {
+function injectBug(connection: Connection, bug: Bug): Connection {
   const openStream = connection.openStream.bind(connection);
   connection.openStream = (protocol, options) => {
     const stream = openStream(protocol, options);
@@ -30,41 +30,41 @@ function spoil(connection: Connection, bug: Bug): Connection {
   return connection;
 }
 
-function spoiled(transport: Transport, bug: Bug): Transport {
+function createBuggyTransport(transport: Transport, bug: Bug): Transport {
   return {
     listen: (options) =>
       transport.listen({
         ...options,
-        onConnection: (connection) => options.onConnection(spoil(connection, bug)),
+        onConnection: (connection) => options.onConnection(injectBug(connection, bug)),
       }),
     connect: async (address, { signal, timeoutMs } = {}) => {
       const options = {
         ...(signal && { signal }),
         ...(timeoutMs !== undefined && !bug.ignoresTimeout && { timeoutMs }),
       };
-      return spoil(await transport.connect(address, options), bug);
+      return injectBug(await transport.connect(address, options), bug);
     },
     close: () => transport.close(),
   };
 }
 
-const patience = (idleTimeoutMs: number | null) =>
+const idleOptions = (idleTimeoutMs: number | null) =>
   idleTimeoutMs === null ? {} : { idleTimeoutMs };
 
-/** Calls a stream's owner a moment after it has given something up. */
+/** Makes the stream run `callback` just after its owner has aborted it. */
 const callLate = (
   stream: Stream,
-  giveUp: "stop" | "reset",
+  method: "stop" | "reset",
   callback: "onReadable" | "onDrain",
 ): void => {
-  const original = stream[giveUp].bind(stream);
-  stream[giveUp] = (code) => {
+  const original = stream[method].bind(stream);
+  stream[method] = (code) => {
     original(code);
     queueMicrotask(() => stream[callback]?.());
   };
 };
 
-/** Has the streams that the peer opens spoiled, too. */
+/** Also injects the bug into incoming streams. */
 const breakIncoming = (connection: Connection, breakStream: (stream: Stream) => void): void => {
   let owner: Connection["onStream"] = null;
   const deliver = (stream: Stream): void => {
@@ -79,27 +79,27 @@ const breakIncoming = (connection: Connection, breakStream: (stream: Stream) => 
   });
 };
 
-/** The names of the cases that fail. @param only - those to run; all of them by default. */
+/** Returns the titles of the cases that fail. `only` restricts which cases run. */
 async function failures(bug: Bug, only?: readonly string[]): Promise<string[]> {
   const failed: string[] = [];
   const make = (seed: number) => {
     const world = createSimulation({ seed });
-    const factory = async ({ idleTimeoutMs }: TransportNeeds) => ({
-      server: spoiled(
-        world.process("server", { transport: patience(idleTimeoutMs) }).transport,
+    const factory = async ({ idleTimeoutMs }: TransportRequirements) => ({
+      server: createBuggyTransport(
+        world.process("server", { transport: idleOptions(idleTimeoutMs) }).transport,
         bug,
       ),
-      client: spoiled(
-        world.process("client", { transport: patience(idleTimeoutMs) }).transport,
+      client: createBuggyTransport(
+        world.process("client", { transport: idleOptions(idleTimeoutMs) }).transport,
         bug,
       ),
       listenAddress: "server:0",
-      unreachableAddress: "nobody:1",
-      stranger: {
-        transport: world.process("stranger", {
-          identify: () => ({ accepted: false, reason: bug.otherReason ?? refusalReason }),
+      unreachableAddress: "unreachable:1",
+      rejectingPeer: {
+        transport: world.process("rejecting", {
+          identify: () => ({ accepted: false, reason: bug.otherReason ?? rejectionReason }),
         }).transport,
-        listenAddress: "stranger:0",
+        listenAddress: "rejecting:0",
       },
       serverIdentity: identity("server"),
       clientIdentity: identity("client"),
@@ -124,8 +124,8 @@ async function failures(bug: Bug, only?: readonly string[]): Promise<string[]> {
   return failed;
 }
 
-/** Keeps stray rejections from the test runner, which takes them for failures of its own. */
-async function unwatched<T>(body: () => Promise<T>): Promise<T> {
+/** Hides unhandled rejections from the test runner, which would report them as failures. */
+async function ignoreUnhandledRejections<T>(body: () => Promise<T>): Promise<T> {
   const listeners = process.listeners("unhandledRejection");
   process.removeAllListeners("unhandledRejection");
   const ignore = (): void => undefined;
@@ -133,24 +133,24 @@ async function unwatched<T>(body: () => Promise<T>): Promise<T> {
   try {
     return await body();
   } finally {
-    // The process tells of the last ones a turn later.
+    // Node.js reports the last unhandled rejections one turn later.
     await new Promise(setImmediate);
     process.off("unhandledRejection", ignore);
     for (const listener of listeners) process.on("unhandledRejection", listener);
   }
 }
 
-const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string }>> = {
-  "write never says wait": {
+const bugs: Readonly<Record<string, { readonly bug: Bug; readonly detectedBy: string }>> = {
+  "write never returns false": {
     bug: {
       breakStream: (stream) => {
         const write = stream.write.bind(stream);
         stream.write = (bytes) => write(bytes) || true;
       },
     },
-    seenBy: "a writer waits for its reader",
+    detectedBy: "applies back-pressure to the opener of a stream",
   },
-  "one byte is wrong": {
+  "one byte is corrupted": {
     bug: {
       breakStream: (stream) => {
         const write = stream.write.bind(stream);
@@ -158,9 +158,9 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
           write(bytes.map((byte, index) => (index === 1_000 ? byte ^ 1 : byte)));
       },
     },
-    seenBy: "bytes arrive complete and in order",
+    detectedBy: "delivers bytes completely and in order",
   },
-  "onClose comes from inside reset": {
+  "onClose runs inside stop": {
     bug: {
       breakStream: (stream) => {
         const stop = stream.stop.bind(stream);
@@ -170,18 +170,18 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
         };
       },
     },
-    seenBy: "callbacks never come from inside a call or another callback",
+    detectedBy: "never runs a callback inside a call or another callback",
   },
-  "the reason of a close is lost": {
+  "the close reason is lost": {
     bug: {
       breakConnection: (connection) => {
         const close = connection.close.bind(connection);
         connection.close = (code) => close(code, "");
       },
     },
-    seenBy: "the code and reason of a close reach the peer",
+    detectedBy: "delivers the close code and reason to the peer",
   },
-  "an end also ends the other direction": {
+  "end also stops the other direction": {
     bug: {
       breakStream: (stream) => {
         const end = stream.end.bind(stream);
@@ -191,9 +191,9 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
         };
       },
     },
-    seenBy: "one direction ends while the other goes on",
+    detectedBy: "keeps one direction open after the other ends",
   },
-  "a reset is told only when both directions are over": {
+  "a reset is reported only when both directions have finished": {
     bug: {
       breakConnection: (connection) =>
         breakIncoming(
@@ -201,13 +201,13 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
           (stream) => void Object.defineProperty(stream, "resetCode", { value: null }),
         ),
     },
-    seenBy: "a reset reaches a reader whose own direction goes on",
+    detectedBy: "delivers a reset while the other direction is open",
   },
-  "timeoutMs of connect is ignored": {
+  "connect ignores timeoutMs": {
     bug: { ignoresTimeout: true },
-    seenBy: "connecting to nobody ends by its timeoutMs",
+    detectedBy: "fails to connect to an unreachable address within timeoutMs",
   },
-  "the credit for streams never grows": {
+  "stream credit is never replenished": {
     bug: {
       breakConnection: (connection) => {
         const openStream = connection.openStream.bind(connection);
@@ -215,7 +215,7 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
         connection.openStream = (protocol, options) => {
           const stream = openStream(protocol, options);
           left -= 1;
-          // The stream waits for ever: its owner hears nothing.
+          // Simulate a stream that never gets credit: its callbacks never run.
           if (left < 0)
             for (const name of ["onClose", "onReadable"])
               Object.defineProperty(stream, name, { get: () => null, set: () => undefined });
@@ -223,9 +223,9 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
         };
       },
     },
-    seenBy: "streams can be opened for as long as the connection lives",
+    detectedBy: "replenishes stream credit indefinitely",
   },
-  "the window of the connection never grows": {
+  "the connection window is never replenished": {
     bug: {
       breakConnection: (connection) => {
         const openStream = connection.openStream.bind(connection);
@@ -241,9 +241,9 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
         };
       },
     },
-    seenBy: "bytes can be sent for as long as the connection lives",
+    detectedBy: "replenishes the connection window indefinitely",
   },
-  "the silence of a peer is not noticed": {
+  "the idle timeout is never reported": {
     bug: {
       breakConnection: (connection) => {
         const closed = connection.closed.then((close) =>
@@ -252,44 +252,47 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
         Object.defineProperty(connection, "closed", { value: closed });
       },
     },
-    seenBy:
-      "a peer that falls silent is noticed at both ends, and one that has nothing to say is not lost",
+    detectedBy: "keeps an idle connection open, and times out both ends after a network cut",
   },
-  "onReadable comes after stop": {
+  "onReadable runs after stop": {
     bug: {
       breakConnection: (connection) =>
         breakIncoming(connection, (stream) => callLate(stream, "stop", "onReadable")),
     },
-    seenBy: "nothing comes of what was given up",
+    detectedBy: "calls neither onReadable nor onStream after a stop or close",
   },
-  "onDrain comes after reset": {
+  "onDrain runs after reset": {
     bug: { breakStream: (stream) => callLate(stream, "reset", "onDrain") },
-    seenBy: "a reset ends the wait for room",
+    detectedBy: "does not call onDrain after a reset",
   },
-  "the reason of a refusal is lost": {
+  "the rejection reason is lost": {
     bug: { otherReason: "no" },
-    seenBy: "a dialer that its peer refuses learns why in details.refusal",
+    detectedBy: "sets details.rejection when the listener rejects the dialer",
   },
 };
 
-describe("the suite finds a transport's bugs", () => {
-  test("and none in a sound one", async () => {
+describe("the conformance suite", () => {
+  test("passes a correct transport", async () => {
     expect(await failures({})).toEqual([]);
   });
 
-  for (const [name, { bug, seenBy }] of Object.entries(bugs)) {
-    test(name, async () => {
-      expect(await unwatched(() => failures(bug, [seenBy]))).toEqual([seenBy]);
+  for (const [name, { bug, detectedBy }] of Object.entries(bugs)) {
+    test(`detects that ${name}`, async () => {
+      expect(await ignoreUnhandledRejections(() => failures(bug, [detectedBy]))).toEqual([
+        detectedBy,
+      ]);
     });
   }
 
-  test("a rejection that nobody handles", async () => {
+  test("detects an unhandled rejection", async () => {
     const bug: Bug = {
       breakConnection: (connection) =>
         void connection.closed.then(() => Promise.reject(new Error("stray"))),
     };
-    // The process tells of it so late that the next case fails for it.
-    const cases = ["onClose comes once, and nothing after it", "no rejection goes unhandled"];
-    expect(await unwatched(() => failures(bug, cases))).toContain("no rejection goes unhandled");
+    // Node.js reports the rejection so late that it fails the next case.
+    const cases = ["calls onClose exactly once, and last", "leaves no rejection unhandled"];
+    expect(await ignoreUnhandledRejections(() => failures(bug, cases))).toContain(
+      "leaves no rejection unhandled",
+    );
   });
 });

@@ -4,14 +4,14 @@ import type { UdpFaults } from "./options.js";
 /** One copy of a datagram that arrives. */
 export interface Arrival {
   readonly delayMs: number;
-  /** Where a byte is changed, and by which bits; null for a copy that is whole. */
-  readonly damage: { readonly at: number; readonly bits: number } | null;
+  /** The offset and XOR mask of the corrupted byte, or null if the copy is intact. */
+  readonly corruption: { readonly at: number; readonly bits: number } | null;
 }
 
 const million = 1_000_000;
 
-/** What becomes of a datagram of `length` bytes: no arrival, one or two. */
-export function fateOf(
+/** Draws the faults for a datagram of `length` bytes. Returns zero, one or two arrivals. */
+export function applyFaults(
   length: number,
   faults: UdpFaults,
   random: SeededRandom,
@@ -27,16 +27,16 @@ function arrival(
   random: SeededRandom,
 ): Arrival {
   const delayMs = random.between(minDelayMs, maxDelayMs);
-  const isDamaged = length > 0 && random.chance(corruptPerMillion, million);
+  const isCorrupt = length > 0 && random.chance(corruptPerMillion, million);
   return {
     delayMs,
-    damage: isDamaged ? { at: random.below(length), bits: random.between(1, 255) } : null,
+    corruption: isCorrupt ? { at: random.below(length), bits: random.between(1, 255) } : null,
   };
 }
 
-/** The datagram as it arrives. */
-export function delivered(datagram: Uint8Array, { damage }: Arrival): Uint8Array {
+/** Returns a copy of the datagram with the arrival's corruption applied. */
+export function applyCorruption(datagram: Uint8Array, { corruption }: Arrival): Uint8Array {
   const copy = new Uint8Array(datagram);
-  if (damage !== null) copy[damage.at] = (copy[damage.at] ?? 0) ^ damage.bits;
+  if (corruption !== null) copy[corruption.at] = (copy[corruption.at] ?? 0) ^ corruption.bits;
   return copy;
 }

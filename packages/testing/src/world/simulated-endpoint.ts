@@ -1,11 +1,11 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import type { Station } from "../memory-transport/station.js";
+import type { Endpoint } from "../memory-transport/endpoint.js";
 import { enterLifetime } from "./enter-lifetime.js";
 import type { EventLoop } from "./event-loop.js";
 import type { Lifetime } from "./lifetime.js";
 
-/** One life of a simulated process, as its transports see it. */
-export class SimulatedStation implements Station {
+/** The transport endpoint of one process incarnation. */
+export class SimulatedEndpoint implements Endpoint {
   readonly host: string;
   readonly scheduler: Scheduler;
   readonly clock: Clock;

@@ -8,8 +8,8 @@ import {
   type World,
 } from "../../src/index.js";
 
-/** One machine with a disk, and waits that run its world. */
-export class DiskLab {
+/** One simulated machine with a disk. The async helpers run the world until they complete. */
+export class DiskHarness {
   readonly world: World;
   process: SimulatedProcess;
 
@@ -38,7 +38,7 @@ export class DiskLab {
     return this.wait(file.write([new TextEncoder().encode(text)], position));
   }
 
-  /** A file whose name and content are safe. */
+  /** Creates a file, and fsyncs both it and its directory. */
   async durableFile(path: string, text: string): Promise<File> {
     const file = await this.open(path);
     await this.write(file, text);
@@ -47,13 +47,13 @@ export class DiskLab {
     return file;
   }
 
-  /** Crashes and starts anew. */
+  /** Crashes and restarts the process. */
   crash(options?: PowerLossOptions): void {
     this.process.crash(options);
     this.process = this.process.restart();
   }
 
-  /** What the file holds now; null if it is not there. */
+  /** Returns the cached content of the file, or null if it does not exist. */
   text(path: string): string | null {
     const bytes = this.disk.readCached(path);
     return bytes === null ? null : new TextDecoder().decode(bytes);

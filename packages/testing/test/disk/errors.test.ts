@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { createSimulation, type TraceRecord } from "../../src/index.js";
 
-it("tells the trace of a fault that strikes", async () => {
+it("records an injected fault in the trace", async () => {
   const records: TraceRecord[] = [];
   const world = createSimulation({ seed: 1, traceSink: (record) => records.push(record) });
   const { disk, fileSystem } = world.process("a");
@@ -13,7 +13,7 @@ it("tells the trace of a fault that strikes", async () => {
   });
 });
 
-it("creates no file for which there is no handle", async () => {
+it("does not create the file when open fails with EMFILE", async () => {
   const world = createSimulation({ seed: 1, disk: { maxOpenFiles: 1 } });
   const { disk, fileSystem } = world.process("a");
   await world.runUntilSettled(fileSystem.open("/one", { mode: "create" }));

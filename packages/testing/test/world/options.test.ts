@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { createSimulation } from "../../src/index.js";
 
-it("refuses all wrong options of a world at once, misspelt ones too", () => {
+it("reports all invalid and unknown simulation options together", () => {
   const options = {
     seed: 1,
     disks: {},
@@ -14,7 +14,7 @@ it("refuses all wrong options of a world at once, misspelt ones too", () => {
   );
 });
 
-it("refuses a kind of power failure that there is none of", () => {
+it("rejects an unknown power failure mode", () => {
   const process = createSimulation({ seed: 1 }).process("a");
   expect(() => process.crash({ unsynced: "loose" as never })).toThrow(/unsynced must be one of/);
   expect(process.state).toBe("running");

@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import type { Connection, Listener, OpenStreamOptions } from "@octopii/interfaces";
-import { watchStrayRejections } from "../adapters/stray-rejections.js";
+import { watchUnhandledRejections } from "../adapters/unhandled-rejections.js";
 import { Inbox } from "./inbox.js";
 import type { TransportFixture, TransportSuiteConfig } from "./options.js";
 import { StreamProbe } from "./stream-probe.js";
 
-/** Two ends of one connection, and what each end's peer opened; nobody reads those streams until `startReading`. */
+/**
+ * Both ends of a connection, with the incoming streams of each. The streams are not read until
+ * `startReading()` is called.
+ */
 export interface Pair {
   readonly client: Connection;
   readonly server: Connection;
@@ -13,7 +16,7 @@ export interface Pair {
   readonly serverStreams: Inbox<StreamProbe>;
 }
 
-/** Has every stream that the peer opens watched from its first moment. */
+/** Wraps each incoming stream in a probe as soon as it arrives, and adds it to `inbox`. */
 export function watchStreams(connection: Connection, inbox: Inbox<StreamProbe>): void {
   connection.onStream = (stream) => inbox.put(new StreamProbe(stream, false));
 }
@@ -24,11 +27,11 @@ export interface StreamPair {
   readonly acceptor: StreamProbe;
 }
 
-/** Everything that one case needs, with every wait bounded. */
-export class Lab {
+/** The fixture and helpers of one case. Every wait has a timeout. */
+export class Harness {
   readonly fixture: TransportFixture;
   readonly config: TransportSuiteConfig;
-  /** The connections that the server side was given. */
+  /** The connections that the server has accepted. */
   readonly accepted: Inbox<Connection> = new Inbox<Connection>();
   readonly #rejections: unknown[] = [];
   readonly #stopWatching: () => void;
@@ -36,15 +39,23 @@ export class Lab {
   constructor(fixture: TransportFixture, config: TransportSuiteConfig) {
     this.fixture = fixture;
     this.config = config;
-    this.#stopWatching = watchStrayRejections((reason) => this.#rejections.push(reason));
+    this.#stopWatching = watchUnhandledRejections((reason) => this.#rejections.push(reason));
   }
 
-  /** Waits for what must happen. */
-  within<T>(promise: Promise<T>, what: string, waitMs: number = this.config.waitMs): Promise<T> {
+  /** Awaits `promise`, and fails the case after `waitMs`. `what` names it in the error message. */
+  withTimeout<T>(
+    promise: Promise<T>,
+    what: string,
+    waitMs: number = this.config.waitMs,
+  ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const { scheduler } = this.config;
       const timer = scheduler.setTimer(waitMs, () =>
-        reject(new assert.AssertionError({ message: `${what}: not within ${waitMs} ms` })),
+        reject(
+          new assert.AssertionError({
+            message: `Harness timed out after ${waitMs} ms waiting for ${what}`,
+          }),
+        ),
       );
       const settle =
         <A>(next: (value: A) => void) =>
@@ -56,8 +67,8 @@ export class Lab {
     });
   }
 
-  /** Lets time pass. */
-  pause(milliseconds: number = this.config.quietMs): Promise<void> {
+  /** Waits for `milliseconds`. */
+  sleep(milliseconds: number = this.config.quietMs): Promise<void> {
     return new Promise((resolve) => {
       this.config.scheduler.setTimer(milliseconds, resolve);
     });
@@ -65,7 +76,7 @@ export class Lab {
 
   listen(): Promise<Listener> {
     const { server, listenAddress } = this.fixture;
-    return this.within(
+    return this.withTimeout(
       server.listen({ address: listenAddress, onConnection: this.accepted.put }),
       "listen",
     );
@@ -79,40 +90,40 @@ export class Lab {
 
   /** Connects to a listener that puts its connections into `accepted`. */
   async pairAt(address: string): Promise<Pair> {
-    const client = await this.within(this.fixture.client.connect(address), "connect");
+    const client = await this.withTimeout(this.fixture.client.connect(address), "connect");
     const clientStreams = new Inbox<StreamProbe>();
     watchStreams(client, clientStreams);
-    const server = await this.within(this.accepted.next(), "onConnection");
+    const server = await this.withTimeout(this.accepted.next(), "onConnection");
     const serverStreams = new Inbox<StreamProbe>();
     watchStreams(server, serverStreams);
     return { client, server, clientStreams, serverStreams };
   }
 
-  /** Opens a stream at the client and takes it at the server. */
+  /** Opens a stream at the client and accepts it at the server. */
   async open(
     pair: Pair,
     options: OpenStreamOptions & { readonly acceptorReads?: boolean } = {},
   ): Promise<StreamPair> {
     const { acceptorReads = true, ...opening } = options;
     const opener = new StreamProbe(pair.client.openStream("conformance/1", opening));
-    const acceptor = await this.within(pair.serverStreams.next(), "onStream");
+    const acceptor = await this.withTimeout(pair.serverStreams.next(), "onStream");
     if (acceptorReads) acceptor.startReading();
     return { opener, acceptor };
   }
 
-  /** Closes the transports; fails if a promise was rejected with nobody to see it. */
+  /** Closes the transports, and fails if any rejection was unhandled. */
   async close(): Promise<void> {
-    const { client, server, stranger, dispose } = this.fixture;
+    const { client, server, rejectingPeer, dispose } = this.fixture;
     try {
-      await this.within(
-        Promise.all([client.close(), server.close(), stranger.transport.close()]),
-        "close of the transports",
+      await this.withTimeout(
+        Promise.all([client.close(), server.close(), rejectingPeer.transport.close()]),
+        "close() of the transports",
       );
-      await this.pause(1);
+      await this.sleep(1);
     } finally {
       this.#stopWatching();
       await dispose?.();
     }
-    assert.deepEqual(this.#rejections, [], "promises were rejected and nobody could see it");
+    assert.deepEqual(this.#rejections, [], "the case caused unhandled rejections");
   }
 }

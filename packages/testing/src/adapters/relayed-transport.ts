@@ -1,31 +1,34 @@
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import type { Transport } from "@octopii/interfaces";
 
-/** A transport over TCP whose listeners can be cut off. */
-export interface SeverableTransport {
-  /** What the given transport is, except that its listeners are reached through a relay. */
+/** A TCP-based transport whose incoming connections pass through a relay that can be cut. */
+export interface RelayedTransport {
+  /** The wrapped transport. Its listeners report the address of their relay. */
   readonly transport: Transport;
-  /** Lets nothing through any more, and tells nobody: not even that the other end is gone. */
+  /** Silently stops forwarding on all open connections. Neither end sees a FIN or a reset. */
   cut(): void;
-  /** Ends the relays; after the transports were closed. */
+  /** Closes the relays. Call it after closing the transports. */
   dispose(): Promise<void>;
 }
 
-/** Puts a relay in front of everything that `transport` listens on, for the fixture of a transport over TCP. */
-export function severable(transport: Transport): SeverableTransport {
+/**
+ * Puts a TCP relay in front of each listener of `transport`. Use it to implement
+ * `TransportFixture.cut` for a TCP-based transport.
+ */
+export function createRelayedTransport(transport: Transport): RelayedTransport {
   const sockets: Socket[] = [];
   const relays: ReturnType<typeof createServer>[] = [];
-  const take = (socket: Socket): Socket => {
-    // Whoever breaks one side is not to be heard of at the other, and both end with the relay.
+  const track = (socket: Socket): Socket => {
+    // A socket error must not propagate to the other side. `dispose()` destroys both sockets.
     socket.on("error", () => undefined).setNoDelay(true);
     sockets.push(socket);
     return socket;
   };
   const relayTo = async (address: string): Promise<string> => {
     const { hostname, port } = new URL(`tcp://${address}`);
-    const relay = createServer((near) => {
-      const far = connect(Number(port), hostname);
-      take(near).pipe(take(far)).pipe(near);
+    const relay = createServer((client) => {
+      const upstream = connect(Number(port), hostname);
+      track(client).pipe(track(upstream)).pipe(client);
     });
     relays.push(relay);
     await new Promise<void>((resolve) => void relay.listen(0, hostname, resolve));

@@ -1,24 +1,24 @@
 import type { Identification, PeerIdentity } from "@octopii/interfaces";
 
-const prefix = "octopii stand-in certificate 1\n";
+const prefix = "octopii fake certificate 1\n";
 
-/** Bytes that take the place of a certificate where there is no cryptography. They prove nothing. */
-export function encodeStandInCertificate(identity: PeerIdentity): Uint8Array {
+/** Encodes `identity` as a fake certificate for the in-memory transport. It is not signed. */
+export function encodeFakeCertificate(identity: PeerIdentity): Uint8Array {
   const { name, cluster, nodeId } = identity;
   return new TextEncoder().encode(prefix + JSON.stringify({ name, cluster, nodeId }));
 }
 
-function refuse(reason: string): Identification {
+function reject(reason: string): Identification {
   return { accepted: false, reason };
 }
 
-/** An `Identify` that believes whatever a stand-in certificate says. */
-export function identifyStandIn(chain: readonly Uint8Array[]): Identification {
+/** An `Identify` function that accepts the identity in any well-formed fake certificate. */
+export function identifyFakeCertificate(chain: readonly Uint8Array[]): Identification {
   const leaf = chain[0];
-  if (leaf === undefined) return refuse("The peer showed no certificate.");
+  if (leaf === undefined) return reject("The peer presented no certificate.");
   const text = new TextDecoder().decode(leaf);
   if (!text.startsWith(prefix))
-    return refuse("The peer's certificate is no stand-in of the in-memory transport, version 1.");
+    return reject("The peer's certificate is not a version 1 fake certificate.");
   try {
     const value: unknown = JSON.parse(text.slice(prefix.length));
     if (isIdentity(value))
@@ -27,9 +27,9 @@ export function identifyStandIn(chain: readonly Uint8Array[]): Identification {
         peer: { name: value.name, cluster: value.cluster, nodeId: value.nodeId },
       };
   } catch {
-    // Falls through: what cannot be read is refused like what reads wrong.
+    // Invalid JSON is rejected below, like an invalid identity.
   }
-  return refuse("The peer's stand-in certificate names nobody.");
+  return reject("The peer's fake certificate contains no valid identity.");
 }
 
 function isIdentity(value: unknown): value is PeerIdentity {

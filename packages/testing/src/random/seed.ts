@@ -1,12 +1,12 @@
-/** What a run can be repeated from. The number 7 and the text "7" are the same seed. */
+/** The value that determines a run. The number 7 and the string "7" are the same seed. */
 export type Seed = number | string;
 
-/** 128 bits that name one stream of random numbers. */
+/** A 128-bit key that identifies one stream of random numbers. */
 export type RandomKey = readonly [number, number, number, number];
 
 const multipliers = [0x9e3779b1, 0x85ebca6b, 0xc2b2ae35, 0x27d4eb2f] as const;
 
-/** The finishing steps of splitmix32: every bit of the input reaches every bit of the output. */
+/** The splitmix32 finaliser: every input bit affects every output bit. */
 function finish(word: number): number {
   let mixed = (word + 0x9e3779b9) | 0;
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x21f0aaad);
@@ -23,7 +23,7 @@ function absorb(word: number, text: string, multiplier: number): number {
   return finish(mixed ^ text.length);
 }
 
-/** The key of the stream `name` under `parent`. Depends on nothing else, so forks never disturb each other. */
+/** Derives the key of the child stream `name` from `parent` and `name` alone. */
 export function deriveKey(parent: RandomKey, name: string): RandomKey {
   const a = absorb(parent[0], name, multipliers[0]);
   const b = absorb(parent[1] ^ a, name, multipliers[1]);
@@ -33,11 +33,11 @@ export function deriveKey(parent: RandomKey, name: string): RandomKey {
 }
 
 /** The key of the root stream of `seed`. */
-export function seedKey(seed: Seed): RandomKey {
+export function deriveRootKey(seed: Seed): RandomKey {
   return deriveKey([0x6f63746f, 0x70696921, 0x73696d75, 0x6c617465], String(seed));
 }
 
-/** 32 bits of `text`, the same in every process and on every machine. */
+/** Returns a 32-bit hash of `text` that is identical in every process and on every machine. */
 export function hashText(text: string): number {
   return absorb(0x6f637431, text, multipliers[1]);
 }

@@ -6,38 +6,38 @@ function begin(): { world: World; process: SimulatedProcess } {
   return { world, process: world.process("p") };
 }
 
-describe("a world in which nothing else happens", () => {
+describe("runUntilIdle", () => {
   test("does not fire the timer of a paused process before it is due", async () => {
     const { world, process } = begin();
     const fired: number[] = [];
     process.scheduler.setTimer(4_000, () => fired.push(world.now()));
     process.pause();
-    await world.runUntilQuiet();
+    await world.runUntilIdle();
     process.resume();
-    await world.runUntilQuiet();
+    await world.runUntilIdle();
     expect(fired).toEqual([4_000]);
   });
 
-  test("is quiet though a timer was cancelled, and another died with its process", async () => {
+  test("ignores cancelled timers and timers of dead processes", async () => {
     const { world, process } = begin();
     process.scheduler.setTimer(30_000, () => undefined).cancel();
     world.process("q").scheduler.setTimer(30_000, () => undefined);
     world.process("q").crash();
-    await expect(world.runUntilQuiet({ withinMs: 1_000 })).resolves.toBeUndefined();
+    await expect(world.runUntilIdle({ withinMs: 1_000 })).resolves.toBeUndefined();
   });
 });
 
-test("a dead process does not get to listen", async () => {
+test("never settles listen in a dead process", async () => {
   const { world, process } = begin();
   const { transport } = process;
   process.crash();
   const listening = transport.listen({ address: "p:1", onConnection: () => undefined });
   await expect(world.runUntilSettled(listening)).rejects.toMatchObject({
-    code: "OCTOPII_TESTING_QUIET",
+    code: "OCTOPII_TESTING_IDLE",
   });
 });
 
-test("the hash tells fractions apart", () => {
+test("includes fractional details in the trace hash", () => {
   const [one, other] = [0.25, 0.75].map((detail) => {
     const { world } = begin();
     world.note("p", "share", detail);
@@ -46,8 +46,8 @@ test("the hash tells fractions apart", () => {
   expect(one).not.toBe(other);
 });
 
-describe("a fault of a disk", () => {
-  test("strikes its path however that is spelt, and no longer name", async () => {
+describe("planned disk faults", () => {
+  test("matches normalised paths by whole components", async () => {
     const { world, process } = begin();
     const create = (path: string) =>
       world.runUntilSettled(process.fileSystem.open(path, { mode: "create" }));
@@ -57,7 +57,7 @@ describe("a fault of a disk", () => {
     await expect(create("data/f")).rejects.toMatchObject({ code: "EIO" });
   });
 
-  test("strikes nothing if it is to strike no times", async () => {
+  test("never triggers when times is 0", async () => {
     const { world, process } = begin();
     process.disk.failNext("open", { code: "EIO", times: 0 });
     await expect(

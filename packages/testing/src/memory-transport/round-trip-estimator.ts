@@ -3,9 +3,9 @@ import type { Clock } from "@octopii/interfaces";
 /** The weight of a new sample, as in RFC 9002 §5.3. */
 const gain = 1 / 8;
 
-/** Measures how long the peer takes to answer. */
-export class RoundTrip {
-  /** Null until something was measured. */
+/** Estimates the round-trip time from pings. */
+export class RoundTripEstimator {
+  /** Null before the first sample. */
   smoothedMs: number | null = null;
   readonly #clock: Clock | null;
 
@@ -13,13 +13,13 @@ export class RoundTrip {
     this.#clock = clock;
   }
 
-  /** What to send along with a question. */
-  asked(): number | null {
+  /** Returns the timestamp to send in a ping. */
+  getTimestamp(): number | null {
     return this.#clock?.now() ?? null;
   }
 
-  /** @param sentAt - what came back with the answer. */
-  answered(sentAt: number | null): void {
+  /** @param sentAt - The timestamp that the pong echoed. */
+  addSample(sentAt: number | null): void {
     if (this.#clock === null || sentAt === null) return;
     const sample = Math.max(0, this.#clock.now() - sentAt);
     this.smoothedMs =

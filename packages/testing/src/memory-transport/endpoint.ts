@@ -1,0 +1,32 @@
+import type { Clock, Scheduler } from "@octopii/interfaces";
+
+/** The process that hosts a transport: its host name, its time source and its event entry point. */
+export interface Endpoint {
+  readonly host: string;
+  readonly scheduler: Scheduler;
+  /** Null disables round-trip time measurement. */
+  readonly clock: Clock | null;
+  /**
+   * Runs `callback` in this process: immediately if it is running, on resume if it is paused, and
+   * never if it is dead.
+   */
+  readonly enter: (callback: () => void) => void;
+  /** Returns false once the process has died. */
+  readonly alive: () => boolean;
+}
+
+/** Carries packets between endpoints. */
+export interface Wire {
+  /**
+   * Calls `arrive` asynchronously, at most once, and in no guaranteed order. A lossy wire
+   * retransmits until the packet arrives, the sender dies or `abandoned` returns true.
+   * @param bytes - The approximate packet size.
+   */
+  send(
+    from: Endpoint,
+    toHost: string,
+    arrive: () => void,
+    abandoned: () => boolean,
+    bytes?: number,
+  ): void;
+}

@@ -1,0 +1,67 @@
+import { getErrorMessage } from "@octopii/common";
+import type { ConnectionClose, Identification, Identify, Listener } from "@octopii/interfaces";
+import type { Endpoint } from "./endpoint.js";
+import type { MemoryConnection } from "./memory-connection.js";
+import type { MemoryTransportConfig } from "./options.js";
+
+/**
+ * The maximum number of times that a handshake rejection or abort is sent. The dialer also
+ * retransmits its request.
+ */
+export const maxResponseAttempts = 8;
+
+/** The first message of a connection attempt. */
+export interface HandshakeRequest {
+  readonly endpoint: Endpoint;
+  readonly chain: readonly Uint8Array[];
+  readonly config: MemoryTransportConfig;
+  /** The listener that has responded, so that a retransmission creates no second connection. */
+  respondedBy: Listener | null;
+  /** Runs in the dialer's process. */
+  readonly onAccepted: (
+    server: MemoryConnection,
+    chain: readonly Uint8Array[],
+    config: MemoryTransportConfig,
+  ) => void;
+  /**
+   * Runs in the dialer's process.
+   * @param isIdentity - True if the dialer's identity was rejected; false if the listener has
+   *   reached its connection limit.
+   */
+  readonly onRejected: (reason: string, isIdentity: boolean) => void;
+}
+
+/** A listener, as the network and the dialer see it. */
+export interface HandshakeListener extends Listener {
+  readonly endpoint: Endpoint;
+  receiveHandshake(request: HandshakeRequest): void;
+}
+
+/**
+ * Calls `identify`. An exception counts as a rejection, so that a peer cannot crash the process.
+ */
+export function identifyPeer(identify: Identify, chain: readonly Uint8Array[]): Identification {
+  try {
+    return identify(chain);
+  } catch (error) {
+    return {
+      accepted: false,
+      reason: `Failed to identify the peer: ${getErrorMessage(error)}`,
+    };
+  }
+}
+
+/** Returns an `abandoned` callback for `Wire.send` that allows `attempts` transmissions. */
+export function limitAttempts(attempts: number): () => boolean {
+  let left = attempts;
+  return () => {
+    left -= 1;
+    return left < 0;
+  };
+}
+
+/** The close code and reason of a connection whose transport is closed. */
+export const transportClosed: Pick<ConnectionClose, "code" | "reason"> = {
+  code: 0,
+  reason: "The transport was closed.",
+};
