@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { leading } from "./leading.js";
+import { createLeader } from "./leader.js";
 import { accepted } from "./messages.js";
 import { TestReplica } from "./replica.js";
 
@@ -10,42 +10,43 @@ const options = {
   maxCacheBytes: 64 * kibibyte,
 };
 
-/** Proposes until something is refused. @returns how many bytes were taken. */
-function flood(replica: TestReplica, whenProposed: () => void): number {
-  const at = { from: 2, to: 1, term: replica.status.currentTerm };
-  for (let taken = 0; taken < 100; taken++) {
+/** Proposes until the leader rejects a proposal. @returns the number of bytes accepted. */
+function flood(replica: TestReplica, onProposed: () => void): number {
+  const route = { from: 2, to: 1, term: replica.status.currentTerm };
+  for (let count = 0; count < 100; count++) {
     replica.step({ proposals: [new Uint8Array(15 * kibibyte)] });
-    if (replica.proposed?.rejection === "tooManyUncommittedBytes") return taken * 15 * kibibyte;
-    whenProposed();
-    for (const from of [2, 3]) replica.receive(accepted({ ...at, from }, replica.status.lastIndex));
+    if (replica.proposed?.rejection === "tooManyUncommittedBytes") return count * 15 * kibibyte;
+    onProposed();
+    for (const from of [2, 3])
+      replica.receive(accepted({ ...route, from }, replica.status.lastIndex));
   }
-  throw new Error("nothing was refused");
+  throw new Error("no proposal was rejected");
 }
 
-describe("a leader takes no more than its limit while", () => {
-  it("its state machine hangs, though everything is committed", () => {
-    const replica = leading({ options });
+describe("leader back-pressure", () => {
+  it("limits proposals while the state machine is stalled, even if all are committed", () => {
+    const replica = createLeader({ options });
     replica.holdApply = true;
-    expect(flood(replica, () => replica.flush())).toBeLessThanOrEqual(options.maxUncommittedBytes);
+    expect(flood(replica, () => replica.sync())).toBeLessThanOrEqual(options.maxUncommittedBytes);
     expect(replica.status.commitIndex).toBe(replica.status.lastIndex);
-    // It goes on as soon as that does.
+    // The leader accepts proposals again once the state machine resumes.
     replica.holdApply = false;
     replica.finishApply();
     replica.step({ proposals: [new Uint8Array(kibibyte)] });
     expect(replica.proposed).toMatchObject({ count: 1, rejection: null });
   });
 
-  it("its disk hangs, though the others commit", () => {
-    const replica = leading({ options });
+  it("limits proposals while its disk is stalled, even if the followers commit", () => {
+    const replica = createLeader({ options });
     expect(flood(replica, () => undefined)).toBeLessThanOrEqual(options.maxUncommittedBytes);
-    replica.flush();
+    replica.sync();
     replica.step({ proposals: [new Uint8Array(kibibyte)] });
     expect(replica.proposed).toMatchObject({ count: 1, rejection: null });
   });
 });
 
-describe("a follower whose state machine hangs", () => {
-  it("keeps in memory what it should, and reads the rest from its disk", () => {
+describe("a follower with a stalled state machine", () => {
+  it("bounds its entry cache and reads older entries from disk", () => {
     const replica = new TestReplica(1, { options: { maxCacheBytes: 4 * kibibyte } });
     replica.holdApply = true;
     const entries = 200;
@@ -56,7 +57,7 @@ describe("a follower whose state machine hangs", () => {
         kind: "command",
         data: new Uint8Array(kibibyte).fill(65),
       } as const;
-      const at = {
+      const route = {
         type: "AppendEntries",
         group: 0,
         from: 2,
@@ -64,21 +65,21 @@ describe("a follower whose state machine hangs", () => {
         term: 1,
         leaderCommit: index,
       } as const;
-      replica.answer({
-        ...at,
+      replica.receiveAndSync({
+        ...route,
         prevLogIndex: index - 1,
         prevLogTerm: index === 1 ? 0 : 1,
         entries: [entry],
       });
     }
     replica.finishApply();
-    // The next range is long gone from memory.
+    // The next range has been evicted from the cache.
     expect(replica.applying).toMatchObject({ from: 2, entries: null });
     replica.holdApply = false;
     replica.finishApply();
     expect(replica.status.appliedIndex).toBe(entries);
     expect(replica.applied.map(({ index }) => index)).toEqual(
-      Array.from({ length: entries }, (_, at) => at + 1),
+      Array.from({ length: entries }, (_, i) => i + 1),
     );
   });
 });

@@ -1,13 +1,20 @@
 import { describe, expect, it } from "vitest";
 import { group, TestCluster, TestReplica } from "./cluster.js";
-import { leading } from "./leading.js";
-import { accepted, append, heartbeat, heartbeatAnswer, preVote, requestVote } from "./messages.js";
+import { createLeader } from "./leader.js";
+import {
+  accepted,
+  append,
+  heartbeat,
+  heartbeatResponse,
+  preVote,
+  requestVote,
+} from "./messages.js";
 
-const at = { from: 2, to: 1, term: 1 };
+const route = { from: 2, to: 1, term: 1 };
 
 describe("thesis §6.2, check-quorum", () => {
-  it("§6.2: a leader that heard of no quorum for an election timeout steps down, in its term", () => {
-    const replica = leading();
+  it("§6.2: steps down in the same term after an election timeout without a quorum", () => {
+    const replica = createLeader();
     replica.step({ ticks: 9 });
     expect(replica.status.role).toBe("leader");
     replica.step({ ticks: 1 });
@@ -16,12 +23,12 @@ describe("thesis §6.2, check-quorum", () => {
   });
 
   it.each([
-    ["an acknowledgement", accepted(at, 0)],
-    ["an answer to a heartbeat", heartbeatAnswer(at)],
-  ])("%s of one of three keeps it for another timeout", (_, answer) => {
-    const replica = leading();
+    ["an append response", accepted(route, 0)],
+    ["a heartbeat response", heartbeatResponse(route)],
+  ])("stays leader for another timeout after %s from one follower", (_, response) => {
+    const replica = createLeader();
     for (let timeout = 0; timeout < 5; timeout++) {
-      replica.receive(answer);
+      replica.receive(response);
       replica.step({ ticks: 10 });
       expect(replica.status.role).toBe("leader");
     }
@@ -29,33 +36,33 @@ describe("thesis §6.2, check-quorum", () => {
     expect(replica.status.role).toBe("follower");
   });
 
-  it("learners do not count; in a joint configuration each half does", () => {
-    const learners = leading({ configuration: group([1, 2, 3], { learners: [4, 5] }) });
-    for (const from of [4, 5]) learners.receive(heartbeatAnswer({ ...at, from }));
+  it("ignores learners and requires both halves of a joint configuration", () => {
+    const learners = createLeader({ configuration: group([1, 2, 3], { learners: [4, 5] }) });
+    for (const from of [4, 5]) learners.receive(heartbeatResponse({ ...route, from }));
     learners.step({ ticks: 10 });
     expect(learners.status.role).toBe("follower");
-    const joint = leading({ configuration: group([1, 4, 5], { votersOutgoing: [1, 2, 3] }) });
-    for (const from of [2, 3]) joint.receive(heartbeatAnswer({ ...at, from }));
+    const joint = createLeader({ configuration: group([1, 4, 5], { votersOutgoing: [1, 2, 3] }) });
+    for (const from of [2, 3]) joint.receive(heartbeatResponse({ ...route, from }));
     joint.step({ ticks: 10 });
     expect(joint.status.role).toBe("follower");
   });
 
-  it("a lone voter has its quorum in itself", () => {
-    const replica = leading({ configuration: group([1]) });
+  it("keeps a single voter as leader", () => {
+    const replica = createLeader({ configuration: group([1]) });
     replica.step({ ticks: 100 });
     expect(replica.status.role).toBe("leader");
   });
 
-  it("without it, a leader stays one until it learns of a later term", () => {
-    const replica = leading({ options: { checkQuorum: false } });
+  it("does not step down when checkQuorum is off", () => {
+    const replica = createLeader({ options: { checkQuorum: false } });
     replica.step({ ticks: 500 });
     expect(replica.status.role).toBe("leader");
   });
 
-  it("§6.2: the others of a leader that is cut off elect another, and it follows when it returns", () => {
+  it("§6.2: replaces a partitioned leader, which follows after the partition heals", () => {
     const cluster = new TestCluster(5);
     cluster.elect(1);
-    cluster.cut(1, 2);
+    cluster.partition(1, 2);
     cluster.tick(40);
     expect(cluster.at(1).status.role).not.toBe("leader");
     expect([3, 4, 5]).toContain(cluster.leader.id);
@@ -65,14 +72,15 @@ describe("thesis §6.2, check-quorum", () => {
       expect(cluster.at(id).status.leaderId).toBe(cluster.leader.id);
   });
 
-  it("a leader shields itself: a rival's request does not depose it while it has its quorum", () => {
-    const replica = leading();
-    expect(replica.answer(requestVote({ ...at, term: 9 }, 9, 8))).toEqual([]);
+  it("ignores a higher-term vote request while the leader has a quorum", () => {
+    const replica = createLeader();
+    expect(replica.receiveAndSync(requestVote({ ...route, term: 9 }, 9, 8))).toEqual([]);
     expect(replica.status).toMatchObject({ role: "leader", currentTerm: 1 });
   });
 
-  it("a node that waits to apply a change, and so may not campaign, does not shield a dead leader for that", () => {
-    // Its timeout is the shortest there is: if waiting began anew, it would shield for ever.
+  it("lets the leader lease expire while an unapplied change blocks campaigning", () => {
+    // With the shortest timeout, resetting the timer on a skipped campaign would renew the lease
+    // indefinitely.
     const random = {
       uint32: () => 0,
       bytes: (length: number) => new Uint8Array(length),
@@ -80,12 +88,12 @@ describe("thesis §6.2, check-quorum", () => {
     };
     const replica = new TestReplica(1, { random });
     replica.holdApply = true;
-    replica.answer(append({ ...at }, [0, 0], [1]));
+    replica.receiveAndSync(append({ ...route }, [0, 0], [1]));
     const change = { index: 2, term: 1, kind: "configuration", data: new Uint8Array() } as const;
-    replica.answer({ ...append(at, [1, 1], [1], 2), entries: [change] });
+    replica.receiveAndSync({ ...append(route, [1, 1], [1], 2), entries: [change] });
     replica.step({ ticks: 15 });
     expect(replica.traced("campaignSkipped").at(-1)).toMatchObject({ obstacle: "unappliedChange" });
-    expect(replica.answer(requestVote({ from: 3, to: 1, term: 2 }, 2, 1))).toMatchObject([
+    expect(replica.receiveAndSync(requestVote({ from: 3, to: 1, term: 2 }, 2, 1))).toMatchObject([
       { granted: true },
     ]);
   });
@@ -94,49 +102,49 @@ describe("thesis §6.2, check-quorum", () => {
 describe("forget-leader", () => {
   const follower = (options = {}): TestReplica => {
     const replica = new TestReplica(1, { options });
-    replica.answer(heartbeat(at));
+    replica.receiveAndSync(heartbeat(route));
     return replica;
   };
 
-  it("a follower that forgets its leader no longer shields it", () => {
+  it("lets a follower vote before the leader lease expires", () => {
     const replica = follower();
     replica.step({ forgetLeader: true });
     expect(replica.status).toMatchObject({ role: "follower", leaderId: 0, currentTerm: 1 });
     expect(replica.traced("leader").at(-1)).toEqual({ type: "leader", term: 1, leaderId: 0 });
-    expect(replica.answer(preVote({ from: 3, to: 1, term: 2 }, 0, 0))).toMatchObject([
+    expect(replica.receiveAndSync(preVote({ from: 3, to: 1, term: 2 }, 0, 0))).toMatchObject([
       { granted: true },
     ]);
-    expect(replica.answer(requestVote({ from: 3, to: 1, term: 2 }, 0, 0))).toMatchObject([
+    expect(replica.receiveAndSync(requestVote({ from: 3, to: 1, term: 2 }, 0, 0))).toMatchObject([
       { granted: true },
     ]);
   });
 
-  it("it does not vote for somebody whose log is behind for that, nor a second time", () => {
+  it("still rejects a second vote and a candidate whose log is behind", () => {
     const replica = new TestReplica(1, { log: [1, 1], hardState: { votedFor: 2 } });
-    replica.answer(heartbeat(at));
+    replica.receiveAndSync(heartbeat(route));
     replica.step({ forgetLeader: true });
-    expect(replica.answer(requestVote({ from: 3, to: 1, term: 1 }, 9, 1))).toMatchObject([
+    expect(replica.receiveAndSync(requestVote({ from: 3, to: 1, term: 1 }, 9, 1))).toMatchObject([
       { granted: false },
     ]);
-    expect(replica.answer(preVote({ from: 3, to: 1, term: 2 }, 1, 1))).toMatchObject([
+    expect(replica.receiveAndSync(preVote({ from: 3, to: 1, term: 2 }, 1, 1))).toMatchObject([
       { granted: false },
     ]);
   });
 
-  it("its own election comes no sooner, and it follows the leader again when that speaks", () => {
+  it("does not campaign earlier, and follows the leader again on a heartbeat", () => {
     const replica = follower();
     replica.step({ ticks: 5 });
     replica.step({ forgetLeader: true });
     replica.step({ ticks: 5 });
     expect(replica.status.role).toBe("follower");
-    replica.answer(heartbeat(at));
+    replica.receiveAndSync(heartbeat(route));
     expect(replica.status.leaderId).toBe(2);
     replica.step({ forgetLeader: true });
     replica.step({ ticks: 11 });
     expect(replica.status.role).toBe("preCandidate");
   });
 
-  it("nor does it come any later: the timer runs on", () => {
+  it("does not reset the election timer", () => {
     const ticksToCampaign = (forgetAt: number): number => {
       const replica = follower();
       let ticks = 0;
@@ -148,15 +156,15 @@ describe("forget-leader", () => {
     for (let at = 0; at < 9; at++) expect(ticksToCampaign(at), `forgotten at ${at}`).toBe(usual);
   });
 
-  it("reads that it asked of the leader are refused", () => {
+  it("rejects reads that were forwarded to the leader", () => {
     const replica = follower();
     replica.step({ reads: [{ id: 1, lease: false }] });
     replica.step({ forgetLeader: true });
     expect(replica.reads).toEqual([{ id: 1, index: null, rejection: "noLeader" }]);
   });
 
-  it("has no effect on leaders, candidates, and whoever follows nobody", () => {
-    const leader = leading();
+  it("has no effect on leaders, candidates and followers without a leader", () => {
+    const leader = createLeader();
     leader.step({ forgetLeader: true });
     expect(leader.status).toMatchObject({ role: "leader", leaderId: 1 });
     const candidate = new TestReplica(1);

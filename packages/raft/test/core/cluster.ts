@@ -12,16 +12,16 @@ import { group, TestReplica } from "./replica.js";
 
 export { bytes, group, TestReplica, texts } from "./replica.js";
 
-/** A few replicas and a network in between that delivers everything, unless told otherwise. */
+/** A group of test replicas on a synchronous network that delivers every message by default. */
 export class TestCluster {
   readonly replicas: Map<number, TestReplica> = new Map();
-  /** Answers whether a message gets through. A snapshot that does not is reported as failed. */
+  /** Returns whether to deliver a message. A dropped snapshot is reported as failed. */
   filter: (message: Message) => boolean = () => true;
-  /** Who is down: nothing reaches it, and no time passes for it. */
+  /** Stopped nodes. They receive no messages and no ticks. */
   readonly down: Set<number> = new Set();
   readonly #options: RaftCoreOptions;
 
-  /** @param members - how many founders, all of them voters, or who they are. */
+  /** @param members - the number of initial voters, or the initial configuration. */
   constructor(members: number | Configuration, options: RaftCoreOptions = {}) {
     this.#options = options;
     const configuration =
@@ -42,7 +42,7 @@ export class TestCluster {
     return replica;
   }
 
-  /** Starts a node that knows of no group yet. @param hardState - what it was given to begin with. */
+  /** Starts a joining node with an empty configuration. */
   join(id: number, hardState: Partial<HardState> = {}): TestReplica {
     const replica = new TestReplica(id, {
       configuration: group([]),
@@ -59,11 +59,11 @@ export class TestCluster {
       ({ id, status }) => status.role === "leader" && !this.down.has(id),
     );
     const [leader] = leaders.sort((a, b) => b.status.currentTerm - a.status.currentTerm);
-    if (leader === undefined) throw new Error("nobody leads");
+    if (leader === undefined) throw new Error("the cluster has no leader");
     return leader;
   }
 
-  cut(...ids: number[]): void {
+  partition(...ids: number[]): void {
     this.filter = ({ from, to }) => ids.includes(from) === ids.includes(to);
   }
 
@@ -71,36 +71,36 @@ export class TestCluster {
     this.filter = () => true;
   }
 
-  /** A crash. */
+  /** Simulates a crash. The node stays down until {@link restart}. */
   stop(id: number): void {
     this.down.add(id);
   }
 
-  /** The end of a crash, or a crash and a restart in one. */
+  /** Restarts a node from its disk, whether or not it was stopped. */
   restart(id: number): void {
     this.down.delete(id);
     this.at(id).restart();
   }
 
-  /** Gives one replica an input, then lets disks and network run until nothing is left to do. */
+  /** Steps one replica, then completes writes and delivers messages until the cluster is idle. */
   run(id: number, input: RaftInput): void {
-    this.settle(this.at(id).step(input));
+    this.drain(this.at(id).step(input));
   }
 
-  /** Has the replica propose a change of the membership, and lets it run its course. */
+  /** Proposes a membership change on a replica and runs the cluster until it is idle. */
   change(id: number, change: ConfigurationChange, mustKeepQuorum = false): ChangeResult {
     this.run(id, { change: { change, mustKeepQuorum } });
     const { changed } = this.at(id);
-    if (changed === null) throw new Error(`replica ${id} did not judge the change`);
+    if (changed === null) throw new Error(`replica ${id} returned no result for the change`);
     return changed;
   }
 
-  settle(messages: readonly Message[]): void {
+  drain(messages: readonly Message[]): void {
     let pending = [...messages];
     for (let round = 0; ; round++) {
-      if (round > 1000) throw new Error("the cluster does not come to rest");
+      if (round > 1000) throw new Error("the cluster is not idle after 1000 rounds");
       const alive = [...this.replicas.values()].filter(({ id }) => !this.down.has(id));
-      for (const replica of alive) pending.push(...replica.flush());
+      for (const replica of alive) pending.push(...replica.sync());
       if (pending.length === 0 && alive.every(({ writes }) => writes.length === 0)) return;
       const batch = pending;
       pending = batch.flatMap((message) => this.#deliver(message));
@@ -114,7 +114,9 @@ export class TestCluster {
     return arrives ? to.receive(message) : [];
   }
 
-  /** The data goes ahead of the message, and the sender learns what became of it. */
+  /**
+   * Stores the snapshot data before delivering the message, and reports the result to the sender.
+   */
   #deliverSnapshot(message: Message & { type: "InstallSnapshot" }, arrives: boolean): Message[] {
     const from = this.at(message.from);
     const report = from.step({ snapshotReports: [{ peer: message.to, delivered: arrives }] });
@@ -127,7 +129,7 @@ export class TestCluster {
     return [...report, ...to.receive(message)];
   }
 
-  /** Time passes for all at once. */
+  /** Advances the time on all nodes together. */
   tick(ticks: number): void {
     for (let i = 0; i < ticks; i++) {
       for (const replica of this.replicas.values()) replica.now++;
@@ -141,13 +143,13 @@ export class TestCluster {
   }
 }
 
-/** A change in one step, or, by `implicit` and `explicit`, through a joint configuration. */
+/** Parses a change such as `"v4 r3"`. `implicit` and `explicit` force a joint configuration. */
 export const change = (
   steps: string,
   transition: ConfigurationChange["transition"] = "auto",
 ): ConfigurationChange => ({
   transition,
-  changes: steps.split(" ").map(memberChange),
+  changes: steps.split(" ").map(parseMemberChange),
 });
 
 const types: Readonly<Record<string, MemberChange["type"]>> = {
@@ -158,8 +160,8 @@ const types: Readonly<Record<string, MemberChange["type"]>> = {
 };
 
 /** `v4` adds voter 4, `l4` a learner; `r4` removes it, `u4` updates it. */
-function memberChange(step: string): MemberChange {
+function parseMemberChange(step: string): MemberChange {
   const type = types[step[0] ?? ""];
-  if (type === undefined) throw new Error(`no step: ${step}`);
+  if (type === undefined) throw new Error(`invalid member change: ${step}`);
   return { type, nodeId: Number(step.slice(1)) };
 }

@@ -8,13 +8,13 @@ import type {
   TermRun,
 } from "../../src/index.js";
 
-/** A snapshot as a disk keeps it: what it stands for, and the commands that the state machine had seen. */
+/** A stored snapshot: its metadata and the commands applied up to it. */
 export interface StoredSnapshot {
   readonly metadata: SnapshotMetadata;
   readonly state: readonly string[];
 }
 
-/** What a restart finds: only what was durable. */
+/** In-memory stable storage. Holds only durable writes, so it survives a restart. */
 export class TestDisk {
   hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
   compactedIndex = 0;
@@ -26,7 +26,10 @@ export class TestDisk {
     return this.compactedIndex + this.entries.length;
   }
 
-  /** A snapshot takes the place of the log, entries replace what stands from the first one's index on; all or nothing. */
+  /**
+   * Applies a write atomically. A snapshot replaces the log; entries overwrite it from their first
+   * index.
+   */
   write({ snapshot, entries, hardState }: LogWrite): void {
     if (snapshot !== null) {
       this.compactedIndex = snapshot.index;
@@ -50,7 +53,10 @@ export class TestDisk {
     this.compactedIndex = index;
   }
 
-  /** Entries in `[from, to]`, up to about `maxBytes`, at least one; none if `from` was compacted away. */
+  /**
+   * Entries in `[from, to]`, up to about `maxBytes`, at least one; none if `from` was compacted
+   * away.
+   */
   read(from: number, to: number, maxBytes: number): Entry[] {
     if (from <= this.compactedIndex) return [];
     let bytes = 0;
@@ -73,8 +79,11 @@ export class TestDisk {
     return terms;
   }
 
-  /** What a restart begins with, and the state that the state machine had at the newest snapshot. */
-  start(id: number, founders: Configuration): { start: RaftCoreStart; state: readonly string[] } {
+  /** Returns the core's start state and the state machine's state at the newest usable snapshot. */
+  start(
+    id: number,
+    initialConfiguration: Configuration,
+  ): { start: RaftCoreStart; state: readonly string[] } {
     const { compactedIndex, lastIndex, hardState } = this;
     const usable = this.snapshots.filter(
       ({ metadata: { index } }) => index >= compactedIndex && index <= lastIndex,
@@ -89,7 +98,7 @@ export class TestDisk {
       id,
       group: 0,
       hardState: { ...hardState },
-      configuration: newest?.metadata.configuration ?? founders,
+      configuration: newest?.metadata.configuration ?? initialConfiguration,
       snapshot: newest?.metadata ?? null,
       log: { compactedIndex, lastIndex, terms: this.#terms, commitIndex, appliedIndex },
     };

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { bytes, TestCluster, texts } from "./cluster.js";
 
 describe("election", () => {
-  it("makes the first whose timeout passes the leader of a new term (Raft §5.2)", () => {
+  it("elects the first node to time out in a new term (Raft §5.2)", () => {
     const cluster = new TestCluster(3);
     cluster.tick(11);
     expect(cluster.at(1).core.status()).toMatchObject({
@@ -22,35 +22,35 @@ describe("election", () => {
     });
   });
 
-  it("lets a lone voter lead, but only after its own vote is durable", () => {
+  it("elects a single voter only after its own vote is durable", () => {
     const replica = new TestCluster(1).at(1);
     replica.step({ campaign: true });
-    replica.flush(1);
+    replica.sync(1);
     expect(replica.core.status()).toMatchObject({ role: "candidate", commitIndex: 0 });
-    replica.flush();
+    replica.sync();
     expect(replica.core.status()).toMatchObject({ role: "leader" });
-    replica.flush();
+    replica.sync();
     expect(replica.core.status()).toMatchObject({ commitIndex: 1 });
   });
 
-  it("holds a vote back until it is on stable storage (RULE 1)", () => {
+  it("sends a vote only after it is durable (invariant: persist before acknowledging)", () => {
     const cluster = new TestCluster(3, { preVote: false });
     cluster.at(1).step({ campaign: true });
     const request = cluster
       .at(1)
-      .flush()
+      .sync()
       .find(({ to }) => to === 2);
     const voter = cluster.at(2);
     expect(voter.step({ messages: request === undefined ? [] : [request] })).toEqual([]);
-    expect(voter.flush()).toMatchObject([{ type: "RequestVoteResponse", to: 1, granted: true }]);
+    expect(voter.sync()).toMatchObject([{ type: "RequestVoteResponse", to: 1, granted: true }]);
     expect(voter.disk.hardState).toMatchObject({ currentTerm: 1, votedFor: 1 });
   });
 
-  it("asks for votes only when its own vote and all that it claims to hold are durable", () => {
+  it("requests votes only after its own vote and its log are durable", () => {
     const cluster = new TestCluster(3, { preVote: false });
     const candidate = cluster.at(1);
-    // An entry on its way to the disk counts in the request's lastLogIndex: were it lost in a crash, a late vote for it would elect a
-    // leader without it. And were the vote lost, the same term could be campaigned in twice.
+    // An unsynced entry counts in lastLogIndex. If a crash lost it, a delayed vote could elect a
+    // leader without it. If a crash lost the vote, the node could campaign twice in one term.
     const append = {
       type: "AppendEntries",
       group: 0,
@@ -67,8 +67,8 @@ describe("election", () => {
       ],
     });
     expect(candidate.step({ campaign: true })).toEqual([]);
-    expect(candidate.flush(1).filter(({ type }) => type === "RequestVote")).toEqual([]);
-    expect(candidate.flush(1)).toMatchObject([
+    expect(candidate.sync(1).filter(({ type }) => type === "RequestVote")).toEqual([]);
+    expect(candidate.sync(1)).toMatchObject([
       { type: "RequestVote", term: 2, lastLogIndex: 1 },
       { type: "RequestVote", term: 2, lastLogIndex: 1 },
     ]);
@@ -78,9 +78,9 @@ describe("election", () => {
     });
   });
 
-  it("gives one vote per term, also across a restart (Raft §5.2)", () => {
+  it("grants one vote per term, even across a restart (Raft §5.2)", () => {
     const cluster = new TestCluster(3, { preVote: false });
-    const ask = (from: number) =>
+    const voteRequest = (from: number) =>
       ({
         type: "RequestVote",
         group: 0,
@@ -92,19 +92,19 @@ describe("election", () => {
         leadershipTransfer: false,
       }) as const;
     const voter = cluster.at(3);
-    voter.step({ messages: [ask(1)] });
-    expect(voter.flush()).toMatchObject([{ granted: true }]);
+    voter.step({ messages: [voteRequest(1)] });
+    expect(voter.sync()).toMatchObject([{ granted: true }]);
     voter.restart();
-    voter.step({ messages: [ask(2)] });
-    expect(voter.flush()).toMatchObject([{ type: "RequestVoteResponse", to: 2, granted: false }]);
-    voter.step({ messages: [ask(1)] });
-    expect(voter.flush()).toMatchObject([{ to: 1, granted: true }]);
+    voter.step({ messages: [voteRequest(2)] });
+    expect(voter.sync()).toMatchObject([{ type: "RequestVoteResponse", to: 2, granted: false }]);
+    voter.step({ messages: [voteRequest(1)] });
+    expect(voter.sync()).toMatchObject([{ to: 1, granted: true }]);
   });
 
-  it("refuses a candidate whose log is behind (Raft §5.4.1)", () => {
+  it("rejects a candidate whose log is behind (Raft §5.4.1)", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    cluster.cut(3);
+    cluster.partition(3);
     cluster.run(1, { proposals: [bytes("a")] });
     cluster.heal();
     cluster.filter = ({ from, to }) => from !== 1 && to !== 1;
@@ -116,10 +116,10 @@ describe("election", () => {
     expect(texts(cluster.at(3).applied)).toEqual(["a"]);
   });
 
-  it("does not raise the term of a node that is cut off, thanks to pre-vote (thesis §9.6)", () => {
+  it("does not raise the term of a partitioned node with pre-vote (thesis §9.6)", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    cluster.cut(3);
+    cluster.partition(3);
     cluster.tick(100);
     expect(cluster.at(3).core.status()).toMatchObject({ role: "preCandidate", currentTerm: 1 });
     cluster.heal();
@@ -131,14 +131,14 @@ describe("election", () => {
   it("makes a leader without a quorum step down (check-quorum)", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    cluster.cut(1);
+    cluster.partition(1);
     cluster.tick(25);
     expect(cluster.at(1).core.status()).toMatchObject({ leaderId: 0 });
     expect(cluster.at(1).core.status().role).not.toBe("leader");
     expect(cluster.at(2).core.status().role).toBe("leader");
   });
 
-  it("shields a live leader from a rival's higher term (thesis §4.2.3)", () => {
+  it("ignores a higher-term vote request during the leader lease (thesis §4.2.3)", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const rival = {
@@ -151,7 +151,7 @@ describe("election", () => {
       lastLogTerm: 9,
       leadershipTransfer: false,
     } as const;
-    cluster.settle(cluster.at(2).step({ messages: [rival] }));
+    cluster.drain(cluster.at(2).step({ messages: [rival] }));
     expect(cluster.at(2).core.status()).toMatchObject({ currentTerm: 1, leaderId: 1 });
     expect(cluster.at(2).traced("drop")).toContainEqual({
       type: "drop",
@@ -160,12 +160,12 @@ describe("election", () => {
     });
   });
 
-  it("hands leadership over on request (thesis §3.10), and gives up when the target stays silent", () => {
+  it("transfers leadership, and aborts if the target is unreachable (thesis §3.10)", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.run(1, { transferTo: 3 });
     expect(cluster.at(3).core.status()).toMatchObject({ role: "leader", currentTerm: 2 });
-    cluster.cut(2);
+    cluster.partition(2);
     cluster.run(3, { transferTo: 2 });
     cluster.run(3, { proposals: [bytes("no")] });
     expect(cluster.at(3).core.step({ proposals: [bytes("no")] }).proposed).toMatchObject({

@@ -1,58 +1,62 @@
 import { describe, expect, it } from "vitest";
 import { bytes, TestCluster, type TestReplica } from "./cluster.js";
-import { propose, replicating, said } from "./leading.js";
-import { accepted, heartbeatAnswer, only } from "./messages.js";
+import { createReplicatingLeader, propose, summarizeAppends } from "./leader.js";
+import { accepted, heartbeatResponse, only } from "./messages.js";
 
-const at = { from: 2, to: 1, term: 1 };
+const route = { from: 2, to: 1, term: 1 };
 
-describe("limits of what is on the way", () => {
-  it("maxInflightMessages messages, and a heartbeat's answer does not open the window: only acknowledgements do", () => {
-    const replica = replicating({ maxInflightMessages: 3 });
-    const sent = Array.from({ length: 5 }, (_, i) => said(propose(replica, `${i}`)));
+describe("in-flight limits", () => {
+  it("stops at maxInflightMessages and resumes only on an append response", () => {
+    const replica = createReplicatingLeader({ maxInflightMessages: 3 });
+    const sent = Array.from({ length: 5 }, (_, i) => summarizeAppends(propose(replica, `${i}`)));
     expect(sent).toEqual([[[1, 1]], [[2, 1]], [[3, 1]], [], []]);
     expect(replica.progress(2)).toMatchObject({ inflight: 3, isInflightFull: true, paused: true });
-    expect(said(replica.receive(heartbeatAnswer(at)))).toEqual([[4, 0]]);
+    expect(summarizeAppends(replica.receive(heartbeatResponse(route)))).toEqual([[4, 0]]);
     expect(replica.progress(2).paused).toBe(true);
-    expect(said(replica.receive(accepted(at, 2)))).toEqual([[4, 2]]);
+    expect(summarizeAppends(replica.receive(accepted(route, 2)))).toEqual([[4, 2]]);
   });
 
-  it("maxInflightBytes: data that is over it waits; a message above it alone is sent when nothing else is on the way", () => {
-    const replica = replicating({ maxInflightBytes: 100, maxAppendBytes: 60 });
-    expect(said(propose(replica, "x".repeat(200)))).toEqual([[1, 1]]);
-    expect(said(propose(replica, "a"))).toEqual([]);
-    expect(said(replica.receive(accepted(at, 2)))).toEqual([[2, 1]]);
-    const filled = replicating({ maxInflightBytes: 100, maxAppendBytes: 60 });
-    expect(said(propose(filled, "x".repeat(40), "x".repeat(40), "x".repeat(40)))).toEqual([
+  it("stops at maxInflightBytes, but sends an oversized message when none is in flight", () => {
+    const replica = createReplicatingLeader({ maxInflightBytes: 100, maxAppendBytes: 60 });
+    expect(summarizeAppends(propose(replica, "x".repeat(200)))).toEqual([[1, 1]]);
+    expect(summarizeAppends(propose(replica, "a"))).toEqual([]);
+    expect(summarizeAppends(replica.receive(accepted(route, 2)))).toEqual([[2, 1]]);
+    const filled = createReplicatingLeader({ maxInflightBytes: 100, maxAppendBytes: 60 });
+    expect(
+      summarizeAppends(propose(filled, "x".repeat(40), "x".repeat(40), "x".repeat(40))),
+    ).toEqual([
       [1, 1],
       [2, 1],
     ]);
-    expect(said(filled.receive(accepted(at, 2)))).toEqual([[3, 1]]);
+    expect(summarizeAppends(filled.receive(accepted(route, 2)))).toEqual([[3, 1]]);
   });
 
-  it("maxAppendBytes: what is over it goes in several messages, each entry whole", () => {
-    const replica = replicating({ maxAppendBytes: 60 });
-    expect(said(propose(replica, ...Array.from({ length: 5 }, () => "x".repeat(10))))).toEqual([
+  it("splits appends at maxAppendBytes without splitting an entry", () => {
+    const replica = createReplicatingLeader({ maxAppendBytes: 60 });
+    expect(
+      summarizeAppends(propose(replica, ...Array.from({ length: 5 }, () => "x".repeat(10)))),
+    ).toEqual([
       [1, 2],
       [3, 2],
       [5, 1],
     ]);
   });
 
-  it("maxEagerAppends: from there on, small proposals gather until an answer comes, and go in one message", () => {
-    const replica = replicating({ maxEagerAppends: 2 });
-    const sent = Array.from({ length: 6 }, (_, i) => said(propose(replica, `${i}`)));
+  it("batches small proposals beyond maxEagerAppends until a response arrives", () => {
+    const replica = createReplicatingLeader({ maxEagerAppends: 2 });
+    const sent = Array.from({ length: 6 }, (_, i) => summarizeAppends(propose(replica, `${i}`)));
     expect(sent).toEqual([[[1, 1]], [[2, 1]], [], [], [], []]);
-    expect(said(replica.receive(accepted(at, 2)))).toEqual([[3, 4]]);
+    expect(summarizeAppends(replica.receive(accepted(route, 2)))).toEqual([[3, 4]]);
   });
 
-  it("maxEagerAppends: a full message does not wait", () => {
-    const replica = replicating({ maxEagerAppends: 1, maxAppendBytes: 60 });
-    expect(said(propose(replica, "a"))).toEqual([[1, 1]]);
-    expect(said(propose(replica, "x".repeat(10)))).toEqual([]);
-    expect(said(propose(replica, "x".repeat(40)))).toEqual([[2, 1]]);
+  it("sends a full message regardless of maxEagerAppends", () => {
+    const replica = createReplicatingLeader({ maxEagerAppends: 1, maxAppendBytes: 60 });
+    expect(summarizeAppends(propose(replica, "a"))).toEqual([[1, 1]]);
+    expect(summarizeAppends(propose(replica, "x".repeat(10)))).toEqual([]);
+    expect(summarizeAppends(propose(replica, "x".repeat(40)))).toEqual([[2, 1]]);
   });
 
-  it("maxEagerAppends: what gathers is never forgotten, though all answers are lost", () => {
+  it("eventually sends proposals held by maxEagerAppends if all responses are lost", () => {
     const cluster = new TestCluster(3, { maxEagerAppends: 1 });
     cluster.elect(1);
     cluster.filter = ({ type, from }) => from !== 3 || type !== "AppendEntriesResponse";
@@ -62,27 +66,27 @@ describe("limits of what is on the way", () => {
     expect(cluster.at(3).state).toEqual(["0", "1", "2", "3", "4"]);
   });
 
-  it("a full window of one follower does not hold up another", () => {
-    const replica = replicating({ maxInflightMessages: 1 });
-    replica.receive(accepted({ ...at, from: 3 }, 1));
+  it("keeps replicating to other followers when one window is full", () => {
+    const replica = createReplicatingLeader({ maxInflightMessages: 1 });
+    replica.receive(accepted({ ...route, from: 3 }, 1));
     propose(replica, "a");
-    replica.receive(accepted({ ...at, from: 3 }, 2));
+    replica.receive(accepted({ ...route, from: 3 }, 2));
     const sent = only("AppendEntries", replica.step({ proposals: [bytes("b")] }));
     expect(sent.map(({ to }) => to)).toEqual([3]);
   });
 });
 
-describe("read rounds, of which many fit into a tick", () => {
-  /** Has a read confirmed by follower 2. @returns what is sent to it at that. */
+describe("many read rounds within one tick", () => {
+  /** Confirms a read through follower 2. @returns the appends that its response triggers. */
   const readRound = (replica: TestReplica, id: number): number[][] => {
-    const beats = only("Heartbeat", replica.step({ reads: [{ id, lease: false }] }));
-    return said(replica.receive(heartbeatAnswer(at, beats[0]?.readRound)));
+    const heartbeats = only("Heartbeat", replica.step({ reads: [{ id, lease: false }] }));
+    return summarizeAppends(replica.receive(heartbeatResponse(route, heartbeats[0]?.readRound)));
   };
   const readRounds = (replica: TestReplica): number[][] =>
     Array.from({ length: 20 }, (_, id) => readRound(replica, id)).flat();
 
-  it("have a follower that is probed sent its entries once, and asked once per tick where it stands", () => {
-    const replica = replicating();
+  it("send entries to a probed follower once, then one empty probe per tick", () => {
+    const replica = createReplicatingLeader();
     propose(replica, "a", "b");
     replica.step({ unreachable: [2] });
     expect(readRounds(replica)).toEqual([[1, 2]]);
@@ -90,22 +94,25 @@ describe("read rounds, of which many fit into a tick", () => {
     expect(readRounds(replica)).toEqual([[1, 0]]);
   });
 
-  it("have a follower whose disk hangs asked once per tick where it stands: each answer would wait there for the disk", () => {
-    const replica = replicating();
+  it("send at most one empty append per tick to a follower with a stalled disk", () => {
+    const replica = createReplicatingLeader();
     propose(replica, "a");
     expect(readRounds(replica)).toEqual([[2, 0]]);
   });
 
-  it("have a commit index told again once per tick, not after every acknowledgement", () => {
-    const replica = replicating();
+  it("resend the commit index once per tick, not after every acknowledgement", () => {
+    const replica = createReplicatingLeader();
     for (const text of ["a", "b", "c", "d"]) propose(replica, text);
-    replica.flush();
-    replica.receive(accepted({ ...at, from: 3 }, 5));
+    replica.sync();
+    replica.receive(accepted({ ...route, from: 3 }, 5));
     replica.step({});
     expect(replica.status.commitIndex).toBe(5);
     const acknowledge = (index: number): number[][] => {
       replica.step({ reads: [{ id: index, lease: false }] });
-      return [...said(replica.receive(accepted(at, index))), ...said(replica.step({}))];
+      return [
+        ...summarizeAppends(replica.receive(accepted(route, index))),
+        ...summarizeAppends(replica.step({})),
+      ];
     };
     expect([2, 3, 4].flatMap(acknowledge)).toEqual([[5, 0]]);
     replica.step({ ticks: 1 });

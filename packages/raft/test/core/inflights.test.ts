@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { Inflights } from "../../src/core/inflights.js";
 
 describe("Inflights", () => {
-  it("is full by count", () => {
+  it("becomes full at the message limit", () => {
     const inflights = new Inflights(2, 1_000);
     inflights.add(1, 1);
     expect(inflights.isFull).toBe(false);
@@ -13,7 +13,7 @@ describe("Inflights", () => {
     expect([inflights.count, inflights.isFull]).toEqual([1, false]);
   });
 
-  it("is full by bytes, which a single message may exceed", () => {
+  it("becomes full at the byte limit, which a single message may exceed", () => {
     const inflights = new Inflights(10, 100);
     inflights.add(1, 500);
     expect(inflights.isFull).toBe(true);
@@ -24,7 +24,7 @@ describe("Inflights", () => {
     expect(inflights.isFull).toBe(true);
   });
 
-  it("frees all that an acknowledgement covers, and nothing by an old one", () => {
+  it("frees acknowledged messages and ignores a stale acknowledgement", () => {
     const inflights = new Inflights(10, 100);
     for (const index of [3, 6, 9]) inflights.add(index, 10);
     inflights.freeThrough(2);
@@ -35,7 +35,7 @@ describe("Inflights", () => {
     expect([inflights.count, inflights.isFull]).toEqual([0, false]);
   });
 
-  it("agrees with a plain list, through growth and wrapping around", () => {
+  it("matches a list model while growing and wrapping around", () => {
     const operation = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 50 }) }),
       fc.record({ free: fc.nat(8) }),

@@ -1,16 +1,16 @@
 import { describe, expect, it } from "vitest";
 import { bytes, TestCluster, TestReplica } from "./cluster.js";
-import { leading } from "./leading.js";
+import { createLeader } from "./leader.js";
 import {
   accepted,
   append,
+  createSnapshot,
   heartbeat,
-  heartbeatAnswer,
+  heartbeatResponse,
   install,
   only,
-  preVoteAnswer,
+  preVoteResponse,
   requestVote,
-  snapshotOf,
   timeoutNow,
   vote,
 } from "./messages.js";
@@ -19,17 +19,17 @@ const options = { leaseReads: true, maxClockDrift: 0.1 };
 /** (10 ticks - 1) * (1 - 0.1) */
 const leaseTicks = 8.1;
 const read = (id: number) => ({ id, lease: true });
-const at = { from: 2, to: 1, term: 1 };
+const route = { from: 2, to: 1, term: 1 };
 
-/** A leader, its first entry committed, with a lease from a round that it sent at 100. */
+/** Creates a leader with its first entry committed and a lease from a round sent at time 100. */
 function leader(): TestReplica {
-  const replica = leading({ options });
-  replica.answer(accepted(at, 1));
+  const replica = createLeader({ options });
+  replica.receiveAndSync(accepted(route, 1));
   replica.now = 100;
-  const [beat] = only("Heartbeat", replica.step({ ticks: 1 }));
-  // The answer takes its time; the lease counts from the question.
+  const [sentHeartbeat] = only("Heartbeat", replica.step({ ticks: 1 }));
+  // The response is delayed. The lease starts when the heartbeat was sent.
   replica.now = 103;
-  replica.receive(heartbeatAnswer(at, beat?.readRound));
+  replica.receive(heartbeatResponse(route, sentHeartbeat?.readRound));
   return replica;
 }
 
@@ -45,200 +45,207 @@ describe("thesis §6.4.1, lease reads", () => {
     [100 + leaseTicks - 0.01, 1],
     [100 + leaseTicks, undefined],
     [2_000, undefined],
-  ])(
-    "§6.4.1: of a round sent at 100, with timeout 10 and drift 0.1, a read at %d is answered with %s",
-    (now, index) => {
-      expect(readsAt(leader(), now)).toBe(index);
-    },
-  );
+  ])("§6.4.1: with a lease from 100 to 108.1, a read at %d returns index %s", (now, index) => {
+    expect(readsAt(leader(), now)).toBe(index);
+  });
 
-  it("§6.4.1: a leader that was paused has no lease when its clock jumps, and asks a quorum", () => {
+  it("§6.4.1: falls back to a quorum when the clock jumps after a pause", () => {
     const replica = leader();
     replica.now = 150;
-    const said = replica.step({ reads: [read(1)] });
+    const sent = replica.step({ reads: [read(1)] });
     expect(replica.reads).toEqual([]);
-    const [beat] = only("Heartbeat", said);
-    replica.receive(heartbeatAnswer(at, beat?.readRound));
+    const [sentHeartbeat] = only("Heartbeat", sent);
+    replica.receive(heartbeatResponse(route, sentHeartbeat?.readRound));
     expect(replica.reads).toEqual([{ id: 1, index: 1, rejection: null }]);
     expect(readsAt(replica, 155, 2)).toBe(1);
   });
 
-  it("§6.4.1: one answer of a quorum is needed; the leader's own word is none", () => {
-    const replica = leading({ options });
-    replica.answer(accepted(at, 1));
+  it("§6.4.1: has no lease until a quorum responds", () => {
+    const replica = createLeader({ options });
+    replica.receiveAndSync(accepted(route, 1));
     replica.now = 100;
     replica.step({ ticks: 1 });
     expect(readsAt(replica, 101)).toBeUndefined();
   });
 
-  it("§6.4.1: heartbeats extend it", () => {
+  it("§6.4.1: extends the lease with heartbeats", () => {
     const replica = leader();
     for (let now = 104; now < 140; now++) {
       replica.now = now;
-      const [beat] = only("Heartbeat", replica.step({ ticks: 1 }));
-      replica.receive(heartbeatAnswer(at, beat?.readRound));
+      const [sentHeartbeat] = only("Heartbeat", replica.step({ ticks: 1 }));
+      replica.receive(heartbeatResponse(route, sentHeartbeat?.readRound));
     }
     expect(readsAt(replica, 139 + leaseTicks - 0.1)).toBe(1);
   });
 
-  it("§6.4.1: reads that do not ask for it are confirmed by a quorum all the same", () => {
+  it("§6.4.1: uses a quorum for reads that do not request the lease", () => {
     const replica = leader();
     replica.step({ reads: [{ id: 5, lease: false }] });
     expect(replica.reads).toEqual([]);
   });
 
-  it("§6.4.1: a follower's read is answered by the leader's lease, without a round", () => {
+  it("§6.4.1: serves a follower's read from the lease without a heartbeat round", () => {
     const replica = leader();
-    const said = replica.receive({ type: "ReadIndex", group: 0, ...at, requestId: 3, lease: true });
-    expect(said).toMatchObject([{ type: "ReadIndexResponse", to: 2, requestId: 3, index: 1 }]);
+    const sent = replica.receive({
+      type: "ReadIndex",
+      group: 0,
+      ...route,
+      requestId: 3,
+      lease: true,
+    });
+    expect(sent).toMatchObject([{ type: "ReadIndexResponse", to: 2, requestId: 3, index: 1 }]);
   });
 
-  it("§6.4.1: where leases are not in use, asking for one changes nothing", () => {
-    const replica = leading();
-    replica.answer(accepted(at, 1));
-    const [beat] = only("Heartbeat", replica.step({ reads: [read(0)] }));
-    replica.receive(heartbeatAnswer(at, beat?.readRound));
+  it("§6.4.1: ignores the lease flag when leaseReads is off", () => {
+    const replica = createLeader();
+    replica.receiveAndSync(accepted(route, 1));
+    const [sentHeartbeat] = only("Heartbeat", replica.step({ reads: [read(0)] }));
+    replica.receive(heartbeatResponse(route, sentHeartbeat?.readRound));
     replica.reads.length = 0;
     replica.step({ reads: [read(1)] });
     expect(replica.reads).toEqual([]);
   });
 
-  it("§6.4.1: a lease does not hold before the leader's term has committed an entry", () => {
-    const replica = leading({ options });
-    const [beat] = only("Heartbeat", replica.step({ ticks: 1 }));
-    replica.receive(heartbeatAnswer(at, beat?.readRound));
+  it("§6.4.1: does not use the lease before committing an entry of the current term", () => {
+    const replica = createLeader({ options });
+    const [sentHeartbeat] = only("Heartbeat", replica.step({ ticks: 1 }));
+    replica.receive(heartbeatResponse(route, sentHeartbeat?.readRound));
     expect(readsAt(replica, 0)).toBeUndefined();
   });
 
-  it("§6.4.1: in a step that tells no time there is no lease, and none begins", () => {
+  it("§6.4.1: neither uses nor starts a lease in a step without a clock reading", () => {
     const replica = leader();
     replica.core.step({ reads: [read(1)] });
     expect(replica.core.step({ reads: [read(2)] }).reads).toEqual([]);
-    const timeless = leading({ options });
-    timeless.answer(accepted(at, 1));
-    const beat = timeless.core.step({ ticks: 1 }).messages.find(({ type }) => type === "Heartbeat");
-    timeless.receive(heartbeatAnswer(at, beat?.type === "Heartbeat" ? beat.readRound : 0));
+    const timeless = createLeader({ options });
+    timeless.receiveAndSync(accepted(route, 1));
+    const sentHeartbeat = timeless.core
+      .step({ ticks: 1 })
+      .messages.find(({ type }) => type === "Heartbeat");
+    timeless.receive(
+      heartbeatResponse(route, sentHeartbeat?.type === "Heartbeat" ? sentHeartbeat.readRound : 0),
+    );
     expect(readsAt(timeless, 0)).toBeUndefined();
   });
 
-  it("§6.4.1, §3.10: whoever told somebody to campaign at once has no lease in this term any more, even if nothing came of it", () => {
+  it("§6.4.1, §3.10: revokes the lease for the term after sending TimeoutNow", () => {
     const replica = leader();
     expect(only("TimeoutNow", replica.step({ transferTo: 2 }))).toHaveLength(1);
     expect(readsAt(replica, 104)).toBeUndefined();
     replica.step({ ticks: 10 });
-    const [beat] = only("Heartbeat", replica.step({ ticks: 1 }));
-    replica.receive(heartbeatAnswer(at, beat?.readRound));
+    const [sentHeartbeat] = only("Heartbeat", replica.step({ ticks: 1 }));
+    replica.receive(heartbeatResponse(route, sentHeartbeat?.readRound));
     expect(replica.status).toMatchObject({ role: "leader", transferTarget: 0 });
     replica.reads.length = 0;
     expect(readsAt(replica, 104, 2)).toBeUndefined();
   });
 
-  it("a lease ends with the leadership", () => {
+  it("ends the lease when the leader steps down", () => {
     const replica = leader();
-    replica.receive(heartbeatAnswer({ ...at, term: 2 }));
+    replica.receive(heartbeatResponse({ ...route, term: 2 }));
     expect(readsAt(replica, 103)).toBeNull();
   });
 
-  it("and one of an earlier leadership is none in the next", () => {
+  it("does not reuse the lease of an earlier term", () => {
     const replica = leader();
-    replica.answer(heartbeatAnswer({ ...at, term: 2 }));
+    replica.receiveAndSync(heartbeatResponse({ ...route, term: 2 }));
     replica.step({ ticks: 11 });
-    replica.flush();
-    replica.answer(vote({ ...at, term: 3 }));
-    replica.answer(accepted({ ...at, term: 3 }, 2));
+    replica.sync();
+    replica.receiveAndSync(vote({ ...route, term: 3 }));
+    replica.receiveAndSync(accepted({ ...route, term: 3 }, 2));
     expect(replica.status).toMatchObject({ role: "leader", commitIndex: 2 });
     expect(readsAt(replica, 104)).toBeUndefined();
   });
 });
 
-describe("what a lease rests on: the voters' shield", () => {
+describe("the leader lease on voters", () => {
   const voter = { options: { ...options, preVote: false } };
   const rival = requestVote({ from: 3, to: 1, term: 6 }, 9, 5);
 
-  it("§6.4.1: whoever was restarted grants no vote for an election timeout: it may have shielded somebody", () => {
+  it("§6.4.1: grants no vote for an election timeout after a restart", () => {
     const replica = new TestReplica(1, voter);
     replica.step({ ticks: 50 });
-    replica.answer(append({ ...at, term: 5 }, [0, 0], [5]));
+    replica.receiveAndSync(append({ ...route, term: 5 }, [0, 0], [5]));
     replica.restart();
     for (let tick = 0; tick < 10; tick++) {
-      expect(replica.answer(rival)).toEqual([]);
+      expect(replica.receiveAndSync(rival)).toEqual([]);
       replica.step({ campaign: true });
       expect(replica.status).toMatchObject({ role: "follower", currentTerm: 5 });
       replica.step({ ticks: 1 });
     }
-    expect(replica.answer(rival)).toMatchObject([{ granted: true }]);
+    expect(replica.receiveAndSync(rival)).toMatchObject([{ granted: true }]);
   });
 
-  it("so does one whose disk knows of no term: the answer to a heartbeat does not wait for the disk", () => {
+  it("withholds votes after a restart even if no term was persisted", () => {
     const replica = new TestReplica(1, voter);
-    expect(replica.receive(heartbeat(at, 0, 4))).toEqual([
-      heartbeatAnswer({ from: 1, to: 2, term: 1 }, 4),
+    expect(replica.receive(heartbeat(route, 0, 4))).toEqual([
+      heartbeatResponse({ from: 1, to: 2, term: 1 }, 4),
     ]);
     replica.restart();
     expect(replica.status.currentTerm).toBe(0);
-    expect(replica.answer(rival)).toEqual([]);
+    expect(replica.receiveAndSync(rival)).toEqual([]);
   });
 
-  it("a later term that somebody else's answer tells of does not end the shield", () => {
+  it("keeps the lease when another node's response carries a higher term", () => {
     const replica = new TestReplica(1, voter);
     replica.step({ ticks: 10 });
-    replica.answer(heartbeat(at, 0, 4));
+    replica.receiveAndSync(heartbeat(route, 0, 4));
     replica.step({ ticks: 3 });
-    // An answer to a question of long ago: its sender is in a later term, and leads nobody.
-    replica.answer(preVoteAnswer({ from: 3, to: 1, term: 5 }, false));
+    // A delayed response from a node that is in a later term but is not the leader.
+    replica.receiveAndSync(preVoteResponse({ from: 3, to: 1, term: 5 }, false));
     expect(replica.status).toMatchObject({ currentTerm: 5, leaderId: 0 });
     replica.step({ ticks: 6 });
-    expect(replica.answer(rival)).toEqual([]);
+    expect(replica.receiveAndSync(rival)).toEqual([]);
     replica.step({ ticks: 1 });
-    expect(replica.answer(rival)).toMatchObject([{ granted: true }]);
+    expect(replica.receiveAndSync(rival)).toMatchObject([{ granted: true }]);
   });
 
-  it("a shielding node does not campaign either, unless its leader tells it to", () => {
+  it("does not campaign during the lease, except on TimeoutNow", () => {
     const replica = new TestReplica(1, voter);
     replica.step({ ticks: 10 });
-    replica.answer(heartbeat(at));
+    replica.receiveAndSync(heartbeat(route));
     replica.step({ campaign: true });
     expect(replica.traced("campaignSkipped")).toMatchObject([{ obstacle: "inLease" }]);
-    replica.answer(timeoutNow(at));
+    replica.receiveAndSync(timeoutNow(route));
     expect(replica.status.role).toBe("candidate");
   });
 
-  it("the timer makes it campaign when the shield has expired", () => {
+  it("campaigns on election timeout after the lease expires", () => {
     const replica = new TestReplica(1, voter);
-    replica.answer(heartbeat(at));
+    replica.receiveAndSync(heartbeat(route));
     replica.step({ ticks: 11 });
     expect(replica.status.role).toBe("candidate");
   });
 
-  it("nobody can make it forget its leader", () => {
+  it("ignores forgetLeader", () => {
     const replica = new TestReplica(1, voter);
-    replica.answer(heartbeat(at));
+    replica.receiveAndSync(heartbeat(route));
     replica.step({ forgetLeader: true });
     expect(replica.status.leaderId).toBe(2);
   });
 
-  it("a snapshot of the leader is its word like any other, and renews the shield", () => {
+  it("renews the lease on InstallSnapshot", () => {
     const replica = new TestReplica(1, voter);
-    replica.disk.snapshots.push({ metadata: snapshotOf(4, 1), state: [] });
+    replica.disk.snapshots.push({ metadata: createSnapshot(4, 1), state: [] });
     replica.step({ ticks: 10 });
-    replica.answer(install(at, snapshotOf(4, 1)));
+    replica.receiveAndSync(install(route, createSnapshot(4, 1)));
     replica.step({ ticks: 9 });
-    expect(replica.answer(rival)).toEqual([]);
+    expect(replica.receiveAndSync(rival)).toEqual([]);
   });
 
-  it("leases need check-quorum, or nobody would shield", () => {
+  it("rejects leaseReads without checkQuorum", () => {
     expect(() => new TestReplica(1, { options: { leaseReads: true, checkQuorum: false } })).toThrow(
       /leaseReads needs checkQuorum/,
     );
   });
 
-  it("no read by lease misses a write, though the leader is cut off and another is elected as soon as that is possible", () => {
+  it("serves no stale lease read when a partitioned leader is replaced", () => {
     for (let pause = 0; pause < 12; pause++) {
       const cluster = new TestCluster(3, options);
       cluster.tick(15);
       const old = cluster.leader;
       cluster.tick(pause);
-      cluster.cut(old.id);
+      cluster.partition(old.id);
       for (let tick = 0; tick < 40; tick++) {
         cluster.tick(1);
         const rivals = [...cluster.replicas.values()].filter(

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Lease } from "../../src/core/lease.js";
 
 describe("Lease", () => {
-  it("lasts (electionTicks - 1) * (1 - maxClockDrift) from when the latest confirmed round was sent", () => {
+  it("lasts (electionTicks - 1) * (1 - maxClockDrift) from sending the confirmed round", () => {
     for (const [electionTicks, drift] of [
       [10, 0],
       [10, 0.1],
@@ -23,7 +23,7 @@ describe("Lease", () => {
     }
   });
 
-  it("a later round's confirmation counts for it alone, not for one that was sent after it; and none shortens the lease", () => {
+  it("ignores unconfirmed later rounds and never shortens the lease", () => {
     const lease = new Lease(10, 0);
     for (let round = 1; round <= 3; round++) lease.sent(round, 10 * round);
     lease.confirmed(2);
@@ -33,7 +33,7 @@ describe("Lease", () => {
     expect(lease.isValid(28.9)).toBe(true);
   });
 
-  it("keeps a bounded number of rounds that nobody confirms, and forgets the oldest", () => {
+  it("bounds the number of unconfirmed rounds by evicting the oldest", () => {
     const lease = new Lease(10, 0);
     for (let round = 1; round <= 1_000; round++) lease.sent(round, round);
     lease.confirmed(100);
@@ -42,7 +42,7 @@ describe("Lease", () => {
     expect(lease.isValid(1_008.9)).toBe(true);
   });
 
-  it("is held though far more rounds than it keeps fit into a round trip, and is hardly shorter for it", () => {
+  it("keeps almost the full lease with thousands of rounds per round trip", () => {
     const lease = new Lease(10, 0);
     const [perTick, roundTrip] = [1_000, 2];
     for (let round = 1; round <= 20 * perTick; round++) {
@@ -54,7 +54,7 @@ describe("Lease", () => {
     expect(lease.isValid(latestConfirmed + 9)).toBe(false);
   });
 
-  it("ends at once when the leadership does, and old rounds cannot bring it back", () => {
+  it("ends immediately on end() and ignores earlier rounds afterwards", () => {
     const lease = new Lease(10, 0);
     lease.sent(1, 0);
     lease.sent(2, 5);

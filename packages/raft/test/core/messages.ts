@@ -16,23 +16,25 @@ import type {
 } from "../../src/index.js";
 import { bytes, group } from "./replica.js";
 
-/** Messages as a test writes them: what it does not say is 0, empty or false. */
+/** The header fields of a test message. Other omitted fields default to 0, empty or false. */
 interface Route {
   readonly from: number;
   readonly to: number;
   readonly term: number;
 }
 
-/** Commands of `terms`, one after the other from `first` on; each one's text is `term.index`. */
-export const entriesOf = (first: number, ...terms: number[]): Entry[] =>
-  terms.map((term, at) => ({
-    index: first + at,
+/** Creates one command per term, starting at index `first`. Each entry's text is `term.index`. */
+export const createEntries = (first: number, ...terms: number[]): Entry[] =>
+  terms.map((term, i) => ({
+    index: first + i,
     term,
     kind: "command",
-    data: bytes(`${term}.${first + at}`),
+    data: bytes(`${term}.${first + i}`),
   }));
 
-/** @param after - the index and term that the entries follow. @param terms - those of the entries. */
+/**
+ * @param after - the index and term of the previous entry. @param terms - the terms of the entries.
+ */
 export const append = (
   route: Route,
   after: readonly [number, number],
@@ -44,7 +46,7 @@ export const append = (
   ...route,
   prevLogIndex: after[0],
   prevLogTerm: after[1],
-  entries: entriesOf(after[0] + 1, ...terms),
+  entries: createEntries(after[0] + 1, ...terms),
   leaderCommit,
 });
 
@@ -98,7 +100,7 @@ export const vote = (route: Route, granted = true): RequestVoteResponse => ({
   ...route,
   granted,
 });
-export const preVoteAnswer = (route: Route, granted = true): PreVoteResponse => ({
+export const preVoteResponse = (route: Route, granted = true): PreVoteResponse => ({
   type: "PreVoteResponse",
   group: 0,
   ...route,
@@ -113,7 +115,7 @@ export const heartbeat = (route: Route, commitIndex = 0, readRound = 0): Heartbe
   readRound,
 });
 
-export const heartbeatAnswer = (route: Route, readRound = 0): HeartbeatResponse => ({
+export const heartbeatResponse = (route: Route, readRound = 0): HeartbeatResponse => ({
   type: "HeartbeatResponse",
   group: 0,
   ...route,
@@ -133,7 +135,7 @@ export const install = (route: Route, snapshot: SnapshotMetadata): InstallSnapsh
   snapshot,
 });
 
-export const snapshotOf = (
+export const createSnapshot = (
   index: number,
   term: number,
   configuration: Configuration = group([1, 2, 3]),
@@ -143,7 +145,7 @@ export const snapshotOf = (
   configuration,
 });
 
-/** The messages of one type. */
+/** Filters messages by type. */
 export const only = <Type extends Message["type"]>(
   type: Type,
   messages: readonly Message[],

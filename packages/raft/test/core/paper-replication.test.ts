@@ -1,15 +1,15 @@
 import { describe, expect, it } from "vitest";
 import { bytes, group, TestCluster, TestReplica, texts } from "./cluster.js";
-import { asInPaper, leading } from "./leading.js";
-import { accepted, append, heartbeat, heartbeatAnswer, only, rejected } from "./messages.js";
+import { createLeader, paperOptions } from "./leader.js";
+import { accepted, append, heartbeat, heartbeatResponse, only, rejected } from "./messages.js";
 
-const options = asInPaper;
-const at = { from: 2, to: 1 };
+const options = paperOptions;
+const route = { from: 2, to: 1 };
 
 describe("Raft §5.3, log replication: the leader", () => {
-  it("§5.3: appends a command to its own log, and sends it to all others at once", () => {
-    const leader = leading({ options });
-    leader.answer(
+  it("§5.3: appends a command to its log and sends it to all followers", () => {
+    const leader = createLeader({ options });
+    leader.receiveAndSync(
       accepted({ from: 2, to: 1, term: 1 }, 1),
       accepted({ from: 3, to: 1, term: 1 }, 1),
     );
@@ -27,26 +27,24 @@ describe("Raft §5.3, log replication: the leader", () => {
     [3, 1],
     [4, 2],
     [5, 2],
-  ])(
-    "§5.3: commits an entry as soon as a majority holds it, and applies it: of %i, that takes %i besides the leader",
-    (size, needed) => {
-      const leader = leading({
-        options,
-        configuration: group(Array.from({ length: size }, (_, i) => i + 1)),
-      });
-      for (let from = 2; from <= size; from++) leader.answer(accepted({ from, to: 1, term: 1 }, 1));
-      leader.step({ proposals: [bytes("a")] });
-      leader.flush();
-      for (let from = 2; from <= needed + 1; from++) {
-        expect(leader.status.commitIndex).toBe(1);
-        leader.answer(accepted({ from, to: 1, term: 1 }, 2));
-      }
-      expect(leader.status).toMatchObject({ commitIndex: 2, appliedIndex: 2 });
-      expect(texts(leader.applied)).toEqual(["a"]);
-    },
-  );
+  ])("§5.3: commits and applies at a majority: %i voters need %i followers", (size, needed) => {
+    const leader = createLeader({
+      options,
+      configuration: group(Array.from({ length: size }, (_, i) => i + 1)),
+    });
+    for (let from = 2; from <= size; from++)
+      leader.receiveAndSync(accepted({ from, to: 1, term: 1 }, 1));
+    leader.step({ proposals: [bytes("a")] });
+    leader.sync();
+    for (let from = 2; from <= needed + 1; from++) {
+      expect(leader.status.commitIndex).toBe(1);
+      leader.receiveAndSync(accepted({ from, to: 1, term: 1 }, 2));
+    }
+    expect(leader.status).toMatchObject({ commitIndex: 2, appliedIndex: 2 });
+    expect(texts(leader.applied)).toEqual(["a"]);
+  });
 
-  it("§5.3: tries again for ever, committed or not, until every follower has stored everything", () => {
+  it("§5.3: retries indefinitely until every follower has every entry", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.filter = ({ to, type }) => to !== 3 || type === "Heartbeat";
@@ -59,41 +57,42 @@ describe("Raft §5.3, log replication: the leader", () => {
     expect(cluster.at(3).state).toEqual(["a"]);
   });
 
-  it("§5.3: one slow follower holds up nobody", () => {
+  it("§5.3: commits despite one slow follower", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    cluster.cut(3);
+    cluster.partition(3);
     for (let i = 0; i < 50; i++) cluster.run(1, { proposals: [bytes(`${i}`)] });
     expect(cluster.at(2).state).toHaveLength(50);
   });
 
-  it("§5.3: committing an entry commits all before it, those of earlier leaders included", () => {
-    const leader = leading({ options, log: [1, 2, 3] });
+  it("§5.3: commits all preceding entries, including those of earlier leaders", () => {
+    const leader = createLeader({ options, log: [1, 2, 3] });
     expect(leader.status).toMatchObject({ commitIndex: 0, lastIndex: 4 });
-    leader.answer(accepted({ ...at, term: 4 }, 4));
+    leader.receiveAndSync(accepted({ ...route, term: 4 }, 4));
     expect(texts(leader.applied)).toEqual(["1.1", "2.2", "3.3"]);
   });
 
-  it("§5.3: tells of its commit index with every append and heartbeat, so that followers learn of it", () => {
-    const leader = leading({ options });
-    leader.answer(accepted({ ...at, term: 1 }, 1));
+  it("§5.3: includes the commit index in appends and heartbeats", () => {
+    const leader = createLeader({ options });
+    leader.receiveAndSync(accepted({ ...route, term: 1 }, 1));
     expect(only("AppendEntries", leader.step({ proposals: [bytes("a")] }))).toMatchObject([
       { to: 2, leaderCommit: 1 },
     ]);
     expect(only("Heartbeat", leader.step({ ticks: 1 }))).toMatchObject([
       { to: 2, commitIndex: 1 },
-      // It is not known to hold anything: a commit index could make it commit another leader's entries.
+      // Node 3 has no known matching entries. A commit index could make it commit another leader's
+      // entries.
       { to: 3, commitIndex: 0 },
     ]);
   });
 
-  it("§5.3: begins with every follower after the last entry of its own log", () => {
+  it("§5.3: initializes nextIndex to just after its last entry", () => {
     const leader = new TestReplica(1, { options, log: [1, 1, 2] });
     leader.step({ campaign: true });
-    leader.flush();
+    leader.sync();
     const sent = only(
       "AppendEntries",
-      leader.receive({ type: "RequestVoteResponse", group: 0, ...at, term: 3, granted: true }),
+      leader.receive({ type: "RequestVoteResponse", group: 0, ...route, term: 3, granted: true }),
     );
     expect(sent).toMatchObject([
       { to: 2, prevLogIndex: 3, prevLogTerm: 2, entries: [{ index: 4, kind: "noop" }] },
@@ -101,9 +100,9 @@ describe("Raft §5.3, log replication: the leader", () => {
     ]);
   });
 
-  it("§5.3: after a rejection it goes back and tries again, to the first entry if need be", () => {
-    const leader = leading({ options, log: [1, 1, 1] });
-    const first = leader.receive(rejected({ ...at, term: 2 }, 3, 0, 0));
+  it("§5.3: lowers nextIndex and retries after a rejection, down to the first entry", () => {
+    const leader = createLeader({ options, log: [1, 1, 1] });
+    const first = leader.receive(rejected({ ...route, term: 2 }, 3, 0, 0));
     expect(only("AppendEntries", first)).toMatchObject([
       {
         prevLogIndex: 0,
@@ -111,29 +110,30 @@ describe("Raft §5.3, log replication: the leader", () => {
         entries: [{ index: 1 }, { index: 2 }, { index: 3 }, { index: 4 }],
       },
     ]);
-    leader.receive(accepted({ ...at, term: 2 }, 4));
+    leader.receive(accepted({ ...route, term: 2 }, 4));
     expect(leader.progress(2)).toMatchObject({ state: "replicate", matchIndex: 4, nextIndex: 5 });
   });
 
-  it("§5.3: one rejection per conflicting term is enough to find where the logs match", () => {
-    // The follower ends with 3 3 3 where the leader has 1 1 ... 1 5: its hint spares the leader four refusals.
-    const leader = leading({ options, log: [1, 1, 1, 1, 1, 5] });
-    const sent = only("AppendEntries", leader.receive(rejected({ ...at, term: 6 }, 6, 6, 3)));
+  it("§5.3: needs one rejection per conflicting term to find the match", () => {
+    // The follower's log ends in term 3, where the leader has term 1. The hint saves four
+    // rejections.
+    const leader = createLeader({ options, log: [1, 1, 1, 1, 1, 5] });
+    const sent = only("AppendEntries", leader.receive(rejected({ ...route, term: 6 }, 6, 6, 3)));
     expect(sent).toMatchObject([{ prevLogIndex: 5, prevLogTerm: 1 }]);
     const follower = new TestReplica(3, {
       options,
       log: [1, 3, 3, 3, 3, 3],
       hardState: { currentTerm: 6 },
     });
-    expect(follower.answer(append({ from: 1, to: 3, term: 6 }, [5, 1], []))).toMatchObject([
+    expect(follower.receiveAndSync(append({ from: 1, to: 3, term: 6 }, [5, 1], []))).toMatchObject([
       { rejected: true, hintIndex: 1, hintTerm: 1 },
     ]);
   });
 
-  it("§5.3: never overwrites or deletes entries of its own log; it only appends", () => {
-    const leader = leading({ options, log: [1, 1] });
+  it("§5.3: never overwrites or deletes entries in its own log", () => {
+    const leader = createLeader({ options, log: [1, 1] });
     const before = leader.status;
-    leader.answer(append({ ...at, term: 2 }, [0, 0], [2, 2]));
+    leader.receiveAndSync(append({ ...route, term: 2 }, [0, 0], [2, 2]));
     expect(leader.status).toMatchObject({
       role: "leader",
       lastIndex: before.lastIndex,
@@ -157,15 +157,12 @@ describe("Raft §5.3, log replication: followers", () => {
     [[1, 2], [3, 2], null],
     [[1, 2], [2, 3], null],
     [[1, 3], [2, 2], null],
-  ])(
-    "§5.3: with the log %j, it takes what follows %j only if it holds that entry: %s",
-    (log, after, index) => {
-      const answer = follower(log).answer(append({ ...at, term: 6 }, after, []));
-      expect(answer).toMatchObject([
-        index === null ? { rejected: true, index: after[0] } : { rejected: false, index },
-      ]);
-    },
-  );
+  ])("§5.3: with log %j, an append after %j is acknowledged at %s", (log, after, index) => {
+    const responses = follower(log).receiveAndSync(append({ ...route, term: 6 }, after, []));
+    expect(responses).toMatchObject([
+      index === null ? { rejected: true, index: after[0] } : { rejected: false, index },
+    ]);
+  });
 
   it.each<[log: number[], after: [number, number], sent: number[], result: number[]]>([
     [[1, 2], [2, 2], [3], [1, 2, 3]],
@@ -182,7 +179,8 @@ describe("Raft §5.3, log replication: followers", () => {
       [1, 3],
       [1, 3],
     ],
-    // Nothing in these contradicts the log, so nothing is removed: a later message may have come first.
+    // These appends do not conflict with the log, so nothing is truncated. They may have been
+    // reordered.
     [
       [1, 2, 3],
       [0, 0],
@@ -196,14 +194,11 @@ describe("Raft §5.3, log replication: followers", () => {
       [2, 3],
       [1, 2, 3],
     ],
-  ])(
-    "§5.3: with the log %j, and after %j entries of terms %j, its log becomes %j",
-    (log, after, sent, result) => {
-      const replica = follower(log);
-      replica.answer(append({ ...at, term: 6 }, after, sent));
-      expect(terms(replica)).toEqual(result);
-    },
-  );
+  ])("§5.3: with log %j, an append after %j with terms %j gives %j", (log, after, sent, result) => {
+    const replica = follower(log);
+    replica.receiveAndSync(append({ ...route, term: 6 }, after, sent));
+    expect(terms(replica)).toEqual(result);
+  });
 
   it.each([
     [0, 0],
@@ -211,40 +206,40 @@ describe("Raft §5.3, log replication: followers", () => {
     [3, 3],
     [9, 3],
   ])(
-    "§5.3: told of commit index %i with an append that ends at 3, it commits up to %i, and applies in log order",
+    "§5.3: with leaderCommit %i and an append ending at 3, commits and applies up to %i",
     (leaderCommit, commits) => {
       const replica = follower([1, 2, 2, 2]);
-      replica.answer(append({ ...at, term: 6 }, [2, 2], [2], leaderCommit));
+      replica.receiveAndSync(append({ ...route, term: 6 }, [2, 2], [2], leaderCommit));
       expect(replica.status.commitIndex).toBe(commits);
       expect(texts(replica.applied)).toEqual(["1.1", "2.2", "2.3"].slice(0, commits));
     },
   );
 
-  it("§5.3: commits by a heartbeat what the leader knows it to hold", () => {
+  it("§5.3: advances the commit index on a heartbeat", () => {
     const replica = follower([1, 2]);
-    replica.answer(heartbeat({ ...at, term: 6 }, 2));
+    replica.receiveAndSync(heartbeat({ ...route, term: 6 }, 2));
     expect(texts(replica.applied)).toEqual(["1.1", "2.2"]);
   });
 
-  it("§5.3: to an append from before its commit index, a follower answers with that, and not with a tail that may be another's", () => {
+  it("§5.3: responds with its commit index to an append that precedes it", () => {
     const log = [1, 1, 2, 2];
     const replica = new TestReplica(1, {
       options,
       log,
       hardState: { currentTerm: 6, commitIndex: 2 },
     });
-    expect(replica.answer(append({ ...at, term: 6 }, [1, 1], [1], 1))).toMatchObject([
+    expect(replica.receiveAndSync(append({ ...route, term: 6 }, [1, 1], [1], 1))).toMatchObject([
       { type: "AppendEntriesResponse", rejected: false, index: 2 },
     ]);
   });
 
-  it("§5.3: an answer to a heartbeat brings on what was lost", () => {
-    const leader = leading({ options, log: [1] });
+  it("§5.3: resends lost entries after a heartbeat response", () => {
+    const leader = createLeader({ options, log: [1] });
     const term = 2;
-    expect(only("AppendEntries", leader.receive(heartbeatAnswer({ ...at, term })))).toMatchObject([
-      { prevLogIndex: 1, entries: [] },
-    ]);
-    expect(only("AppendEntries", leader.receive(accepted({ ...at, term }, 1)))).toMatchObject([
+    expect(
+      only("AppendEntries", leader.receive(heartbeatResponse({ ...route, term }))),
+    ).toMatchObject([{ prevLogIndex: 1, entries: [] }]);
+    expect(only("AppendEntries", leader.receive(accepted({ ...route, term }, 1)))).toMatchObject([
       { prevLogIndex: 1, entries: [{ index: 2 }] },
     ]);
   });
@@ -258,19 +253,21 @@ describe("Raft §5.3, log replication: followers", () => {
     ["e", [1, 1, 1, 4, 4, 4, 4]],
     ["f", [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
   ])(
-    "§5.3, figure 7 (%s): the follower's log becomes the leader's, by at most one rejection per term",
+    "§5.3, figure 7 (%s): repairs the follower's log with at most one rejection per term",
     (_, log) => {
-      const leader = leading({
+      const leader = createLeader({
         options: { ...options },
         log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
         hardState: { currentTerm: 7 },
       });
       const replica = new TestReplica(2, { options, log, hardState: { currentTerm: 7 } });
       let messages = leader
-        .receive(heartbeatAnswer({ ...at, term: 8 }))
+        .receive(heartbeatResponse({ ...route, term: 8 }))
         .filter(({ to }) => to === 2);
       for (let round = 0; round < 10 && messages.length > 0; round++)
-        messages = leader.receive(...replica.answer(...messages)).filter(({ to }) => to === 2);
+        messages = leader
+          .receive(...replica.receiveAndSync(...messages))
+          .filter(({ to }) => to === 2);
       expect(replica.disk.entries).toEqual(leader.disk.entries);
       expect(replica.traced("appendMismatch").length).toBeLessThanOrEqual(2);
     },

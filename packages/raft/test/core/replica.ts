@@ -20,7 +20,10 @@ import {
 } from "../../src/index.js";
 import { TestDisk } from "./disk.js";
 
-/** Always the same number: election timeouts are `electionTicks + value`, so tests know who campaigns first. */
+/**
+ * Always returns `value`. Election timeouts are then `electionTicks + value`, so tests know which
+ * node campaigns first.
+ */
 const fixedRandom = (value: number): Random => ({
   uint32: () => value,
   bytes: (length) => new Uint8Array(length),
@@ -29,7 +32,7 @@ const fixedRandom = (value: number): Random => ({
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = ({ data }: Entry): string => new TextDecoder().decode(data);
-/** The commands among `entries`, as text. */
+/** Returns the commands among `entries` as text. */
 export const texts = (entries: readonly Entry[]): string[] =>
   entries.filter(({ kind }) => kind === "command").map(text);
 
@@ -45,7 +48,7 @@ export const group = (
   ...parts,
 });
 
-/** What a replica finds on its disk when a test begins. */
+/** The initial options and disk contents of a test replica. */
 export interface Setup {
   readonly options?: RaftCoreOptions;
   /** Default: voters 1, 2 and 3. */
@@ -56,7 +59,10 @@ export interface Setup {
   readonly random?: Random;
 }
 
-/** One replica with its disk and state machine in memory; nothing happens by itself, except that what is committed gets applied. */
+/**
+ * A Raft core with an in-memory disk and state machine. Committed entries are applied
+ * automatically; the test drives everything else.
+ */
 export class TestReplica {
   readonly id: number;
   readonly disk: TestDisk = new TestDisk();
@@ -64,22 +70,22 @@ export class TestReplica {
   readonly trace: TraceEvent[] = [];
   /** Writes that the test has not yet made durable. */
   readonly writes: LogWrite[] = [];
-  /** Entries that this process has applied. */
+  /** Entries applied since the last restart. */
   readonly applied: Entry[] = [];
-  /** What the state machine has become: every command it has seen, by itself or through a snapshot. */
+  /** The state machine: every command applied directly or restored from a snapshot. */
   state: string[] = [];
   readonly reads: ReadReady[] = [];
   proposed: ProposalResult | null = null;
   changed: ChangeResult | null = null;
   /** This node's clock, in ticks. */
   now = 0;
-  /** While true, the state machine keeps the ranges that it is given in `applying`, until {@link finishApply}. */
+  /** While true, ranges stay in `applying` until {@link finishApply}. */
   holdApply = false;
   applying: ApplyRange | null = null;
-  /** While true, snapshots that were installed are kept in `restoring`, until {@link finishRestore}. */
+  /** While true, installed snapshots stay in `restoring` until {@link finishRestore}. */
   holdRestore = false;
   readonly restoring: SnapshotMetadata[] = [];
-  /** While true, reads for followers that are behind are kept in `fetches`. */
+  /** While true, fetch requests stay in `fetches` until {@link finishFetches}. */
   holdFetches = false;
   readonly fetches: FetchRequest[] = [];
   readonly #setup: Setup;
@@ -88,11 +94,11 @@ export class TestReplica {
     this.id = id;
     this.#setup = setup;
     const log = setup.log ?? [];
-    this.disk.entries = log.map((term, at) => ({
-      index: at + 1,
+    this.disk.entries = log.map((term, i) => ({
+      index: i + 1,
       term,
       kind: "command",
-      data: bytes(`${term}.${at + 1}`),
+      data: bytes(`${term}.${i + 1}`),
     }));
     this.disk.hardState = {
       currentTerm: log[log.length - 1] ?? 0,
@@ -104,7 +110,7 @@ export class TestReplica {
     this.step({});
   }
 
-  /** A crash: what was not durable is lost. */
+  /** Simulates a crash and restart. Writes that are not durable are lost. */
   restart(): void {
     this.writes.length = 0;
     this.applied.length = 0;
@@ -130,19 +136,23 @@ export class TestReplica {
     return this.core.status();
   }
 
-  /** What the leader knows of a member. */
+  /** Returns the leader's progress for a member. */
   progress(id: number): RaftStatus["progress"][number] {
     const progress = this.status.progress.find((peer) => peer.id === id);
-    if (progress === undefined) throw new Error(`replica ${this.id} follows no progress of ${id}`);
+    if (progress === undefined)
+      throw new Error(`replica ${this.id} has no progress for node ${id}`);
     return progress;
   }
 
-  /** Trace events of one type. */
+  /** Returns the trace events of one type. */
   traced<Type extends TraceEvent["type"]>(type: Type): (TraceEvent & { type: Type })[] {
     return this.trace.filter((event): event is TraceEvent & { type: Type } => event.type === type);
   }
 
-  /** Steps, keeps the write back, applies and fetches at once. @returns the messages that are free to go. */
+  /**
+   * Steps the core, queues its write, and applies and fetches immediately. @returns the messages to
+   * send.
+   */
   step(input: RaftInput): Message[] {
     const output = this.core.step({ now: this.now, ...input });
     if (output.write !== null) this.writes.push(output.write);
@@ -156,9 +166,9 @@ export class TestReplica {
     return this.step({ messages });
   }
 
-  /** Receives, makes everything durable. @returns all that it has to say. */
-  answer(...messages: Message[]): Message[] {
-    return [...this.receive(...messages), ...this.flush()];
+  /** Receives messages and makes all pending writes durable. @returns the messages to send. */
+  receiveAndSync(...messages: Message[]): Message[] {
+    return [...this.receive(...messages), ...this.sync()];
   }
 
   #fetch({ fetch }: RaftOutput): Message[] {
@@ -179,9 +189,9 @@ export class TestReplica {
     return this.holdApply ? [] : this.finishApply();
   }
 
-  /** What the state machine makes of the range that it works on. Nothing is told to the core yet. */
+  /** Applies the pending range without reporting it to the core. */
   applyNow(): NonNullable<RaftInput["applied"]> {
-    if (this.applying === null) throw new Error(`replica ${this.id} applies nothing`);
+    if (this.applying === null) throw new Error(`replica ${this.id} has no range to apply`);
     const { from, to, entries } = this.applying;
     this.applying = null;
     const applied = entries ?? this.disk.read(from, to, Number.POSITIVE_INFINITY);
@@ -199,8 +209,8 @@ export class TestReplica {
     return this.step({ applied: this.applyNow() });
   }
 
-  /** Makes the oldest `count` writes durable. @returns the messages that this sets free. */
-  flush(count: number = this.writes.length): Message[] {
+  /** Makes the oldest `count` writes durable. @returns the messages that they release. */
+  sync(count: number = this.writes.length): Message[] {
     const messages: Message[] = [];
     for (const write of this.writes.splice(0, count)) {
       this.disk.write(write);
@@ -213,7 +223,7 @@ export class TestReplica {
     return messages;
   }
 
-  /** The state machine becomes what the oldest snapshot in `restoring` holds. Nothing is told to the core yet. */
+  /** Restores the oldest snapshot in `restoring` without reporting it to the core. */
   restoreNow(): number {
     const snapshot = this.restoring.shift();
     const stored = snapshot === undefined ? undefined : this.disk.snapshotAt(snapshot.index);
@@ -226,7 +236,10 @@ export class TestReplica {
     return this.step({ restoredIndex: this.restoreNow() });
   }
 
-  /** Takes a snapshot of the state machine. @param compactTo - up to where entries may go; default: not at all. */
+  /**
+   * Takes a snapshot of the state machine. @param compactTo - the index to compact the log to; 0
+   * for no compaction.
+   */
   takeSnapshot(compactTo = 0): Message[] {
     const metadata = this.core.describeSnapshot();
     if (metadata === null) throw new Error(`replica ${this.id} has nothing to take a snapshot of`);

@@ -13,7 +13,7 @@ describe("replication", () => {
     for (const id of [1, 2, 3]) expect(texts(cluster.at(id).applied)).toEqual(["a", "b", "c"]);
   });
 
-  it("acknowledges an append only when it is durable (RULE 1)", () => {
+  it("acknowledges only durable appends (invariant: persist before acknowledging)", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const append = cluster
@@ -22,7 +22,7 @@ describe("replication", () => {
       .find(({ to }) => to === 2);
     const follower = cluster.at(2);
     expect(follower.step({ messages: append === undefined ? [] : [append] })).toEqual([]);
-    expect(follower.flush()).toMatchObject([
+    expect(follower.sync()).toMatchObject([
       { type: "AppendEntriesResponse", rejected: false, index: 2 },
     ]);
   });
@@ -32,19 +32,20 @@ describe("replication", () => {
     const leader = cluster.elect(1);
     const messages = leader.step({ proposals: [bytes("a")] });
     const acknowledgement = messages.flatMap((m) =>
-      m.to === 2 ? [...cluster.at(2).step({ messages: [m] }), ...cluster.at(2).flush()] : [],
+      m.to === 2 ? [...cluster.at(2).step({ messages: [m] }), ...cluster.at(2).sync()] : [],
     );
     leader.step({ messages: acknowledgement });
     expect(leader.core.status().commitIndex).toBe(1);
-    leader.flush();
+    leader.sync();
     expect(leader.core.status().commitIndex).toBe(2);
   });
 
   it("never commits an entry of an earlier term by counting (Raft §5.4.2, figure 8)", () => {
-    // One entry per message, so that the old entry reaches a majority before the new term's no-op does.
+    // One entry per message, so that the old entry reaches a majority before the new term's no-op
+    // does.
     const cluster = new TestCluster(5, { maxAppendBytes: 1, preVote: false, checkQuorum: false });
     cluster.elect(1);
-    cluster.cut(1, 2);
+    cluster.partition(1, 2);
     cluster.run(1, { proposals: [bytes("old")] });
     expect(cluster.at(2).core.status().lastIndex).toBe(2);
     cluster.filter = ({ from, to, type }) =>
@@ -55,7 +56,7 @@ describe("replication", () => {
       currentTerm: 2,
       lastIndex: 2,
     });
-    // What acknowledges the new term's no-op is lost; what acknowledges the old entry gets through.
+    // Drop acknowledgements of the new term's no-op, and deliver those of the old entry.
     const acknowledgesNoop = (message: Message): boolean =>
       message.type === "AppendEntriesResponse" && !message.rejected && message.index > 2;
     const acknowledged = new Set<number>();
@@ -65,12 +66,12 @@ describe("replication", () => {
       return message.from !== 5 && message.to !== 5 && !acknowledgesNoop(message);
     };
     cluster.at(1).restart();
-    // The first campaign only teaches it the term that the others have reached.
+    // In the first campaign node 1 only learns the current term.
     cluster.elect(1);
     cluster.elect(1);
     expect(cluster.at(1).core.status()).toMatchObject({ role: "leader", currentTerm: 3 });
     cluster.tick(3);
-    // With the leader's own copy that is more than a majority of five, and yet nothing may be committed.
+    // Four of five nodes store the old entry, but it must not be committed.
     expect([...acknowledged].sort()).toEqual([2, 3, 4]);
     expect(cluster.at(1).core.status().commitIndex).toBe(1);
     cluster.filter = ({ from, to }) => from !== 5 && to !== 5;
@@ -81,7 +82,7 @@ describe("replication", () => {
   it("overwrites a follower's uncommitted entries with the leader's (Raft §5.3, figure 7)", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    cluster.cut(1);
+    cluster.partition(1);
     cluster.run(1, { proposals: [bytes("lost 1"), bytes("lost 2")] });
     cluster.elect(2);
     cluster.tick(12);
@@ -104,7 +105,7 @@ describe("replication", () => {
     for (const id of [1, 2, 3]) expect(texts(cluster.at(id).applied)).toEqual(["a", "b", "c"]);
   });
 
-  it("feeds a slow follower from storage when the cache has moved on", () => {
+  it("replicates to a slow follower from storage after cache eviction", () => {
     const cluster = new TestCluster(3, {
       maxCacheBytes: 10,
       maxAppendBytes: 20,
@@ -112,7 +113,7 @@ describe("replication", () => {
       maxUncommittedBytes: 1000,
     });
     cluster.elect(1);
-    cluster.cut(3);
+    cluster.partition(3);
     for (let i = 0; i < 20; i++) cluster.run(1, { proposals: [bytes(`entry ${i}`)] });
     cluster.heal();
     cluster.tick(3);
@@ -121,7 +122,7 @@ describe("replication", () => {
     );
   });
 
-  it("takes the completion of an overwritten write for what it is (A→B→A)", () => {
+  it("does not count the completion of an overwritten write (A→B→A)", () => {
     const follower = new TestCluster(3).at(3);
     const append = (from: number, term: number, entryTerm: number): AppendEntries => ({
       type: "AppendEntries",
@@ -138,15 +139,15 @@ describe("replication", () => {
     follower.step({ messages: [append(2, 2, 2)] });
     follower.step({ messages: [append(1, 3, 3)] });
     expect(follower.writes).toHaveLength(3);
-    follower.flush(1);
+    follower.sync(1);
     expect(follower.core.status().durableIndex).toBe(0);
-    follower.flush(1);
+    follower.sync(1);
     expect(follower.core.status().durableIndex).toBe(0);
-    follower.flush(1);
+    follower.sync(1);
     expect(follower.core.status().durableIndex).toBe(1);
   });
 
-  it("refuses proposals over the limits, in order, and says why", () => {
+  it("rejects proposals over the limits in order, with the reason", () => {
     const cluster = new TestCluster(3, { maxEntryBytes: 4, maxUncommittedBytes: 2 * 256 + 6 });
     expect(cluster.at(1).core.step({ proposals: [bytes("a")] }).proposed).toMatchObject({
       count: 0,
@@ -163,7 +164,7 @@ describe("replication", () => {
     expect(result).toMatchObject({ count: 2, firstIndex: 2, rejection: "tooManyUncommittedBytes" });
   });
 
-  it("drops what contradicts committed entries instead of breaking", () => {
+  it("drops malformed appends and caps the commit index at the last entry", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.run(1, { proposals: [bytes("a")] });
@@ -185,7 +186,7 @@ describe("replication", () => {
         { ...forged, entries: [{ ...forged.entries[0], index: 7 }] },
       ],
     });
-    cluster.at(3).flush();
+    cluster.at(3).sync();
     expect(cluster.at(3).core.status().commitIndex).toBe(3);
     expect(cluster.at(3).trace.filter(({ type }) => type === "drop")).toHaveLength(2);
   });
@@ -205,10 +206,10 @@ describe("reads", () => {
     expect(cluster.at(2).reads).toEqual([{ id: 9, index: 2, rejection: null }]);
   });
 
-  it("does not answer from a leader that was deposed without knowing", () => {
+  it("serves no reads on a leader that does not know it was deposed", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    cluster.cut(1);
+    cluster.partition(1);
     cluster.tick(12);
     cluster.elect(2);
     cluster.run(2, { proposals: [bytes("newer")] });
@@ -219,13 +220,13 @@ describe("reads", () => {
     expect(cluster.at(1).reads.every(({ index }) => index === null)).toBe(true);
   });
 
-  it("refuses at once where no leader is known", () => {
+  it("rejects reads immediately when no leader is known", () => {
     const cluster = new TestCluster(3);
     cluster.run(2, { reads: [read(1)] });
     expect(cluster.at(2).reads).toEqual([{ id: 1, index: null, rejection: "noLeader" }]);
   });
 
-  it("waits for the leader's first own commit before it reads", () => {
+  it("waits for the leader to commit an entry of its term before reading", () => {
     const cluster = new TestCluster(3);
     cluster.filter = (message) => message.type !== "AppendEntriesResponse";
     cluster.elect(1);

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { encodeConfigurationChange, leaveJointChange, type Message } from "../../src/index.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
-import { leading } from "./leading.js";
+import { createLeader } from "./leader.js";
 import { accepted, append, heartbeat, only, timeoutNow } from "./messages.js";
 
 describe("thesis §4.1, one server at a time", () => {
-  it("§4.1: a single change takes one entry, besides the one that settles it, and no joint configuration", () => {
+  it("§4.1: uses one entry and a barrier for a single change, without joint consensus", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.join(4);
@@ -23,7 +23,7 @@ describe("thesis §4.1, one server at a time", () => {
     ]);
   });
 
-  it("§4.1 (departure): no further change before the one before it is applied, where the thesis asks for its commit", () => {
+  it("§4.1 (departure): rejects a change until the previous one is applied", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.at(1).holdApply = true;
@@ -33,11 +33,11 @@ describe("thesis §4.1, one server at a time", () => {
       accepted: false,
       rejection: "changePending",
     });
-    cluster.settle(cluster.at(1).finishApply());
+    cluster.drain(cluster.at(1).finishApply());
     expect(cluster.change(1, change("l5"))).toMatchObject({ accepted: true });
   });
 
-  it("§4.1: a new leader takes no change before it has applied all that it was elected with: one may be among it", () => {
+  it("§4.1: rejects changes until a new leader has applied its inherited entries", () => {
     const entry = {
       index: 2,
       term: 1,
@@ -45,15 +45,15 @@ describe("thesis §4.1, one server at a time", () => {
       data: encodeConfigurationChange(change("v4")),
     } as const;
     const leader = new TestReplica(1, { options: { preVote: false } });
-    leader.answer({
+    leader.receiveAndSync({
       ...append({ from: 2, to: 1, term: 1 }, [1, 1], [1]),
       prevLogIndex: 0,
       prevLogTerm: 0,
       entries: [{ index: 1, term: 1, kind: "noop", data: bytes("") }, entry],
     });
     leader.step({ ticks: 11 });
-    leader.flush();
-    leader.answer({
+    leader.sync();
+    leader.receiveAndSync({
       type: "RequestVoteResponse",
       group: 0,
       from: 2,
@@ -63,13 +63,13 @@ describe("thesis §4.1, one server at a time", () => {
     });
     leader.step({ change: { change: change("l5"), mustKeepQuorum: false } });
     expect(leader.changed).toMatchObject({ accepted: false, rejection: "changePending" });
-    leader.answer(accepted({ from: 2, to: 1, term: 2 }, 3));
+    leader.receiveAndSync(accepted({ from: 2, to: 1, term: 2 }, 3));
     expect(leader.status.configuration).toEqual(group([1, 2, 3, 4]));
     leader.step({ change: { change: change("l5"), mustKeepQuorum: false } });
     expect(leader.changed).toMatchObject({ accepted: true, index: 5 });
   });
 
-  it("§4.1: a member that does not take part may be removed, for it has no say in that", () => {
+  it("§4.1: removes an unreachable member", () => {
     const cluster = new TestCluster(4);
     cluster.elect(1);
     cluster.stop(4);
@@ -79,22 +79,22 @@ describe("thesis §4.1, one server at a time", () => {
 });
 
 describe("thesis §4.2, availability", () => {
-  it("§4.2.1: a server with an empty log does not hold up commits while it catches up as a learner", () => {
-    const leader = leading({ configuration: group([1], { learners: [2, 3, 4] }) });
+  it("§4.2.1: commits while learners catch up", () => {
+    const leader = createLeader({ configuration: group([1], { learners: [2, 3, 4] }) });
     leader.step({ proposals: [bytes("a")] });
-    leader.flush();
+    leader.sync();
     expect(leader.status.commitIndex).toBe(2);
   });
 
-  it("§4.2.1: learners neither campaign nor count in a vote; asked for one, they give it: they may be voters without knowing", () => {
+  it("§4.2.1: lets learners grant votes, but not campaign or count in an election", () => {
     const configuration = group([1, 2, 3], { learners: [4] });
     const learner = new TestReplica(4, { configuration, options: { preVote: false } });
-    learner.answer(append({ from: 1, to: 4, term: 1 }, [0, 0], [1]));
-    learner.answer(timeoutNow({ from: 1, to: 4, term: 1 }));
+    learner.receiveAndSync(append({ from: 1, to: 4, term: 1 }, [0, 0], [1]));
+    learner.receiveAndSync(timeoutNow({ from: 1, to: 4, term: 1 }));
     expect(learner.status.role).toBe("follower");
     learner.step({ ticks: 10 });
     expect(
-      learner.answer({
+      learner.receiveAndSync({
         type: "RequestVote",
         group: 0,
         from: 2,
@@ -107,8 +107,8 @@ describe("thesis §4.2, availability", () => {
     ).toMatchObject([{ granted: true }]);
     const candidate = new TestReplica(1, { configuration, options: { preVote: false } });
     candidate.step({ campaign: true });
-    expect(only("RequestVote", candidate.flush()).map(({ to }) => to)).toEqual([2, 3]);
-    candidate.answer({
+    expect(only("RequestVote", candidate.sync()).map(({ to }) => to)).toEqual([2, 3]);
+    candidate.receiveAndSync({
       type: "RequestVoteResponse",
       group: 0,
       from: 4,
@@ -119,13 +119,13 @@ describe("thesis §4.2, availability", () => {
     expect(candidate.status.role).toBe("candidate");
   });
 
-  it("§4.2.2: a leader that was removed steps down once that is applied, and not before", () => {
+  it("§4.2.2: steps down only when its own removal is applied", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.at(1).holdApply = true;
     cluster.change(1, change("r1"));
     expect(cluster.at(1).status).toMatchObject({ role: "leader", commitIndex: 2 });
-    cluster.settle(cluster.at(1).finishApply());
+    cluster.drain(cluster.at(1).finishApply());
     expect(cluster.at(1).status).toMatchObject({
       role: "follower",
       leaderId: 0,
@@ -135,7 +135,7 @@ describe("thesis §4.2, availability", () => {
     expect(cluster.leader.status.configuration).toEqual(group([2, 3]));
   });
 
-  it("§4.2.2: so does a leader that became a learner", () => {
+  it("§4.2.2: steps down when demoted to a learner", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.change(1, change("l1"));
@@ -148,7 +148,7 @@ describe("thesis §4.2, availability", () => {
     expect(cluster.at(1).status.leaderId).toBe(cluster.leader.id);
   });
 
-  it("§4.2.2: of a leader that is told to go on when removed (for etcd's scenarios only), nothing is taken any more", () => {
+  it("§4.2.2: rejects proposals on a removed leader without stepDownOnRemoval", () => {
     const cluster = new TestCluster(3, { confirmChanges: false, stepDownOnRemoval: false });
     cluster.elect(1);
     cluster.change(1, change("r1"));
@@ -161,11 +161,11 @@ describe("thesis §4.2, availability", () => {
     });
   });
 
-  it("§4.2.2 (departure): a removed leader leads until the others know on disk that they can do without it, and hands over", () => {
+  it("§4.2.2 (departure): leads until its removal is confirmed, then transfers", () => {
     const cluster = new TestCluster(2);
     cluster.elect(1);
-    // Word of the commit is lost, again and again; the entry itself was acknowledged.
-    cluster.filter = (message) => !tellsOfCommit(message, 2);
+    // The change is acknowledged, but every message that reports its commit is lost.
+    cluster.filter = (message) => !reportsCommit(message, 2);
     cluster.change(1, change("r1"));
     cluster.tick(5);
     expect(cluster.at(2).status.configuration).toEqual(group([1, 2]));
@@ -176,7 +176,7 @@ describe("thesis §4.2, availability", () => {
     cluster.heal();
     cluster.tick(1);
     expect(cluster.at(1).traced("changeConfirmed")).toHaveLength(2);
-    // At once, and although the removed one is gone for good.
+    // Node 2 leads immediately, and can be re-elected without the removed node.
     expect(cluster.leader.id).toBe(2);
     cluster.stop(1);
     cluster.restart(2);
@@ -184,7 +184,7 @@ describe("thesis §4.2, availability", () => {
     expect(cluster.leader.id).toBe(2);
   });
 
-  it("§4.2.2: whoever it hands over to campaigns once it has applied the removal, though nobody is left to say so again", () => {
+  it("§4.2.2: campaigns after applying the removal, without a second TimeoutNow", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.at(2).holdApply = true;
@@ -194,11 +194,11 @@ describe("thesis §4.2, availability", () => {
       { obstacle: "unappliedChange" },
     ]);
     cluster.at(2).holdApply = false;
-    cluster.settle(cluster.at(2).finishApply());
+    cluster.drain(cluster.at(2).finishApply());
     expect(cluster.leader.id).toBe(2);
   });
 
-  it("§4.2.2: so does a newcomer that took its place, and has yet to apply what gives it the vote", () => {
+  it("§4.2.2: campaigns as a replacement after applying its own promotion", () => {
     const cluster = new TestCluster(1);
     cluster.elect(1);
     cluster.join(2);
@@ -208,27 +208,31 @@ describe("thesis §4.2, availability", () => {
     cluster.stop(1);
     expect(cluster.at(2).traced("campaignSkipped")).toMatchObject([{ obstacle: "notVoter" }]);
     cluster.at(2).holdApply = false;
-    cluster.settle(cluster.at(2).finishApply());
+    cluster.drain(cluster.at(2).finishApply());
     expect(cluster.leader.id).toBe(2);
   });
 
-  it("§4.2.2: a removed leader that was asked to hand over to one voter tells no other to campaign", () => {
-    const leader = leading();
+  it("§4.2.2: sends TimeoutNow only to the requested target when removed", () => {
+    const leader = createLeader();
     leader.step({ change: { change: change("r1"), mustKeepQuorum: false } });
-    leader.flush();
-    leader.answer(accepted({ from: 2, to: 1, term: 1 }, 2));
+    leader.sync();
+    leader.receiveAndSync(accepted({ from: 2, to: 1, term: 1 }, 2));
     leader.step({ transferTo: 3 });
-    leader.answer(accepted({ from: 2, to: 1, term: 1 }, 3));
-    const words = only("TimeoutNow", leader.answer(accepted({ from: 3, to: 1, term: 1 }, 3)));
-    expect([...new Set(words.map(({ to }) => to))]).toEqual([3]);
+    leader.receiveAndSync(accepted({ from: 2, to: 1, term: 1 }, 3));
+    const timeoutNows = only(
+      "TimeoutNow",
+      leader.receiveAndSync(accepted({ from: 3, to: 1, term: 1 }, 3)),
+    );
+    expect([...new Set(timeoutNows.map(({ to }) => to))]).toEqual([3]);
     expect(leader.status.role).toBe("follower");
   });
 
-  // Two of three that remain hold what their leader alone knows to be committed, and the fourth is switched off.
-  it("§4.2.2: who remains can lose the leader as soon as a change is settled", () => {
+  // At first only the leader knows that the removal is committed. The removed node is then shut
+  // down.
+  it("§4.2.2: survives the loss of the leader once a change is confirmed", () => {
     const cluster = new TestCluster(4);
     cluster.elect(1);
-    cluster.filter = (message) => !tellsOfCommit(message, 2);
+    cluster.filter = (message) => !reportsCommit(message, 2);
     cluster.change(1, change("r4"));
     expect(cluster.at(1).traced("changeConfirmed")).toHaveLength(1);
     cluster.filter = ({ to }) => to !== 3;
@@ -242,7 +246,7 @@ describe("thesis §4.2, availability", () => {
     expect([2, 3]).toContain(cluster.leader.id);
   });
 
-  it("§4.2.2: a removal of the leader among two is committed by the one that remains, and the one that goes", () => {
+  it("§4.2.2: removes the leader of a two-node cluster", () => {
     const cluster = new TestCluster(2);
     cluster.elect(1);
     cluster.change(1, change("r1"));
@@ -252,11 +256,11 @@ describe("thesis §4.2, availability", () => {
     expect(cluster.at(2).state).toEqual(["alone"]);
   });
 
-  it("§4.2.3: pre-vote alone does not keep a removed server with a complete log from deposing a leader; the shield does", () => {
-    const shielded = new TestReplica(2);
-    shielded.answer(heartbeat({ from: 1, to: 2, term: 1 }));
+  it("§4.2.3: needs the leader lease, not just pre-vote, to ignore a removed server", () => {
+    const withLease = new TestReplica(2);
+    withLease.receiveAndSync(heartbeat({ from: 1, to: 2, term: 1 }));
     expect(
-      shielded.answer({
+      withLease.receiveAndSync({
         type: "PreVote",
         group: 0,
         from: 4,
@@ -266,10 +270,10 @@ describe("thesis §4.2, availability", () => {
         lastLogTerm: 1,
       }),
     ).toEqual([]);
-    const unshielded = new TestReplica(2, { options: { checkQuorum: false } });
-    unshielded.answer(heartbeat({ from: 1, to: 2, term: 1 }));
+    const withoutLease = new TestReplica(2, { options: { checkQuorum: false } });
+    withoutLease.receiveAndSync(heartbeat({ from: 1, to: 2, term: 1 }));
     expect(
-      unshielded.answer({
+      withoutLease.receiveAndSync({
         type: "PreVote",
         group: 0,
         from: 4,
@@ -283,7 +287,7 @@ describe("thesis §4.2, availability", () => {
 });
 
 describe("thesis §4.3, arbitrary changes by joint consensus", () => {
-  it("§4.3: a leader of a joint configuration that fails is replaced, and the next one leaves it", () => {
+  it("§4.3: lets the next leader leave the joint configuration after a failure", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     for (const id of [4, 5]) cluster.join(id);
@@ -299,7 +303,7 @@ describe("thesis §4.3, arbitrary changes by joint consensus", () => {
     expect(cluster.leader.traced("autoLeave")).toHaveLength(1);
   });
 
-  it("§4.3: while joint, entries of both kinds flow; a further change waits", () => {
+  it("§4.3: replicates commands but rejects further changes while joint", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.join(4);
@@ -314,17 +318,25 @@ describe("thesis §4.3, arbitrary changes by joint consensus", () => {
     expect(cluster.at(4).status.configuration).toEqual(group([1, 2, 3, 4]));
   });
 
-  it("a change that another leader has cut from the log keeps nobody from campaigning", () => {
+  it("campaigns after another leader has overwritten an uncommitted change", () => {
     const replica = new TestReplica(1, { log: [1], hardState: { currentTerm: 1, commitIndex: 1 } });
-    const cut = { index: 2, term: 1, kind: "configuration", data: new Uint8Array(0) } as const;
-    replica.answer({ ...append({ from: 2, to: 1, term: 1 }, [1, 1], []), entries: [cut] });
+    const overwritten = {
+      index: 2,
+      term: 1,
+      kind: "configuration",
+      data: new Uint8Array(0),
+    } as const;
+    replica.receiveAndSync({
+      ...append({ from: 2, to: 1, term: 1 }, [1, 1], []),
+      entries: [overwritten],
+    });
     replica.holdApply = true;
-    replica.answer(append({ from: 3, to: 1, term: 2 }, [1, 1], [2], 2));
+    replica.receiveAndSync(append({ from: 3, to: 1, term: 2 }, [1, 1], [2], 2));
     replica.step({ campaign: true });
     expect(replica.traced("campaignSkipped").map(({ obstacle }) => obstacle)).toEqual([]);
   });
 });
 
-const tellsOfCommit = (message: Message, index: number): boolean =>
+const reportsCommit = (message: Message, index: number): boolean =>
   (message.type === "AppendEntries" && message.leaderCommit >= index) ||
   (message.type === "Heartbeat" && message.commitIndex >= index);

@@ -1,38 +1,38 @@
 import { describe, expect, it } from "vitest";
 import type { Message } from "../../src/index.js";
 import { TestCluster, TestReplica } from "./cluster.js";
-import { append, heartbeat, only, preVote, preVoteAnswer, requestVote } from "./messages.js";
+import { append, heartbeat, only, preVote, preVoteResponse, requestVote } from "./messages.js";
 
-const ask = { from: 2, to: 1, term: 4 };
+const route = { from: 2, to: 1, term: 4 };
 
 function preCandidate(log: number[] = []): TestReplica {
   const replica = new TestReplica(1, { log, hardState: { currentTerm: 3 } });
   replica.step({ campaign: true });
-  replica.flush();
+  replica.sync();
   return replica;
 }
 
 describe("thesis §9.6, pre-vote", () => {
-  it("§9.6: asks whether it would be elected, for the next term, and changes neither its term nor its vote", () => {
+  it("§9.6: requests pre-votes for the next term without changing its term or vote", () => {
     const replica = new TestReplica(1, { log: [1, 3] });
-    const asked = only("PreVote", replica.step({ campaign: true }));
-    expect(asked).toMatchObject([2, 3].map((to) => preVote({ from: 1, to, term: 4 }, 2, 3)));
-    replica.flush();
+    const requests = only("PreVote", replica.step({ campaign: true }));
+    expect(requests).toMatchObject([2, 3].map((to) => preVote({ from: 1, to, term: 4 }, 2, 3)));
+    replica.sync();
     expect(replica.status).toMatchObject({ role: "preCandidate", currentTerm: 3, votedFor: 0 });
     expect(replica.disk.hardState).toMatchObject({ currentTerm: 3, votedFor: 0 });
   });
 
-  it("§9.6: campaigns in the next term only when a majority would vote for it", () => {
+  it("§9.6: starts the election only after a majority grants the pre-vote", () => {
     const replica = preCandidate();
-    replica.answer(preVoteAnswer({ ...ask, from: 3 }));
+    replica.receiveAndSync(preVoteResponse({ ...route, from: 3 }));
     expect(replica.status).toMatchObject({ role: "candidate", currentTerm: 4, votedFor: 1 });
   });
 
-  it("§9.6: gives up, in its old term, when a majority would not", () => {
+  it("§9.6: becomes a follower in the same term when a majority rejects", () => {
     const replica = preCandidate();
-    replica.answer(preVoteAnswer({ from: 2, to: 1, term: 3 }, false));
+    replica.receiveAndSync(preVoteResponse({ from: 2, to: 1, term: 3 }, false));
     expect(replica.status.role).toBe("preCandidate");
-    replica.answer(preVoteAnswer({ from: 3, to: 1, term: 3 }, false));
+    replica.receiveAndSync(preVoteResponse({ from: 3, to: 1, term: 3 }, false));
     expect(replica.status).toMatchObject({ role: "follower", currentTerm: 3 });
   });
 
@@ -42,54 +42,56 @@ describe("thesis §9.6, pre-vote", () => {
     [[1, 2], [1, 2], false],
     [[1, 2], [1, 3], true],
   ])(
-    "§9.6: a server with the log %j would vote for one that ends at %j: %s",
+    "§9.6: with log %j and a candidate's log ending at %j, grants the pre-vote: %s",
     (log, [lastIndex, lastTerm], granted) => {
       const voter = new TestReplica(1, { log, hardState: { currentTerm: 3 } });
-      expect(voter.answer(preVote(ask, lastIndex, lastTerm))).toMatchObject([
+      expect(voter.receiveAndSync(preVote(route, lastIndex, lastTerm))).toMatchObject([
         { granted, term: granted ? 4 : 3 },
       ]);
-      // It has promised nothing.
+      // A pre-vote does not change the hard state.
       expect(voter.status).toMatchObject({ currentTerm: 3, votedFor: 0 });
     },
   );
 
-  it("§9.6: may say yes to several, and to one in a term in which it has voted for another", () => {
+  it("§9.6: grants several pre-votes for the next term, even after voting in this one", () => {
     const voter = new TestReplica(1, { hardState: { currentTerm: 3, votedFor: 3 } });
-    expect(voter.answer(preVote(ask), preVote({ ...ask, from: 3 }))).toMatchObject([
+    expect(voter.receiveAndSync(preVote(route), preVote({ ...route, from: 3 }))).toMatchObject([
       { granted: true },
       { granted: true },
     ]);
-    expect(voter.answer(preVote({ ...ask, term: 3 }))).toMatchObject([{ granted: false }]);
+    expect(voter.receiveAndSync(preVote({ ...route, term: 3 }))).toMatchObject([
+      { granted: false },
+    ]);
   });
 
-  it("§9.6: says nothing while it hears from a leader; then yes", () => {
+  it("§9.6: ignores pre-votes until the leader lease expires", () => {
     const voter = new TestReplica(1);
-    voter.answer(heartbeat({ from: 3, to: 1, term: 3 }));
-    expect(voter.answer(preVote(ask))).toEqual([]);
+    voter.receiveAndSync(heartbeat({ from: 3, to: 1, term: 3 }));
+    expect(voter.receiveAndSync(preVote(route))).toEqual([]);
     voter.step({ ticks: 10 });
-    expect(voter.answer(preVote(ask))).toMatchObject([{ granted: true }]);
+    expect(voter.receiveAndSync(preVote(route))).toMatchObject([{ granted: true }]);
   });
 
-  it("§9.6: a question from the past is refused with our term, so that the candidate catches up", () => {
+  it("§9.6: rejects a stale pre-vote with the current term, which the sender adopts", () => {
     const voter = new TestReplica(1, { hardState: { currentTerm: 8 } });
-    expect(voter.answer(preVote(ask))).toMatchObject([{ granted: false, term: 8 }]);
+    expect(voter.receiveAndSync(preVote(route))).toMatchObject([{ granted: false, term: 8 }]);
     const replica = preCandidate();
-    replica.answer(preVoteAnswer({ ...ask, term: 8 }, false));
+    replica.receiveAndSync(preVoteResponse({ ...route, term: 8 }, false));
     expect(replica.status).toMatchObject({ role: "follower", currentTerm: 8 });
   });
 
-  it("§9.6: asking does not put off anybody's election", () => {
+  it("§9.6: does not reset the election timer on a pre-vote", () => {
     const voter = new TestReplica(1, { log: [2] });
     voter.step({ ticks: 10 });
-    voter.answer(preVote(ask, 9, 9));
+    voter.receiveAndSync(preVote(route, 9, 9));
     voter.step({ ticks: 1 });
     expect(voter.status.role).toBe("preCandidate");
   });
 
-  it("§9.6: a server that was cut off, and whose log fell behind, does not disturb the others when it returns", () => {
+  it("§9.6: keeps the leader and term when a partitioned server returns", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    cluster.cut(3);
+    cluster.partition(3);
     cluster.tick(200);
     cluster.heal();
     cluster.tick(30);
@@ -97,21 +99,21 @@ describe("thesis §9.6, pre-vote", () => {
     for (const id of [1, 2, 3]) expect(cluster.at(id).status.currentTerm).toBe(1);
   });
 
-  it("§9.6: a server that is ahead of the leader's term and cannot be elected deposes it by its answers, or it would be lost", () => {
+  it("§9.6: recovers a server with a higher term by deposing the leader", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.run(1, { proposals: [new Uint8Array(1)] });
-    // It raised its term without telling anybody, and then its disk kept that.
-    cluster.at(3).answer(requestVote({ from: 2, to: 3, term: 9 }, 9, 9, true));
+    // Node 3 persists a higher term that no other node has seen.
+    cluster.at(3).receiveAndSync(requestVote({ from: 2, to: 3, term: 9 }, 9, 9, true));
     expect(cluster.at(3).status.currentTerm).toBe(9);
     cluster.tick(40);
     expect(cluster.leader.status.currentTerm).toBeGreaterThan(9);
     expect(cluster.at(3).status.leaderId).toBe(cluster.leader.id);
   });
 
-  it("a pre-candidate ignores votes, a candidate pre-votes, and a follower both", () => {
+  it("ignores vote and pre-vote responses that do not match its role", () => {
     const replica = preCandidate();
-    replica.answer({
+    replica.receiveAndSync({
       type: "RequestVoteResponse",
       group: 0,
       from: 2,
@@ -120,12 +122,12 @@ describe("thesis §9.6, pre-vote", () => {
       granted: true,
     });
     expect(replica.status.role).toBe("preCandidate");
-    replica.answer(preVoteAnswer(ask));
-    replica.answer(preVoteAnswer({ ...ask, from: 3 }));
+    replica.receiveAndSync(preVoteResponse(route));
+    replica.receiveAndSync(preVoteResponse({ ...route, from: 3 }));
     expect(replica.status.role).toBe("candidate");
-    replica.answer(
-      append({ ...ask, term: 4 }, [0, 0], []),
-      preVoteAnswer({ ...ask, from: 3, term: 5 }),
+    replica.receiveAndSync(
+      append({ ...route, term: 4 }, [0, 0], []),
+      preVoteResponse({ ...route, from: 3, term: 5 }),
     );
     expect(replica.status).toMatchObject({ role: "follower", currentTerm: 4, leaderId: 2 });
     expect(replica.traced("drop").map(({ reason }) => reason)).toEqual([
@@ -135,36 +137,36 @@ describe("thesis §9.6, pre-vote", () => {
     ]);
   });
 
-  it("a pre-candidate that hears from the leader of its term follows it", () => {
+  it("follows the leader of its term as a pre-candidate", () => {
     const replica = preCandidate();
-    replica.answer(heartbeat({ from: 3, to: 1, term: 3 }));
+    replica.receiveAndSync(heartbeat({ from: 3, to: 1, term: 3 }));
     expect(replica.status).toMatchObject({ role: "follower", currentTerm: 3, leaderId: 3 });
   });
 
-  it("a lone voter needs nobody's answer, and waits for its disk between the two rounds", () => {
+  it("elects a single voter without responses, after a write in each phase", () => {
     const replica = new TestCluster(1).at(1);
     replica.step({ campaign: true });
     expect(replica.status.role).toBe("preCandidate");
-    replica.flush(1);
+    replica.sync(1);
     expect(replica.status).toMatchObject({ role: "candidate", currentTerm: 1 });
-    replica.flush();
+    replica.sync();
     expect(replica.status.role).toBe("leader");
   });
 
-  it("a grant counts for the term that was asked about, and for no later one", () => {
+  it("counts a pre-vote only for the term that was requested", () => {
     const replica = preCandidate();
-    replica.answer(requestVote({ from: 3, to: 1, term: 4 }, 0, 0));
+    replica.receiveAndSync(requestVote({ from: 3, to: 1, term: 4 }, 0, 0));
     expect(replica.status.currentTerm).toBe(4);
     replica.step({ ticks: 30 });
-    replica.flush();
+    replica.sync();
     expect(replica.status).toMatchObject({ role: "preCandidate", currentTerm: 4 });
-    replica.answer(preVoteAnswer({ from: 2, to: 1, term: 4 }));
+    replica.receiveAndSync(preVoteResponse({ from: 2, to: 1, term: 4 }));
     expect(replica.status).toMatchObject({ role: "preCandidate", currentTerm: 4 });
-    replica.answer(preVoteAnswer({ from: 2, to: 1, term: 5 }));
+    replica.receiveAndSync(preVoteResponse({ from: 2, to: 1, term: 5 }));
     expect(replica.status).toMatchObject({ role: "candidate", currentTerm: 5 });
   });
 
-  it("a grant that comes late does not have a node that is cut off depose a leader", () => {
+  it("does not let a partitioned node depose the leader with a delayed pre-vote", () => {
     const cluster = new TestCluster(3);
     const delayed: Message[] = [];
     cluster.filter = (message) => {
@@ -177,10 +179,10 @@ describe("thesis §9.6, pre-vote", () => {
     cluster.heal();
     cluster.elect(3);
     cluster.tick(3);
-    cluster.cut(1);
+    cluster.partition(1);
     cluster.tick(15);
     expect(cluster.at(1).status).toMatchObject({ role: "preCandidate", currentTerm: 1 });
-    cluster.settle(cluster.at(1).answer(...delayed));
+    cluster.drain(cluster.at(1).receiveAndSync(...delayed));
     cluster.heal();
     cluster.tick(3);
     expect(cluster.at(3).status).toMatchObject({ role: "leader", currentTerm: 1 });

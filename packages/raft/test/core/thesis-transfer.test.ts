@@ -1,36 +1,36 @@
 import { describe, expect, it } from "vitest";
 import { encodeConfigurationChange } from "../../src/index.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
-import { leading } from "./leading.js";
+import { createLeader } from "./leader.js";
 import {
   accepted,
   append,
+  createSnapshot,
   heartbeat,
-  heartbeatAnswer,
+  heartbeatResponse,
   install,
   only,
   requestVote,
-  snapshotOf,
   timeoutNow,
   vote,
 } from "./messages.js";
 
-/** A leader whose follower 2 has everything, and whose follower 3 has nothing. */
+/** Creates a leader whose follower 2 is up to date and whose follower 3 has no entries. */
 function leader(options = {}): TestReplica {
-  const replica = leading({ options });
-  replica.answer(accepted({ from: 2, to: 1, term: 1 }, 1));
+  const replica = createLeader({ options });
+  replica.receiveAndSync(accepted({ from: 2, to: 1, term: 1 }, 1));
   return replica;
 }
 
-/** The word to campaign is repeated with every heartbeat; it stands here once. */
+/** Returns the transfer phases without repeats, since every heartbeat resends `TimeoutNow`. */
 const phases = (replica: TestReplica): string[] =>
   replica
     .traced("transfer")
     .map(({ phase, target }) => `${phase} ${target}`)
-    .filter((phase, at, all) => phase !== all[at - 1]);
+    .filter((phase, i, all) => phase !== all[i - 1]);
 
 describe("thesis §3.10, leadership transfer", () => {
-  it("§3.10: the leader takes no commands and no changes while it hands over", () => {
+  it("§3.10: rejects proposals and changes during a transfer", () => {
     const replica = leader();
     replica.step({ transferTo: 2, proposals: [bytes("a")] });
     expect(replica.proposed).toMatchObject({ count: 0, rejection: "transferring" });
@@ -39,63 +39,63 @@ describe("thesis §3.10, leadership transfer", () => {
     expect(replica.status).toMatchObject({ transferTarget: 2, lastIndex: 1 });
   });
 
-  it("§3.10: tells the target to campaign at once if it has everything", () => {
+  it("§3.10: sends TimeoutNow immediately to an up-to-date target", () => {
     expect(only("TimeoutNow", leader().step({ transferTo: 2 }))).toEqual([
       timeoutNow({ from: 1, to: 2, term: 1 }),
     ]);
   });
 
-  it("§3.10: brings the target up to date first if it has not", () => {
+  it("§3.10: brings a lagging target up to date first", () => {
     const replica = leader();
     replica.step({ proposals: [bytes("a")] });
-    replica.flush();
+    replica.sync();
     expect(replica.step({ transferTo: 2 })).toMatchObject([{ type: "AppendEntries", to: 2 }]);
     expect(replica.receive(accepted({ from: 2, to: 1, term: 1 }, 2))).toContainEqual(
       timeoutNow({ from: 1, to: 2, term: 1 }),
     );
   });
 
-  it("§3.10: others' answers do not set it off", () => {
+  it("§3.10: does not send TimeoutNow on another follower's response", () => {
     const replica = leader();
     replica.step({ proposals: [bytes("a")] });
-    replica.flush();
+    replica.sync();
     replica.step({ transferTo: 2 });
     expect(only("TimeoutNow", replica.receive(accepted({ from: 3, to: 1, term: 1 }, 2)))).toEqual(
       [],
     );
   });
 
-  it("§3.10: the target campaigns without waiting and without a pre-vote, and voters do not shield the old leader from it", () => {
+  it("§3.10: campaigns immediately on TimeoutNow, bypassing pre-vote and the lease", () => {
     const target = new TestReplica(2);
-    target.answer(append({ from: 1, to: 2, term: 1 }, [0, 0], [1]));
+    target.receiveAndSync(append({ from: 1, to: 2, term: 1 }, [0, 0], [1]));
     target.receive(timeoutNow({ from: 1, to: 2, term: 1 }));
-    const requests = only("RequestVote", target.flush());
+    const requests = only("RequestVote", target.sync());
     expect(requests).toMatchObject(
       [1, 3].map((to) => requestVote({ from: 2, to, term: 2 }, 1, 1, true)),
     );
     const voter = new TestReplica(3);
-    voter.answer(append({ from: 1, to: 3, term: 1 }, [0, 0], [1]));
-    expect(voter.answer(requestVote({ from: 2, to: 3, term: 2 }, 1, 1, true))).toMatchObject([
-      { granted: true },
-    ]);
+    voter.receiveAndSync(append({ from: 1, to: 3, term: 1 }, [0, 0], [1]));
+    expect(
+      voter.receiveAndSync(requestVote({ from: 2, to: 3, term: 2 }, 1, 1, true)),
+    ).toMatchObject([{ granted: true }]);
   });
 
-  it("§3.10: a target that is busy with a change of the membership campaigns afterwards, unless its leader goes on leading", () => {
-    for (const goesOn of [false, true]) {
+  it("§3.10: campaigns after applying a pending change, unless a heartbeat intervenes", () => {
+    for (const sendsHeartbeat of [false, true]) {
       const cluster = new TestCluster(3);
       cluster.elect(1);
       cluster.at(2).holdApply = true;
       cluster.change(1, change("l4"));
       cluster.run(1, { transferTo: 2 });
       cluster.filter = ({ type }) => type !== "TimeoutNow";
-      if (goesOn) cluster.tick(1);
+      if (sendsHeartbeat) cluster.tick(1);
       cluster.at(2).holdApply = false;
-      cluster.settle(cluster.at(2).finishApply());
-      expect(cluster.leader.id).toBe(goesOn ? 1 : 2);
+      cluster.drain(cluster.at(2).finishApply());
+      expect(cluster.leader.id).toBe(sendsHeartbeat ? 1 : 2);
     }
   });
 
-  it("§3.10: the old leader steps down by the target's election, and follows it", () => {
+  it("§3.10: makes the old leader follow the target", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.run(1, { proposals: [bytes("a")] });
@@ -110,12 +110,12 @@ describe("thesis §3.10, leadership transfer", () => {
     for (const id of [1, 2, 3]) expect(cluster.at(id).state).toEqual(["a", "b"]);
   });
 
-  it("§3.10: after about an election timeout without it, the leader gives up and takes commands again", () => {
+  it("§3.10: aborts after an election timeout and accepts proposals again", () => {
     const replica = leader();
     replica.step({ ticks: 7 });
     replica.step({ transferTo: 2 });
     for (let tick = 1; tick <= 9; tick++) {
-      replica.receive(heartbeatAnswer({ from: 2, to: 1, term: 1 }));
+      replica.receive(heartbeatResponse({ from: 2, to: 1, term: 1 }));
       replica.step({ ticks: 1 });
       expect(replica.status.transferTarget).toBe(2);
     }
@@ -126,24 +126,24 @@ describe("thesis §3.10, leadership transfer", () => {
   });
 
   it.each([
-    ["its own id", 1, group([1, 2, 3])],
+    ["itself", 1, group([1, 2, 3])],
     ["a learner", 4, group([1, 2, 3], { learners: [4] })],
-    ["a stranger", 9, group([1, 2, 3])],
-  ])("§3.10: refuses to hand over to %s", (_, target, configuration) => {
-    const replica = leading({ configuration });
+    ["a non-member", 9, group([1, 2, 3])],
+  ])("§3.10: rejects a transfer to %s", (_, target, configuration) => {
+    const replica = createLeader({ configuration });
     expect(replica.step({ transferTo: target })).toEqual([]);
     expect(replica.status.transferTarget).toBe(0);
     expect(phases(replica)).toEqual([`rejected ${target}`]);
   });
 
-  it("does nothing on a node that does not lead", () => {
+  it("ignores a transfer request on a follower", () => {
     const replica = new TestReplica(1);
-    replica.answer(heartbeat({ from: 2, to: 1, term: 1 }));
+    replica.receiveAndSync(heartbeat({ from: 2, to: 1, term: 1 }));
     replica.step({ transferTo: 3 });
     expect(phases(replica)).toEqual([]);
   });
 
-  it("a second wish for the same target does not give it more time; one for another replaces it", () => {
+  it("keeps the transfer for the same target and replaces it for another", () => {
     const replica = leader();
     replica.step({ transferTo: 2 });
     replica.step({ ticks: 5 });
@@ -159,7 +159,7 @@ describe("thesis §3.10, leadership transfer", () => {
     expect(replica.status.transferTarget).toBe(3);
   });
 
-  it("a target that was removed, or lost its vote, ends the transfer: the leader goes on", () => {
+  it("aborts when the target is removed or demoted", () => {
     for (const steps of ["r3", "l3"]) {
       const cluster = new TestCluster(3);
       cluster.elect(1);
@@ -167,47 +167,53 @@ describe("thesis §3.10, leadership transfer", () => {
       cluster.change(1, change(steps));
       cluster.filter = ({ type }) => type !== "TimeoutNow";
       cluster.run(1, { transferTo: 3 });
-      cluster.settle(cluster.at(1).finishApply());
+      cluster.drain(cluster.at(1).finishApply());
       expect(cluster.at(1).status).toMatchObject({ role: "leader", transferTarget: 0 });
     }
   });
 
-  it("a target in the outgoing half may take over: it votes still", () => {
+  it("transfers to a voter in the outgoing configuration", () => {
     const cluster = new TestCluster(group([1, 2], { votersOutgoing: [1, 2, 3] }));
     cluster.elect(1);
     cluster.run(1, { transferTo: 3 });
     expect(cluster.leader.id).toBe(3);
   });
 
-  it("TimeoutNow of anybody but the leader of the term is ignored", () => {
+  it("ignores TimeoutNow unless it comes from the current leader", () => {
     const replica = new TestReplica(2);
-    replica.answer(heartbeat({ from: 1, to: 2, term: 3 }));
+    replica.receiveAndSync(heartbeat({ from: 1, to: 2, term: 3 }));
     for (const forged of [
       timeoutNow({ from: 3, to: 2, term: 3 }),
       timeoutNow({ from: 1, to: 2, term: 2 }),
       timeoutNow({ from: 3, to: 2, term: 9 }),
     ]) {
-      replica.answer(forged);
+      replica.receiveAndSync(forged);
       expect(replica.status.role).toBe("follower");
     }
-    // The last one told of a later term, whose leader nobody knows yet.
+    // The last message carried a higher term, whose leader is unknown.
     expect(replica.status.currentTerm).toBe(9);
   });
 
-  it("TimeoutNow is refused by who may not lead: a learner, whoever restores a snapshot, whoever has a change to apply", () => {
+  it("skips the campaign on a learner, during a restore or with an unapplied change", () => {
     const learner = new TestReplica(4, { configuration: group([1, 2, 3], { learners: [4] }) });
-    learner.answer(heartbeat({ from: 1, to: 4, term: 1 }), timeoutNow({ from: 1, to: 4, term: 1 }));
+    learner.receiveAndSync(
+      heartbeat({ from: 1, to: 4, term: 1 }),
+      timeoutNow({ from: 1, to: 4, term: 1 }),
+    );
     expect(learner.traced("campaignSkipped")).toMatchObject([{ obstacle: "notVoter" }]);
     const behind = new TestReplica(2, { log: [1], hardState: { commitIndex: 1 } });
     behind.holdApply = true;
     behind.restart();
-    behind.answer(heartbeat({ from: 1, to: 2, term: 1 }), timeoutNow({ from: 1, to: 2, term: 1 }));
+    behind.receiveAndSync(
+      heartbeat({ from: 1, to: 2, term: 1 }),
+      timeoutNow({ from: 1, to: 2, term: 1 }),
+    );
     expect(behind.traced("campaignSkipped")).toMatchObject([{ obstacle: "unappliedChange" }]);
     const restoring = new TestReplica(2);
-    restoring.disk.snapshots.push({ metadata: snapshotOf(5, 1), state: [] });
+    restoring.disk.snapshots.push({ metadata: createSnapshot(5, 1), state: [] });
     restoring.holdRestore = true;
-    restoring.answer(
-      install({ from: 1, to: 2, term: 1 }, snapshotOf(5, 1)),
+    restoring.receiveAndSync(
+      install({ from: 1, to: 2, term: 1 }, createSnapshot(5, 1)),
       timeoutNow({ from: 1, to: 2, term: 1 }),
     );
     expect(restoring.traced("campaignSkipped")).toMatchObject([{ obstacle: "restoring" }]);
@@ -218,10 +224,10 @@ describe("thesis §3.10, leadership transfer", () => {
     expect(restoring.status.role).toBe("preCandidate");
   });
 
-  it("a target that the word reaches before the news of a committed change waits for the next word, and is elected", () => {
+  it("completes on a repeated TimeoutNow if the first one precedes a change's commit", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    // Nothing tells node 2 that the change is committed.
+    // Node 2 does not learn that the change is committed.
     cluster.filter = ({ to, type }) =>
       to !== 2 || type === "TimeoutNow" || type === "RequestVoteResponse";
     const entry = {
@@ -244,7 +250,7 @@ describe("thesis §3.10, leadership transfer", () => {
     expect(cluster.leader.id).toBe(2);
   });
 
-  it("a leader that is deposed in the middle of a transfer forgets it: it is free when it leads again", () => {
+  it("clears the transfer when the leader is deposed", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.filter = ({ type }) => type !== "TimeoutNow";
@@ -259,7 +265,7 @@ describe("thesis §3.10, leadership transfer", () => {
     expect(cluster.at(1).proposed).toMatchObject({ count: 1, rejection: null });
   });
 
-  it("a joint configuration that waited for the transfer is left when the transfer fails, though nobody proposes anything", () => {
+  it("leaves a joint configuration after a failed transfer without a new proposal", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.join(4);
@@ -269,17 +275,17 @@ describe("thesis §3.10, leadership transfer", () => {
     cluster.filter = ({ type }) => type !== "TimeoutNow";
     cluster.run(1, { transferTo: 2 });
     replica.holdApply = false;
-    while (replica.applying !== null) cluster.settle(replica.finishApply());
+    while (replica.applying !== null) cluster.drain(replica.finishApply());
     expect(replica.status.configuration.votersOutgoing).toEqual([1, 2, 3]);
     cluster.tick(11);
     expect(replica.status).toMatchObject({ role: "leader", configuration: group([1, 2, 3, 4]) });
   });
 
-  it("a leader that is cut off steps down, however often it is asked for another transfer", () => {
+  it("steps down when partitioned, despite repeated transfer requests", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const replica = cluster.at(1);
-    cluster.cut(1);
+    cluster.partition(1);
     for (let tick = 0; tick < 40; tick++) {
       replica.step({ ticks: 1 });
       if (tick % 8 === 0) replica.step({ transferTo: 2 + ((tick / 8) % 2) });
@@ -288,7 +294,7 @@ describe("thesis §3.10, leadership transfer", () => {
     expect(replica.status.role).not.toBe("leader");
   });
 
-  it("each transfer of a term has an election timeout of its own", () => {
+  it("gives each transfer its own election timeout", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.tick(2);

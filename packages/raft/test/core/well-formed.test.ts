@@ -2,35 +2,35 @@ import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { type Message, RaftCore } from "../../src/index.js";
 import { bytes, group, TestReplica } from "./cluster.js";
-import { leading } from "./leading.js";
+import { createLeader } from "./leader.js";
 import {
   accepted,
   append,
-  entriesOf,
+  createEntries,
+  createSnapshot,
   heartbeat,
-  heartbeatAnswer,
+  heartbeatResponse,
   install,
   only,
   preVote,
   rejected,
   requestVote,
-  snapshotOf,
   timeoutNow,
   vote,
 } from "./messages.js";
 
-const at = { from: 2, to: 1, term: 3 };
+const route = { from: 2, to: 1, term: 3 };
 const forward = {
   type: "ForwardProposals",
   group: 0,
-  ...at,
+  ...route,
   requestId: 1,
   commands: [bytes("a")],
 } as const;
-const refusedRead = {
+const rejectedRead = {
   type: "ReadIndexResponse",
   group: 0,
-  ...at,
+  ...route,
   requestId: 1,
   index: 0,
   rejection: "noLeader",
@@ -38,7 +38,7 @@ const refusedRead = {
 const forwarded = {
   type: "ForwardProposalsResponse",
   group: 0,
-  ...at,
+  ...route,
   requestId: 1,
   count: 1,
   firstIndex: 1,
@@ -46,114 +46,138 @@ const forwarded = {
   rejection: null,
 } as const;
 
-/** What JSON makes of `{"toString":1,"valueOf":1}`: it cannot be compared, nor be a key. */
-const thorn: never = JSON.parse('{"toString":1,"valueOf":1}') as never;
-const [whole] = entriesOf(1, 1);
+/**
+ * An object that throws when it is converted to a primitive, as in a comparison or a key lookup.
+ */
+const unconvertible: never = JSON.parse('{"toString":1,"valueOf":1}') as never;
+const [validEntry] = createEntries(1, 1);
 
-/** What no honest peer sends. */
+/** Messages that a correct peer never sends. */
 const malformed: [string, Message][] = [
   [
     "an entry whose term cannot be compared",
-    { ...append(at, [0, 0], []), entries: [{ ...whole, term: thorn }] } as unknown as Message,
+    {
+      ...append(route, [0, 0], []),
+      entries: [{ ...validEntry, term: unconvertible }],
+    } as unknown as Message,
   ],
   [
     "an entry whose kind cannot be a key",
-    { ...append(at, [0, 0], []), entries: [{ ...whole, kind: thorn }] } as unknown as Message,
+    {
+      ...append(route, [0, 0], []),
+      entries: [{ ...validEntry, kind: unconvertible }],
+    } as unknown as Message,
   ],
   [
-    "an entry whose kind is a list",
-    { ...append(at, [0, 0], []), entries: [{ ...whole, kind: ["command"] }] } as unknown as Message,
+    "an entry whose kind is an array",
+    {
+      ...append(route, [0, 0], []),
+      entries: [{ ...validEntry, kind: ["command"] }],
+    } as unknown as Message,
   ],
-  ["a snapshot whose voters are no numbers", thornySnapshot()],
-  ["a negative term", heartbeat({ ...at, term: -1 })],
-  ["a term above the safe integers", heartbeat({ ...at, term: 2 ** 53 })],
-  ["a term that no group comes to", heartbeat({ ...at, term: 2 ** 52 + 1 })],
-  ["a fractional term", requestVote({ ...at, term: 1.5 })],
-  ["no sender", heartbeat({ ...at, from: 0 })],
-  ["a sender that is no id", heartbeat({ ...at, from: 1.5 })],
-  ["a leader of term 0", heartbeat({ ...at, term: 0 })],
-  ["a negative prevLogIndex", append(at, [-1, 0], [])],
-  ["a prevLogIndex above the safe integers", append(at, [2 ** 53, 1], [])],
-  ["a prevLogIndex that no log comes to", append(at, [2 ** 52 + 1, 1], [])],
-  ["entries beyond the last index that there may be", append(at, [2 ** 52, 1], [1])],
-  ["a negative prevLogTerm", append(at, [1, -1], [])],
-  ["a prevLogTerm above its own", append(at, [1, 4], [])],
-  ["a negative commit index", append(at, [0, 0], [], -1)],
-  ["entries of terms that fall", append(at, [0, 0], [2, 1])],
-  ["entries of an earlier term than those they follow", append(at, [1, 2], [1])],
-  ["entries of a later term than its own", append(at, [0, 0], [4])],
-  ["entries of a fractional term", append(at, [0, 0], [1.5])],
+  ["a snapshot with non-numeric voters", createInvalidSnapshot()],
+  ["a negative term", heartbeat({ ...route, term: -1 })],
+  ["a term above the safe integers", heartbeat({ ...route, term: 2 ** 53 })],
+  ["a term above 2^52", heartbeat({ ...route, term: 2 ** 52 + 1 })],
+  ["a fractional term", requestVote({ ...route, term: 1.5 })],
+  ["no sender", heartbeat({ ...route, from: 0 })],
+  ["a fractional sender id", heartbeat({ ...route, from: 1.5 })],
+  ["a leader of term 0", heartbeat({ ...route, term: 0 })],
+  ["a negative prevLogIndex", append(route, [-1, 0], [])],
+  ["a prevLogIndex above the safe integers", append(route, [2 ** 53, 1], [])],
+  ["a prevLogIndex above 2^52", append(route, [2 ** 52 + 1, 1], [])],
+  ["entries beyond index 2^52", append(route, [2 ** 52, 1], [1])],
+  ["a negative prevLogTerm", append(route, [1, -1], [])],
+  ["a prevLogTerm above the message term", append(route, [1, 4], [])],
+  ["a negative commit index", append(route, [0, 0], [], -1)],
+  ["entries with decreasing terms", append(route, [0, 0], [2, 1])],
+  ["entries with a term below prevLogTerm", append(route, [1, 2], [1])],
+  ["entries with a term above the message term", append(route, [0, 0], [4])],
+  ["entries with a fractional term", append(route, [0, 0], [1.5])],
   [
     "entries with a gap",
-    { ...append(at, [0, 0], []), entries: [...entriesOf(1, 1), ...entriesOf(3, 1)] },
+    { ...append(route, [0, 0], []), entries: [...createEntries(1, 1), ...createEntries(3, 1)] },
   ],
-  ["entries that do not follow", { ...append(at, [0, 0], []), entries: entriesOf(2, 1) }],
-  ["an acknowledged index below 0", accepted(at, -1)],
-  ["a hint below 0", rejected(at, 1, -1, 0)],
-  ["a hint's term below -1", rejected(at, 1, 0, -2)],
-  ["a candidate's index below 0", requestVote(at, -1, 0)],
-  ["a candidate's last term above its own", requestVote(at, 1, 4)],
-  ["a pre-candidate's last term that is none", preVote(at, 1, Number.NaN)],
-  ["a vote that is neither yes nor no", { ...vote(at), granted: JSON.parse("1") }],
-  ["a heartbeat's commit index below 0", heartbeat(at, -5)],
-  ["a read round below 0", heartbeat(at, 0, -1)],
-  ["a read round that is none", heartbeatAnswer(at, Number.POSITIVE_INFINITY)],
-  ["a snapshot of a later term", install(at, snapshotOf(1, 4))],
   [
-    "a snapshot of a configuration that contradicts itself",
-    install(at, snapshotOf(1, 1, group([1], { learners: [1] }))),
+    "entries that do not follow prevLogIndex",
+    { ...append(route, [0, 0], []), entries: createEntries(2, 1) },
   ],
-  ["a read without a number", { type: "ReadIndex", group: 0, ...at, requestId: -1, lease: false }],
+  ["an acknowledged index below 0", accepted(route, -1)],
+  ["a hint below 0", rejected(route, 1, -1, 0)],
+  ["a hint term below -1", rejected(route, 1, 0, -2)],
+  ["a candidate's index below 0", requestVote(route, -1, 0)],
+  ["a lastLogTerm above the message term", requestVote(route, 1, 4)],
+  ["a pre-vote whose lastLogTerm is NaN", preVote(route, 1, Number.NaN)],
+  ["a vote whose granted field is not a boolean", { ...vote(route), granted: JSON.parse("1") }],
+  ["a heartbeat's commit index below 0", heartbeat(route, -5)],
+  ["a read round below 0", heartbeat(route, 0, -1)],
+  ["an infinite read round", heartbeatResponse(route, Number.POSITIVE_INFINITY)],
+  ["a snapshot term above the message term", install(route, createSnapshot(1, 4))],
   [
-    "a read that is unclear about leases",
-    { type: "ReadIndex", group: 0, ...at, requestId: 1, lease: JSON.parse("null") },
+    "a snapshot with an inconsistent configuration",
+    install(route, createSnapshot(1, 1, group([1], { learners: [1] }))),
+  ],
+  [
+    "a negative read request id",
+    { type: "ReadIndex", group: 0, ...route, requestId: -1, lease: false },
+  ],
+  [
+    "a read whose lease field is not a boolean",
+    { type: "ReadIndex", group: 0, ...route, requestId: 1, lease: JSON.parse("null") },
   ],
   [
     "a read index below 0",
-    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: -1, rejection: null },
+    { type: "ReadIndexResponse", group: 0, ...route, requestId: 1, index: -1, rejection: null },
   ],
   [
-    "a read that has an index and is refused",
-    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 1, rejection: "noLeader" },
+    "a read response with both an index and a rejection",
+    {
+      type: "ReadIndexResponse",
+      group: 0,
+      ...route,
+      requestId: 1,
+      index: 1,
+      rejection: "noLeader",
+    },
   ],
   [
-    "a read that is refused for no reason",
-    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 0, rejection: null },
+    "a read response with neither an index nor a rejection",
+    { type: "ReadIndexResponse", group: 0, ...route, requestId: 1, index: 0, rejection: null },
   ],
   [
-    "a read that is refused for a reason that nobody knows",
-    { ...refusedRead, rejection: JSON.parse('"toString"') },
+    "a read response with an unknown rejection",
+    { ...rejectedRead, rejection: JSON.parse('"toString"') },
   ],
   [
-    "forwarded commands that are refused for a reason that nobody knows",
+    "a forwarding response with an unknown rejection",
     { ...forwarded, rejection: JSON.parse('"toString"') },
   ],
-  ["a hole among forwarded commands", { ...forward, commands: new Array<Uint8Array>(1) }],
-  ["nothing to forward", { ...forward, commands: [] }],
+  ["a sparse array of forwarded commands", { ...forward, commands: new Array<Uint8Array>(1) }],
+  ["an empty array of forwarded commands", { ...forward, commands: [] }],
   ["a count of forwarded commands below 0", { ...forwarded, count: -1 }],
   [
-    "a kind of message that nobody knows",
+    "an unknown message type",
     JSON.parse('{ "type": "Gossip", "group": 0, "from": 2, "to": 1, "term": 3 }'),
   ],
 ];
 
-describe("messages that make no sense", () => {
-  it.each(malformed)("%s: dropped before it can touch anything", (_, message) => {
-    for (const replica of [new TestReplica(1, { log: [1, 1] }), leading({ log: [1, 1] })]) {
+describe("invalid messages", () => {
+  it.each(malformed)("drops %s without changing state", (_, message) => {
+    for (const replica of [new TestReplica(1, { log: [1, 1] }), createLeader({ log: [1, 1] })]) {
       const before = replica.status;
-      expect(replica.answer(message)).toEqual([]);
+      expect(replica.receiveAndSync(message)).toEqual([]);
       expect(replica.status).toEqual(before);
       expect(replica.traced("drop").at(-1)).toEqual({ type: "drop", message, reason: "malformed" });
     }
   });
 
-  it("for another node, or another group: dropped", () => {
+  it("drops messages for another node or group", () => {
     const replica = new TestReplica(1);
     for (const message of [
-      { ...heartbeat(at), to: 2 },
-      { ...heartbeat(at), group: 1 },
+      { ...heartbeat(route), to: 2 },
+      { ...heartbeat(route), group: 1 },
     ])
-      replica.answer(message);
+      replica.receiveAndSync(message);
     expect(replica.traced("drop").map(({ reason }) => reason)).toEqual([
       "wrongRecipient",
       "wrongRecipient",
@@ -161,12 +185,16 @@ describe("messages that make no sense", () => {
     expect(replica.status.currentTerm).toBe(0);
   });
 
-  it("of a second leader of a term, whatever it says: dropped, and the first one's shield is not renewed by it", () => {
+  it("drops messages from a second leader of the term without resetting the timer", () => {
     const replica = new TestReplica(1);
-    replica.answer(heartbeat({ ...at, from: 3 }));
+    replica.receiveAndSync(heartbeat({ ...route, from: 3 }));
     replica.step({ ticks: 9 });
-    for (const message of [heartbeat(at), append(at, [0, 0], [3]), install(at, snapshotOf(1, 1))]) {
-      expect(replica.answer(message)).toEqual([]);
+    for (const message of [
+      heartbeat(route),
+      append(route, [0, 0], [3]),
+      install(route, createSnapshot(1, 1)),
+    ]) {
+      expect(replica.receiveAndSync(message)).toEqual([]);
       expect(replica.traced("drop").at(-1)).toMatchObject({ reason: "secondLeader", message });
     }
     expect(replica.status).toMatchObject({ leaderId: 3, lastIndex: 0 });
@@ -174,14 +202,14 @@ describe("messages that make no sense", () => {
     expect(replica.status.role).toBe("preCandidate");
   });
 
-  it("answers of whoever was asked nothing: dropped, their terms unread", () => {
+  it("drops responses from non-members without adopting their term", () => {
     const replica = new TestReplica(1);
     for (const message of [
-      accepted({ ...at, from: 9 }, 0),
-      heartbeatAnswer({ ...at, from: 9 }),
-      vote({ ...at, from: 9 }),
+      accepted({ ...route, from: 9 }, 0),
+      heartbeatResponse({ ...route, from: 9 }),
+      vote({ ...route, from: 9 }),
     ])
-      replica.answer(message);
+      replica.receiveAndSync(message);
     expect(replica.traced("drop").map(({ reason }) => reason)).toEqual([
       "unknownSender",
       "unknownSender",
@@ -190,29 +218,29 @@ describe("messages that make no sense", () => {
     expect(replica.status.currentTerm).toBe(0);
   });
 
-  it("requests of strangers are heard: a member may not know of another yet", () => {
+  it("accepts requests from unknown nodes, which may be new members", () => {
     const replica = new TestReplica(1);
-    expect(replica.answer(append({ ...at, from: 9 }, [0, 0], [3]))).toMatchObject([
+    expect(replica.receiveAndSync(append({ ...route, from: 9 }, [0, 0], [3]))).toMatchObject([
       { to: 9, rejected: false, index: 1 },
     ]);
   });
 
-  it("answers that only a leader asks for, and what drivers say to each other: unexpected", () => {
+  it("drops unsolicited responses and driver messages as unexpected", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 3 } });
     for (const message of [
-      accepted(at, 0),
-      heartbeatAnswer(at),
+      accepted(route, 0),
+      heartbeatResponse(route),
       forward,
       forwarded,
-      timeoutNow(at),
+      timeoutNow(route),
     ])
-      replica.answer(message);
+      replica.receiveAndSync(message);
     expect(replica.traced("drop").map(({ reason }) => reason)).toEqual(
       Array.from({ length: 5 }, () => "unexpected"),
     );
   });
 
-  it("a core that nobody watches does the same", () => {
+  it("drops invalid messages without a trace listener", () => {
     const configuration = group([1]);
     const log = {
       compactedIndex: 0,
@@ -227,7 +255,7 @@ describe("messages that make no sense", () => {
       { preVote: false },
       createRandom(1),
     );
-    let output = core.step({ campaign: true, messages: [heartbeat({ ...at, term: -1 })] });
+    let output = core.step({ campaign: true, messages: [heartbeat({ ...route, term: -1 })] });
     for (let turn = 0; turn < 2; turn++)
       output = core.step({ durableSequence: output.write?.sequence });
     expect(output.apply).toMatchObject({ from: 1, to: 1 });
@@ -238,14 +266,16 @@ describe("messages that make no sense", () => {
     expect([core.currentTerm, core.leaderId, core.readableIndex]).toEqual([1, 1, 1]);
   });
 
-  it("a core does not start in a group that cannot be", () => {
+  it("throws on an invalid initial configuration", () => {
     const setup = { configuration: group([2, 1]) };
-    expect(() => new TestReplica(1, setup)).toThrow(/Invalid Raft configuration\. voters must be ascending/);
+    expect(() => new TestReplica(1, setup)).toThrow(
+      /Invalid Raft configuration\. voters must be ascending/,
+    );
   });
 });
 
-describe("reads of others", () => {
-  const asked: Message = {
+describe("forwarded reads", () => {
+  const request: Message = {
     type: "ReadIndex",
     group: 0,
     from: 2,
@@ -255,29 +285,29 @@ describe("reads of others", () => {
     lease: false,
   };
 
-  it("that wait on a leader which is deposed get no answer: the asker learns of the new leader by itself", () => {
-    const leader = leading();
-    leader.receive(asked);
-    expect(leader.receive(heartbeatAnswer({ from: 3, to: 1, term: 2 }))).toEqual([]);
+  it("get no response when the leader is deposed", () => {
+    const leader = createLeader();
+    leader.receive(request);
+    expect(leader.receive(heartbeatResponse({ from: 3, to: 1, term: 2 }))).toEqual([]);
     expect(leader.reads).toEqual([]);
   });
 
-  it("that come with a tick begin their round with its heartbeat", () => {
-    const leader = leading();
-    leader.answer(accepted({ from: 2, to: 1, term: 1 }, 1));
-    const beats = only("Heartbeat", leader.step({ messages: [asked], ticks: 1 }));
-    expect(beats.map(({ to, readRound }) => [to, readRound])).toEqual([
+  it("share the heartbeat of a tick in the same step", () => {
+    const leader = createLeader();
+    leader.receiveAndSync(accepted({ from: 2, to: 1, term: 1 }, 1));
+    const heartbeats = only("Heartbeat", leader.step({ messages: [request], ticks: 1 }));
+    expect(heartbeats.map(({ to, readRound }) => [to, readRound])).toEqual([
       [2, 1],
       [3, 1],
     ]);
-    expect(leader.receive(heartbeatAnswer({ from: 3, to: 1, term: 1 }, 1))).toContainEqual(
+    expect(leader.receive(heartbeatResponse({ from: 3, to: 1, term: 1 }, 1))).toContainEqual(
       expect.objectContaining({ type: "ReadIndexResponse", to: 2, requestId: 4, index: 1 }),
     );
   });
 });
 
-function thornySnapshot(): Message {
-  const message = install(at, snapshotOf(5, 2));
-  const configuration = { ...message.snapshot.configuration, voters: [thorn] };
+function createInvalidSnapshot(): Message {
+  const message = install(route, createSnapshot(5, 2));
+  const configuration = { ...message.snapshot.configuration, voters: [unconvertible] };
   return { ...message, snapshot: { ...message.snapshot, configuration } };
 }

@@ -1,30 +1,30 @@
 import { describe, expect, it } from "vitest";
 import { bytes, TestReplica } from "./cluster.js";
-import { leading, replicating } from "./leading.js";
+import { createLeader, createReplicatingLeader } from "./leader.js";
 import {
   accepted,
   append,
+  createSnapshot,
   heartbeat,
   install,
   preVote,
   requestVote,
-  snapshotOf,
 } from "./messages.js";
 
-const at = { from: 2, to: 1, term: 1 };
+const route = { from: 2, to: 1, term: 1 };
 
-describe("what a step has storage write", () => {
-  it("nothing, if nothing changed and nothing is promised", () => {
+describe("the write of a step", () => {
+  it("is absent if nothing changed and no message waits for storage", () => {
     const replica = new TestReplica(1);
     replica.step({ ticks: 5 });
-    replica.answer(heartbeat(at));
-    replica.receive(heartbeat(at));
+    replica.receiveAndSync(heartbeat(route));
+    replica.receive(heartbeat(route));
     expect(replica.writes).toEqual([]);
   });
 
-  it("a term and a vote, with a flush: somebody is promised something", () => {
+  it("syncs the term and vote before the vote is sent", () => {
     const replica = new TestReplica(1);
-    replica.receive(requestVote(at));
+    replica.receive(requestVote(route));
     expect(replica.writes).toMatchObject([
       {
         sequence: 1,
@@ -37,56 +37,56 @@ describe("what a step has storage write", () => {
     expect(replica.writes[0]?.releases).toMatchObject([
       { type: "RequestVoteResponse", granted: true },
     ]);
-    replica.receive(requestVote({ ...at, from: 3 }));
-    // The rejection says nothing new: it only waits for the write before it.
+    replica.receive(requestVote({ ...route, from: 3 }));
+    // The rejection changes no state. It only waits for the previous write.
     expect(replica.writes[1]).toMatchObject({ sequence: 2, hardState: null, lazy: true });
   });
 
-  it("a term alone, with a flush as well: it must not be forgotten", () => {
+  it("syncs a new term", () => {
     const replica = new TestReplica(1);
-    replica.receive(heartbeat(at));
+    replica.receive(heartbeat(route));
     expect(replica.writes).toMatchObject([
       { hardState: { currentTerm: 1, votedFor: 0 }, lazy: false, releases: [] },
     ]);
   });
 
-  it("entries, with a flush; the acknowledgement waits for it", () => {
+  it("syncs entries before they are acknowledged", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
-    replica.receive(append(at, [0, 0], [1, 1]));
+    replica.receive(append(route, [0, 0], [1, 1]));
     expect(replica.writes).toMatchObject([
       { hardState: null, entries: [{ index: 1 }, { index: 2 }], lazy: false },
     ]);
     expect(replica.writes[0]?.releases).toEqual([accepted({ from: 1, to: 2, term: 1 }, 2)]);
   });
 
-  it("a snapshot, with a flush, and with the commit index that goes with it", () => {
+  it("syncs a snapshot together with its commit index", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
-    replica.receive(install(at, snapshotOf(5, 1)));
+    replica.receive(install(route, createSnapshot(5, 1)));
     expect(replica.writes).toMatchObject([
       { snapshot: { index: 5 }, hardState: { commitIndex: 5 }, entries: [], lazy: false },
     ]);
   });
 
-  it("a snapshot that follows another within a step: the last one only", () => {
+  it("contains only the last of two snapshots in one step", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
-    replica.receive(install(at, snapshotOf(5, 1)), install(at, snapshotOf(9, 1)));
+    replica.receive(install(route, createSnapshot(5, 1)), install(route, createSnapshot(9, 1)));
     expect(replica.writes).toMatchObject([
       { snapshot: { index: 9 }, hardState: { commitIndex: 9 } },
     ]);
   });
 
-  it("a commit index alone without a flush: what is lost of it is learned again", () => {
+  it("does not sync when only the commit index changed", () => {
     const replica = new TestReplica(1, { log: [1, 1] });
-    replica.receive(heartbeat(at, 2));
+    replica.receive(heartbeat(route, 2));
     expect(replica.writes).toMatchObject([
       { hardState: { currentTerm: 1, commitIndex: 2 }, lazy: true, releases: [] },
     ]);
   });
 
-  it("with a change that follows another, the commit of the first: by it a node that holds the second knows that the first is in effect", () => {
+  it("includes the commit index of earlier entries with new entries", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
-    replica.receive(append(at, [0, 0], [1]));
-    replica.receive(append(at, [1, 1], [1], 1));
+    replica.receive(append(route, [0, 0], [1]));
+    replica.receive(append(route, [1, 1], [1], 1));
     expect(replica.writes[1]).toMatchObject({
       hardState: { commitIndex: 1 },
       entries: [{ index: 2 }],
@@ -94,26 +94,26 @@ describe("what a step has storage write", () => {
     });
   });
 
-  it("an answer to a pre-vote without a flush: it promises nothing but what was written before", () => {
+  it("does not sync for a pre-vote response", () => {
     const replica = new TestReplica(1);
-    replica.receive(preVote({ ...at, term: 1 }));
+    replica.receive(preVote({ ...route, term: 1 }));
     expect(replica.writes).toMatchObject([{ hardState: null, entries: [], lazy: true }]);
   });
 
-  it("everything of a step in one write, however much happened", () => {
-    const leader = replicating();
-    leader.flush();
+  it("combines all changes of the step", () => {
+    const leader = createReplicatingLeader();
+    leader.sync();
     leader.step({
       proposals: ["a", "b", "c"].map(bytes),
-      messages: [accepted({ ...at, from: 3 }, 1)],
+      messages: [accepted({ ...route, from: 3 }, 1)],
       ticks: 1,
       reads: [{ id: 1, lease: false }],
     });
     expect(leader.writes).toMatchObject([{ entries: [{ index: 2 }, { index: 3 }, { index: 4 }] }]);
   });
 
-  it("in one sequence, without gaps", () => {
-    const leader = leading();
+  it("has consecutive sequence numbers", () => {
+    const leader = createLeader();
     const sequences = ["a", "b", "c"].map((text) => {
       leader.step({ proposals: [bytes(text)] });
       return leader.writes.at(-1)?.sequence ?? 0;
@@ -122,22 +122,22 @@ describe("what a step has storage write", () => {
   });
 });
 
-describe("what a step has the state machine apply", () => {
-  it("one range at a time; what is committed meanwhile gathers", () => {
+describe("the apply range of a step", () => {
+  it("waits for the previous range and batches the commits in between", () => {
     const replica = new TestReplica(1, { log: [1, 1, 1, 1], hardState: { currentTerm: 1 } });
     replica.holdApply = true;
-    replica.answer(heartbeat(at, 1));
+    replica.receiveAndSync(heartbeat(route, 1));
     expect(replica.applying).toMatchObject({ from: 1, to: 1 });
-    replica.answer(heartbeat(at, 4));
+    replica.receiveAndSync(heartbeat(route, 4));
     expect(replica.applying).toMatchObject({ from: 1, to: 1 });
     replica.finishApply();
     expect(replica.applying).toMatchObject({ from: 2, to: 4 });
   });
 
-  it("what is in memory as entries, up to maxApplyBytes and at least one; what only the disk has as a range", () => {
+  it("includes cached entries up to maxApplyBytes, and only indexes for uncached ones", () => {
     const replica = new TestReplica(1, { log: [1, 1], options: { maxApplyBytes: 50 } });
     replica.holdApply = true;
-    replica.answer(append(at, [2, 1], [1, 1, 1, 1], 6));
+    replica.receiveAndSync(append(route, [2, 1], [1, 1, 1, 1], 6));
     expect(replica.applying).toEqual({ from: 1, to: 2, entries: null, hasNext: false });
     replica.finishApply();
     expect(replica.applying).toMatchObject({
@@ -150,48 +150,48 @@ describe("what a step has the state machine apply", () => {
     expect(replica.applying).toMatchObject({ from: 5, to: 6, hasNext: false });
   });
 
-  it("nothing that is not on the own disk, committed or not", () => {
+  it("excludes committed entries that are not durable locally", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
     replica.holdApply = true;
-    replica.receive(append(at, [0, 0], [1, 1], 2));
+    replica.receive(append(route, [0, 0], [1, 1], 2));
     expect(replica.applying).toBeNull();
-    replica.flush();
+    replica.sync();
     expect(replica.applying).toMatchObject({ from: 1, to: 2 });
   });
 });
 
-describe("a write that was done at once", () => {
+describe("completeWrite", () => {
   const follower = (): TestReplica => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
     replica.holdRestore = true;
     return replica;
   };
 
-  it("sets free on a follower, without a step, what the step would have", () => {
-    const [short, long] = [follower(), follower()];
-    for (const replica of [short, long]) replica.receive(append(at, [0, 0], [1, 1]));
-    expect(short.core.completeWrite(1)).toEqual(long.flush());
-    expect(short.status).toEqual(long.status);
-    // The write is told once.
-    expect(short.step({ durableSequence: 1 })).toEqual([]);
+  it("releases the same messages as a step on a follower", () => {
+    const [direct, stepped] = [follower(), follower()];
+    for (const replica of [direct, stepped]) replica.receive(append(route, [0, 0], [1, 1]));
+    expect(direct.core.completeWrite(1)).toEqual(stepped.sync());
+    expect(direct.status).toEqual(stepped.status);
+    // Reporting the same write again releases nothing.
+    expect(direct.step({ durableSequence: 1 })).toEqual([]);
   });
 
   it.each([
     [
-      "its entries are committed, and can be applied now",
-      (replica: TestReplica) => replica.receive(append(at, [0, 0], [1, 1], 2)),
+      "the entries are committed and can now be applied",
+      (replica: TestReplica) => replica.receive(append(route, [0, 0], [1, 1], 2)),
     ],
     [
-      "a snapshot has to be restored",
-      (replica: TestReplica) => replica.receive(install(at, snapshotOf(5, 1))),
+      "a snapshot must be restored",
+      (replica: TestReplica) => replica.receive(install(route, createSnapshot(5, 1))),
     ],
-    ["it is a candidate's own vote", (replica: TestReplica) => replica.step({ ticks: 40 })],
-  ])("takes a step if %s", (_, begin) => {
+    ["the write is a candidate's own vote", (replica: TestReplica) => replica.step({ ticks: 40 })],
+  ])("requires a step if %s", (_, begin) => {
     const replica = follower();
     begin(replica);
     expect(replica.core.completeWrite(1)).toBeNull();
-    const long = follower();
-    begin(long);
-    expect(replica.flush()).toEqual(long.flush());
+    const stepped = follower();
+    begin(stepped);
+    expect(replica.sync()).toEqual(stepped.sync());
   });
 });

@@ -7,21 +7,21 @@ import {
   maxConfigurationMembers,
 } from "../../src/index.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
-import { leading } from "./leading.js";
-import { accepted, heartbeatAnswer } from "./messages.js";
+import { createLeader } from "./leader.js";
+import { accepted, heartbeatResponse } from "./messages.js";
 
-const at = { from: 2, to: 1, term: 1 };
+const route = { from: 2, to: 1, term: 1 };
 const cost = 256;
 
 /** A leader whose first entry is committed. */
 function leader(options = {}, configuration = group([1, 2, 3])): TestReplica {
-  const replica = leading({ options, configuration });
-  for (const from of [2, 3]) replica.answer(accepted({ ...at, from }, 1));
+  const replica = createLeader({ options, configuration });
+  for (const from of [2, 3]) replica.receiveAndSync(accepted({ ...route, from }, 1));
   return replica;
 }
 
-describe("proposals", () => {
-  it("notLeader: followers and candidates take nothing", () => {
+describe("proposal rejections", () => {
+  it("returns notLeader on followers and candidates", () => {
     const replica = new TestReplica(1);
     replica.step({ proposals: [bytes("a")] });
     expect(replica.proposed).toEqual({ count: 0, firstIndex: 1, term: 0, rejection: "notLeader" });
@@ -29,7 +29,7 @@ describe("proposals", () => {
     expect(replica.proposed).toMatchObject({ count: 0, rejection: "notLeader" });
   });
 
-  it("removed: a leader that is no member takes nothing", () => {
+  it("returns removed on a leader that is no longer a member", () => {
     const cluster = new TestCluster(3, { confirmChanges: false, stepDownOnRemoval: false });
     cluster.elect(1);
     cluster.change(1, change("r1"));
@@ -37,13 +37,13 @@ describe("proposals", () => {
     expect(cluster.at(1).proposed).toMatchObject({ count: 0, rejection: "removed" });
   });
 
-  it("transferring: nor does one that hands over", () => {
+  it("returns transferring during a leadership transfer", () => {
     const replica = leader();
     replica.step({ transferTo: 2, proposals: [bytes("a")] });
     expect(replica.proposed).toMatchObject({ count: 0, rejection: "transferring" });
   });
 
-  it("entryTooLarge: what comes before it is taken, what comes after it is not", () => {
+  it("returns entryTooLarge and accepts only the preceding proposals", () => {
     const replica = leader({ maxEntryBytes: 3 });
     replica.step({ proposals: [bytes("abc"), bytes("abcd"), bytes("a")] });
     expect(replica.proposed).toEqual({
@@ -57,25 +57,25 @@ describe("proposals", () => {
     ]);
   });
 
-  it("tooManyUncommittedBytes: within one step and over several; commits make room again", () => {
+  it("returns tooManyUncommittedBytes until commits free capacity", () => {
     const replica = leader({ maxEntryBytes: 100, maxUncommittedBytes: 3 * cost });
     replica.step({ proposals: [bytes(""), bytes("")] });
     expect(replica.proposed).toMatchObject({ count: 2, rejection: null });
     replica.step({ proposals: [bytes(""), bytes("")] });
     expect(replica.proposed).toMatchObject({ count: 1, rejection: "tooManyUncommittedBytes" });
-    replica.flush();
-    replica.receive(accepted(at, 3));
+    replica.sync();
+    replica.receive(accepted(route, 3));
     replica.step({ proposals: [bytes(""), bytes(""), bytes("")] });
     expect(replica.proposed).toMatchObject({ count: 2, rejection: "tooManyUncommittedBytes" });
   });
 
-  it("tooManyUncommittedBytes: an entry above the limit is taken when nothing else waits", () => {
+  it("accepts an entry above maxUncommittedBytes when no other is uncommitted", () => {
     const replica = leader({ maxEntryBytes: 100, maxUncommittedBytes: 100 });
     replica.step({ proposals: [new Uint8Array(100), bytes("")] });
     expect(replica.proposed).toMatchObject({ count: 1, rejection: "tooManyUncommittedBytes" });
   });
 
-  it("tooManyUncommittedBytes: what earlier leaders left counts, and its commit makes no more room than it took", () => {
+  it("counts entries of earlier leaders towards maxUncommittedBytes", () => {
     const replica = new TestReplica(1, {
       options: { preVote: false, maxEntryBytes: 100, maxUncommittedBytes: 6 * cost },
     });
@@ -85,49 +85,61 @@ describe("proposals", () => {
       kind: "command" as const,
       data: bytes(""),
     }));
-    replica.answer({
+    replica.receiveAndSync({
       type: "AppendEntries",
       group: 0,
-      ...at,
+      ...route,
       prevLogIndex: 0,
       prevLogTerm: 0,
       entries,
       leaderCommit: 0,
     });
     replica.step({ ticks: 11 });
-    replica.flush();
-    replica.answer({ type: "RequestVoteResponse", group: 0, ...at, term: 2, granted: true });
-    // Three that were there, and the no-op.
+    replica.sync();
+    replica.receiveAndSync({
+      type: "RequestVoteResponse",
+      group: 0,
+      ...route,
+      term: 2,
+      granted: true,
+    });
+    // Three inherited entries and the no-op already count.
     replica.step({ proposals: [bytes(""), bytes(""), bytes("")] });
     expect(replica.proposed).toMatchObject({ count: 2, rejection: "tooManyUncommittedBytes" });
-    replica.flush();
-    replica.answer(accepted({ ...at, term: 2 }, 4));
+    replica.sync();
+    replica.receiveAndSync(accepted({ ...route, term: 2 }, 4));
     expect(replica.status).toMatchObject({ commitIndex: 4, lastIndex: 6 });
     replica.step({ proposals: Array.from({ length: 9 }, () => bytes("")) });
     expect(replica.proposed).toMatchObject({ count: 4, rejection: "tooManyUncommittedBytes" });
   });
 
-  it("tooManyUncommittedBytes: a leader that leads again begins with what is in its log", () => {
+  it("recounts uncommitted bytes from the log when re-elected", () => {
     const replica = leader({ maxEntryBytes: 100, maxUncommittedBytes: 4 * cost });
     replica.step({ proposals: [bytes(""), bytes(""), bytes("")] });
-    replica.answer(heartbeatAnswer({ ...at, term: 2 }));
+    replica.receiveAndSync(heartbeatResponse({ ...route, term: 2 }));
     replica.step({ ticks: 11 });
-    replica.flush();
-    replica.answer({ type: "RequestVoteResponse", group: 0, ...at, term: 3, granted: true });
+    replica.sync();
+    replica.receiveAndSync({
+      type: "RequestVoteResponse",
+      group: 0,
+      ...route,
+      term: 3,
+      granted: true,
+    });
     expect(replica.status.role).toBe("leader");
     replica.step({ proposals: [bytes("")] });
     expect(replica.proposed).toMatchObject({ count: 0, rejection: "tooManyUncommittedBytes" });
   });
 });
 
-describe("changes of the membership", () => {
+describe("membership change rejections", () => {
   const step = (nodeId: number, type: MemberChange["type"] = "addLearner"): MemberChange => ({
     type,
     nodeId,
   });
   const joint = group([1, 2, 3], { votersOutgoing: [1, 2] });
   const full = group([1, 2, 3], {
-    learners: Array.from({ length: maxConfigurationMembers - 3 }, (_, at) => at + 4),
+    learners: Array.from({ length: maxConfigurationMembers - 3 }, (_, i) => i + 4),
   });
   const cases: [ChangeRejection, Parameters<typeof tryChange>[1], typeof joint?][] = [
     ["alreadyJoint", change("l9"), joint],
@@ -158,50 +170,50 @@ describe("changes of the membership", () => {
 
   function tryChange(
     replica: TestReplica,
-    wanted: ReturnType<typeof change>,
+    requested: ReturnType<typeof change>,
     mustKeepQuorum = false,
   ): TestReplica["changed"] {
-    replica.step({ change: { change: wanted, mustKeepQuorum } });
+    replica.step({ change: { change: requested, mustKeepQuorum } });
     return replica.changed;
   }
 
   it.each(cases)(
-    "%s: refused, with a reason, and nothing is appended",
-    (rejection, wanted, configuration) => {
+    "returns %s with a reason and appends nothing",
+    (rejection, requested, configuration) => {
       const replica = leader({}, configuration);
       const { lastIndex } = replica.status;
-      expect(tryChange(replica, wanted)).toMatchObject({ accepted: false, rejection });
+      expect(tryChange(replica, requested)).toMatchObject({ accepted: false, rejection });
       expect(replica.status.lastIndex).toBe(lastIndex);
       expect(replica.traced("changeRejected")).toMatchObject([
         { rejection, reason: expect.stringMatching(/\w+ \w+/) },
       ]);
-      // Nothing is under way: a change that fits goes through.
+      // No change is pending, so a valid one is accepted.
       if (configuration === undefined)
         expect(tryChange(replica, change("l4"))).toMatchObject({ accepted: true });
     },
   );
 
-  it("changePending: until the one before it is applied, also if that is void", () => {
+  it("returns changePending until the previous change is applied", () => {
     const replica = leader();
     expect(tryChange(replica, change("l4"))).toMatchObject({ accepted: true, index: 2 });
     expect(tryChange(replica, change("l5"))).toMatchObject({
       accepted: false,
       rejection: "changePending",
     });
-    replica.flush();
-    replica.answer(accepted(at, 2));
+    replica.sync();
+    replica.receiveAndSync(accepted(route, 2));
     expect(tryChange(replica, change("l5"))).toMatchObject({ accepted: true, index: 3 });
   });
 
-  it("notLeader, removed, transferring: as for proposals", () => {
+  it("returns notLeader, removed and transferring as for proposals", () => {
     expect(tryChange(new TestReplica(1), change("l4"))).toEqual({
       accepted: false,
       rejection: "notLeader",
       reason: "This node is not the leader",
     });
-    const handingOver = leader();
-    handingOver.step({ transferTo: 2 });
-    expect(tryChange(handingOver, change("l4"))).toMatchObject({ rejection: "transferring" });
+    const transferring = leader();
+    transferring.step({ transferTo: 2 });
+    expect(tryChange(transferring, change("l4"))).toMatchObject({ rejection: "transferring" });
     const cluster = new TestCluster(3, { confirmChanges: false, stepDownOnRemoval: false });
     cluster.elect(1);
     cluster.change(1, change("r1"));
@@ -209,19 +221,22 @@ describe("changes of the membership", () => {
   });
 
   describe("wouldLoseQuorum", () => {
-    /** A leader of 1, 2, 3 that has checked its quorum twice, and has heard only of 2 since. */
-    function alone(): TestReplica {
+    /**
+     * Creates a leader of nodes 1, 2 and 3 to which only node 2 has responded in the last two
+     * quorum checks.
+     */
+    function createDegradedLeader(): TestReplica {
       const replica = leader();
-      for (const from of [2, 3]) replica.receive(heartbeatAnswer({ ...at, from }));
+      for (const from of [2, 3]) replica.receive(heartbeatResponse({ ...route, from }));
       for (let check = 0; check < 3; check++) {
-        replica.receive(heartbeatAnswer(at));
+        replica.receive(heartbeatResponse(route));
         replica.step({ ticks: 10 });
       }
       return replica;
     }
 
-    it("refuses what would leave a quorum that has not been heard of lately", () => {
-      const replica = alone();
+    it("rejects a change that leaves no quorum of recently active voters", () => {
+      const replica = createDegradedLeader();
       expect(tryChange(replica, change("r2"), true)).toMatchObject({
         accepted: false,
         rejection: "wouldLoseQuorum",
@@ -236,28 +251,32 @@ describe("changes of the membership", () => {
       });
     });
 
-    it("takes what leaves one, and anything if it need not care", () => {
-      expect(tryChange(alone(), change("r3"), true)).toMatchObject({ accepted: true });
-      expect(tryChange(alone(), change("l4"), true)).toMatchObject({ accepted: true });
-      expect(tryChange(alone(), change("r2"))).toMatchObject({ accepted: true });
+    it("accepts a change that keeps a quorum, or any change without mustKeepQuorum", () => {
+      expect(tryChange(createDegradedLeader(), change("r3"), true)).toMatchObject({
+        accepted: true,
+      });
+      expect(tryChange(createDegradedLeader(), change("l4"), true)).toMatchObject({
+        accepted: true,
+      });
+      expect(tryChange(createDegradedLeader(), change("r2"))).toMatchObject({ accepted: true });
     });
 
-    it("whoever was added a moment ago, and has not answered yet, is nobody to count on", () => {
-      const replica = alone();
+    it("does not count a new member that has not responded yet", () => {
+      const replica = createDegradedLeader();
       tryChange(replica, change("l4"), true);
-      replica.flush();
-      replica.answer(accepted(at, 2));
+      replica.sync();
+      replica.receiveAndSync(accepted(route, 2));
       expect(replica.status.configuration.learners).toEqual([4]);
       expect(tryChange(replica, change("v4"), true)).toMatchObject({
         rejection: "wouldLoseQuorum",
       });
-      replica.receive(heartbeatAnswer({ ...at, from: 4 }));
+      replica.receive(heartbeatResponse({ ...route, from: 4 }));
       expect(tryChange(replica, change("v4"), true)).toMatchObject({ accepted: true });
     });
 
-    it("a check of the quorum a moment ago makes nobody silent", () => {
+    it("counts voters as active immediately after a quorum check", () => {
       const replica = leader();
-      for (const from of [2, 3]) replica.receive(heartbeatAnswer({ ...at, from }));
+      for (const from of [2, 3]) replica.receive(heartbeatResponse({ ...route, from }));
       replica.step({ ticks: 10 });
       expect(replica.progress(2).recentlyActive).toBe(false);
       expect(tryChange(replica, change("r3"), true)).toMatchObject({ accepted: true });

@@ -1,14 +1,17 @@
 import { describe, expect, it } from "vitest";
 import { bytes, change, group, TestCluster, type TestReplica } from "./cluster.js";
-import { leading } from "./leading.js";
-import { accepted, heartbeatAnswer, only, rejected, snapshotOf } from "./messages.js";
+import { createLeader } from "./leader.js";
+import { accepted, createSnapshot, heartbeatResponse, only, rejected } from "./messages.js";
 
-describe("a leader sends a snapshot", () => {
+describe("sending snapshots", () => {
   const peer = { from: 3, to: 1, term: 2 };
 
-  /** A leader that has compacted, and whose follower 3 needs what is gone. */
+  /**
+   * Creates a leader that has started a snapshot transfer because follower 3 needs compacted
+   * entries.
+   */
   function leader(): TestReplica {
-    const replica = leading({ log: [1, 1, 1, 1], hardState: { commitIndex: 4 } });
+    const replica = createLeader({ log: [1, 1, 1, 1], hardState: { commitIndex: 4 } });
     replica.takeSnapshot(4);
     expect(replica.receive(rejected(peer, 4, 1, 1))).toMatchObject([
       { type: "InstallSnapshot", to: 3 },
@@ -16,17 +19,17 @@ describe("a leader sends a snapshot", () => {
     return replica;
   }
 
-  it("once; until its fate is known, nothing else goes to that follower but heartbeats", () => {
+  it("sends only heartbeats to the follower while the snapshot is in flight", () => {
     const replica = leader();
     replica.step({ proposals: [bytes("a")] });
-    expect(replica.receive(heartbeatAnswer(peer))).toEqual([]);
+    expect(replica.receive(heartbeatResponse(peer))).toEqual([]);
     expect(replica.step({ ticks: 1 }).filter(({ to }) => to === 3)).toMatchObject([
       { type: "Heartbeat" },
     ]);
     expect(replica.progress(3)).toMatchObject({ state: "snapshot", pendingSnapshot: 4 });
   });
 
-  it("delivered: it probes behind the snapshot when the follower speaks", () => {
+  it("probes after the snapshot index once it is delivered", () => {
     const replica = leader();
     expect(replica.step({ snapshotReports: [{ peer: 3, delivered: true }] })).toEqual([]);
     expect(replica.progress(3)).toMatchObject({ state: "probe", nextIndex: 5, paused: true });
@@ -35,7 +38,7 @@ describe("a leader sends a snapshot", () => {
     ]);
   });
 
-  it("the follower's acknowledgement alone does as well, without any report", () => {
+  it("resumes replication on an acknowledgement without a delivery report", () => {
     const replica = leader();
     replica.receive(accepted(peer, 4));
     expect(replica.progress(3)).toMatchObject({ state: "replicate", matchIndex: 4 });
@@ -44,7 +47,7 @@ describe("a leader sends a snapshot", () => {
     expect(replica.progress(3).state).toBe("replicate");
   });
 
-  it("failed: it goes back to where the follower was, and sends it again when that answers", () => {
+  it("resends a failed snapshot when the follower next responds", () => {
     const replica = leader();
     replica.step({ snapshotReports: [{ peer: 3, delivered: false }] });
     expect(replica.progress(3)).toMatchObject({
@@ -53,17 +56,17 @@ describe("a leader sends a snapshot", () => {
       nextIndex: 1,
       pendingSnapshot: 0,
     });
-    expect(replica.receive(heartbeatAnswer(peer))).toMatchObject([
+    expect(replica.receive(heartbeatResponse(peer))).toMatchObject([
       { type: "InstallSnapshot", to: 3 },
     ]);
   });
 
-  it("failed many times, and delivered at last: the follower is complete", () => {
+  it("catches the follower up after repeated failures", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    cluster.cut(3);
+    cluster.partition(3);
     for (let i = 0; i < 9; i++) cluster.run(1, { proposals: [bytes(`${i}`)] });
-    cluster.settle(cluster.at(1).takeSnapshot(9));
+    cluster.drain(cluster.at(1).takeSnapshot(9));
     cluster.filter = ({ type }) => type !== "InstallSnapshot";
     cluster.tick(8);
     expect(
@@ -77,13 +80,13 @@ describe("a leader sends a snapshot", () => {
     expect(cluster.at(3).state).toHaveLength(9);
   });
 
-  it("not to a follower that may be dead: that would be work for nothing; when it speaks, it gets one", () => {
-    const replica = leading({ log: [1, 1, 1, 1], hardState: { commitIndex: 4 } });
+  it("sends no snapshot to an inactive follower until it responds", () => {
+    const replica = createLeader({ log: [1, 1, 1, 1], hardState: { commitIndex: 4 } });
     for (const from of [2, 3]) replica.receive(accepted({ ...peer, from }, 5));
     replica.step({ ticks: 10 });
     replica.step({ proposals: [bytes("a"), bytes("b")] });
-    replica.flush();
-    replica.answer(accepted({ ...peer, from: 2 }, 7));
+    replica.sync();
+    replica.receiveAndSync(accepted({ ...peer, from: 2 }, 7));
     replica.takeSnapshot(7);
     expect(
       replica.step({ unreachable: [3], proposals: [bytes("c")] }).map(({ type, to }) => [type, to]),
@@ -93,40 +96,40 @@ describe("a leader sends a snapshot", () => {
       nextIndex: 6,
       recentlyActive: false,
     });
-    expect(only("InstallSnapshot", replica.receive(heartbeatAnswer(peer)))).toHaveLength(1);
+    expect(only("InstallSnapshot", replica.receive(heartbeatResponse(peer)))).toHaveLength(1);
   });
 
-  it("to a follower that catches up with the log, but not to where that begins, the newer snapshot still", () => {
+  it("stays in the snapshot state on an acknowledgement before the compacted index", () => {
     const replica = leader();
     replica.receive(accepted(peer, 2));
     expect(replica.progress(3)).toMatchObject({ state: "snapshot", matchIndex: 2 });
   });
 
-  it("its newest: one that it took while the first was on its way", () => {
+  it("retries with a newer snapshot that was taken during the transfer", () => {
     const replica = leader();
-    replica.flush();
-    replica.answer(accepted({ ...peer, from: 2 }, 5));
+    replica.sync();
+    replica.receiveAndSync(accepted({ ...peer, from: 2 }, 5));
     replica.takeSnapshot(5);
     replica.step({ snapshotReports: [{ peer: 3, delivered: false }] });
-    expect(replica.receive(heartbeatAnswer(peer))).toMatchObject([
+    expect(replica.receive(heartbeatResponse(peer))).toMatchObject([
       { type: "InstallSnapshot", snapshot: { index: 5 } },
     ]);
   });
 
-  it("an older one than it has is not news", () => {
+  it("ignores a snapshot or compaction older than the current one", () => {
     const replica = leader();
-    replica.step({ snapshot: snapshotOf(3, 1) });
+    replica.step({ snapshot: createSnapshot(3, 1) });
     expect(replica.status.snapshotIndex).toBe(4);
     replica.step({ compactTo: 2 });
     expect(replica.status.compactedIndex).toBe(4);
   });
 
-  it("to several, while others get entries; the group commits all the time", () => {
+  it("catches up a lagging member, but not a removed one, while the group commits", () => {
     const cluster = new TestCluster(5);
     cluster.elect(1);
     cluster.filter = ({ from, to }) => from < 4 && to < 4;
     for (let i = 0; i < 9; i++) cluster.run(1, { proposals: [bytes(`${i}`)] });
-    cluster.settle(cluster.at(1).takeSnapshot(9));
+    cluster.drain(cluster.at(1).takeSnapshot(9));
     cluster.change(1, change("r5"));
     cluster.heal();
     cluster.tick(3);

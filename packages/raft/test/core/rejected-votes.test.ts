@@ -1,97 +1,102 @@
 import { describe, expect, it } from "vitest";
 import { group, TestReplica } from "./cluster.js";
-import { asInPaper } from "./leading.js";
+import { paperOptions } from "./leader.js";
 import { requestVote } from "./messages.js";
 
-describe("a candidate that is refused", () => {
-  // Found by the simulator: the only voter that could win had a delay, and was asked for its vote in vain before each time that it was due.
-  it("does not keep the voter from standing itself, however often it asks (figure 2: only a granted vote resets the timer)", () => {
+describe("a rejected vote request", () => {
+  // Found by the simulator: the only voter that could win had an election delay, and a rejected
+  // request always reset its timer before it expired.
+  it("does not reset the voter's election timer (figure 2)", () => {
     const voter = new TestReplica(1, {
-      options: { ...asInPaper, electionDelayTicks: 20 },
+      options: { ...paperOptions, electionDelayTicks: 20 },
       log: [1, 1],
       hardState: { currentTerm: 1 },
     });
     for (let term = 2; term < 5; term++) {
       voter.step({ ticks: 9 });
       expect(voter.status.role).toBe("follower");
-      voter.answer(requestVote({ from: 2, to: 1, term }, 1, 1));
+      voter.receiveAndSync(requestVote({ from: 2, to: 1, term }, 1, 1));
     }
     expect(voter.status).toMatchObject({ currentTerm: 4, votedFor: 0 });
     voter.step({ ticks: 12 });
     expect(voter.status).toMatchObject({ role: "candidate", currentTerm: 5 });
   });
 
-  it("but one that is granted the vote does", () => {
+  it("differs from a granted request, which resets the timer", () => {
     const voter = new TestReplica(1, {
-      options: asInPaper,
+      options: paperOptions,
       log: [1, 1],
       hardState: { currentTerm: 1 },
     });
     voter.step({ ticks: 9 });
-    voter.answer(requestVote({ from: 2, to: 1, term: 2 }, 2, 1));
+    voter.receiveAndSync(requestVote({ from: 2, to: 1, term: 2 }, 2, 1));
     expect(voter.status.votedFor).toBe(2);
     voter.step({ ticks: 9 });
     expect(voter.status.role).toBe("follower");
   });
 
-  // Found by random schedules: the voter's quicker clock kept its term ahead for ever, and it asked only those who had been switched off.
-  it("learns of the later term of a voter that does not know it yet", () => {
+  // Found by random schedules: the voter's faster clock kept its term ahead indefinitely, and it
+  // sent requests only to stopped nodes.
+  it("returns the higher term of a voter whose configuration lacks the candidate", () => {
     const voter = new TestReplica(3, {
-      options: asInPaper,
+      options: paperOptions,
       log: [1],
       hardState: { currentTerm: 7 },
     });
     const configuration = group([3, 4]);
     const candidate = new TestReplica(4, {
-      options: asInPaper,
+      options: paperOptions,
       configuration,
       log: [1, 1],
       hardState: { currentTerm: 1 },
     });
-    const ask = (): void => {
+    const campaign = (): void => {
       candidate.step({ campaign: true });
-      for (const message of candidate.flush()) candidate.answer(...voter.answer(message));
+      for (const message of candidate.sync())
+        candidate.receiveAndSync(...voter.receiveAndSync(message));
     };
-    ask();
+    campaign();
     expect(candidate.status).toMatchObject({ role: "follower", currentTerm: 7 });
-    ask();
+    campaign();
     expect(candidate.status).toMatchObject({ role: "leader", currentTerm: 8 });
   });
 });
 
-describe("a leader of low priority", () => {
-  // Found by the simulator, seed 1798172037144: each time that its delay was over, the other's term had run ahead again.
-  it("catches up with a member that knows nothing of it, and campaigns in vain without pre-votes", () => {
+describe("a low-priority leader", () => {
+  // Found by the simulator, seed 1798172037144: whenever the leader's delay expired, the other
+  // node's term was ahead again.
+  it("catches up with the term of a stale member that campaigns without pre-vote", () => {
     const configuration = { ...group([7]), learners: [3] };
     const leader = new TestReplica(7, {
-      options: { ...asInPaper, electionDelayTicks: 50 },
+      options: { ...paperOptions, electionDelayTicks: 50 },
       configuration,
       log: [1, 1],
       hardState: { currentTerm: 1 },
     });
     const behind = new TestReplica(3, {
-      options: asInPaper,
+      options: paperOptions,
       log: [1],
       hardState: { currentTerm: 1 },
     });
     for (let tick = 0; tick < 200; tick++) {
       behind.step({ ticks: 1 });
-      behind.flush();
-      for (const message of [...leader.step({ ticks: 1 }), ...leader.flush()])
-        leader.answer(...behind.answer(message));
+      behind.sync();
+      for (const message of [...leader.step({ ticks: 1 }), ...leader.sync()])
+        leader.receiveAndSync(...behind.receiveAndSync(message));
     }
     expect(leader.status.role).toBe("leader");
     expect(behind.status).toMatchObject({ leaderId: 7, currentTerm: leader.status.currentTerm });
   });
 });
 
-describe("a candidate of low priority", () => {
-  // Found by the simulator, seed 37953 of nightly: beside a long delay, chance was too little to change who was first in each term.
+describe("a low-priority candidate", () => {
+  // Found by the simulator, nightly seed 37953: with a long delay, the random part of the timeout
+  // was too small to change which node campaigned first.
   it.each([[[2, 3, 6]], [[2, 6]]])(
-    "gets out of step with a voter that knows nothing of it, and has always just voted for itself (%j)",
+    "wins against a stale voter that keeps voting for itself first (%j)",
     (voters) => {
       const start = {
-        options: { ...asInPaper, electionDelayTicks: 200 },
+        options: { ...paperOptions, electionDelayTicks: 200 },
         hardState: { currentTerm: 1 },
       };
       const candidate = new TestReplica(6, { ...start, configuration: group(voters), log: [1, 1] });
@@ -99,25 +104,26 @@ describe("a candidate of low priority", () => {
       behind.step({ ticks: 100 });
       for (let tick = 0; tick < 1_000 && candidate.status.role !== "leader"; tick++) {
         behind.step({ ticks: 1 });
-        behind.flush();
-        const sent = [...candidate.step({ ticks: 1 }), ...candidate.flush()];
+        behind.sync();
+        const sent = [...candidate.step({ ticks: 1 }), ...candidate.sync()];
         for (const message of sent)
-          if (message.to === 2) sent.push(...candidate.answer(...behind.answer(message)));
+          if (message.to === 2)
+            sent.push(...candidate.receiveAndSync(...behind.receiveAndSync(message)));
       }
       expect(candidate.status.role).toBe("leader");
     },
   );
 });
 
-describe("a voter that campaigns in vain without pre-votes", () => {
-  const start = { options: asInPaper, hardState: { currentTerm: 1 } };
+describe("a voter that repeatedly loses elections without pre-vote", () => {
+  const start = { options: paperOptions, hardState: { currentTerm: 1 } };
 
   it.each([
-    ["that it knows nothing of", group([1, 2, 3])],
-    ["that it takes for a learner", { ...group([1, 2, 3]), learners: [6] }],
-    ["that its own requests do not reach in time", group([2, 3, 6])],
-  ])("lets a slower candidate catch up %s", (_, configuration) => {
-    const slow = { ...asInPaper, electionTicks: 30 };
+    ["is not in its configuration", group([1, 2, 3])],
+    ["is a learner in its configuration", { ...group([1, 2, 3]), learners: [6] }],
+    ["does not receive its requests", group([2, 3, 6])],
+  ])("lets a slower candidate win that %s", (_, configuration) => {
+    const slow = { ...paperOptions, electionTicks: 30 };
     const candidate = new TestReplica(6, {
       ...start,
       options: slow,
@@ -131,16 +137,17 @@ describe("a voter that campaigns in vain without pre-votes", () => {
       tick++
     ) {
       behind.step({ ticks: 1 });
-      behind.flush();
-      const sent = [...candidate.step({ ticks: 1 }), ...candidate.flush()];
+      behind.sync();
+      const sent = [...candidate.step({ ticks: 1 }), ...candidate.sync()];
       for (const message of sent)
-        if (message.to === 2) sent.push(...candidate.answer(...behind.answer(message)));
+        if (message.to === 2)
+          sent.push(...candidate.receiveAndSync(...behind.receiveAndSync(message)));
     }
     expect(candidate.status.role).toBe("leader");
   });
 
-  it("lets one catch up that it never hears of, whose voter it has kept busy", () => {
-    const slow = { ...asInPaper, electionTicks: 30, electionDelayTicks: 20 };
+  it("lets a slower candidate win when two stale voters raise each other's terms", () => {
+    const slow = { ...paperOptions, electionTicks: 30, electionDelayTicks: 20 };
     const candidate = new TestReplica(6, {
       ...start,
       options: slow,
@@ -153,25 +160,27 @@ describe("a voter that campaigns in vain without pre-votes", () => {
     for (let tick = 0; tick < 300 && candidate.status.role !== "leader"; tick++) {
       const queue = replicas.flatMap((replica) => [
         ...replica.step({ ticks: 1 }),
-        ...replica.flush(),
+        ...replica.sync(),
       ]);
       for (const message of queue)
-        queue.push(...(replicas.find(({ id }) => id === message.to)?.answer(message) ?? []));
+        queue.push(
+          ...(replicas.find(({ id }) => id === message.to)?.receiveAndSync(message) ?? []),
+        );
     }
     expect(candidate.status.role).toBe("leader");
   });
 
-  it("raises its term three times, and again only when it has had a leader", () => {
+  it("raises its term only three times until it has had a leader", () => {
     const alone = new TestReplica(2, { ...start, log: [1] });
-    const termInTheEnd = (): number => {
+    const runUntilTermIsStable = (): number => {
       for (let tick = 0; tick < 200; tick++) {
         alone.step({ ticks: 1 });
-        alone.flush();
+        alone.sync();
       }
       return alone.status.currentTerm;
     };
-    expect(termInTheEnd()).toBe(4);
-    alone.answer({
+    expect(runUntilTermIsStable()).toBe(4);
+    alone.receiveAndSync({
       type: "Heartbeat",
       group: 0,
       from: 3,
@@ -180,6 +189,6 @@ describe("a voter that campaigns in vain without pre-votes", () => {
       commitIndex: 0,
       readRound: 0,
     });
-    expect(termInTheEnd()).toBe(7);
+    expect(runUntilTermIsStable()).toBe(7);
   });
 });
