@@ -1,6 +1,7 @@
 /**
- * The text format of cockroachdb/datadriven: `#` comments, one directive `command key key=value key=(a, b)`, lines of input,
- * a line `----`, and the expected output up to an empty line.
+ * Parses the text format of cockroachdb/datadriven: `#` comments, a directive
+ * `command key key=value key=(a, b)`, input lines, a `----` line, and the expected output up to an
+ * empty line.
  */
 
 /** One argument of a directive; `key` alone has no values, `key=(a, b)` several. */
@@ -9,61 +10,61 @@ export interface Argument {
   readonly values: readonly string[];
 }
 
-/** One directive with its input and what it must print. */
+/** A directive with its input and expected output. */
 export interface Directive {
-  /** The line of the command, from 1. */
+  /** The 1-based line number of the command. */
   readonly line: number;
   readonly command: string;
   readonly args: readonly Argument[];
   readonly input: readonly string[];
-  /** The line after the separator, from 1. */
+  /** The 1-based line number of the expected output. */
   readonly outputLine: number;
-  /** Without the last line's end. */
+  /** The expected output, without a trailing newline. */
   readonly expected: string;
 }
 
 const separator = "----";
 
-/** Reads a whole file. Throws with the line's number where the text is not of this format. */
+/** Parses a whole file. @throws on a syntax error, with the line number. */
 export function parseDirectives(text: string): Directive[] {
   const lines = text.split(/\r?\n/);
   const directives: Directive[] = [];
-  let at = 0;
-  while (at < lines.length) {
-    const head = (lines[at] ?? "").trim();
+  let position = 0;
+  while (position < lines.length) {
+    const head = (lines[position] ?? "").trim();
     if (head === "" || head.startsWith("#")) {
-      at++;
+      position++;
       continue;
     }
-    const separatorAt = lines.indexOf(separator, at + 1);
-    if (separatorAt === -1)
-      throw new Error(`line ${at + 1}: no ${separator} follows this directive`);
-    if (lines[separatorAt + 1] === separator)
-      throw new Error(`line ${separatorAt + 2}: output with empty lines is not supported`);
-    let end = separatorAt + 1;
+    const separatorIndex = lines.indexOf(separator, position + 1);
+    if (separatorIndex === -1)
+      throw new Error(`line ${position + 1}: no ${separator} follows this directive`);
+    if (lines[separatorIndex + 1] === separator)
+      throw new Error(`line ${separatorIndex + 2}: output with empty lines is not supported`);
+    let end = separatorIndex + 1;
     while (end < lines.length && lines[end]?.trim() !== "") end++;
-    const input = lines.slice(at + 1, separatorAt);
-    const expected = lines.slice(separatorAt + 1, end).join("\n");
+    const input = lines.slice(position + 1, separatorIndex);
+    const expected = lines.slice(separatorIndex + 1, end).join("\n");
     directives.push({
-      line: at + 1,
-      ...parseHead(head, at + 1),
+      line: position + 1,
+      ...parseHead(head, position + 1),
       input,
-      outputLine: separatorAt + 2,
+      outputLine: separatorIndex + 2,
       expected,
     });
-    at = end;
+    position = end;
   }
   return directives;
 }
 
 function parseHead(head: string, line: number): Pick<Directive, "command" | "args"> {
   const words = head.match(/[^\s=(),]+(?:=(?:\([^)]*\)|[^\s()]*))?/g) ?? [];
-  // Nothing may be lost between the words: an argument that is not understood must not pass silently.
+  // Reject any text that the pattern skipped, so that an invalid argument is not silently ignored.
   if (words.join("") !== head.replace(/\s+(?![^(]*\))/g, ""))
-    throw new Error(`line ${line}: cannot read ${JSON.stringify(head)}`);
+    throw new Error(`line ${line}: cannot parse ${JSON.stringify(head)}`);
   const [command, ...rest] = words;
   if (command === undefined || command.includes("="))
-    throw new Error(`line ${line}: a directive begins with a command`);
+    throw new Error(`line ${line}: a directive must begin with a command`);
   return { command, args: rest.map(parseArgument) };
 }
 

@@ -4,38 +4,38 @@ import type { Directive } from "./data-driven.js";
 import { createMembershipReplay } from "./etcd-raft/confchange.js";
 import { createScenarioReplay } from "./etcd-raft/interaction/replay.js";
 import { replayQuorum } from "./etcd-raft/quorum.js";
-import { findTexts, type Replay, replayFile } from "./replay-file.js";
+import { findTextFiles, type Replay, replayFile } from "./replay-file.js";
 import type { Report } from "./report.js";
 
 interface Part {
   readonly name: string;
-  /** Where the files may be, below the given folder; the first that has any counts. */
+  /** Candidate folders within the data directory. The first one that has files is used. */
   readonly folders: readonly string[];
-  /** Begins one file, given all of it; state lasts from directive to directive within it. */
-  readonly begin: (directives: readonly Directive[]) => Replay;
+  /** Creates the replay for one file. State is kept between the directives of a file. */
+  readonly createReplay: (directives: readonly Directive[]) => Replay;
 }
 
 const parts: readonly Part[] = [
-  { name: "quorum", folders: ["quorum/testdata", "quorum"], begin: () => replayQuorum },
+  { name: "quorum", folders: ["quorum/testdata", "quorum"], createReplay: () => replayQuorum },
   {
     name: "confchange",
     folders: ["confchange/testdata", "confchange"],
-    begin: createMembershipReplay,
+    createReplay: createMembershipReplay,
   },
-  { name: "interaction", folders: ["testdata", "interaction"], begin: createScenarioReplay },
+  { name: "interaction", folders: ["testdata", "interaction"], createReplay: createScenarioReplay },
 ];
 
-/** Replays etcd-io/raft's own test data; every case must print the very same text. */
+/** Replays the test data of etcd-io/raft. Every case must print exactly the expected text. */
 export async function run(dir: string, report: Report): Promise<void> {
   for (const part of parts) {
-    const files = await findTexts(dir, part.folders);
+    const files = await findTextFiles(dir, part.folders);
     if (files.length === 0)
       report.failed(part.name, `no .txt files in ${part.folders.join(" or ")} below ${dir}`);
     for (const file of files)
       replayFile(
         `${part.name}/${basename(file)}`,
         await readFile(file, "utf8"),
-        part.begin,
+        part.createReplay,
         report,
       );
   }

@@ -7,7 +7,7 @@ import { CountingReport, type Report } from "./report.js";
 /** Replays one project's test data from `dir`. */
 interface Suite {
   run(dir: string, report: Report): Promise<void>;
-  /** Takes what is printed now for right. Only for data of our own. */
+  /** Replaces the expected output with the current output. Only for our own data. */
   rewrite?(dir: string): Promise<void>;
 }
 
@@ -17,27 +17,30 @@ const suites: Readonly<Record<string, () => Promise<Suite>>> = {
   porcupine: () => import("./porcupine.js"),
 };
 
-/** Suites that have data of their own. */
+/** The default data directories of suites whose data is in this repository. */
 const ownData: Readonly<Record<string, string>> = {
   octopii: join(repositoryRoot, "tools/conformance/scenarios"),
 };
 
-const help = `Replays test data: other projects', which is read from DIR and never copied, and our own.
+const help = `Usage: pnpm conformance SUITE [DIR] [--json FILE]
 
-usage: pnpm conformance SUITE [DIR] [--json FILE]
+Replays the test data of other projects, or our own scenarios.
 
-  etcd-raft DIR    a checkout of etcd-io/raft, or a folder with its quorum/, confchange/ and interaction/ data
-  octopii [DIR]    our own scenarios of the Raft core, in the same language; the default is where they are
-  porcupine DIR    a checkout of anishathalye/porcupine, or a folder with its test data
+Suites:
+  etcd-raft DIR  a checkout of etcd-io/raft, or a folder with quorum/, confchange/ and interaction/
+  octopii [DIR]  our Raft scenarios in etcd's format (default: tools/conformance/scenarios)
+  porcupine DIR  a checkout of anishathalye/porcupine, or a folder with its test data
 
-  --json FILE      also write the result there: { passed, failed, suite, failures, notes }
-  --rewrite        octopii only: write what the scenarios print into their files before, to be reviewed line by line
-  --help           print this
+Options:
+  --json FILE    also write { passed, failed, suite, failures, notes } to FILE
+  --rewrite      octopii only: update the expected output first; review every changed line
+  --help         print this help
 
-The last line is "N passed, N failed". Exit code: 0 if cases ran and none failed, 1 if not, 2 for a wrong command line.`;
+The last line of output is "N passed, N failed".
+Exit code: 0 if cases ran and all passed, 1 otherwise, 2 for an invalid command line.`;
 
-function refuseCommandLine(complaint: string): never {
-  process.stderr.write(`${complaint}\nTry --help.\n`);
+function exitWithUsageError(message: string): never {
+  process.stderr.write(`${message}\nTry --help.\n`);
   process.exit(2);
 }
 
@@ -49,14 +52,14 @@ const { values, positionals } = parseCommandLine(
 const [suite = "", given = "", ...rest] = positionals;
 const dir = given === "" && Object.hasOwn(ownData, suite) ? (ownData[suite] ?? "") : given;
 const load = Object.hasOwn(suites, suite) ? suites[suite] : undefined;
-if (load === undefined) refuseCommandLine(`Name a suite: ${Object.keys(suites).join(" or ")}.`);
-if (dir === "" || rest.length > 0) refuseCommandLine("Name one folder that holds the data.");
+if (load === undefined) exitWithUsageError(`Specify a suite: ${Object.keys(suites).join(" or ")}.`);
+if (dir === "" || rest.length > 0) exitWithUsageError("Specify exactly one data directory.");
 
 const report = new CountingReport((text) => process.stderr.write(`${text}\n`));
 try {
   const { run, rewrite } = await load();
   if (values.rewrite === true) {
-    if (rewrite === undefined) refuseCommandLine(`The data of ${suite} is not ours to rewrite.`);
+    if (rewrite === undefined) exitWithUsageError(`--rewrite does not support the ${suite} suite.`);
     await rewrite(dir);
   }
   await run(dir, report);

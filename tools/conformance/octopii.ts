@@ -3,41 +3,41 @@ import { basename } from "node:path";
 import { type Directive, parseDirectives } from "./data-driven.js";
 import { createOwnCommands } from "./etcd-raft/interaction/own/own-commands.js";
 import { createScenarioReplay } from "./etcd-raft/interaction/replay.js";
-import { findTexts, type Replay, replayFile } from "./replay-file.js";
+import { findTextFiles, type Replay, replayFile } from "./replay-file.js";
 import type { Report } from "./report.js";
 
-/** Begins one of our own scenarios. */
-export function beginScenario(directives: readonly Directive[]): Replay {
+/** Creates the replay for one of our own scenarios. */
+export function createOwnReplay(directives: readonly Directive[]): Replay {
   return createScenarioReplay(directives, createOwnCommands());
 }
 
-/** Replays our own scenarios of the Raft core; every directive must print the very same text. */
+/** Replays our own Raft scenarios. Every directive must print exactly the expected text. */
 export async function run(dir: string, report: Report): Promise<void> {
-  const files = await findTexts(dir, ["."]);
+  const files = await findTextFiles(dir, ["."]);
   if (files.length === 0) report.failed("octopii", `no .txt files in ${dir}`);
   for (const file of files)
-    replayFile(basename(file), await readFile(file, "utf8"), beginScenario, report);
+    replayFile(basename(file), await readFile(file, "utf8"), createOwnReplay, report);
 }
 
-/** Writes what the scenarios print into their files. Whoever does so reviews every changed line: it becomes what is right. */
+/** Updates the expected output in the scenario files. Review every changed line afterwards. */
 export async function rewrite(dir: string): Promise<void> {
-  for (const file of await findTexts(dir, ["."]))
-    await writeFile(file, rewritten(await readFile(file, "utf8")));
+  for (const file of await findTextFiles(dir, ["."]))
+    await writeFile(file, rewriteScenario(await readFile(file, "utf8")));
 }
 
-/** A scenario with what its directives print now in the place of what they should have printed. */
-export function rewritten(text: string): string {
+/** Returns a scenario with each expected output replaced by the current output. */
+export function rewriteScenario(text: string): string {
   const directives = parseDirectives(text);
-  const replay = beginScenario(directives);
+  const replay = createOwnReplay(directives);
   const lines = text.split("\n");
   const parts: string[] = [];
-  let at = 0;
+  let position = 0;
   for (const directive of directives) {
-    parts.push(...lines.slice(at, directive.outputLine - 1), replay(directive));
-    at =
+    parts.push(...lines.slice(position, directive.outputLine - 1), replay(directive));
+    position =
       directive.outputLine -
       1 +
       (directive.expected === "" ? 0 : directive.expected.split("\n").length);
   }
-  return [...parts, ...lines.slice(at)].join("\n");
+  return [...parts, ...lines.slice(position)].join("\n");
 }

@@ -1,6 +1,9 @@
-/** The part of EDN that recorded histories use: maps, vectors, strings, numbers, keywords, nil and booleans. */
+/**
+ * Parses the subset of EDN that recorded histories use: maps, vectors, strings, numbers, keywords,
+ * nil and booleans.
+ */
 
-/** A keyword such as `:invoke`, told apart from a string. */
+/** A keyword such as `:invoke`, as distinct from a string. */
 export interface Keyword {
   readonly keyword: string;
 }
@@ -14,34 +17,37 @@ export type Edn =
   | readonly Edn[]
   | ReadonlyMap<string, Edn>;
 
-const TOKEN = /[\s,]*([[\]{}]|"(?:[^"\\]|\\.)*"|[^\s,[\]{}"]+)/y;
+const tokenPattern = /[\s,]*([[\]{}]|"(?:[^"\\]|\\.)*"|[^\s,[\]{}"]+)/y;
 const maxDepth = 16;
 
-/** Every value that stands in `text`, in order. @throws {SyntaxError} saying what is wrong. */
+/**
+ * Parses all values in `text`, in order. @throws {SyntaxError} with a message that continues "Line
+ * N".
+ */
 export function parseEdn(text: string): Edn[] {
   const tokens = tokenize(text);
   const values: Edn[] = [];
-  let at = 0;
+  let position = 0;
   const take = (): string => {
-    const token = tokens[at];
-    if (token === undefined) throw new SyntaxError(`ends too early: ${text}`);
-    at += 1;
+    const token = tokens[position];
+    if (token === undefined) throw new SyntaxError(`ends unexpectedly: ${text}`);
+    position += 1;
     return token;
   };
   const listUntil = (close: string, depth: number): Edn[] => {
     const items: Edn[] = [];
-    while (tokens[at] !== close) items.push(value(depth));
-    at += 1;
+    while (tokens[position] !== close) items.push(value(depth));
+    position += 1;
     return items;
   };
   const value = (depth: number): Edn => {
-    if (depth > maxDepth) throw new SyntaxError(`is nested more than ${maxDepth} deep`);
+    if (depth > maxDepth) throw new SyntaxError(`is nested more than ${maxDepth} levels deep`);
     const token = take();
     if (token === "[") return listUntil("]", depth + 1);
     if (token === "{") return toMap(listUntil("}", depth + 1));
     return atom(token);
   };
-  while (at < tokens.length) values.push(value(0));
+  while (position < tokens.length) values.push(value(0));
   return values;
 }
 
@@ -52,12 +58,12 @@ export function isKeyword(value: Edn | undefined): value is Keyword {
 function tokenize(text: string): string[] {
   const tokens: string[] = [];
   const body = text.trimEnd();
-  TOKEN.lastIndex = 0;
-  while (TOKEN.lastIndex < body.length) {
-    const from = TOKEN.lastIndex;
-    const match = TOKEN.exec(body);
+  tokenPattern.lastIndex = 0;
+  while (tokenPattern.lastIndex < body.length) {
+    const from = tokenPattern.lastIndex;
+    const match = tokenPattern.exec(body);
     if (match?.[1] === undefined)
-      throw new SyntaxError(`has no value at column ${from + 1}: ${text}`);
+      throw new SyntaxError(`has an invalid token at column ${from + 1}: ${text}`);
     tokens.push(match[1]);
   }
   return tokens;
@@ -65,11 +71,11 @@ function tokenize(text: string): string[] {
 
 function toMap(items: readonly Edn[]): ReadonlyMap<string, Edn> {
   const map = new Map<string, Edn>();
-  for (let at = 0; at < items.length; at += 2) {
-    const key = items[at];
-    const value = items[at + 1];
+  for (let position = 0; position < items.length; position += 2) {
+    const key = items[position];
+    const value = items[position + 1];
     if (!isKeyword(key) || value === undefined)
-      throw new SyntaxError("holds a map whose keys are not keywords, each with a value");
+      throw new SyntaxError("contains a map with a non-keyword key or a missing value");
     map.set(key.keyword, value);
   }
   return map;
@@ -81,5 +87,5 @@ function atom(token: string): Edn {
   if (token === "nil") return null;
   if (token === "true" || token === "false") return token === "true";
   if (/^-?\d+(\.\d+)?$/.test(token)) return Number(token);
-  throw new SyntaxError(`holds ${token}, which is not a value`);
+  throw new SyntaxError(`contains the invalid value ${token}`);
 }

@@ -13,7 +13,7 @@ import { type Edn, isKeyword, parseEdn } from "./porcupine-edn.js";
 type RegisterEvent = HistoryEvent<RegisterInput, RegisterOutput>;
 type AppendMapEvent = HistoryEvent<AppendMapInput, AppendMapOutput>;
 
-/** What one line of a log says, before it is paired with its call. */
+/** A parsed log line, before completions are paired with their invocations. */
 interface Line {
   readonly process: number;
   readonly type: string;
@@ -22,24 +22,32 @@ interface Line {
   readonly value: Edn | undefined;
 }
 
-/** Reads a log of Jepsen's etcd test: `INFO  jepsen.util - PROCESS :TYPE :FUNCTION VALUE`, one register for all. */
+/**
+ * Parses a log of Jepsen's single-register etcd test:
+ * `INFO  jepsen.util - PROCESS :TYPE :FUNCTION VALUE`.
+ */
 export function parseEtcdLog(text: string): RegisterEvent[] {
-  return pairLines(text, etcdLine, registerInput, (input, line) => {
-    if (isKeyword(line.value)) return "unknown"; // :timed-out, whatever the type in front of it says
+  return pairLines(text, parseEtcdLine, registerInput, (input, line) => {
+    if (isKeyword(line.value)) return "unknown"; // :timed-out, regardless of the event type
     if (line.type === "ok") return registerOutput(input, line.value, true);
-    // etcd answers a compare-and-set that found another value with a failure: an answer all the same.
+    // A compare-and-set that found a different value is logged as a failure, but is a valid result.
     if (line.type === "fail")
       return input.kind === "cas" ? registerOutput(input, line.value, false) : "failed";
     return "unknown";
   });
 }
 
-/** Reads a log of Porcupine's key-value test: one EDN map a line with `:process :type :f :key :value`. */
+/**
+ * Parses a log of Porcupine's key-value test: one EDN map per line with
+ * `:process :type :f :key :value`.
+ */
 export function parseKeyValueLog(text: string): AppendMapEvent[] {
-  return pairLines(text, keyValueLine, appendMapInput, (input, line) => {
+  return pairLines(text, parseKeyValueLine, appendMapInput, (input, line) => {
     if (line.type === "fail") return "failed";
     if (line.type !== "ok") return "unknown";
-    return input.kind === "get" ? { kind: "get", value: textOf(line.value) } : { kind: input.kind };
+    return input.kind === "get"
+      ? { kind: "get", value: expectString(line.value) }
+      : { kind: input.kind };
   });
 }
 
@@ -63,7 +71,7 @@ function pairLines<Input, Output extends object>(
         continue;
       }
       const input = pending.get(line.process);
-      if (input === undefined) throw new SyntaxError("completes what was not called");
+      if (input === undefined) throw new SyntaxError("completes an operation that was not invoked");
       const outcome = readOutcome(input, line);
       if (outcome === "unknown") events.push({ ...head, type: "info", input });
       else if (outcome === "failed") events.push({ ...head, type: "fail", input });
@@ -75,27 +83,27 @@ function pairLines<Input, Output extends object>(
       );
     }
   }
-  if (events.length === 0) throw new SyntaxError("The file holds no operation.");
+  if (events.length === 0) throw new SyntaxError("The file contains no operations.");
   return events;
 }
 
-function etcdLine(content: string): Line | undefined {
+function parseEtcdLine(content: string): Line | undefined {
   const marker = /^INFO\s+jepsen\.util\s+-\s+(\d+)\s+(:.*)$/.exec(content.trimEnd());
   if (marker === null) {
     if (/jepsen\.util\s+-\s+\d+\s+:/.test(content))
-      throw new SyntaxError(`is an event in no known shape: ${content}`);
+      throw new SyntaxError(`is an event in an unknown format: ${content}`);
     return undefined;
   }
   const [type, f, value] = parseEdn(marker[2] ?? "");
   return { process: Number(marker[1]), type: keyword(type), f: keyword(f), key: undefined, value };
 }
 
-function keyValueLine(content: string): Line | undefined {
+function parseKeyValueLine(content: string): Line | undefined {
   if (content.trim() === "") return undefined;
   const [map] = parseEdn(content);
   if (!(map instanceof Map)) throw new SyntaxError("is not a map");
   const process: unknown = map.get("process");
-  if (typeof process !== "number") throw new SyntaxError("names no process");
+  if (typeof process !== "number") throw new SyntaxError("lacks a process number");
   return {
     process,
     type: keyword(map.get("type")),
@@ -111,7 +119,7 @@ function registerInput(line: Line): RegisterInput {
   if (line.f === "cas" && Array.isArray(line.value) && line.value.length === 2) {
     return { kind: "cas", expected: scalar(line.value[0]), value: scalar(line.value[1]) };
   }
-  throw new SyntaxError(`calls ${line.f}, which a register does not have`);
+  throw new SyntaxError(`calls ${line.f}, which the register model does not support`);
 }
 
 function registerOutput(
@@ -124,11 +132,11 @@ function registerOutput(
 }
 
 function appendMapInput(line: Line): AppendMapInput {
-  const key = textOf(line.key);
+  const key = expectString(line.key);
   if (line.f === "get") return { kind: "get", key };
   if (line.f === "put" || line.f === "append")
-    return { kind: line.f, key, value: textOf(line.value) };
-  throw new SyntaxError(`calls ${line.f}, which the key-value store does not have`);
+    return { kind: line.f, key, value: expectString(line.value) };
+  throw new SyntaxError(`calls ${line.f}, which the key-value model does not support`);
 }
 
 function keyword(value: Edn | undefined): string {
@@ -138,11 +146,11 @@ function keyword(value: Edn | undefined): string {
 
 function scalar(value: Edn | undefined): Scalar {
   if (value === undefined || (typeof value === "object" && value !== null))
-    throw new SyntaxError("lacks a plain value");
+    throw new SyntaxError("lacks a scalar value");
   return value;
 }
 
-function textOf(value: Edn | undefined): string {
+function expectString(value: Edn | undefined): string {
   if (typeof value !== "string") throw new SyntaxError("lacks a string");
   return value;
 }

@@ -10,14 +10,15 @@ import { registerModel } from "../../packages/simulator/src/linearizability/mode
 import { parseEtcdLog, parseKeyValueLog } from "./porcupine-histories.js";
 import type { Report } from "./report.js";
 
-/** Some of upstream's histories have fifty clients; give up late. */
+/** The limits are high because some upstream histories have 50 clients. */
 const limits = { maxStepsPerPartition: 100_000_000, maxCacheBytes: 1024 * 1024 * 1024 };
 
 type Result = LinearizabilityResult<unknown, unknown, unknown>;
 
 /**
- * Judges recorded histories whose verdict is known. `dir` is a checkout of Porcupine, its `test_data`, or a folder with
- * `jepsen-etcd/*.log` plus `expected.json`, and `kv/*-ok.txt` and `kv/*-bad.txt`.
+ * Checks recorded histories against their expected verdicts. `dir` is a checkout of Porcupine, its
+ * `test_data`, or a folder with `jepsen-etcd/*.log`, `jepsen-etcd/expected.json`, `kv/*-ok.txt` and
+ * `kv/*-bad.txt`.
  */
 export async function run(dir: string, report: Report): Promise<void> {
   const etcd = firstExisting(dir, ["jepsen-etcd", "jepsen", "test_data/jepsen"]);
@@ -25,17 +26,17 @@ export async function run(dir: string, report: Report): Promise<void> {
   if (etcd === undefined && keyValue === undefined) {
     report.failed(
       "porcupine",
-      `${dir} holds neither jepsen-etcd, jepsen, kv nor test_data; give a checkout of Porcupine or its test data.`,
+      `${dir} contains no jepsen-etcd, jepsen, kv or test_data folder. Pass a checkout of Porcupine or its test data.`,
     );
     return;
   }
-  if (etcd !== undefined) await judgeEtcd(etcd, report);
-  if (keyValue !== undefined) await judgeKeyValue(keyValue, report);
+  if (etcd !== undefined) await checkEtcd(etcd, report);
+  if (keyValue !== undefined) await checkKeyValue(keyValue, report);
 }
 
-async function judgeEtcd(folder: string, report: Report): Promise<void> {
-  const files = await filesOf(folder, ".log");
-  const expected = await expectedVerdicts(folder).catch((error: unknown) => {
+async function checkEtcd(folder: string, report: Report): Promise<void> {
+  const files = await listFiles(folder, ".log");
+  const expected = await readExpectedVerdicts(folder).catch((error: unknown) => {
     report.failed("etcd/expected.json", error instanceof Error ? error.message : String(error));
     return new Map<string, boolean>();
   });
@@ -45,35 +46,32 @@ async function judgeEtcd(folder: string, report: Report): Promise<void> {
   }
   const unlisted: Result["verdict"][] = [];
   for (const name of files) {
-    const judge = (text: string): Result =>
+    const check = (text: string): Result =>
       checkEvents(registerModel(), parseEtcdLog(text), limits);
     const verdict = expected.get(name);
-    const result = await judgeFile(join(folder, name), `etcd/${name}`, judge, verdict, report);
+    const result = await checkFile(join(folder, name), `etcd/${name}`, check, verdict, report);
     if (verdict === undefined && result !== undefined) unlisted.push(result.verdict);
   }
-  if (files.length === 0) report.failed("etcd", `${folder} holds no .log file.`);
+  if (files.length === 0) report.failed("etcd", `${folder} contains no .log files.`);
   if (unlisted.length > 0) {
     const count = (verdict: Result["verdict"]): number =>
       unlisted.filter((each) => each === verdict).length;
     report.note(
-      `${unlisted.length} etcd histories have no expected verdict, so ours is counted here and not judged: ` +
+      `${unlisted.length} etcd histories have no expected verdict and are only counted: ` +
         `${count("linearizable")} linearizable, ${count("violation")} not, ${count("unknown")} unknown.`,
     );
   }
 }
 
-async function judgeKeyValue(folder: string, report: Report): Promise<void> {
-  const files = await filesOf(folder, ".txt");
-  if (files.length === 0) report.failed("kv", `${folder} holds no .txt file.`);
+async function checkKeyValue(folder: string, report: Report): Promise<void> {
+  const files = await listFiles(folder, ".txt");
+  if (files.length === 0) report.failed("kv", `${folder} contains no .txt files.`);
   for (const name of files) {
     const verdict = /-(ok|bad)\.txt$/.exec(name)?.[1];
     if (verdict === undefined)
-      report.failed(
-        `kv/${name}`,
-        "must end in -ok.txt or -bad.txt, which is its expected verdict.",
-      );
+      report.failed(`kv/${name}`, "must end in -ok.txt or -bad.txt to state its expected verdict.");
     else
-      await judgeFile(
+      await checkFile(
         join(folder, name),
         `kv/${name}`,
         (text) => checkEvents(appendMapModel(), parseKeyValueLog(text), limits),
@@ -83,16 +81,16 @@ async function judgeKeyValue(folder: string, report: Report): Promise<void> {
   }
 }
 
-/** @returns the result, or nothing if the file could not be judged, which has then been reported. */
-async function judgeFile(
+/** @returns the result, or undefined after reporting that the file could not be checked. */
+async function checkFile(
   path: string,
   name: string,
-  judge: (text: string) => Result,
+  check: (text: string) => Result,
   linearizable: boolean | undefined,
   report: Report,
 ): Promise<Result | undefined> {
   try {
-    const result = judge(await readFile(path, "utf8"));
+    const result = check(await readFile(path, "utf8"));
     if (linearizable === undefined) return result;
     const expected = linearizable ? "linearizable" : "violation";
     if (result.verdict === expected) report.passed();
@@ -108,7 +106,7 @@ async function judgeFile(
   }
 }
 
-async function expectedVerdicts(folder: string): Promise<ReadonlyMap<string, boolean>> {
+async function readExpectedVerdicts(folder: string): Promise<ReadonlyMap<string, boolean>> {
   const path = join(folder, "expected.json");
   if (!existsSync(path)) return new Map();
   const content = JSON.parse(await readFile(path, "utf8")) as { linearizable?: unknown };
@@ -124,7 +122,7 @@ async function expectedVerdicts(folder: string): Promise<ReadonlyMap<string, boo
   return verdicts;
 }
 
-async function filesOf(folder: string, extension: string): Promise<string[]> {
+async function listFiles(folder: string, extension: string): Promise<string[]> {
   return (await readdir(folder)).filter((name) => name.endsWith(extension)).sort();
 }
 

@@ -4,11 +4,11 @@ import { type Directive, parseDirectives } from "./data-driven.js";
 import { lineDiff } from "./line-diff.js";
 import type { Report } from "./report.js";
 
-/** Carries out one directive and gives what it prints. Throws for a directive that is not understood. */
+/** Executes a directive and returns its output. May throw for an invalid directive. */
 export type Replay = (directive: Directive) => string;
 
-/** The `.txt` files of the first folder that has any, sorted. */
-export async function findTexts(dir: string, folders: readonly string[]): Promise<string[]> {
+/** Returns the sorted `.txt` files of the first folder that has any. */
+export async function findTextFiles(dir: string, folders: readonly string[]): Promise<string[]> {
   for (const folder of folders) {
     const path = join(dir, folder);
     const names = await readdir(path).catch((error: NodeJS.ErrnoException) => {
@@ -22,25 +22,25 @@ export async function findTexts(dir: string, folders: readonly string[]): Promis
 }
 
 /**
- * Replays one file: each directive is a case, and must print the very same text.
- * @param begin - given all of the file; state lasts from directive to directive within it.
+ * Replays one file. Each directive is a test case and must print exactly the expected text.
+ * @param createReplay - called once with all directives of the file.
  */
 export function replayFile(
   name: string,
   text: string,
-  begin: (directives: readonly Directive[]) => Replay,
+  createReplay: (directives: readonly Directive[]) => Replay,
   report: Report,
 ): void {
   let directives: Directive[];
   let replay: Replay;
   try {
     directives = parseDirectives(text);
-    replay = begin(directives);
+    replay = createReplay(directives);
   } catch (error) {
     report.failed(name, String(error));
     return;
   }
-  if (directives.length === 0) report.failed(name, "the file holds no cases");
+  if (directives.length === 0) report.failed(name, "the file contains no cases");
   for (const directive of directives) {
     const actual = attempt(() => replay(directive));
     if (actual === directive.expected) report.passed();

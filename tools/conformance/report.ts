@@ -1,20 +1,20 @@
-/** A case that did not come out as its data says. */
+/** A failed test case. */
 export interface Failure {
   readonly name: string;
   readonly message: string;
 }
 
-/** Where a suite tells how its cases come out. */
+/** Receives the results of a suite. */
 export interface Report {
-  /** One case came out right. */
+  /** Records a passed case. */
   passed(): void;
-  /** One case did not. */
+  /** Records a failed case. */
   failed(name: string, message: string): void;
-  /** Something that people should know and that is no verdict, such as cases that were not run. */
+  /** Records information that is not a result, such as skipped cases. */
   note(text: string): void;
 }
 
-/** What a suite told. */
+/** The results of a suite. */
 export interface Summary {
   readonly passed: number;
   readonly failed: number;
@@ -22,7 +22,7 @@ export interface Summary {
   readonly notes: readonly string[];
 }
 
-/** Counts, and passes failures and notes on at once through `print`. */
+/** Counts results, and prints failures and notes immediately. */
 export class CountingReport implements Report {
   readonly #print: (text: string) => void;
   readonly #failures: Failure[] = [];

@@ -1,4 +1,5 @@
 import {
+  type ConfigChangeError,
   emptyMembership,
   enterJoint,
   leaveJoint,
@@ -6,7 +7,6 @@ import {
   type MemberProgress,
   type Membership,
   type MembershipOutcome,
-  type MembershipRefusal,
   simpleChange,
 } from "../../../packages/raft/src/configuration/index.js";
 import type { Directive } from "../data-driven.js";
@@ -19,13 +19,16 @@ const changeTypes: Readonly<Record<string, MemberChange["type"]>> = {
   u: "updateNode",
 };
 
-/** Begins a file of membership changes: nobody at first, and a log that grows by one entry with each directive. */
+/**
+ * Creates the replay for a file of membership changes. The membership starts empty, and each
+ * directive advances the last index by one.
+ */
 export function createMembershipReplay(): (directive: Directive) => string {
   let membership = emptyMembership;
   let entries = 0;
   return (directive) => {
-    const outcome = carryOut(directive, membership, entries++);
-    if (!outcome.accepted) return wordRefusal(outcome.refusal, directive.command);
+    const outcome = applyDirective(directive, membership, entries++);
+    if (!outcome.accepted) return describeRejection(outcome.rejection, directive.command);
     membership = outcome.membership;
     return [
       describeConfiguration(membership.configuration),
@@ -34,7 +37,7 @@ export function createMembershipReplay(): (directive: Directive) => string {
   };
 }
 
-function carryOut(
+function applyDirective(
   directive: Directive,
   membership: Membership,
   lastIndex: number,
@@ -70,8 +73,8 @@ function describeProgress({ id, matchIndex, nextIndex, isLearner }: MemberProgre
   return `${id}: StateProbe match=${matchIndex} next=${nextIndex}${isLearner ? " learner" : ""}`;
 }
 
-/** How etcd says it. A refusal that etcd's data does not know is shown as ours, and so fails the case. */
-function wordRefusal({ code, message }: MembershipRefusal, command: string): string {
+/** Returns etcd's error text. Other errors keep our own message, which fails the case. */
+function describeRejection({ code, message }: ConfigChangeError, command: string): string {
   switch (code) {
     case "alreadyJoint":
       return command === "simple"

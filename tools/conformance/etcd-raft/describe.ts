@@ -1,6 +1,6 @@
 import type { Configuration } from "../../../packages/raft/src/configuration/index.js";
 
-/** A configuration as etcd prints it. */
+/** Formats a configuration as etcd does. */
 export function describeConfiguration({
   voters,
   votersOutgoing,

@@ -8,13 +8,15 @@ import {
 } from "../../../packages/raft/src/quorum/index.js";
 import type { Directive } from "../data-driven.js";
 
-/** A question about a quorum, as a directive puts it. */
-interface Question {
+/** The parsed arguments of a quorum directive. */
+interface QuorumCase {
   readonly voters: readonly number[];
-  /** Null: a plain majority; empty: a joint quorum whose other half is empty. */
+  /** Null for a simple majority. Empty for a joint quorum with an empty outgoing half. */
   readonly votersOutgoing: readonly number[] | null;
-  /** Everybody, in the order in which the values are given: the first half's, then who is only in the other. */
-  readonly everybody: readonly number[];
+  /**
+   * All voters in the order of `values`: the incoming half, then those only in the outgoing half.
+   */
+  readonly allVoters: readonly number[];
   readonly values: readonly string[];
 }
 
@@ -24,15 +26,15 @@ const voteWords: Readonly<Record<VoteResult, string>> = {
   pending: "VotePending",
 };
 
-/** Answers `committed` and `vote`. */
+/** Replays a `committed` or `vote` directive. */
 export function replayQuorum(directive: Directive): string {
-  if (directive.command === "committed") return describeCommitted(ask(directive, "idx"));
-  if (directive.command === "vote") return describeVote(ask(directive, "votes"));
+  if (directive.command === "committed") return describeCommitted(parseCase(directive, "idx"));
+  if (directive.command === "vote") return describeVote(parseCase(directive, "votes"));
   throw new Error(`unknown command ${directive.command}`);
 }
 
-function ask({ args, input }: Directive, valuesKey: string): Question {
-  if (input.length > 0) throw new Error("questions about quorums take no input");
+function parseCase({ args, input }: Directive, valuesKey: string): QuorumCase {
+  if (input.length > 0) throw new Error("quorum directives take no input");
   let voters: number[] = [];
   let votersOutgoing: number[] | null = null;
   let values: readonly string[] = [];
@@ -43,47 +45,47 @@ function ask({ args, input }: Directive, valuesKey: string): Question {
     else if (argument.key === valuesKey) values = argument.values;
     else throw new Error(`unknown argument ${argument.key}`);
   }
-  const everybody = [...new Set([...voters, ...(votersOutgoing ?? [])])];
-  if (values.length !== everybody.length)
-    throw new Error(`${values.length} values for ${everybody.length} voters`);
-  return { voters, votersOutgoing, everybody, values };
+  const allVoters = [...new Set([...voters, ...(votersOutgoing ?? [])])];
+  if (values.length !== allVoters.length)
+    throw new Error(`${values.length} values for ${allVoters.length} voters`);
+  return { voters, votersOutgoing, allVoters, values };
 }
 
 function parseNatural(word: string): number {
-  if (!/^\d+$/.test(word)) throw new Error(`${word} is no number`);
+  if (!/^\d+$/.test(word)) throw new Error(`${word} is not a number`);
   return Number(word);
 }
 
-function describeCommitted(question: Question): string {
-  const { everybody, values } = question;
+function describeCommitted(quorumCase: QuorumCase): string {
+  const { allVoters, values } = quorumCase;
   const known = new Map<number, number>();
-  for (const [at, id] of everybody.entries()) {
-    const value = values[at];
+  for (const [position, id] of allVoters.entries()) {
+    const value = values[position];
     if (value !== undefined && value !== "_") known.set(id, parseNatural(value));
   }
-  const committed = committedIndex(question, known);
-  checkCommitted(question, known, committed);
+  const committed = committedIndex(quorumCase, known);
+  checkCommitted(quorumCase, known, committed);
   const text = committed === unboundedIndex ? "∞" : String(committed);
-  return everybody.length === 0
+  return allVoters.length === 0
     ? `<empty majority quorum>${text}`
-    : `${drawIndexes(everybody, known)}\n${text}`;
+    : `${drawIndexes(allVoters, known)}\n${text}`;
 }
 
 function committedIndex(
-  { voters, votersOutgoing }: Question,
+  { voters, votersOutgoing }: QuorumCase,
   known: ReadonlyMap<number, number>,
 ): number {
-  const matchIndexOf = (id: number): number => known.get(id) ?? 0;
+  const getMatchIndex = (id: number): number => known.get(id) ?? 0;
   return votersOutgoing === null
-    ? majorityCommittedIndex(voters, matchIndexOf)
-    : jointCommittedIndex(voters, votersOutgoing, matchIndexOf);
+    ? majorityCommittedIndex(voters, getMatchIndex)
+    : jointCommittedIndex(voters, votersOutgoing, getMatchIndex);
 }
 
-/** A bar for each voter, as long as there are voters behind it. */
-function drawIndexes(everybody: readonly number[], known: ReadonlyMap<number, number>): string {
-  const width = everybody.length;
-  const indexes = everybody.map((id) => known.get(id) ?? 0);
-  const rows = [...everybody]
+/** Draws a bar for each voter. Its length is the number of voters with a lower index. */
+function drawIndexes(allVoters: readonly number[], known: ReadonlyMap<number, number>): string {
+  const width = allVoters.length;
+  const indexes = allVoters.map((id) => known.get(id) ?? 0);
+  const rows = [...allVoters]
     .sort((a, b) => a - b)
     .map((id) => {
       const index = known.get(id) ?? 0;
@@ -94,58 +96,60 @@ function drawIndexes(everybody: readonly number[], known: ReadonlyMap<number, nu
   return [`${" ".repeat(width)}    idx`, ...rows].join("\n");
 }
 
-/** What must hold of every answer, beyond the printed one. */
+/** Checks properties of the committed index that the printed output does not cover. */
 function checkCommitted(
-  question: Question,
+  quorumCase: QuorumCase,
   known: ReadonlyMap<number, number>,
   committed: number,
 ): void {
-  const { voters, votersOutgoing, everybody } = question;
-  const expectSame = (what: string, other: Question, indexes = known): void => {
+  const { voters, votersOutgoing, allVoters } = quorumCase;
+  const expectSame = (what: string, other: QuorumCase, indexes = known): void => {
     const index = committedIndex(other, indexes);
     if (index !== committed) throw new Error(`${what} commits ${index}, not ${committed}`);
   };
   if (votersOutgoing === null) {
-    expectSame("joint with nobody", { ...question, votersOutgoing: [] });
-    expectSame("joint with itself", { ...question, votersOutgoing: voters });
+    expectSame("joint with an empty half", { ...quorumCase, votersOutgoing: [] });
+    expectSame("joint with itself", { ...quorumCase, votersOutgoing: voters });
   } else {
     expectSame("the halves swapped", {
-      ...question,
+      ...quorumCase,
       voters: votersOutgoing,
       votersOutgoing: voters,
     });
   }
-  for (const id of everybody) {
+  for (const id of allVoters) {
     const index = known.get(id) ?? 0;
-    // Whoever is behind the committed index has no say in it, however far behind.
+    // Lowering the index of a voter that is behind the committed index must not change the result.
     if (index > 0 && index < committed) {
-      expectSame(`voter ${id} at ${index - 1}`, question, new Map(known).set(id, index - 1));
-      expectSame(`voter ${id} at 0`, question, new Map(known).set(id, 0));
+      expectSame(`voter ${id} at ${index - 1}`, quorumCase, new Map(known).set(id, index - 1));
+      expectSame(`voter ${id} at 0`, quorumCase, new Map(known).set(id, 0));
     }
   }
 }
 
-function describeVote({ voters, votersOutgoing, everybody, values }: Question): string {
+function describeVote({ voters, votersOutgoing, allVoters, values }: QuorumCase): string {
   const votes = new Map<number, boolean>();
-  for (const [at, id] of everybody.entries()) {
-    const value = values[at] ?? "";
-    if (!["y", "n", "_"].includes(value)) throw new Error(`${value} is no vote`);
+  for (const [position, id] of allVoters.entries()) {
+    const value = values[position] ?? "";
+    if (!["y", "n", "_"].includes(value)) throw new Error(`invalid vote ${value}`);
     if (value !== "_") votes.set(id, value === "y");
   }
-  const voteOf = (id: number): boolean | undefined => votes.get(id);
+  const getVote = (id: number): boolean | undefined => votes.get(id);
   const result =
     votersOutgoing === null
-      ? majorityVoteResult(voters, voteOf)
-      : jointVoteResult(voters, votersOutgoing, voteOf);
+      ? majorityVoteResult(voters, getVote)
+      : jointVoteResult(voters, votersOutgoing, getVote);
   const others =
     votersOutgoing === null
       ? [
-          jointVoteResult(voters, [], voteOf),
-          jointVoteResult([], voters, voteOf),
-          jointVoteResult(voters, voters, voteOf),
+          jointVoteResult(voters, [], getVote),
+          jointVoteResult([], voters, getVote),
+          jointVoteResult(voters, voters, getVote),
         ]
-      : [jointVoteResult(votersOutgoing, voters, voteOf)];
+      : [jointVoteResult(votersOutgoing, voters, getVote)];
   if (others.some((other) => other !== result))
-    throw new Error(`${result}, but ${others.join(", ")} as an equal joint quorum`);
+    throw new Error(
+      `the result is ${result}, but equivalent joint quorums give ${others.join(", ")}`,
+    );
   return voteWords[result];
 }

@@ -13,7 +13,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(dir, { recursive: true, force: true }));
 
-async function judge(files: Readonly<Record<string, string>>) {
+async function runCases(files: Readonly<Record<string, string>>) {
   for (const [path, text] of Object.entries(files)) {
     await mkdir(dirname(join(dir, path)), { recursive: true });
     await writeFile(join(dir, path), text);
@@ -32,30 +32,30 @@ const stale = etcd(
   "1 :invoke :read nil",
   "1 :ok :read nil",
 );
-const answered = (value: string) =>
+const createKeyValueLog = (value: string) =>
   '{:process 0, :type :invoke, :f :put, :key "k", :value "a b"}\n{:process 0, :type :ok, :f :put, :key "k", :value "a b"}\n' +
   `{:process 0, :type :invoke, :f :get, :key "k", :value nil}\n{:process 0, :type :ok, :f :get, :key "k", :value "${value}"}\n`;
 
-describe("the runner of Porcupine's data", () => {
-  it("passes right verdicts in a folder with expectations", async () => {
-    const summary = await judge({
+describe("the Porcupine runner", () => {
+  it("passes histories that match their expected verdicts", async () => {
+    const summary = await runCases({
       "jepsen-etcd/a.log": valid,
       "jepsen-etcd/b.log": stale,
       "jepsen-etcd/expected.json": '{"linearizable":{"a.log":true,"b.log":false}}',
-      "kv/c1-ok.txt": answered("a b"),
-      "kv/c1-bad.txt": answered("a"),
+      "kv/c1-ok.txt": createKeyValueLog("a b"),
+      "kv/c1-bad.txt": createKeyValueLog("a"),
     });
     expect(summary).toMatchObject({ passed: 4, failed: 0, notes: [] });
   });
 
-  it("fails wrong verdicts, naming the file and the reason", async () => {
-    const summary = await judge({
+  it("reports the file and reason for a wrong verdict", async () => {
+    const summary = await runCases({
       "jepsen-etcd/a.log": stale,
       "jepsen-etcd/b.log": valid,
       "jepsen-etcd/expected.json":
         '{"linearizable":{"a.log":true,"b.log":false,"missing.log":true}}',
-      "kv/c1-ok.txt": answered("a"),
-      "kv/other.txt": answered("a"),
+      "kv/c1-ok.txt": createKeyValueLog("a"),
+      "kv/other.txt": createKeyValueLog("a"),
     });
     expect(summary.passed).toBe(0);
     expect(summary.failures.map(({ name }) => name).sort()).toEqual([
@@ -70,11 +70,11 @@ describe("the runner of Porcupine's data", () => {
     );
   });
 
-  it("counts the etcd histories of an upstream checkout without judging them", async () => {
-    const summary = await judge({
+  it("only counts etcd histories that have no expected verdict", async () => {
+    const summary = await runCases({
       "test_data/jepsen/a.log": valid,
       "test_data/jepsen/b.log": stale,
-      "test_data/kv/c1-ok.txt": answered("a b"),
+      "test_data/kv/c1-ok.txt": createKeyValueLog("a b"),
     });
     expect(summary).toMatchObject({ passed: 1, failed: 0 });
     expect(summary.notes).toEqual([
@@ -84,8 +84,8 @@ describe("the runner of Porcupine's data", () => {
     ]);
   });
 
-  it("fails what it cannot read instead of passing over it", async () => {
-    const summary = await judge({
+  it("fails on unreadable files instead of skipping them", async () => {
+    const summary = await runCases({
       "jepsen-etcd/empty.log": "nothing here\n",
       "jepsen-etcd/odd.log": "INFO  jepsen.util - 0\t:invoke\t:swap\t1\n",
       "jepsen-etcd/expected.json": '{"linearizable":{"empty.log":true,"odd.log":1}}',
@@ -98,16 +98,16 @@ describe("the runner of Porcupine's data", () => {
       "etcd/odd.log",
       "kv/x-ok.txt",
     ]);
-    expect((await judge({})).failed).toBeGreaterThan(0);
+    expect((await runCases({})).failed).toBeGreaterThan(0);
   });
 
-  it("fails a folder that holds nothing known", async () => {
-    expect(await judge({ "readme.txt": "" })).toMatchObject({ passed: 0, failed: 1 });
+  it("fails on a folder without known test data", async () => {
+    expect(await runCases({ "readme.txt": "" })).toMatchObject({ passed: 0, failed: 1 });
   });
 });
 
-describe("reading histories", () => {
-  it("takes timed-out operations as unknown and a refused cas as an answer", () => {
+describe("history parsers", () => {
+  it("treats timeouts as unknown outcomes and a failed cas as a result", () => {
     const events = parseEtcdLog(
       etcd(
         "0 :invoke :cas [1 2]",
@@ -128,9 +128,9 @@ describe("reading histories", () => {
     ]);
   });
 
-  it("names the line that it cannot read", () => {
+  it("reports the line number of a syntax error", () => {
     expect(() => parseEtcdLog(`${valid}INFO  jepsen.util - 3\t:ok\t:read\t1\n`)).toThrow(
-      /Line 5 completes what was not called/,
+      /Line 5 completes an operation that was not invoked/,
     );
     expect(() => parseEtcdLog("INFO  jepsen.util - 3 :nemesis :start 1 2\n")).toThrow(/Line 1/);
     expect(() => parseKeyValueLog('{:process 0, :type :invoke, :f :pop, :key "k"}')).toThrow(
@@ -138,7 +138,7 @@ describe("reading histories", () => {
     );
   });
 
-  it("reads EDN, and refuses what is not", () => {
+  it("parses valid EDN and rejects invalid EDN", () => {
     expect(parseEdn(':a nil -1.5 "q\\"" [1 [2]] {:k true}')).toEqual([
       { keyword: "a" },
       null,

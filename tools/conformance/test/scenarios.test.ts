@@ -12,7 +12,7 @@ import { createScenarioReplay } from "../etcd-raft/interaction/replay.js";
 import { ReplicaView } from "../etcd-raft/interaction/replica-view.js";
 import { run as runEtcd } from "../etcd-raft.js";
 import { lineDiff } from "../line-diff.js";
-import { beginScenario, rewrite, rewritten, run } from "../octopii.js";
+import { createOwnReplay, rewrite, rewriteScenario, run } from "../octopii.js";
 import { replayFile } from "../replay-file.js";
 import { CountingReport, type Summary } from "../report.js";
 
@@ -20,32 +20,32 @@ const scenarios = join(repositoryRoot, "tools/conformance/scenarios");
 const files = readdirSync(scenarios).filter((name) => name.endsWith(".txt"));
 const read = (file: string) => readFileSync(join(scenarios, file), "utf8");
 
-function judge(text: string, begin: typeof beginScenario = beginScenario): Summary {
+function runCases(text: string, createReplay: typeof createOwnReplay = createOwnReplay): Summary {
   const report = new CountingReport(() => undefined);
-  replayFile("file.txt", text, begin, report);
+  replayFile("file.txt", text, createReplay, report);
   return report.summary();
 }
 
-/** What the last of some directives prints. */
-function lastOf(...directives: readonly string[]): string {
+/** Runs the directives and returns the output of the last one. */
+function runDirectives(...directives: readonly string[]): string {
   const parsed = parseDirectives(directives.map((one) => `${one}\n----\n\n`).join(""));
-  const replay = beginScenario(parsed);
+  const replay = createOwnReplay(parsed);
   return parsed.map((directive) => replay(directive)).at(-1) ?? "";
 }
 
-describe("our scenarios of the Raft core", () => {
+describe("our Raft scenarios", () => {
   it.each(files)("%s", (file) => {
-    const { passed, failures } = judge(read(file));
+    const { passed, failures } = runCases(read(file));
     expect(failures).toEqual([]);
     expect(passed).toBeGreaterThan(5);
   });
 
-  it("name no command, option or condition that is not understood, and no assertion that fails", () => {
-    const complaint =
-      /unknown command|has no option|nothing is known of|^there is no|is down$|must name each|^the nodes differ|^the .* (is|differ) .*, not /m;
+  it("expect no invalid directives and no failed assertions", () => {
+    const errorPattern =
+      /unknown command|has no option|unknown assertion|^there is no|is down$|must name each|^the nodes differ|^the .* (is|differ) .*, not /m;
     for (const file of files)
       for (const { expected } of parseDirectives(read(file)))
-        expect(expected).not.toMatch(complaint);
+        expect(expected).not.toMatch(errorPattern);
   });
 });
 
@@ -80,32 +80,32 @@ INFO 2 received MsgVoteResp from 2 at term 1
 INFO 2 has received 1 MsgVoteResp votes and 0 vote rejections
 `;
 
-describe("the replay of scenarios", () => {
-  it("passes the right text", () => {
-    expect(judge(election)).toEqual({ passed: 3, failed: 0, failures: [], notes: [] });
+describe("scenario replay", () => {
+  it("passes when the output matches", () => {
+    expect(runCases(election)).toEqual({ passed: 3, failed: 0, failures: [], notes: [] });
   });
 
   it.each([
-    ["a protocol line", "2->3 MsgVote Term:1 Log:1/10", "2->3 MsgVote Term:2 Log:1/10"],
-    ["a log line", "INFO 2 became candidate at term 1", "INFO 2 became candidate at term 2"],
-    ["a state", "HardState Term:1 Vote:2 Commit:10", "HardState Term:1 Vote:2 Commit:11"],
+    ["a wrong message", "2->3 MsgVote Term:1 Log:1/10", "2->3 MsgVote Term:2 Log:1/10"],
+    ["a wrong log line", "INFO 2 became candidate at term 1", "INFO 2 became candidate at term 2"],
+    ["a wrong state", "HardState Term:1 Vote:2 Commit:10", "HardState Term:1 Vote:2 Commit:11"],
     [
-      "the order of lines",
+      "reordered lines",
       "2->1 MsgVote Term:1 Log:1/10\n2->3 MsgVote Term:1 Log:1/10",
       "2->3 MsgVote Term:1 Log:1/10\n2->1 MsgVote Term:1 Log:1/10",
     ],
-    ["a line that is missing", "\n2->3 MsgVote Term:1 Log:1/10", ""],
-    ["a space at the end", "MustSync=true:", "MustSync=true: "],
+    ["a missing line", "\n2->3 MsgVote Term:1 Log:1/10", ""],
+    ["a trailing space", "MustSync=true:", "MustSync=true: "],
   ])("fails on %s", (_, right, wrong) => {
     const text = election.replace(right, wrong);
     expect(text).not.toBe(election);
-    const { passed, failed, failures } = judge(text);
+    const { passed, failed, failures } = runCases(text);
     expect({ passed, failed }).toEqual({ passed: 2, failed: 1 });
     expect(failures[0]?.message).toMatch(/^[-+] /m);
   });
 
-  it("names the file, the line and the command of what failed, and shows the difference", () => {
-    const { failures } = judge(election.replace("Vote:2 Commit:10", "Vote:3 Commit:10"));
+  it("reports the file, line, command and diff of a failure", () => {
+    const { failures } = runCases(election.replace("Vote:2 Commit:10", "Vote:3 Commit:10"));
     expect(failures).toEqual([
       {
         name: "file.txt:20 process-ready",
@@ -123,35 +123,37 @@ describe("the replay of scenarios", () => {
     ]);
   });
 
-  it("prints what it does not understand, so that it cannot pass unnoticed", () => {
-    expect(lastOf("fly 1")).toBe("unknown command");
-    expect(lastOf("add-nodes 1 voters=(1) index=2 wings=2")).toBe("add-nodes has no option wings");
-    expect(lastOf("add-nodes 1 voters=(1) index=1")).toBe(
+  it("prints an error for an invalid directive", () => {
+    expect(runDirectives("fly 1")).toBe("unknown command");
+    expect(runDirectives("add-nodes 1 voters=(1) index=2 wings=2")).toBe(
+      "add-nodes has no option wings",
+    );
+    expect(runDirectives("add-nodes 1 voters=(1) index=1")).toBe(
       "index must be specified as > 1 due to bootstrap",
     );
-    expect(lastOf("campaign 1")).toBe("there is no node 1");
-    expect(lastOf("campaign x")).toBe("x is no number");
-    expect(judge("campaign 1\n").failures[0]?.message).toMatch(/no ---- follows/);
-    expect(judge("# nothing\n")).toMatchObject({ passed: 0, failed: 1 });
+    expect(runDirectives("campaign 1")).toBe("there is no node 1");
+    expect(runDirectives("campaign x")).toBe("x is not a number");
+    expect(runCases("campaign 1\n").failures[0]?.message).toMatch(/no ---- follows/);
+    expect(runCases("# nothing\n")).toMatchObject({ passed: 0, failed: 1 });
   });
 
-  it("knows only etcd's commands in etcd's scenarios", () => {
+  it("accepts only etcd's commands in etcd's scenarios", () => {
     const text = "add-nodes 1 voters=(1) index=2\n----\n\ncrash 1\n----\nunknown command\n";
-    expect(judge(text, (directives) => createScenarioReplay(directives)).passed).toBe(1);
+    expect(runCases(text, (directives) => createScenarioReplay(directives)).passed).toBe(1);
   });
 
-  it("silences everything but errors at the level none", () => {
-    expect(lastOf("log-level none", "add-nodes 1 voters=(1) index=2")).toBe("ok");
-    expect(lastOf("log-level none", "add-nodes 1 voters=(1) index=2", "propose 1 x")).toBe(
+  it("prints only errors at log level none", () => {
+    expect(runDirectives("log-level none", "add-nodes 1 voters=(1) index=2")).toBe("ok");
+    expect(runDirectives("log-level none", "add-nodes 1 voters=(1) index=2", "propose 1 x")).toBe(
       "raft proposal dropped",
     );
-    expect(lastOf("log-level warn", "add-nodes 1 voters=(1) index=2")).toBe("ok");
-    expect(lastOf("log-level loud")).toBe(
+    expect(runDirectives("log-level warn", "add-nodes 1 voters=(1) index=2")).toBe("ok");
+    expect(runDirectives("log-level loud")).toBe(
       "log levels must be either of [DEBUG INFO WARN ERROR FATAL NONE]",
     );
   });
 
-  it("lets no assertion pass that does not hold", () => {
+  it("prints an error for each failed assertion", () => {
     const setUp = [
       "add-nodes 3 voters=(1,2,3) index=10",
       "campaign 1",
@@ -159,7 +161,7 @@ describe("the replay of scenarios", () => {
       "propose 1 x",
       "process-ready 1",
     ];
-    const after = (directive: string) => lastOf(...setUp, directive);
+    const after = (directive: string) => runDirectives(...setUp, directive);
     for (const right of [
       "leader=1",
       "commit id=1 index=11",
@@ -178,7 +180,7 @@ describe("the replay of scenarios", () => {
       /^the nodes differ in their log: .*1\/12 EntryNormal "x"/,
     );
     expect(after("assert same-log 1")).toMatch(/at least two/);
-    expect(after("assert same-weather 1 2")).toBe("nothing is known of same-weather");
+    expect(after("assert same-weather 1 2")).toBe("unknown assertion same-weather");
   });
 
   it("delivers nothing to a node that is down, or across a partition", () => {
@@ -188,30 +190,30 @@ describe("the replay of scenarios", () => {
       "campaign 1",
       "process-ready 1",
     ];
-    expect(lastOf(...setUp, "log-level info", "partition 1", "deliver-msgs 2")).toBe(
+    expect(runDirectives(...setUp, "log-level info", "partition 1", "deliver-msgs 2")).toBe(
       "dropped: 1->2 MsgVote Term:1 Log:1/10",
     );
-    expect(lastOf(...setUp, "log-level info", "crash 2", "deliver-msgs 2")).toBe(
+    expect(runDirectives(...setUp, "log-level info", "crash 2", "deliver-msgs 2")).toBe(
       "dropped: 1->2 MsgVote Term:1 Log:1/10",
     );
-    expect(lastOf(...setUp, "crash 2", "campaign 2")).toBe("node 2 is down");
-    expect(lastOf(...setUp, "restart 2")).toBe("node 2 is up: crash it first");
+    expect(runDirectives(...setUp, "crash 2", "campaign 2")).toBe("node 2 is down");
+    expect(runDirectives(...setUp, "restart 2")).toBe("node 2 is up: crash it first");
   });
 
-  it("sets an election timeout that the core has drawn by then, and no other", () => {
+  it("accepts only the election timeout that the core has drawn", () => {
     const setUp = [
       "log-level none",
       "add-nodes 1 voters=(1) index=10",
       "set-randomized-election-timeout 1 timeout=5",
       "log-level info",
     ];
-    expect(lastOf(...setUp, "tick 1 ticks=4")).toBe("ok");
-    expect(lastOf(...setUp, "tick 1 ticks=5")).toMatch(/starting a new election/);
+    expect(runDirectives(...setUp, "tick 1 ticks=4")).toBe("ok");
+    expect(runDirectives(...setUp, "tick 1 ticks=5")).toMatch(/starting a new election/);
     const text =
       "add-nodes 1 voters=(1) index=10\n----\n\nset-randomized-election-timeout 1 timeout=5\n----\n\n";
     const [add, set] = parseDirectives(text);
-    if (add === undefined || set === undefined) throw new Error("two directives were written");
-    const replay = beginScenario([add]);
+    if (add === undefined || set === undefined) throw new Error("expected two directives");
+    const replay = createOwnReplay([add]);
     replay(add);
     expect(replay(set)).toMatch(/^the election timeout is 3/);
   });
@@ -224,7 +226,7 @@ describe("the runners", () => {
   });
   afterEach(() => rm(dir, { recursive: true, force: true }));
 
-  it("fail a folder without scenarios", async () => {
+  it("fail on a folder without scenarios", async () => {
     const report = new CountingReport(() => undefined);
     await run(dir, report);
     await runEtcd(dir, report);
@@ -251,19 +253,19 @@ describe("the runners", () => {
     }
   });
 
-  it("write what is printed now, and keep everything else as it was", async () => {
+  it("rewrite the expected output and preserve all other text", async () => {
     const before = election
       .replace("Vote:2", "Vote:1")
       .replace("campaign 2", "# Why.\ncampaign 2")
       .replace(/^INFO 3 .*\n/m, "");
-    expect(rewritten(before)).toBe(election.replace("campaign 2", "# Why.\ncampaign 2"));
+    expect(rewriteScenario(before)).toBe(election.replace("campaign 2", "# Why.\ncampaign 2"));
     await writeFile(join(dir, "one.txt"), before);
     await rewrite(dir);
-    expect(judge(await readFile(join(dir, "one.txt"), "utf8"))).toMatchObject({
+    expect(runCases(await readFile(join(dir, "one.txt"), "utf8"))).toMatchObject({
       passed: 3,
       failed: 0,
     });
-    for (const file of files) expect(rewritten(read(file))).toBe(read(file));
+    for (const file of files) expect(rewriteScenario(read(file))).toBe(read(file));
   });
 });
 
@@ -273,10 +275,16 @@ const entry = (term: number, index: number, text = "") => ({
   kind: "command" as const,
   data: new TextEncoder().encode(text),
 });
-const nobody = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+const emptyConfiguration = {
+  voters: [],
+  votersOutgoing: [],
+  learners: [],
+  learnersNext: [],
+  autoLeave: false,
+};
 
-describe("what the replay keeps besides the core", () => {
-  it("knows which confirmations of the append thread count, as etcd does", () => {
+describe("replay helpers", () => {
+  it("accepts or ignores append confirmations as etcd does", () => {
     const log = new LogView({ index: 10, term: 1 }, [entry(1, 11)]);
     expect(log.confirm({ index: 11, term: 1 })).toBe(
       "entry at index 11 missing from unstable log; ignoring",
@@ -293,7 +301,7 @@ describe("what the replay keeps besides the core", () => {
     log.truncate(12);
     log.append([entry(3, 12)]);
     expect([log.offset, log.offsetInProgress, log.unstableCount]).toEqual([12, 12, 1]);
-    log.restore({ index: 20, term: 4, configuration: nobody });
+    log.restore({ index: 20, term: 4, configuration: emptyConfiguration });
     expect(log.confirm({ index: 20, term: 4 })).toBe(
       "entry at index 20 matched unstable snapshot; ignoring",
     );
@@ -302,7 +310,7 @@ describe("what the replay keeps besides the core", () => {
     expect(() => log.slice(20, 21)).toThrow(/not all in 21 to 20/);
   });
 
-  it("lets a later write take the place of what it overlaps", () => {
+  it("replaces overlapping entries with the later write", () => {
     const hardState = { currentTerm: 2, votedFor: 1, commitIndex: 10 };
     const first = {
       hardState,
@@ -315,7 +323,7 @@ describe("what the replay keeps besides the core", () => {
       [1, 11],
       [2, 12],
     ]);
-    const snapshot = { index: 30, term: 2, configuration: nobody };
+    const snapshot = { index: 30, term: 2, configuration: emptyConfiguration };
     expect(mergeWrites(merged, { hardState: null, snapshot, entries: [] })).toEqual({
       hardState,
       snapshot,
@@ -339,23 +347,23 @@ describe("what the replay keeps besides the core", () => {
     expect(() => storage.compact(11)).toThrow(/unavailable due to compaction/);
   });
 
-  it("gives the state machine no more than fits, and at least one entry", () => {
+  it("limits applied entries by size but allows at least one", () => {
     const entries = [entry(1, 11, "abcd"), entry(1, 12, "abcd"), entry(1, 13, "abcd")];
     const window = new ApplyWindow(24);
     expect(window.count(entries)).toBe(2);
-    const bytes = window.taken(entries.slice(0, 2), 13);
+    const bytes = window.reserve(entries.slice(0, 2), 13);
     expect(window.isPaused).toBe(true);
-    window.applied(bytes);
+    window.release(bytes);
     expect(window.isPaused).toBe(false);
     expect(new ApplyWindow(1).count(entries)).toBe(1);
   });
 
-  it("does not trust a trace that leaves something out", () => {
+  it("detects a trace that disagrees with the status", () => {
     const hardState = { currentTerm: 1, votedFor: 0, commitIndex: 10 };
     const view = new ReplicaView({
       id: 1,
       hardState,
-      configuration: nobody,
+      configuration: emptyConfiguration,
       base: { index: 10, term: 1 },
       entries: [],
       snapshot: null,
@@ -370,7 +378,7 @@ describe("what the replay keeps besides the core", () => {
       durableIndex: 10,
       appliedIndex: 10,
       snapshotIndex: 0,
-      configuration: nobody,
+      configuration: emptyConfiguration,
       configurationIndex: 10,
       transferTarget: 0,
       isQuiescent: false,
@@ -378,14 +386,14 @@ describe("what the replay keeps besides the core", () => {
     };
     expect(() => view.compare(status)).not.toThrow();
     view.observe({ type: "append", entries: [entry(1, 11)] });
-    expect(() => view.compare(status)).toThrow(/the trace of 1 tells of/);
+    expect(() => view.compare(status)).toThrow(/the trace of node 1 gives/);
     expect(() => view.compare({ ...status, lastIndex: 11 })).not.toThrow();
     expect(() => view.compare({ ...status, lastIndex: 11, currentTerm: 2 })).toThrow();
   });
 });
 
-describe("the difference of two texts", () => {
-  it("keeps what they have in common", () => {
+describe("lineDiff", () => {
+  it("shows common lines as context", () => {
     expect(lineDiff("a\nb\nc", "a\nx\nc")).toBe("  a\n- b\n+ x\n  c");
     expect(lineDiff("a\nb", "a\nb\nc")).toBe("  a\n  b\n+ c");
     expect(lineDiff("a\nb\nc\nd", "b\nd\ne")).toBe("- a\n  b\n- c\n  d\n+ e");

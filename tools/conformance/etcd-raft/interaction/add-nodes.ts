@@ -6,7 +6,7 @@ import { emptyConfiguration, type RaftCoreOptions } from "./raft.js";
 import { type NodeDependencies, type NodeSettings, ScenarioNode } from "./scenario-node.js";
 import { StateMachine } from "./state-machine.js";
 
-/** The options that etcd's `add-nodes` knows. */
+/** The options of `add-nodes` in etcd's scenarios. */
 export const addNodesOptions: readonly string[] = [
   "voters",
   "learners",
@@ -19,14 +19,14 @@ export const addNodesOptions: readonly string[] = [
   "max-committed-size-per-ready",
   "disable-conf-change-validation",
   "read-only",
-  "settle-changes",
+  "confirm-changes",
   "step-down-on-removal",
 ];
 
-/** What ours knows besides: founders that begin with an empty log, and limits in bytes. */
+/** Our scenarios also support initial members with an empty log, and limits in bytes. */
 export const ownAddNodesOptions: readonly string[] = [
   ...addNodesOptions,
-  "founders",
+  "bootstrap",
   "append-bytes",
   "inflight-bytes",
   "uncommitted-bytes",
@@ -35,11 +35,11 @@ export const ownAddNodesOptions: readonly string[] = [
   "eager-appends",
 ];
 
-/** The shortest election timeout. */
+/** The minimum election timeout. */
 export const electionTicks = 3;
 const unlimited = Number.MAX_SAFE_INTEGER;
 
-/** What etcd's scenarios start from: short timeouts, and no limit that they do not set. */
+/** Returns the defaults of etcd's scenarios: short timeouts, and no limits unless they are set. */
 function coreOptions(args: Arguments): RaftCoreOptions {
   const readOnly = args.text("read-only", "safe");
   if (readOnly !== "safe" && readOnly !== "lease-based")
@@ -50,7 +50,7 @@ function coreOptions(args: Arguments): RaftCoreOptions {
     preVote: args.flag("prevote"),
     checkQuorum: args.flag("checkquorum"),
     leaseReads: readOnly === "lease-based",
-    settleChanges: args.flag("settle-changes"),
+    confirmChanges: args.flag("confirm-changes"),
     stepDownOnRemoval: args.flag("step-down-on-removal"),
     validateChanges: !args.flag("disable-conf-change-validation"),
     eagerCommits: true,
@@ -66,13 +66,14 @@ function coreOptions(args: Arguments): RaftCoreOptions {
 }
 
 /**
- * Creates nodes that all begin with the same snapshot, or with nothing.
- * @param isLikeEtcd - see {@link NodeSettings}; besides, no shield holds them back that they may have given in an earlier life.
+ * Creates nodes that start from the same snapshot, or empty.
+ * @param emulateEtcd - see {@link NodeSettings}. Also skips the lease that a node observes after it
+ *   starts.
  */
-export function addNodes(environment: Environment, args: Arguments, isLikeEtcd: boolean): void {
+export function addNodes(environment: Environment, args: Arguments, emulateEtcd: boolean): void {
   const options = coreOptions(args);
   const index = args.number("index", 0);
-  const voters = [...args.list("voters"), ...args.list("founders")];
+  const voters = [...args.list("voters"), ...args.list("bootstrap")];
   const configuration = { ...emptyConfiguration, voters, learners: args.list("learners") };
   const isBootstrapped =
     args.has("voters") || args.has("learners") || args.has("index") || args.has("content");
@@ -86,25 +87,30 @@ export function addNodes(environment: Environment, args: Arguments, isLikeEtcd: 
       id: environment.size + 1,
       isAsync: args.flag("async-storage-writes"),
       maxApplyBytes: args.number("max-committed-size-per-ready", unlimited),
-      isLikeEtcd,
+      emulateEtcd,
       options,
     };
     const log = (line: LogLine): void => environment.printer.log(line);
-    const parts = { storage, machine, random: environment.randomOf(settings.id), log };
+    const dependencies = { storage, machine, random: environment.getRandom(settings.id), log };
     environment.put(
-      isLikeEtcd && options.leaseReads === true
-        ? startUnshielded(settings, parts)
-        : new ScenarioNode(settings, parts),
+      emulateEtcd && options.leaseReads === true
+        ? startWithExpiredLease(settings, dependencies)
+        : new ScenarioNode(settings, dependencies),
     );
   }
 }
 
-/** A node that lets the time pass for which its shield would last. Its timer is set so that it does not run out meanwhile. */
-function startUnshielded(settings: NodeSettings, parts: NodeDependencies): ScenarioNode {
-  const { random } = parts;
+/**
+ * Creates a node and ticks until its startup lease expires, without reaching its election timeout.
+ */
+function startWithExpiredLease(
+  settings: NodeSettings,
+  dependencies: NodeDependencies,
+): ScenarioNode {
+  const { random } = dependencies;
   const { extraTicks } = random;
   random.extraTicks = electionTicks - 1;
-  const node = new ScenarioNode(settings, parts);
+  const node = new ScenarioNode(settings, dependencies);
   for (let ticks = electionTicks; ticks > 0; ticks--) node.tick();
   random.extraTicks = extraTicks;
   return node;

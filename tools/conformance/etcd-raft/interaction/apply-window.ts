@@ -1,9 +1,9 @@
 import type { Entry, Index } from "./raft.js";
 
-/** What an entry weighs besides its data, roughly. */
+/** The approximate size of an entry without its data. */
 const overheadBytes = 8;
 
-/** How much of the committed log may be with the state machine at once. */
+/** Limits the bytes of committed entries that are being applied at once. */
 export class ApplyWindow {
   readonly #maxBytes: number;
   #bytes = 0;
@@ -17,21 +17,24 @@ export class ApplyWindow {
     return this.#isPaused;
   }
 
-  /** How many of `entries` may go, at least one. */
+  /** Returns how many of `entries` fit, at least one. */
   count(entries: readonly Entry[]): number {
     let bytes = this.#bytes;
     let count = 0;
     for (const entry of entries) {
-      bytes += bytesOf([entry]);
+      bytes += countBytes([entry]);
       if (bytes > this.#maxBytes && count > 0) break;
       count++;
     }
     return count;
   }
 
-  /** `entries` go to the state machine. @param committed - up to where more could follow. */
-  taken(entries: readonly Entry[], committed: Index): number {
-    const bytes = bytesOf(entries);
+  /**
+   * Reserves space for `entries`. @param committed - the last applicable index. @returns their
+   * size.
+   */
+  reserve(entries: readonly Entry[], committed: Index): number {
+    const bytes = countBytes(entries);
     this.#bytes += bytes;
     const last = entries[entries.length - 1];
     this.#isPaused =
@@ -39,12 +42,12 @@ export class ApplyWindow {
     return bytes;
   }
 
-  applied(bytes: number): void {
+  release(bytes: number): void {
     this.#bytes -= bytes;
     this.#isPaused = this.#bytes >= this.#maxBytes;
   }
 }
 
-function bytesOf(entries: readonly Entry[]): number {
+function countBytes(entries: readonly Entry[]): number {
   return entries.reduce((sum, { data }) => sum + data.length + overheadBytes, 0);
 }

@@ -1,6 +1,6 @@
 import type { Argument, Directive } from "../../data-driven.js";
 
-/** A directive's arguments: ids and words first, then options, of which no unknown one may be there. */
+/** A directive's positional arguments and options. The constructor rejects unknown options. */
 export class Arguments {
   readonly words: readonly string[];
   readonly #options: ReadonlyMap<string, readonly string[]>;
@@ -13,19 +13,19 @@ export class Arguments {
       if (!known.includes(key)) throw new Error(`${command} has no option ${key}`);
   }
 
-  /** All words, as ids. */
+  /** The positional arguments as node ids. */
   get ids(): number[] {
-    return this.words.map(natural);
+    return this.words.map(parseNatural);
   }
 
-  word(at: number): string {
-    const word = this.words[at];
-    if (word === undefined) throw new Error(`argument ${at + 1} is missing`);
+  word(position: number): string {
+    const word = this.words[position];
+    if (word === undefined) throw new Error(`argument ${position + 1} is missing`);
     return word;
   }
 
-  id(at: number): number {
-    return natural(this.word(at));
+  id(position: number): number {
+    return parseNatural(this.word(position));
   }
 
   has(key: string): boolean {
@@ -33,7 +33,7 @@ export class Arguments {
   }
 
   list(key: string): number[] {
-    return (this.#options.get(key) ?? []).map(natural);
+    return (this.#options.get(key) ?? []).map(parseNatural);
   }
 
   text(key: string, fallback: string): string {
@@ -42,25 +42,25 @@ export class Arguments {
 
   number(key: string, fallback: number): number {
     const [value] = this.#options.get(key) ?? [];
-    return value === undefined ? fallback : natural(value);
+    return value === undefined ? fallback : parseNatural(value);
   }
 
   required(key: string): number {
     const [value] = this.#options.get(key) ?? [];
     if (value === undefined) throw new Error(`the option ${key}= is missing`);
-    return natural(value);
+    return parseNatural(value);
   }
 
   flag(key: string): boolean {
     const value = this.text(key, "false");
     if (value !== "true" && value !== "false")
-      throw new Error(`${key} is true or false, not ${value}`);
+      throw new Error(`${key} must be true or false, but is ${value}`);
     return value === "true";
   }
 }
 
-/** @throws if the word is no whole number. */
-export function natural(word: string): number {
-  if (!/^\d+$/.test(word)) throw new Error(`${word} is no number`);
+/** Parses a non-negative integer. @throws if `word` is not one. */
+export function parseNatural(word: string): number {
+  if (!/^\d+$/.test(word)) throw new Error(`${word} is not a number`);
   return Number(word);
 }

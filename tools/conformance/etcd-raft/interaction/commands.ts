@@ -1,20 +1,20 @@
 import type { Directive } from "../../data-driven.js";
 import { addNodes, addNodesOptions, electionTicks } from "./add-nodes.js";
-import { type Arguments, natural } from "./arguments.js";
+import { type Arguments, parseNatural } from "./arguments.js";
 import {
   describeEntry,
-  describeParcel,
+  describeEnvelope,
   describeProgress,
   hexadecimal,
   roleNames,
 } from "./describe.js";
+import { toEnvelope } from "./envelope.js";
 import type { Environment } from "./environment.js";
-import { parcelOf } from "./parcel.js";
 import type { ConfigurationChange, MemberChange } from "./raft.js";
 
-/** Carries out one directive; what it throws, it prints. */
+/** Executes a directive. The message of a thrown error becomes part of the output. */
 export interface Command {
-  /** The options that it knows. */
+  /** The accepted option names. */
   readonly options: readonly string[];
   run(environment: Environment, args: Arguments, directive: Directive): void;
 }
@@ -36,27 +36,29 @@ const forEachNode = (
   },
 });
 
-/** A command whose only output is what the nodes log. */
-const simple = (
+/** Creates a command that needs only its parsed arguments. */
+const createCommand = (
   options: readonly string[],
   run: (environment: Environment, args: Arguments) => void,
 ): Command => ({ options, run });
 
-function refuse(complaint: string | null): void {
-  if (complaint !== null) throw new Error(complaint);
+function throwIfError(errorText: string | null): void {
+  if (errorText !== null) throw new Error(errorText);
 }
 
 /** The commands of etcd's own scenarios. */
 export const etcdCommands: Readonly<Record<string, Command>> = {
-  "add-nodes": simple(addNodesOptions, (environment, args) => addNodes(environment, args, true)),
-  campaign: simple(
+  "add-nodes": createCommand(addNodesOptions, (environment, args) =>
+    addNodes(environment, args, true),
+  ),
+  campaign: createCommand(
     [],
     (environment, args) => void environment.node(args.id(0)).step({ campaign: true }),
   ),
-  compact: simple([], compact),
+  compact: createCommand([], compact),
   "deliver-msgs": { options: ["drop", "type"], run: deliver },
-  "forget-leader": simple([], forgetLeader),
-  "log-level": simple([], (environment, args) => environment.printer.setLevel(args.word(0))),
+  "forget-leader": createCommand([], forgetLeader),
+  "log-level": createCommand([], (environment, args) => environment.printer.setLevel(args.word(0))),
   "process-append-thread": forEachNode("processing append thread", (environment, id) =>
     environment.processAppend(id),
   ),
@@ -64,22 +66,22 @@ export const etcdCommands: Readonly<Record<string, Command>> = {
     environment.processApply(id),
   ),
   "process-ready": forEachNode("handling Ready", (environment, id) => environment.processReady(id)),
-  propose: simple([], propose),
+  propose: createCommand([], propose),
   "propose-conf-change": { options: ["v1", "transition"], run: proposeChange },
-  "raft-log": simple([], (environment, args) => printLog(environment, args.id(0))),
-  "raft-state": simple([], printStates),
-  "report-unreachable": simple([], reportUnreachable),
-  "send-snapshot": simple([], sendSnapshot),
-  "set-randomized-election-timeout": simple(["timeout"], checkElectionTimeout),
-  stabilize: simple(["log-level"], stabilize),
-  status: simple([], printStatus),
-  "tick-election": simple([], (environment, args) =>
+  "raft-log": createCommand([], (environment, args) => printLog(environment, args.id(0))),
+  "raft-state": createCommand([], printStates),
+  "report-unreachable": createCommand([], reportUnreachable),
+  "send-snapshot": createCommand([], sendSnapshot),
+  "set-randomized-election-timeout": createCommand(["timeout"], checkElectionTimeout),
+  stabilize: createCommand(["log-level"], stabilize),
+  status: createCommand([], printStatus),
+  "tick-election": createCommand([], (environment, args) =>
     tick(environment, args.id(0), "electionTicks"),
   ),
-  "tick-heartbeat": simple([], (environment, args) =>
+  "tick-heartbeat": createCommand([], (environment, args) =>
     tick(environment, args.id(0), "heartbeatTicks"),
   ),
-  "transfer-leadership": simple(["from", "to"], (environment, args) => {
+  "transfer-leadership": createCommand(["from", "to"], (environment, args) => {
     environment.node(args.required("from")).step({ transferTo: args.required("to") });
   }),
 };
@@ -91,10 +93,10 @@ function compact(environment: Environment, args: Arguments): void {
 }
 
 function deliver(environment: Environment, args: Arguments, directive: Directive): void {
-  // In the order in which they are written.
+  // Keep the order in which the recipients are written.
   const recipients = directive.args.flatMap(({ key, values }) => {
-    if (values.length === 0) return [{ id: natural(key), drop: false }];
-    return key === "drop" ? values.map((value) => ({ id: natural(value), drop: true })) : [];
+    if (values.length === 0) return [{ id: parseNatural(key), drop: false }];
+    return key === "drop" ? values.map((value) => ({ id: parseNatural(value), drop: true })) : [];
   });
   if (environment.deliver(args.text("type", ""), recipients) === 0)
     environment.printer.line("no messages");
@@ -113,7 +115,7 @@ function forgetLeader(environment: Environment, args: Arguments): void {
 
 function propose(environment: Environment, args: Arguments): void {
   const data = new TextEncoder().encode(args.word(1));
-  refuse(environment.node(args.id(0)).propose({ kind: "command", data }));
+  throwIfError(environment.node(args.id(0)).propose({ kind: "command", data }));
 }
 
 const changeTypes: Readonly<Record<string, MemberChange["type"]>> = {
@@ -133,18 +135,18 @@ function proposeChange(environment: Environment, args: Arguments, { input }: Dir
     throw new Error("v1 conf change can only have one operation and no transition");
   }
   const change: ConfigurationChange = { transition, changes };
-  refuse(environment.node(args.id(0)).propose({ kind: "change", change, isV1 }));
+  throwIfError(environment.node(args.id(0)).propose({ kind: "change", change, isV1 }));
 }
 
 function parseChange(word: string): MemberChange {
   const type = changeTypes[word.charAt(0)];
   if (type === undefined) throw new Error(`unknown input: ${word}`);
-  return { type, nodeId: natural(word.slice(1)) };
+  return { type, nodeId: parseNatural(word.slice(1)) };
 }
 
 function printLog(environment: Environment, id: number): void {
   const { printer } = environment;
-  const { firstIndex, lastIndex, entries } = environment.node(id).parts.storage;
+  const { firstIndex, lastIndex, entries } = environment.node(id).dependencies.storage;
   if (entries.length === 0)
     printer.write(`log is empty: first index=${firstIndex}, last index=${lastIndex}`);
   for (const entry of entries) printer.line(describeEntry(entry));
@@ -182,8 +184,8 @@ function reportUnreachable(environment: Environment, args: Arguments): void {
 function sendSnapshot(environment: Environment, args: Arguments): void {
   const node = environment.node(args.id(0));
   const { currentTerm: term } = node.status;
-  const snapshot = node.parts.machine.latest;
-  const parcel = parcelOf({
+  const snapshot = node.dependencies.machine.latest;
+  const envelope = toEnvelope({
     type: "InstallSnapshot",
     group: 0,
     from: node.id,
@@ -191,15 +193,15 @@ function sendSnapshot(environment: Environment, args: Arguments): void {
     term,
     snapshot,
   });
-  environment.inFlight.push(parcel);
-  environment.printer.write(describeParcel(parcel));
+  environment.inFlight.push(envelope);
+  environment.printer.write(describeEnvelope(envelope));
 }
 
 function checkElectionTimeout(environment: Environment, args: Arguments): void {
-  const timeout = electionTicks + environment.node(args.id(0)).parts.random.drawn;
-  // Whoever replays has read ahead, so the core has drawn just this.
+  const timeout = electionTicks + environment.node(args.id(0)).dependencies.random.drawn;
+  // The replay reads ahead, so the core should already have drawn this timeout.
   if (timeout !== args.required("timeout"))
-    throw new Error(`the election timeout is ${timeout}, and cannot be changed any more`);
+    throw new Error(`the election timeout is ${timeout} and can no longer be changed`);
 }
 
 function stabilize(environment: Environment, args: Arguments): void {

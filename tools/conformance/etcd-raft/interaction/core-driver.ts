@@ -1,12 +1,12 @@
-import { logLinesOf } from "./log-lines/log-lines.js";
-import { mergeWrites } from "./memory-storage.js";
 import {
   type AppendRequest,
-  type Parcel,
-  parcelOf,
+  type Envelope,
   selfAppendResponse,
   selfVote,
-} from "./parcel.js";
+  toEnvelope,
+} from "./envelope.js";
+import { toLogLines } from "./log-lines/log-lines.js";
+import { mergeWrites } from "./memory-storage.js";
 import type { LogLine } from "./printer.js";
 import {
   type Entry,
@@ -24,66 +24,69 @@ import {
 } from "./raft.js";
 import type { ReplicaView } from "./replica-view.js";
 
-/** What a core has put out since it was last asked. */
+/** The core's output since the last {@link CoreDriver.take}. */
 export interface Outbox {
-  /** Messages that may go at once. */
-  readonly free: readonly Parcel[];
-  /** Messages that wait for the write, those to the node itself included. */
-  readonly afterAppend: readonly Parcel[];
+  /** Messages that can be sent immediately. */
+  readonly messages: readonly Envelope[];
+  /** Messages that wait for the write, including those to the node itself. */
+  readonly afterAppend: readonly Envelope[];
   readonly write: AppendRequest;
-  /** The last write in it. */
+  /** The sequence number of the last merged write. */
   readonly sequence: number;
   readonly reads: readonly ReadReady[];
 }
 
-/** How a core is driven. */
-export interface Driving {
+/** The options of a {@link CoreDriver}. */
+export interface CoreDriverOptions {
   /**
-   * Does as etcd where our core departs from it on purpose: requests for votes go before the node's own vote is durable, where our core holds
-   * them back (see `LogWrite.releases`), and ballots tell nothing of what is committed.
+   * Emulates etcd where our core deliberately differs. Vote requests are sent before the node's own
+   * vote is durable (see `LogWrite.releases`), and vote messages carry no commit index.
    */
-  readonly isLikeEtcd: boolean;
-  /** Takes what the core has to say. */
+  readonly emulateEtcd: boolean;
+  /** Receives the log lines. */
   readonly log: (line: LogLine) => void;
-  /** Gives entries of the node's storage. */
+  /** Reads entries from the node's storage. */
   readonly read: (from: Index, to: Index) => readonly Entry[];
 }
 
-const nothingToWrite: AppendRequest = { hardState: null, entries: [], snapshot: null };
+const emptyWrite: AppendRequest = { hardState: null, entries: [], snapshot: null };
 
-/** Steps one core, one event at a time, and sorts what comes out of it in the way of etcd. */
+/** Steps a core one event at a time and groups its output as etcd does. */
 export class CoreDriver {
   readonly view: ReplicaView;
   /** The node's clock, in ticks. */
   now = 0;
   readonly #core: RaftCore;
-  readonly #driving: Driving;
-  /** Promises that the write let go already; the core lets them go once more when the write is durable. */
+  readonly #options: CoreDriverOptions;
+  /**
+   * Messages already taken from `LogWrite.releases`. The core outputs them again when the write is
+   * durable.
+   */
   readonly #released = new Set<Message>();
-  #free: Parcel[] = [];
-  #afterAppend: Parcel[] = [];
-  #write: AppendRequest = nothingToWrite;
+  #messages: Envelope[] = [];
+  #afterAppend: Envelope[] = [];
+  #write: AppendRequest = emptyWrite;
   #reads: ReadReady[] = [];
   #lastSequence = 0;
   #durableSequence = 0;
-  #handedOutIndex: Index;
-  /** Last indexes of what the leader appended in this step. */
+  #applyRangeEnd: Index;
+  /** The last index of each append that the leader made in this step. */
   #ownAppends: Index[] = [];
   #cause: Message | null = null;
-  #isFromStranger = false;
+  #isSenderUnknown = false;
 
   constructor(
     start: RaftCoreStart,
     options: RaftCoreOptions,
     random: Random,
     view: ReplicaView,
-    driving: Driving,
+    driverOptions: CoreDriverOptions,
   ) {
     this.view = view;
-    this.#driving = driving;
-    this.#handedOutIndex = start.log.appliedIndex;
+    this.#options = driverOptions;
+    this.#applyRangeEnd = start.log.appliedIndex;
     this.#core = new RaftCore(start, options, random, (event) => this.#onTrace(event));
-    // What a restart finds committed is given out in the first step.
+    // After a restart, the first step outputs the committed entries.
     this.step({});
   }
 
@@ -94,54 +97,56 @@ export class CoreDriver {
   get hasOutput(): boolean {
     const { hardState, entries, snapshot } = this.#write;
     const writes = hardState !== null || entries.length > 0 || snapshot !== null;
-    return writes || this.#free.length + this.#afterAppend.length + this.#reads.length > 0;
+    return writes || this.#messages.length + this.#afterAppend.length + this.#reads.length > 0;
   }
 
   step(input: RaftInput): RaftOutput {
     const output = this.#core.step({ ...input, now: this.now });
     for (const message of output.messages)
-      if (!this.#released.delete(message)) this.#free.push(this.#parcelOf(message));
+      if (!this.#released.delete(message)) this.#messages.push(this.#toEnvelope(message));
     if (output.write !== null) this.#merge(output.write);
-    if (output.apply !== null) this.#handOut(output.apply.to, output.apply.entries);
+    if (output.apply !== null) this.#recordApplyRange(output.apply.to, output.apply.entries);
     this.#reads.push(...output.reads);
     this.view.compare(this.status);
     for (const { peer, from, to } of output.fetch)
-      this.step({ fetched: [{ peer, from, entries: this.#driving.read(from, to) }] });
+      this.step({ fetched: [{ peer, from, entries: this.#options.read(from, to) }] });
     return output;
   }
 
-  /** @returns false if it came from nobody that the node knows. */
+  /** @returns false if the sender is unknown. */
   receive(message: Message): boolean {
     this.#cause = message;
-    this.#isFromStranger = false;
+    this.#isSenderUnknown = false;
     this.step({ messages: [message] });
     this.#cause = null;
-    return !this.#isFromStranger;
+    return !this.#isSenderUnknown;
   }
 
-  /** Something that the harness has to send in the core's place. */
-  send(parcel: Parcel): void {
-    this.#free.push(parcel);
+  /** Queues a message that the harness sends on behalf of the core. */
+  send(envelope: Envelope): void {
+    this.#messages.push(envelope);
   }
 
-  /** Storage has done everything up to the write `sequence`. */
+  /** Reports all writes up to `sequence` as durable. */
   reportDurable(sequence: number): void {
     if (sequence <= this.#durableSequence) return;
     this.#durableSequence = sequence;
     this.step({ durableSequence: sequence });
   }
 
-  /** Everything up to the entry at `index` was applied. Reports no more at once than the core has given out. */
+  /** Reports entries up to `index` as applied, one range of the core at a time. */
   applyThrough(index: Index): void {
-    // A snapshot takes the place of it all.
+    // A pending snapshot supersedes these entries.
     if (this.view.log.snapshot !== null) return;
     for (let { appliedIndex } = this.status; appliedIndex < index; ) {
-      const to = Math.min(index, this.#handedOutIndex);
+      const to = Math.min(index, this.#applyRangeEnd);
       if (to <= appliedIndex)
-        throw new Error(`${index} is applied, but the core gave out ${this.#handedOutIndex}`);
+        throw new Error(
+          `entry ${index} was applied, but the core only output entries up to ${this.#applyRangeEnd}`,
+        );
       const applied = this.view.log.slice(appliedIndex + 1, to);
       const configurations = applied.filter(
-        ({ kind }) => kind === "configuration" || kind === "founding",
+        ({ kind }) => kind === "configuration" || kind === "bootstrap",
       );
       this.step({ applied: { index: to, configurations } });
       appliedIndex = to;
@@ -150,15 +155,15 @@ export class CoreDriver {
 
   take(): Outbox {
     const outbox: Outbox = {
-      free: this.#free,
+      messages: this.#messages,
       afterAppend: this.#afterAppend,
       write: this.#write,
       sequence: this.#lastSequence,
       reads: this.#reads,
     };
-    this.#free = [];
+    this.#messages = [];
     this.#afterAppend = [];
-    this.#write = nothingToWrite;
+    this.#write = emptyWrite;
     this.#reads = [];
     return outbox;
   }
@@ -179,38 +184,38 @@ export class CoreDriver {
       return;
     }
     this.#released.add(message);
-    if (message.type === "RequestVote" && this.#driving.isLikeEtcd)
-      this.#free.push(this.#parcelOf(message));
-    else this.#afterAppend.push(this.#parcelOf(message));
+    if (message.type === "RequestVote" && this.#options.emulateEtcd)
+      this.#messages.push(this.#toEnvelope(message));
+    else this.#afterAppend.push(this.#toEnvelope(message));
   }
 
-  #parcelOf(message: Message): Parcel {
-    return parcelOf(
-      this.#driving.isLikeEtcd && "commitTerm" in message
+  #toEnvelope(message: Message): Envelope {
+    return toEnvelope(
+      this.#options.emulateEtcd && "commitTerm" in message
         ? { ...message, commitIndex: 0, commitTerm: 0 }
         : message,
     );
   }
 
-  #handOut(to: Index, entries: readonly Entry[] | null): void {
-    const from = this.#handedOutIndex + 1;
+  #recordApplyRange(to: Index, entries: readonly Entry[] | null): void {
+    const from = this.#applyRangeEnd + 1;
     const known = this.view.log.slice(from, to);
     if (entries?.some((entry, at) => entry !== known[at]))
-      throw new Error(`the core applies other entries than its log has in ${from} to ${to}`);
-    this.#handedOutIndex = to;
+      throw new Error(`the core's apply range ${from} to ${to} differs from its log`);
+    this.#applyRangeEnd = to;
   }
 
-  /** The state machine holds the snapshot of `index`. */
-  restored(index: Index): void {
-    this.#handedOutIndex = index;
+  /** Reports that the state machine has restored the snapshot at `index`. */
+  reportRestored(index: Index): void {
+    this.#applyRangeEnd = index;
     this.step({ restoredIndex: index });
   }
 
   #onTrace(event: TraceEvent): void {
-    for (const line of logLinesOf(event, this.view, this.#cause)) this.#driving.log(line);
+    for (const line of toLogLines(event, this.view, this.#cause)) this.#options.log(line);
     this.view.observe(event);
     if (event.type === "append" && this.view.role === "leader")
       this.#ownAppends.push(this.view.log.lastIndex);
-    if (event.type === "drop" && event.reason === "unknownSender") this.#isFromStranger = true;
+    if (event.type === "drop" && event.reason === "unknownSender") this.#isSenderUnknown = true;
   }
 }

@@ -1,5 +1,5 @@
 import { describeConfiguration } from "../describe.js";
-import type { Parcel } from "./parcel.js";
+import type { Envelope } from "./envelope.js";
 import {
   type Configuration,
   type ConfigurationChange,
@@ -14,7 +14,9 @@ import {
   type Transition,
 } from "./raft.js";
 
-/** The data of configuration entries that were proposed as single changes: etcd has a type of its own for them, we do not. */
+/**
+ * The data of entries proposed as v1 changes. etcd has a separate entry type for them; we do not.
+ */
 export const singleChanges: WeakSet<Uint8Array> = new WeakSet();
 
 export const roleNames: Readonly<Record<Role, string>> = {
@@ -50,8 +52,8 @@ const transitionNames: Readonly<Record<Transition, string>> = {
   explicit: "ConfChangeTransitionJointExplicit",
 };
 
-/** A parcel in one or more lines, none of which ends the text. */
-export function describeParcel(parcel: Parcel, withResponses = true, indent = ""): string {
+/** Formats an envelope in one or more lines, without a trailing newline. */
+export function describeEnvelope(envelope: Envelope, withResponses = true, indent = ""): string {
   const {
     type,
     from,
@@ -65,9 +67,9 @@ export function describeParcel(parcel: Parcel, withResponses = true, indent = ""
     detail,
     entries,
     snapshot,
-  } = parcel;
+  } = envelope;
   const words = [
-    `${indent}${party(from)}->${party(to)}`,
+    `${indent}${describeEndpoint(from)}->${describeEndpoint(to)}`,
     type,
     `Term:${term}`,
     `Log:${logTerm}/${index}`,
@@ -79,18 +81,18 @@ export function describeParcel(parcel: Parcel, withResponses = true, indent = ""
   if (entries.length > 0) words.push(`Entries:[${entryList(entries, indent)}]`);
   let text = words.join(" ");
   if (snapshot !== null) text += `\n${indent}  Snapshot: ${describeSnapshot(snapshot)}`;
-  if (!withResponses || parcel.responses.length === 0) return text;
-  const responses = parcel.responses.map(
-    (response) => `${describeParcel(response, true, `${indent}  `)}\n`,
+  if (!withResponses || envelope.responses.length === 0) return text;
+  const responses = envelope.responses.map(
+    (response) => `${describeEnvelope(response, true, `${indent}  `)}\n`,
   );
   return `${text} Responses:[\n${responses.join("")}${indent}]`;
 }
 
-function party(who: Parcel["from"]): string {
-  return typeof who === "number" ? hexadecimal(who) : who;
+function describeEndpoint(endpoint: Envelope["from"]): string {
+  return typeof endpoint === "number" ? hexadecimal(endpoint) : endpoint;
 }
 
-/** An id as etcd's messages and log lines show it. */
+/** Formats a node id as etcd does. */
 export function hexadecimal(id: number): string {
   return id.toString(16);
 }
@@ -102,21 +104,21 @@ function entryList(entries: readonly Entry[], indent: string): string {
 }
 
 export function describeEntry({ term, index, kind, data }: Entry): string {
-  const place = `${term}/${index}`;
-  if (kind === "founding") {
+  const position = `${term}/${index}`;
+  if (kind === "bootstrap") {
     const decoded = decodeConfiguration(data);
-    return `${place} EntryFounding ${decoded.accepted ? describeConfiguration(decoded.value) : decoded.refusal.message}`;
+    return `${position} EntryBootstrap ${decoded.accepted ? describeConfiguration(decoded.value) : decoded.rejection.message}`;
   }
-  if (kind !== "configuration") return `${place} EntryNormal ${quote(data)}`;
+  if (kind !== "configuration") return `${position} EntryNormal ${quote(data)}`;
   const type = singleChanges.has(data) ? "EntryConfChange" : "EntryConfChangeV2";
   const decoded = decodeConfigurationChange(data);
   const changes = decoded.accepted
     ? decoded.value.changes.map((change) => `${changeLetters[change.type]}${change.nodeId}`)
-    : [decoded.refusal.message];
-  return [place, type, ...changes].join(" ");
+    : [decoded.rejection.message];
+  return [position, type, ...changes].join(" ");
 }
 
-/** Bytes as Go's `%q` shows them, as far as scenarios write them: printable ASCII as it is, the rest escaped. */
+/** Quotes bytes like Go's `%q`, simplified: printable ASCII is kept and the rest is hex-escaped. */
 function quote(data: Uint8Array): string {
   let text = "";
   for (const byte of data) {

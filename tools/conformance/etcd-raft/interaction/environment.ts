@@ -1,51 +1,51 @@
-import { describeParcel } from "./describe.js";
-import { isLocal, type Parcel } from "./parcel.js";
+import { describeEnvelope } from "./describe.js";
+import { type Envelope, isLocal } from "./envelope.js";
 import { Printer } from "./printer.js";
 import { describeReady } from "./ready.js";
 import type { ScenarioNode } from "./scenario-node.js";
 import { ScriptedRandom } from "./scripted-random.js";
 
-/** Somebody whose messages are delivered, or dropped. */
+/** A node whose incoming messages are delivered or dropped. */
 export interface Recipient {
   readonly id: number;
   readonly drop: boolean;
 }
 
-/** The nodes of one scenario, and what is on its way between them. */
+/** The nodes of a scenario and the messages in flight between them. */
 export class Environment {
   readonly printer: Printer = new Printer();
-  /** By id, from 1. */
+  /** Indexed by node id minus 1. */
   readonly #nodes: ScenarioNode[] = [];
   readonly #down = new Set<number>();
   readonly #randoms = new Map<number, ScriptedRandom>();
-  /** In the order in which they were sent. */
-  inFlight: Parcel[] = [];
-  /** One side of a partition; messages from one side to the other are lost when they would arrive. */
-  cutOff: ReadonlySet<number> = new Set();
+  /** In send order. */
+  inFlight: Envelope[] = [];
+  /** One side of a partition. Messages that cross it are dropped on delivery. */
+  partition: ReadonlySet<number> = new Set();
 
-  /** Those that are up. */
+  /** The running nodes. */
   get nodes(): readonly ScenarioNode[] {
     return this.#nodes.filter(({ id }) => !this.#down.has(id));
   }
 
-  /** How many there ever were. */
+  /** The number of nodes, including crashed ones. */
   get size(): number {
     return this.#nodes.length;
   }
 
-  /** Adds a node, or puts it in the place of the one with its id. */
+  /** Adds a node, or replaces the node with the same id. */
   put(node: ScenarioNode): void {
     if (node.id < 1 || node.id > this.#nodes.length + 1)
-      throw new Error(`node ${node.id} is out of turn`);
+      throw new Error(`node ids must be consecutive from 1, but got ${node.id}`);
     this.#nodes[node.id - 1] = node;
     this.#down.delete(node.id);
   }
 
-  /** The node is gone; what it had said to itself is too. @returns it. */
+  /** Marks a node as crashed and discards its local messages. @returns the node. */
   takeDown(id: number): ScenarioNode {
     const node = this.node(id);
     this.#down.add(id);
-    this.inFlight = this.inFlight.filter((parcel) => parcel.to !== id || !isLocal(parcel));
+    this.inFlight = this.inFlight.filter((envelope) => envelope.to !== id || !isLocal(envelope));
     return node;
   }
 
@@ -53,21 +53,23 @@ export class Environment {
     return this.#down.has(id);
   }
 
-  /** @throws if it is not there, or down. */
+  /** @throws if the node does not exist or is down. */
   node(id: number): ScenarioNode {
     if (this.#down.has(id)) throw new Error(`node ${id} is down`);
-    return this.nodeOrRest(id);
+    return this.nodeIncludingDown(id);
   }
 
-  /** The node, or what is left of it. */
-  nodeOrRest(id: number): ScenarioNode {
+  /** Returns a node even if it is down. */
+  nodeIncludingDown(id: number): ScenarioNode {
     const node = this.#nodes[id - 1];
     if (node === undefined) throw new Error(`there is no node ${id}`);
     return node;
   }
 
-  /** The same as long as the scenario lasts, whether the node is there yet or not. */
-  randomOf(id: number): ScriptedRandom {
+  /**
+   * Returns a node's random source. It can be set up before the node exists, and survives restarts.
+   */
+  getRandom(id: number): ScriptedRandom {
     const random = this.#randoms.get(id) ?? new ScriptedRandom();
     this.#randoms.set(id, random);
     return random;
@@ -88,55 +90,57 @@ export class Environment {
     this.#processWork("apply", (show) => this.node(id).processApply(show));
   }
 
-  #processWork(thread: string, process: (show: (work: Parcel) => void) => boolean): void {
-    const answers: Parcel[] = [];
+  #processWork(thread: string, process: (show: (work: Envelope) => void) => boolean): void {
+    const responses: Envelope[] = [];
     const isDone = process((work) => {
-      this.printer.line(`Processing:\n${describeParcel(work, false)}`);
-      answers.push(...work.responses);
+      this.printer.line(`Processing:\n${describeEnvelope(work, false)}`);
+      responses.push(...work.responses);
     });
     if (!isDone) return this.printer.write(`no ${thread} work to perform`);
     this.printer.line("Responses:");
-    for (const answer of answers) this.printer.line(describeParcel(answer));
-    this.inFlight.push(...answers);
+    for (const response of responses) this.printer.line(describeEnvelope(response));
+    this.inFlight.push(...responses);
   }
 
-  /** @param type - etcd's name; empty for all. @returns how many were delivered or dropped. */
+  /**
+   * @param type - etcd's message type, or empty for all. @returns the number delivered or dropped.
+   */
   deliver(type: string, recipients: readonly Recipient[]): number {
     let count = 0;
     for (const { id, drop } of recipients) {
       const wanted = this.#waitingFor(id, type, drop);
-      this.inFlight = this.inFlight.filter((parcel) => !wanted.has(parcel));
-      for (const parcel of wanted) {
-        const isLost = drop || this.#down.has(id) || this.#isCutOff(parcel);
-        this.printer.line(`${isLost ? "dropped: " : ""}${describeParcel(parcel)}`);
-        if (!isLost) this.#deliverOne(parcel, id);
+      this.inFlight = this.inFlight.filter((envelope) => !wanted.has(envelope));
+      for (const envelope of wanted) {
+        const isLost = drop || this.#down.has(id) || this.#crossesPartition(envelope);
+        this.printer.line(`${isLost ? "dropped: " : ""}${describeEnvelope(envelope)}`);
+        if (!isLost) this.#deliverOne(envelope, id);
       }
       count += wanted.size;
     }
     return count;
   }
 
-  /** Messages within a node are not lost. */
-  #waitingFor(id: number, type: string, drop: boolean): Set<Parcel> {
-    const isWanted = (parcel: Parcel): boolean =>
-      parcel.to === id && (type === "" || parcel.type === type) && !(drop && isLocal(parcel));
+  /** Returns the messages for a node. Local messages cannot be dropped. */
+  #waitingFor(id: number, type: string, drop: boolean): Set<Envelope> {
+    const isWanted = (envelope: Envelope): boolean =>
+      envelope.to === id && (type === "" || envelope.type === type) && !(drop && isLocal(envelope));
     return new Set(this.inFlight.filter(isWanted));
   }
 
-  #isCutOff({ from, to }: Parcel): boolean {
+  #crossesPartition({ from, to }: Envelope): boolean {
     return (
       typeof from === "number" &&
       typeof to === "number" &&
-      this.cutOff.has(from) !== this.cutOff.has(to)
+      this.partition.has(from) !== this.partition.has(to)
     );
   }
 
-  #deliverOne(parcel: Parcel, id: number): void {
-    const complaint = this.node(id).receive(parcel);
-    if (complaint !== null) this.printer.line(complaint);
+  #deliverOne(envelope: Envelope, id: number): void {
+    const errorText = this.node(id).receive(envelope);
+    if (errorText !== null) this.printer.line(errorText);
   }
 
-  /** Lets the nodes work and talk until there is nothing left to do. */
+  /** Processes Ready, messages and storage work until the given nodes are idle. */
   stabilize(ids: readonly number[]): void {
     for (let isDone = false; !isDone; ) {
       isDone = true;

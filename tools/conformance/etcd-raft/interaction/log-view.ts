@@ -1,9 +1,10 @@
-import type { LastEntry } from "./parcel.js";
+import type { LastEntry } from "./envelope.js";
 import type { Entry, Index, SnapshotMetadata, Term } from "./raft.js";
 
 /**
- * A log as its trace tells of it, and the part of it that etcd calls unstable: what storage has not confirmed. Our core counts durable
- * indexes instead, so this exists for the texts that etcd prints.
+ * A log reconstructed from trace events, including etcd's "unstable" part, which storage has not
+ * confirmed. Our core tracks a durable index instead, so this class exists only to reproduce etcd's
+ * output.
  */
 export class LogView {
   /** The entry before the first one. */
@@ -11,7 +12,7 @@ export class LogView {
   #entries: Entry[] = [];
   /** The first index that storage has not confirmed. */
   offset: Index;
-  /** The first index that was not given to storage. */
+  /** The first index that has not been submitted to storage. */
   offsetInProgress: Index;
   /** A snapshot that storage has not confirmed. */
   snapshot: SnapshotMetadata | null = null;
@@ -35,7 +36,7 @@ export class LogView {
     return this.#entries[this.#entries.length - 1] ?? this.#base;
   }
 
-  /** How many entries storage has not confirmed. */
+  /** The number of entries that storage has not confirmed. */
   get unstableCount(): number {
     return this.lastIndex - this.offset + 1;
   }
@@ -67,12 +68,12 @@ export class LogView {
     }
   }
 
-  /** Whether entries from `index` on leave nothing unstable of what was there. */
+  /** Returns whether truncating at `index` removes all unstable entries. */
   isReplacedBy(index: Index): boolean {
     return index <= this.offset;
   }
 
-  /** A snapshot takes the place of everything. */
+  /** Replaces the whole log with a snapshot. */
   restore(snapshot: SnapshotMetadata): void {
     this.#base = snapshot;
     this.#entries = [];
@@ -86,12 +87,15 @@ export class LogView {
     this.#base = dropped[dropped.length - 1] ?? this.#base;
   }
 
-  /** Everything was given to storage. */
-  handOver(): void {
+  /** Marks all entries as submitted to storage. */
+  markInProgress(): void {
     this.offsetInProgress = this.lastIndex + 1;
   }
 
-  /** Storage confirms the entry, and all before it. @returns what is wrong with that, in etcd's words, or null. */
+  /**
+   * Marks the entry and all earlier ones as stable. @returns etcd's reason for ignoring the
+   * confirmation, or null.
+   */
   confirm({ index, term }: LastEntry): string | null {
     if (this.snapshot?.index === index)
       return `entry at index ${index} matched unstable snapshot; ignoring`;
@@ -106,7 +110,7 @@ export class LogView {
     return null;
   }
 
-  /** Storage confirms the snapshot. */
+  /** Marks the snapshot as stable. */
   confirmSnapshot(index: Index): void {
     if (this.snapshot?.index === index) this.snapshot = null;
   }

@@ -1,7 +1,7 @@
-import type { AppendRequest, LastEntry } from "./parcel.js";
+import type { AppendRequest, LastEntry } from "./envelope.js";
 import type { Entry, HardState, Index, TermRun } from "./raft.js";
 
-/** A node's disk: what it holds survives a crash. */
+/** A node's stable storage. Its contents survive a crash. */
 export class MemoryStorage {
   hardState: HardState;
   /** The entry before the first one. */
@@ -33,7 +33,7 @@ export class MemoryStorage {
     return runs;
   }
 
-  /** Entries in `[from, to]`, or none if they are not all here. */
+  /** Returns the entries in `[from, to]`, or none if any is missing. */
   read(from: Index, to: Index): Entry[] {
     return from < this.firstIndex || to > this.lastIndex
       ? []
@@ -56,7 +56,7 @@ export class MemoryStorage {
     this.#entries.splice(first.index - this.firstIndex, Number.POSITIVE_INFINITY, ...entries);
   }
 
-  /** Forgets the entries up to `index`. */
+  /** Discards the entries up to `index`. */
   compact(index: Index): void {
     if (index < this.firstIndex)
       throw new Error("requested index is unavailable due to compaction");
@@ -67,7 +67,7 @@ export class MemoryStorage {
   }
 }
 
-/** Two writes in one: a later one that begins at or before an earlier index replaces everything from there. */
+/** Merges two writes. The later write's entries replace the earlier ones from its first index. */
 export function mergeWrites(
   before: AppendRequest,
   { hardState, snapshot, entries }: AppendRequest,

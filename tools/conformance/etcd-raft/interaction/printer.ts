@@ -1,15 +1,15 @@
-/** How much a line matters; `NONE` silences everything but errors. */
+/** The log levels. `NONE` suppresses all output except a directive's error. */
 export const levels = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"] as const;
 
 export type Level = (typeof levels)[number];
 
-/** Something that a replica says of itself. */
+/** A log line of a replica. */
 export interface LogLine {
   readonly level: Exclude<Level, "NONE">;
   readonly text: string;
 }
 
-/** Collects what a directive prints. */
+/** Collects the output of a directive. */
 export class Printer {
   #text = "";
   #level: Level = "DEBUG";
@@ -22,7 +22,7 @@ export class Printer {
     return this.#level === "NONE";
   }
 
-  /** @param name - in any case. */
+  /** @param name - case-insensitive. */
   setLevel(name: string): void {
     const level = levels.find((one) => one === name.toUpperCase());
     if (level === undefined) throw new Error(`log levels must be either of [${levels.join(" ")}]`);
@@ -41,7 +41,7 @@ export class Printer {
     if (levels.indexOf(this.#level) <= levels.indexOf(level)) this.line(`${level} ${text}`);
   }
 
-  /** What `run` prints is set off by two spaces. */
+  /** Indents the output of `run` by two spaces. */
   indented(run: () => void): void {
     const before = this.#text;
     this.#text = "";
@@ -54,7 +54,7 @@ export class Printer {
     }
   }
 
-  /** What was printed since the last time. */
+  /** Returns and clears the collected output. */
   take(): string {
     const text = this.#text;
     this.#text = "";

@@ -1,4 +1,7 @@
-/** What the scenarios need of the Raft package: in one place, since they look behind its entry point. */
+/**
+ * Re-exports what the scenarios need from the Raft package, so that the imports of its internals
+ * are in one place.
+ */
 export type { Random } from "../../../../packages/interfaces/src/index.js";
 export {
   type Configuration,
@@ -7,8 +10,8 @@ export {
   decodeConfigurationChange,
   emptyConfiguration,
   encodeConfigurationChange,
+  listMembers,
   type MemberChange,
-  membersOf,
   type Transition,
 } from "../../../../packages/raft/src/configuration/index.js";
 export type {

@@ -1,35 +1,35 @@
 import {
   describeEntry,
+  describeEnvelope,
   describeHardState,
-  describeParcel,
   describeSnapshot,
   roleNames,
 } from "./describe.js";
-import type { Parcel } from "./parcel.js";
+import type { Envelope } from "./envelope.js";
 import type { Entry, HardState, ReadReady, Role, SnapshotMetadata } from "./raft.js";
 
-/** What changes often and is not stored. */
+/** Volatile state, as in etcd's `SoftState`. */
 export interface SoftState {
   readonly leaderId: number;
   readonly role: Role;
 }
 
-/** All that a node wants done since it was last asked. */
+/** A node's pending work since the previous Ready, as in etcd's `Ready`. */
 export interface Ready {
   /** Null if it did not change. */
   readonly softState: SoftState | null;
   /** Null if it did not change. */
   readonly hardState: HardState | null;
-  /** The write must be flushed before anything that depends on it. */
+  /** The write must be synced before dependent messages are sent. */
   readonly mustSync: boolean;
   readonly reads: readonly ReadReady[];
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMetadata | null;
   readonly committed: readonly Entry[];
-  readonly messages: readonly Parcel[];
+  readonly messages: readonly Envelope[];
 }
 
-/** Line by line, each of them ended; without the end for nothing at all. */
+/** Formats a Ready as etcd does. The text ends with a newline unless the Ready is empty. */
 export function describeReady(ready: Ready): string {
   const lines: string[] = [];
   if (ready.softState !== null)
@@ -41,11 +41,11 @@ export function describeReady(ready: Ready): string {
   if (ready.committed.length > 0)
     lines.push("CommittedEntries:", ...ready.committed.map(describeEntry));
   if (ready.messages.length > 0)
-    lines.push("Messages:", ...ready.messages.map((parcel) => describeParcel(parcel)));
+    lines.push("Messages:", ...ready.messages.map((envelope) => describeEnvelope(envelope)));
   if (lines.length === 0) return "<empty Ready>";
   return [`Ready MustSync=${ready.mustSync}:`, ...lines, ""].join("\n");
 }
 
 function describeRead({ id, index }: ReadReady): string {
-  return `${id}:${index ?? "refused"}`;
+  return `${id}:${index ?? "rejected"}`;
 }

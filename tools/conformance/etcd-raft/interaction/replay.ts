@@ -6,22 +6,25 @@ import { Environment } from "./environment.js";
 
 const setTimeoutCommand = "set-randomized-election-timeout";
 
-/** Begins a scenario: no nodes at first. @param directives - all of it, since election timeouts are drawn before they are asked for. */
+/**
+ * Creates the replay for a scenario, initially without nodes. @param directives - the whole
+ * scenario, because the core draws election timeouts before the directives that set them.
+ */
 export function createScenarioReplay(
   directives: readonly Directive[],
   commands: Readonly<Record<string, Command>> = etcdCommands,
 ) {
   const environment = new Environment();
-  const timeouts = timeoutsOf(directives);
-  const concerned = new Set(timeouts.map(({ id }) => id));
+  const timeouts = findTimeouts(directives);
+  const scriptedIds = new Set(timeouts.map(({ id }) => id));
   const planNextDraws = (): void => {
-    for (const id of concerned)
-      environment.randomOf(id).extraTicks =
+    for (const id of scriptedIds)
+      environment.getRandom(id).extraTicks =
         (timeouts.find((one) => one.id === id)?.ticks ?? electionTicks) - electionTicks;
   };
   planNextDraws();
   return (directive: Directive): string => {
-    const error = attempt(() => carryOut(environment, commands, directive));
+    const error = attempt(() => runDirective(environment, commands, directive));
     if (directive.command === setTimeoutCommand) {
       timeouts.shift();
       planNextDraws();
@@ -31,7 +34,7 @@ export function createScenarioReplay(
   };
 }
 
-function carryOut(
+function runDirective(
   environment: Environment,
   commands: Readonly<Record<string, Command>>,
   directive: Directive,
@@ -43,7 +46,7 @@ function carryOut(
   command.run(environment, new Arguments(directive, command.options), directive);
 }
 
-/** @returns what was thrown, as text. */
+/** @returns the message of the thrown error, or null. */
 function attempt(run: () => void): string | null {
   try {
     run();
@@ -54,8 +57,11 @@ function attempt(run: () => void): string | null {
   }
 }
 
-/** The timeouts that the scenario sets, in order. Until it does, each node draws what it will next be asked for. */
-function timeoutsOf(directives: readonly Directive[]): { id: number; ticks: number }[] {
+/**
+ * Returns the timeouts that the scenario sets, in order. Each node draws the next one listed for
+ * it.
+ */
+function findTimeouts(directives: readonly Directive[]): { id: number; ticks: number }[] {
   return directives
     .filter(({ command }) => command === setTimeoutCommand)
     .map((directive) => {

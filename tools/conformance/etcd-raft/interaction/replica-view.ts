@@ -1,5 +1,5 @@
+import type { LastEntry } from "./envelope.js";
 import { LogView } from "./log-view.js";
-import type { LastEntry } from "./parcel.js";
 import type {
   Configuration,
   Entry,
@@ -12,7 +12,7 @@ import type {
   TraceEvent,
 } from "./raft.js";
 
-/** What a view starts from. */
+/** The initial state of a {@link ReplicaView}. */
 export interface ViewStart {
   readonly id: number;
   readonly hardState: HardState;
@@ -22,7 +22,7 @@ export interface ViewStart {
   readonly snapshot: SnapshotMetadata | null;
 }
 
-/** A replica as its trace tells of it, event by event: what a log line needs to know besides its event. */
+/** A replica's state reconstructed from its trace events. Provides the context for log lines. */
 export class ReplicaView {
   readonly id: number;
   role: Role = "follower";
@@ -31,13 +31,13 @@ export class ReplicaView {
   leaderId = 0;
   commitIndex: Index;
   configuration: Configuration;
-  /** The newest snapshot that followers can be sent. */
+  /** The newest snapshot available to followers. */
   snapshot: SnapshotMetadata | null;
-  /** No change may be proposed until this is applied. */
+  /** No change may be proposed until this index is applied. */
   pendingChangeIndex: Index = 0;
   transferTarget = 0;
   readonly log: LogView;
-  /** What the state machine was given, and what it has confirmed. */
+  /** The last index submitted to the state machine. `appliedIndex` is the last one confirmed. */
   applyingIndex: Index;
   appliedIndex: Index;
 
@@ -56,7 +56,7 @@ export class ReplicaView {
   observe(event: TraceEvent): void {
     switch (event.type) {
       case "role":
-        return this.#becomes(event.role, event.term, event.leaderId);
+        return this.#setRole(event.role, event.term, event.leaderId);
       case "leader":
         this.leaderId = event.leaderId;
         return;
@@ -89,7 +89,7 @@ export class ReplicaView {
     }
   }
 
-  #becomes(role: Role, term: Term, leaderId: number): void {
+  #setRole(role: Role, term: Term, leaderId: number): void {
     if (term !== this.term) this.votedFor = 0;
     if (role === "candidate") this.votedFor = this.id;
     this.role = role;
@@ -109,11 +109,11 @@ export class ReplicaView {
     this.commitIndex = snapshot.index;
   }
 
-  /** At the end of a step: what the trace told must be all that happened. */
+  /** Checks at the end of a step that the trace reported every state change. */
   compare(status: RaftStatus): void {
-    // That a transfer ends with its leader's term, or its target's membership, goes without saying.
+    // No event is traced when a transfer ends because the term changed or the target was removed.
     this.transferTarget = status.transferTarget;
-    const told = [
+    const traced = [
       this.role,
       this.term,
       this.votedFor,
@@ -133,9 +133,9 @@ export class ReplicaView {
       compactedIndex + 1,
       lastIndex,
     ];
-    if (told.join() !== found.join())
+    if (traced.join() !== found.join())
       throw new Error(
-        `the trace of ${this.id} tells of ${told.join()}, the status of ${found.join()}`,
+        `the trace of node ${this.id} gives ${traced.join()}, but its status is ${found.join()}`,
       );
   }
 }

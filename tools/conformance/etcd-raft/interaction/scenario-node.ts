@@ -1,34 +1,34 @@
 import { Applier } from "./applier.js";
 import { CoreDriver } from "./core-driver.js";
-import type { MemoryStorage } from "./memory-storage.js";
 import {
   type AppendRequest,
-  type Parcel,
-  type Party,
+  type Endpoint,
+  type Envelope,
   type Proposal,
   peerNotFound,
-} from "./parcel.js";
+} from "./envelope.js";
+import type { MemoryStorage } from "./memory-storage.js";
 import type { LogLine } from "./printer.js";
-import { propose } from "./proposing.js";
+import { propose } from "./propose.js";
 import type { Entry, Index, RaftCoreOptions, RaftInput, RaftOutput, RaftStatus } from "./raft.js";
 import type { Ready } from "./ready.js";
 import { ReplicaView } from "./replica-view.js";
 import type { ScriptedRandom } from "./scripted-random.js";
 import type { StateMachine } from "./state-machine.js";
-import { StateNews } from "./state-news.js";
+import { StateTracker } from "./state-tracker.js";
 import { StorageThreads } from "./storage-threads.js";
 
-/** How a node of a scenario is set up. */
+/** The settings of a scenario node. */
 export interface NodeSettings {
   readonly id: number;
   readonly isAsync: boolean;
   readonly maxApplyBytes: number;
   /** See {@link CoreDriver}. */
-  readonly isLikeEtcd: boolean;
+  readonly emulateEtcd: boolean;
   readonly options: RaftCoreOptions;
 }
 
-/** What survives a crash, and what a node needs of its surroundings. */
+/** A node's dependencies. They are reused after a restart. */
 export interface NodeDependencies {
   readonly storage: MemoryStorage;
   readonly machine: StateMachine;
@@ -36,26 +36,26 @@ export interface NodeDependencies {
   readonly log: (line: LogLine) => void;
 }
 
-/** One node of a scenario: a core, its storage and its state machine, driven the way etcd's interface is. */
+/** A scenario node: a core with storage and a state machine, driven like etcd's `RawNode`. */
 export class ScenarioNode {
   readonly settings: NodeSettings;
-  readonly parts: NodeDependencies;
+  readonly dependencies: NodeDependencies;
   readonly #driver: CoreDriver;
   readonly #applier: Applier;
   readonly #threads: StorageThreads;
-  readonly #news: StateNews;
+  readonly #stateTracker: StateTracker;
 
-  /** Begins with what storage and state machine hold. */
-  constructor(settings: NodeSettings, parts: NodeDependencies) {
+  /** Starts from the contents of the storage and the state machine. */
+  constructor(settings: NodeSettings, dependencies: NodeDependencies) {
     this.settings = settings;
-    this.parts = parts;
-    const { id, options, isAsync, maxApplyBytes, isLikeEtcd } = settings;
-    const { storage, machine, random, log } = parts;
+    this.dependencies = dependencies;
+    const { id, options, isAsync, maxApplyBytes, emulateEtcd } = settings;
+    const { storage, machine, random, log } = dependencies;
     const { hardState, base, entries, terms, lastIndex } = storage;
     const { configuration } = machine.latest;
     const snapshot = base.index === 0 ? null : machine.latest;
     const view = new ReplicaView({ id, hardState, configuration, base, entries, snapshot });
-    // The commit index may not have reached storage when what it covers was compacted.
+    // The log may have been compacted before the commit index was stored.
     const commitIndex = Math.max(hardState.commitIndex, base.index);
     const indexes = {
       compactedIndex: base.index,
@@ -65,11 +65,11 @@ export class ScenarioNode {
     };
     const start = { id, group: 0, hardState, configuration, snapshot, log: { ...indexes, terms } };
     const read = (from: Index, to: Index): Entry[] => storage.read(from, to);
-    const driver = new CoreDriver(start, options, random, view, { isLikeEtcd, log, read });
+    const driver = new CoreDriver(start, options, random, view, { emulateEtcd, log, read });
     this.#driver = driver;
     this.#applier = new Applier(driver, machine, isAsync, maxApplyBytes);
     this.#threads = new StorageThreads({ driver, applier: this.#applier, storage, machine, log });
-    this.#news = new StateNews(this.status, hardState);
+    this.#stateTracker = new StateTracker(this.status, hardState);
   }
 
   get id(): number {
@@ -82,7 +82,7 @@ export class ScenarioNode {
 
   get hasReady(): boolean {
     return (
-      this.#news.isNews(this.status) ||
+      this.#stateTracker.hasSoftStateChanged(this.status) ||
       this.#driver.hasOutput ||
       this.#applier.applicable.length > 0
     );
@@ -96,18 +96,20 @@ export class ScenarioNode {
     return this.#threads.hasApplyWork;
   }
 
-  /** What was handed to storage and is not done. */
+  /** The writes submitted to storage that have not completed. */
   get unsynced(): readonly AppendRequest[] {
     return this.#threads.unsynced;
   }
 
-  /** The same node, started again from what its storage holds. The state machine begins with the last snapshot there. */
-  restarted(): ScenarioNode {
-    this.parts.machine.returnTo(this.parts.storage.base.index);
-    return new ScenarioNode(this.settings, this.parts);
+  /**
+   * Returns a new node started from this node's storage. The state machine reverts to the compacted
+   * index.
+   */
+  restart(): ScenarioNode {
+    this.dependencies.machine.rollBackTo(this.dependencies.storage.base.index);
+    return new ScenarioNode(this.settings, this.dependencies);
   }
 
-  /** One thing that happens to the node. */
   step(input: RaftInput): RaftOutput {
     return this.#driver.step(input);
   }
@@ -117,65 +119,77 @@ export class ScenarioNode {
     this.step({ ticks: 1 });
   }
 
-  /** Forgets the log up to `index`. */
+  /** Compacts the log up to `index`. */
   compact(index: Index): void {
-    this.parts.storage.compact(index);
+    this.dependencies.storage.compact(index);
     this.step({ compactTo: index });
   }
 
-  /** @returns etcd's complaint, or null. */
-  propose(proposal: Proposal, from: Party = this.id): string | null {
+  /** @returns etcd's error text, or null. */
+  propose(proposal: Proposal, from: Endpoint = this.id): string | null {
     return propose(this.#driver, proposal, from);
   }
 
-  /** @returns etcd's complaint, or null. */
-  receive(parcel: Parcel): string | null {
-    const { payload } = parcel;
+  /** @returns etcd's error text, or null. */
+  receive(envelope: Envelope): string | null {
+    const { payload } = envelope;
     switch (payload.kind) {
       case "message":
         return this.#driver.receive(payload.message) ? null : peerNotFound;
       case "proposal":
-        return this.propose(payload.proposal, parcel.from);
+        return this.propose(payload.proposal, envelope.from);
       case "durable":
-        return this.#threads.onDurable(payload.sequence, parcel, this.settings.isAsync);
+        return this.#threads.onDurable(payload.sequence, envelope, this.settings.isAsync);
       case "stored":
-        this.#threads.onStored(payload.sequence, parcel);
+        this.#threads.onStored(payload.sequence, envelope);
         return null;
       case "applied":
         this.#applier.confirm(payload.index, payload.bytes);
         return null;
       case "work":
-        throw new Error(`${parcel.type} is not for a node`);
+        throw new Error(`a node cannot receive ${envelope.type}`);
     }
   }
 
-  /** Does what the node wants done; with asynchronous storage only hands it on. @returns the messages that go out. */
-  processReady(show: (ready: Ready) => void): readonly Parcel[] {
+  /**
+   * Handles the node's Ready. With asynchronous storage, it only queues work for the threads.
+   * @returns the messages to send.
+   */
+  processReady(show: (ready: Ready) => void): readonly Envelope[] {
     const committed = this.#applier.applicable;
     const outbox = this.#driver.take();
-    const { free, afterAppend, write, reads } = outbox;
-    const news = this.#news.take(this.status, write.hardState, write.entries.length);
-    const ready = { ...news, reads, entries: write.entries, snapshot: write.snapshot, committed };
+    const { messages: free, afterAppend, write, reads } = outbox;
+    const changes = this.#stateTracker.take(this.status, write.hardState, write.entries.length);
+    const ready = {
+      ...changes,
+      reads,
+      entries: write.entries,
+      snapshot: write.snapshot,
+      committed,
+    };
     if (this.settings.isAsync) {
       show({
         ...ready,
-        messages: [...free, ...this.#threads.handOn(outbox, news.hardState, committed)],
+        messages: [...free, ...this.#threads.submit(outbox, changes.hardState, committed)],
       });
       return free;
     }
     const messages = [...free, ...afterAppend.filter(({ to }) => to !== this.id)];
     show({ ...ready, messages });
-    this.#threads.carryOut(outbox, committed, (answer) => this.receive(answer));
+    this.#threads.runSynchronously(outbox, committed, (response) => this.receive(response));
     return messages;
   }
 
-  /** Lets the append thread do its next work. @param show - is given it first. @returns whether there was any. */
-  processAppend(show: (work: Parcel) => void): boolean {
+  /**
+   * Processes the next append request. @param show - called with the request first. @returns
+   * whether there was one.
+   */
+  processAppend(show: (work: Envelope) => void): boolean {
     return this.#threads.processAppend(show);
   }
 
-  /** Lets the apply thread do its next work, like {@link processAppend}. */
-  processApply(show: (work: Parcel) => void): boolean {
+  /** Processes the next apply request, like {@link processAppend}. */
+  processApply(show: (work: Envelope) => void): boolean {
     return this.#threads.processApply(show);
   }
 }

@@ -1,13 +1,13 @@
 import type { Random } from "./raft.js";
 
 /**
- * Election timeouts as a scenario sets them. The core draws one whenever it resets its timer, so what a scenario will ask for must be
- * known before: whoever replays reads ahead.
+ * Supplies the election timeouts that a scenario sets. The core draws a timeout whenever it resets
+ * its timer, which is before the directive that sets it, so the replay reads ahead.
  */
 export class ScriptedRandom implements Random {
-  /** What is added to the shortest timeout from now on. */
+  /** The ticks that future draws add to the minimum timeout. */
   extraTicks = 0;
-  /** What was added the last time. */
+  /** The result of the last draw. */
   drawn = 0;
 
   uint32(): number {

@@ -5,7 +5,7 @@ const contents = new WeakMap<SnapshotMetadata, string>();
 
 const text = new TextDecoder();
 
-/** Appends every command to a string, and remembers the state after each entry. */
+/** Appends every command to a string and keeps the state after each entry. */
 export class StateMachine {
   #history: SnapshotMetadata[];
 
@@ -17,7 +17,7 @@ export class StateMachine {
   /** The state as of the last applied entry. */
   get latest(): SnapshotMetadata {
     const last = this.#history[this.#history.length - 1];
-    if (last === undefined) throw new Error("a state machine without a state");
+    if (last === undefined) throw new Error("the state machine has no state");
     return last;
   }
 
@@ -30,7 +30,10 @@ export class StateMachine {
     return this.#history.findLast((snapshot) => snapshot.index <= index);
   }
 
-  /** An entry that a snapshot has overtaken changes nothing. @param configuration - what is in effect after the entry. */
+  /**
+   * Applies an entry unless a snapshot already covers it. @param configuration - the configuration
+   * in effect after the entry.
+   */
   apply({ index, term, kind, data }: Entry, configuration: Configuration): void {
     if (index <= this.latest.index) return;
     const snapshot: SnapshotMetadata = { index, term, configuration };
@@ -40,12 +43,12 @@ export class StateMachine {
 
   restore(snapshot: SnapshotMetadata): void {
     if (!contents.has(snapshot))
-      throw new Error(`nobody took the snapshot of index ${snapshot.index}`);
+      throw new Error(`no data for the snapshot at index ${snapshot.index}`);
     this.#history = [snapshot];
   }
 
-  /** Forgets what came after `index`, as a restart from the snapshot of that index does. */
-  returnTo(index: Index): void {
+  /** Discards the states after `index`, as a restart from a snapshot at that index does. */
+  rollBackTo(index: Index): void {
     this.#history = this.#history.filter((snapshot) => snapshot.index <= index);
   }
 }

@@ -1,28 +1,28 @@
 import type { Applier } from "./applier.js";
 import type { CoreDriver, Outbox } from "./core-driver.js";
 import { hexadecimal } from "./describe.js";
-import type { MemoryStorage } from "./memory-storage.js";
 import {
   type AppendRequest,
+  type Envelope,
   type LastEntry,
-  type Parcel,
   peerNotFound,
   storageAppend,
   storageAppendResponse,
-} from "./parcel.js";
+} from "./envelope.js";
+import type { MemoryStorage } from "./memory-storage.js";
 import type { LogLine } from "./printer.js";
 import type { Entry, HardState, Term } from "./raft.js";
 import type { StateMachine } from "./state-machine.js";
 
-/** Work for the append thread. */
+/** A queued request for the append thread. */
 interface AppendWork {
-  readonly parcel: Parcel;
+  readonly envelope: Envelope;
   readonly write: AppendRequest;
   readonly sequence: number;
 }
 
-/** What a node's storage threads work on. */
-export interface ThreadParts {
+/** The dependencies of {@link StorageThreads}. */
+export interface ThreadDependencies {
   readonly driver: CoreDriver;
   readonly applier: Applier;
   readonly storage: MemoryStorage;
@@ -30,16 +30,18 @@ export interface ThreadParts {
   readonly log: (line: LogLine) => void;
 }
 
-/** The two threads of a node, one that writes and one that applies: each takes work in order, and answers when it is done. */
+/**
+ * Simulates a node's append and apply threads. Each processes requests in order and then responds.
+ */
 export class StorageThreads {
-  readonly #parts: ThreadParts;
+  readonly #dependencies: ThreadDependencies;
   #appendWork: AppendWork[] = [];
-  #applyWork: Parcel[] = [];
-  /** The node's answers to itself that are on their way. */
-  #awaitedAnswers = 0;
+  #applyWork: Envelope[] = [];
+  /** The number of in-flight responses addressed to the node itself. */
+  #pendingResponses = 0;
 
-  constructor(parts: ThreadParts) {
-    this.#parts = parts;
+  constructor(dependencies: ThreadDependencies) {
+    this.#dependencies = dependencies;
   }
 
   get hasAppendWork(): boolean {
@@ -50,134 +52,150 @@ export class StorageThreads {
     return this.#applyWork.length > 0;
   }
 
-  /** What was handed to the append thread and is not done. */
+  /** The writes queued for the append thread. */
   get unsynced(): readonly AppendRequest[] {
     return this.#appendWork.map(({ write }) => write);
   }
 
-  /** Gives them what the node wants done. @returns the work, as it is shown. */
-  handOn(outbox: Outbox, hardState: HardState | null, committed: readonly Entry[]): Parcel[] {
+  /** Queues the work of a Ready. @returns the requests, for printing. */
+  submit(outbox: Outbox, hardState: HardState | null, committed: readonly Entry[]): Envelope[] {
     const { afterAppend, write, sequence } = outbox;
-    const { driver, applier } = this.#parts;
-    const works: Parcel[] = [];
+    const { driver, applier } = this.#dependencies;
+    const requests: Envelope[] = [];
     if (
       hardState !== null ||
       write.entries.length > 0 ||
       write.snapshot !== null ||
       afterAppend.length > 0
     ) {
-      const parcel = storageAppend(driver.view.id, { ...write, hardState }, [
+      const envelope = storageAppend(driver.view.id, { ...write, hardState }, [
         ...afterAppend,
-        ...this.#storedAnswer(outbox),
+        ...this.#createStoredResponses(outbox),
       ]);
-      this.#appendWork.push({ parcel, write, sequence });
-      works.push(parcel);
+      this.#appendWork.push({ envelope, write, sequence });
+      requests.push(envelope);
     }
-    driver.view.log.handOver();
+    driver.view.log.markInProgress();
     const applies = applier.begin(committed);
     this.#applyWork.push(...applies);
-    return [...works, ...applies];
+    return [...requests, ...applies];
   }
 
-  /** Does without them: writes and applies at once, and gives the node all the answers. */
-  carryOut(outbox: Outbox, committed: readonly Entry[], receive: (answer: Parcel) => void): void {
+  /** Writes and applies synchronously, then delivers all local responses to the node. */
+  runSynchronously(
+    outbox: Outbox,
+    committed: readonly Entry[],
+    receive: (response: Envelope) => void,
+  ): void {
     const { afterAppend, write, sequence } = outbox;
-    const { driver, applier } = this.#parts;
-    const answers = [
+    const { driver, applier } = this.#dependencies;
+    const localResponses = [
       ...afterAppend.filter(({ to }) => to === driver.view.id),
-      ...this.#storedAnswer(outbox),
+      ...this.#createStoredResponses(outbox),
     ];
-    driver.view.log.handOver();
+    driver.view.log.markInProgress();
     const applies = applier.begin(committed);
     this.#store(write);
     applier.apply(committed, sequence);
-    this.#awaitedAnswers += answers.length;
-    for (const answer of answers) receive(answer);
+    this.#pendingResponses += localResponses.length;
+    for (const response of localResponses) receive(response);
     driver.reportDurable(sequence);
     for (const { responses } of applies) for (const response of responses) receive(response);
   }
 
-  /** The append thread's answer, if the snapshot, or something unstable, asks for one. */
-  #storedAnswer({ write, sequence }: Outbox): Parcel[] {
-    const { id, log, term } = this.#parts.driver.view;
+  /**
+   * Returns the append thread's response, which is needed only for a snapshot or unstable entries.
+   */
+  #createStoredResponses({ write, sequence }: Outbox): Envelope[] {
+    const { id, log, term } = this.#dependencies.driver.view;
     if (log.unstableCount === 0 && write.snapshot === null) return [];
     const last: LastEntry = log.unstableCount > 0 ? log.last : { index: 0, term: 0 };
     return [storageAppendResponse(id, term, last, write.snapshot, sequence)];
   }
 
-  /** Does the next write. @param show - is given the work first. @returns whether there was any; the answers are still in it. */
-  processAppend(show: (work: Parcel) => void): boolean {
+  /**
+   * Processes the next write. @param show - called first with the request, which holds the
+   * responses. @returns whether there was a write.
+   */
+  processAppend(show: (work: Envelope) => void): boolean {
     const work = this.#appendWork.shift();
     if (work === undefined) return false;
-    const { driver } = this.#parts;
-    show(work.parcel);
+    const { driver } = this.#dependencies;
+    show(work.envelope);
     this.#store(work.write);
-    this.#awaitedAnswers += work.parcel.responses.filter(({ to }) => to === driver.view.id).length;
-    // Nobody tells the core of a write without an answer to itself; once no other answer is awaited, it may know.
-    if (this.#awaitedAnswers === 0) driver.reportDurable(work.sequence);
+    this.#pendingResponses += work.envelope.responses.filter(
+      ({ to }) => to === driver.view.id,
+    ).length;
+    // A write without a local response would never be reported. Report it once no earlier response
+    // is pending.
+    if (this.#pendingResponses === 0) driver.reportDurable(work.sequence);
     return true;
   }
 
   /** Applies the next entries, like {@link processAppend}. */
-  processApply(show: (work: Parcel) => void): boolean {
+  processApply(show: (work: Envelope) => void): boolean {
     const work = this.#applyWork.shift();
     if (work === undefined) return false;
     show(work);
-    this.#parts.applier.apply(work.entries, 0);
+    this.#dependencies.applier.apply(work.entries, 0);
     return true;
   }
 
   #store(write: AppendRequest): void {
-    this.#parts.storage.write(write);
-    if (write.snapshot !== null) this.#parts.machine.restore(write.snapshot);
+    this.#dependencies.storage.write(write);
+    if (write.snapshot !== null) this.#dependencies.machine.restore(write.snapshot);
   }
 
-  /** The node hears its own answer. @param isAsync - by a message, as from anybody. @returns etcd's complaint, or null. */
-  onDurable(sequence: number, { type, term }: Parcel, isAsync: boolean): string | null {
-    this.#awaitedAnswers--;
-    const { driver, log } = this.#parts;
+  /**
+   * Handles a node's response to itself. @param isAsync - whether it arrived as a regular message.
+   * @returns etcd's error text, or null.
+   */
+  onDurable(sequence: number, { type, term }: Envelope, isAsync: boolean): string | null {
+    this.#pendingResponses--;
+    const { driver, log } = this.#dependencies;
     const id = hexadecimal(driver.view.id);
-    // Votes are the core's own, and it says so itself.
+    // The core traces stale votes itself, so only appends are logged here.
     const isAppend = type === "MsgAppResp";
     const isStale =
-      isAppend && this.#tellIfStale(term, `ignored a ${type} message with lower term from ${id}`);
+      isAppend && this.#logIfStale(term, `ignored a ${type} message with lower term from ${id}`);
     const { role, progress } = driver.status;
-    // etcd's leader counts itself by a message, which comes from nobody when it was removed.
-    const isGone =
+    // etcd's leader acknowledges its own entries by a message, whose sender is unknown once the
+    // leader is removed.
+    const isRemoved =
       isAppend &&
       !isStale &&
       role === "leader" &&
       !progress.some((member) => member.id === driver.view.id);
     driver.reportDurable(sequence);
-    if (isGone && isAsync) return peerNotFound;
-    if (isGone) log({ level: "DEBUG", text: `${id} no progress available for ${id}` });
+    if (isRemoved && isAsync) return peerNotFound;
+    if (isRemoved) log({ level: "DEBUG", text: `${id} no progress available for ${id}` });
     return null;
   }
 
-  /** The append thread answers. */
-  onStored(sequence: number, { term, index, logTerm, snapshot }: Parcel): void {
-    this.#awaitedAnswers--;
-    const { driver, applier } = this.#parts;
+  /** Handles the append thread's response. */
+  onStored(sequence: number, { term, index, logTerm, snapshot }: Envelope): void {
+    this.#pendingResponses--;
+    const { driver, applier } = this.#dependencies;
     const { log } = driver.view;
     driver.reportDurable(sequence);
     const isStale =
       index !== 0 &&
-      this.#tellIfStale(
+      this.#logIfStale(
         term,
         "ignored entry appends from a MsgStorageAppendResp message with lower term",
       );
-    const complaint = index === 0 || isStale ? null : log.confirm({ index, term: logTerm });
-    if (complaint !== null) this.#parts.log({ level: "INFO", text: complaint });
+    const errorText = index === 0 || isStale ? null : log.confirm({ index, term: logTerm });
+    if (errorText !== null) this.#dependencies.log({ level: "INFO", text: errorText });
     if (snapshot === null) return;
     log.confirmSnapshot(snapshot.index);
-    applier.restored(snapshot.index);
+    applier.reportRestored(snapshot.index);
   }
 
-  /** Says so if an answer is of an earlier term. */
-  #tellIfStale(term: Term, text: string): boolean {
-    const { id, term: own } = this.#parts.driver.view;
+  /** Logs `text` and returns true if the response is from an earlier term. */
+  #logIfStale(term: Term, text: string): boolean {
+    const { id, term: own } = this.#dependencies.driver.view;
     if (term >= own) return false;
-    this.#parts.log({
+    this.#dependencies.log({
       level: "INFO",
       text: `${hexadecimal(id)} [term: ${own}] ${text} [term: ${term}]`,
     });

@@ -1,11 +1,11 @@
 import { hexadecimal as hex } from "../describe.js";
-import { nameOf } from "../parcel.js";
+import { getTypeName } from "../envelope.js";
 import type { LogLine } from "../printer.js";
-import { type Message, membersOf } from "../raft.js";
+import { listMembers, type Message } from "../raft.js";
 import type { ReplicaView } from "../replica-view.js";
-import { debug, type Event, info, warn } from "./words.js";
+import { debug, type Event, info, warn } from "./levels.js";
 
-export const ballots = { preVote: "MsgPreVote", vote: "MsgVote" } as const;
+export const voteMessageNames = { preVote: "MsgPreVote", vote: "MsgVote" } as const;
 
 export function timeoutNowLines({ id, term }: ReplicaView, cause: Message | null): LogLine[] {
   if (cause?.type !== "TimeoutNow") return [];
@@ -16,8 +16,8 @@ export function timeoutNowLines({ id, term }: ReplicaView, cause: Message | null
   ];
 }
 
-export function refusedCampaignLine(
-  { obstacle }: Event<"campaignRefused">,
+export function skippedCampaignLine(
+  { obstacle }: Event<"campaignSkipped">,
   { id, term, leaderId }: ReplicaView,
 ): LogLine {
   switch (obstacle) {
@@ -28,15 +28,15 @@ export function refusedCampaignLine(
       return warn(`${hex(id)} is unpromotable and can not campaign`);
     case "stalled":
       return warn(
-        `${hex(id)} does not campaign at term ${term}: its storage or state machine hangs`,
+        `${hex(id)} does not campaign at term ${term}: its storage or state machine is stalled`,
       );
     case "unappliedChange":
       return warn(
         `${hex(id)} cannot campaign at term ${term} since there are still pending configuration changes to apply`,
       );
-    case "shielding":
+    case "inLease":
       return info(
-        `${hex(id)} does not campaign at term ${term}: it shields ${leaderId === 0 ? "whoever led before" : `leader ${hex(leaderId)}`}`,
+        `${hex(id)} does not campaign at term ${term}: the lease of ${leaderId === 0 ? "a previous leader" : `leader ${hex(leaderId)}`} has not expired`,
       );
   }
 }
@@ -45,32 +45,32 @@ export function voteLine(event: Event<"vote">, view: ReplicaView): LogLine {
   const own = `[logterm: ${view.log.last.term}, index: ${view.log.last.index}, vote: ${hex(view.votedFor)}]`;
   const candidate = `${hex(event.candidate)} [logterm: ${event.lastLogTerm}, index: ${event.lastLogIndex}] at term ${view.term}`;
   const verdict = event.granted
-    ? `cast ${ballots[event.ballot]} for`
-    : `rejected ${ballots[event.ballot]} from`;
+    ? `cast ${voteMessageNames[event.ballot]} for`
+    : `rejected ${voteMessageNames[event.ballot]} from`;
   return info(`${hex(view.id)} ${own} ${verdict} ${candidate}`);
 }
 
-export function shieldedLine(
-  { message, remainingTicks }: Event<"shielded">,
+export function inLeaseLine(
+  { message, remainingTicks }: Event<"inLease">,
   view: ReplicaView,
 ): LogLine {
   const { from, lastLogTerm, lastLogIndex } = message;
   const own = `[logterm: ${view.log.last.term}, index: ${view.log.last.index}, vote: ${hex(view.votedFor)}]`;
   const candidate = `${hex(from)} [logterm: ${lastLogTerm}, index: ${lastLogIndex}] at term ${view.term}`;
   return info(
-    `${hex(view.id)} ${own} ignored ${nameOf(message)} from ${candidate}: lease is not expired (remaining ticks: ${remainingTicks})`,
+    `${hex(view.id)} ${own} ignored ${getTypeName(message)} from ${candidate}: lease is not expired (remaining ticks: ${remainingTicks})`,
   );
 }
 
 export function countedLines(event: Event<"voteCounted">, { id }: ReplicaView): LogLine[] {
-  const answer = `${ballots[event.ballot]}Resp`;
+  const responseType = `${voteMessageNames[event.ballot]}Resp`;
   const rejection = event.granted ? "" : " rejection";
   return [
     info(
-      `${hex(id)} received ${answer}${rejection} from ${hex(event.voter)} at term ${event.term}`,
+      `${hex(id)} received ${responseType}${rejection} from ${hex(event.voter)} at term ${event.term}`,
     ),
     info(
-      `${hex(id)} has received ${event.grantedCount} ${answer} votes and ${event.rejectedCount} vote rejections`,
+      `${hex(id)} has received ${event.grantedCount} ${responseType} votes and ${event.rejectedCount} vote rejections`,
     ),
   ];
 }
@@ -101,16 +101,17 @@ export function transferLines(
           `${hex(id)} sends MsgTimeoutNow to ${to} immediately as ${to} already has up-to-date log`,
         ),
       ];
-    case "refused":
-      return [debug(`${hex(id)} ${whyTransferIsRefused(target, view)}`)];
+    case "rejected":
+      return [debug(`${hex(id)} ${describeTransferRejection(target, view)}`)];
     case "aborted":
-      // etcd gives up without a word.
+      // etcd logs nothing when a transfer times out.
       return [];
   }
 }
 
-function whyTransferIsRefused(target: number, { id, configuration }: ReplicaView): string {
-  if (!membersOf(configuration).includes(target)) return `no progress available for ${hex(target)}`;
+function describeTransferRejection(target: number, { id, configuration }: ReplicaView): string {
+  if (!listMembers(configuration).includes(target))
+    return `no progress available for ${hex(target)}`;
   if (configuration.learners.includes(target)) return "is learner. Ignored transferring leadership";
   return target === id
     ? "is already leader. Ignored transferring leadership to self"

@@ -4,36 +4,37 @@ import type { LogLine } from "../printer.js";
 import type { Message, TraceEvent } from "../raft.js";
 import type { ReplicaView } from "../replica-view.js";
 import {
-  ballots,
   countedLines,
-  refusedCampaignLine,
-  shieldedLine,
+  inLeaseLine,
+  skippedCampaignLine,
   timeoutNowLines,
   transferLines,
   voteLine,
+  voteMessageNames,
 } from "./elections.js";
+import { info, warn } from "./levels.js";
 import {
   autoLeaveLine,
   configurationLine,
-  refusedChangeLine,
+  ignoredChangeLine,
+  rejectedChangeLine,
   snapshotLines,
-  voidChangeLine,
 } from "./membership.js";
 import {
-  appendRefusedLine,
+  appendMismatchLine,
   appendRejectedLine,
   droppedProposalLines,
   messageLines,
   progressLine,
   truncateLines,
 } from "./replication.js";
-import { info, warn } from "./words.js";
 
 /**
- * What etcd logs where our core traces `event`.
- * @param view - the replica before the event. @param cause - the message that it is handling, or null.
+ * Returns the lines that etcd logs where our core traces `event`.
+ * @param view - the replica's state before the event.
+ * @param cause - the message being handled, or null.
  */
-export function logLinesOf(event: TraceEvent, view: ReplicaView, cause: Message | null): LogLine[] {
+export function toLogLines(event: TraceEvent, view: ReplicaView, cause: Message | null): LogLine[] {
   switch (event.type) {
     case "restore":
       return [
@@ -53,45 +54,45 @@ export function logLinesOf(event: TraceEvent, view: ReplicaView, cause: Message 
         ...timeoutNowLines(view, cause),
         info(`${hex(view.id)} is starting a new election at term ${event.term}`),
       ];
-    case "campaignRefused":
-      return [...timeoutNowLines(view, cause), refusedCampaignLine(event, view)];
+    case "campaignSkipped":
+      return [...timeoutNowLines(view, cause), skippedCampaignLine(event, view)];
     case "voteRequested":
       return [
         info(
-          `${hex(view.id)} ${lastOf(view)} sent ${ballots[event.ballot]} request to ${hex(event.voter)} at term ${event.term}`,
+          `${hex(view.id)} ${describeLastEntry(view)} sent ${voteMessageNames[event.ballot]} request to ${hex(event.voter)} at term ${event.term}`,
         ),
       ];
     case "vote":
       return [voteLine(event, view)];
     case "voteCounted":
       return countedLines(event, view);
-    case "shielded":
-      return [shieldedLine(event, view)];
+    case "inLease":
+      return [inLeaseLine(event, view)];
     case "quorumLost":
       return [warn(`${hex(view.id)} stepped down to follower since quorum is not active`)];
     case "stalled":
-      return [warn(`${hex(view.id)} stepped down to follower since its ${event.part} hangs`)];
+      return [warn(`${hex(view.id)} stepped down to follower since its ${event.part} is stalled`)];
     case "transfer":
       return transferLines(event, view, cause);
     case "truncate":
       return truncateLines(event, view);
-    case "appendRefused":
-      return [appendRefusedLine(event, view)];
+    case "appendMismatch":
+      return [appendMismatchLine(event, view)];
     case "appendRejected":
       return [appendRejectedLine(event, view)];
     case "progress":
       return [progressLine(event, view)];
     case "proposalsDropped":
       return droppedProposalLines(event, view);
-    case "laterTerm":
+    case "higherTerm":
     case "drop":
       return messageLines(event, view);
     case "configuration":
       return [configurationLine(view, event)];
-    case "changeVoid":
-      return [voidChangeLine(view, event)];
-    case "changeRefused":
-      return [refusedChangeLine(event, view)];
+    case "changeIgnored":
+      return [ignoredChangeLine(view, event)];
+    case "changeRejected":
+      return [rejectedChangeLine(event, view)];
     case "autoLeave":
       return [autoLeaveLine(event)];
     case "snapshot":
@@ -108,7 +109,7 @@ const roleWords = {
   leader: "leader",
 } as const;
 
-function lastOf({ log }: ReplicaView): string {
+function describeLastEntry({ log }: ReplicaView): string {
   return `[logterm: ${log.last.term}, index: ${log.last.index}]`;
 }
 

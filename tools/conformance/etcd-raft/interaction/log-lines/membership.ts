@@ -2,7 +2,7 @@ import { describeConfiguration } from "../../describe.js";
 import { describeChange, hexadecimal as hex } from "../describe.js";
 import type { LogLine } from "../printer.js";
 import type { ReplicaView } from "../replica-view.js";
-import { type Event, info, warn } from "./words.js";
+import { type Event, info, warn } from "./levels.js";
 
 export function configurationLine(
   { id }: ReplicaView,
@@ -11,9 +11,9 @@ export function configurationLine(
   return info(`${hex(id)} switched to configuration ${describeConfiguration(configuration)}`);
 }
 
-/** How etcd refuses a change of the membership. */
-export function refusedChangeLine(
-  { change, refusal, reason }: Event<"changeRefused">,
+/** Returns etcd's log line for a rejected membership change. */
+export function rejectedChangeLine(
+  { change, rejection, reason }: Event<"changeRejected">,
   view: ReplicaView,
 ): LogLine {
   const { id, configuration, pendingChangeIndex, appliedIndex } = view;
@@ -22,7 +22,7 @@ export function refusedChangeLine(
     alreadyJoint: "must transition out of joint config first",
     notJoint: "not in joint state; refusing empty conf change",
   };
-  const why = reasons[refusal] ?? reason;
+  const why = reasons[rejection] ?? reason;
   return info(
     `${hex(id)} ignoring conf change ${describeChange(change)} at config ${describeConfiguration(configuration)}: ${why}`,
   );
@@ -34,9 +34,9 @@ export function autoLeaveLine({ configuration }: Event<"autoLeave">): LogLine {
   );
 }
 
-export function voidChangeLine(
+export function ignoredChangeLine(
   { id }: ReplicaView,
-  { index, reason }: Event<"changeVoid">,
+  { index, reason }: Event<"changeIgnored">,
 ): LogLine {
   return warn(`${hex(id)} applies conf change at index ${index} without effect: ${reason}`);
 }

@@ -1,8 +1,8 @@
 import { describeProgress, hexadecimal as hex, roleNames } from "../describe.js";
-import { nameOf } from "../parcel.js";
+import { getTypeName } from "../envelope.js";
 import type { LogLine } from "../printer.js";
 import type { ReplicaView } from "../replica-view.js";
-import { debug, type Event, info, warn } from "./words.js";
+import { debug, type Event, info, warn } from "./levels.js";
 
 export function truncateLines(
   { index, existingTerm, newTerm }: Event<"truncate">,
@@ -16,8 +16,8 @@ export function truncateLines(
   return [found, info(`truncate the unstable entries before index ${index}`)];
 }
 
-export function appendRefusedLine(
-  { leader, prevLogIndex, prevLogTerm, ownTerm }: Event<"appendRefused">,
+export function appendMismatchLine(
+  { leader, prevLogIndex, prevLogTerm, ownTerm }: Event<"appendMismatch">,
   { id }: ReplicaView,
 ): LogLine {
   const own = `[logterm: ${Math.max(0, ownTerm)}, index: ${prevLogIndex}]`;
@@ -69,13 +69,13 @@ export function progressLine(
 }
 
 export function droppedProposalLines(
-  { refusal }: Event<"proposalsDropped">,
+  { rejection }: Event<"proposalsDropped">,
   view: ReplicaView,
 ): LogLine[] {
   const { id, term, role, leaderId, transferTarget } = view;
-  switch (refusal) {
+  switch (rejection) {
     case "notLeader":
-      // With a leader they are forwarded.
+      // A follower that knows the leader forwards the proposal.
       return role === "follower" && leaderId !== 0
         ? []
         : [info(`${hex(id)} no leader at term ${term}; dropping proposal`)];
@@ -101,12 +101,12 @@ export function droppedProposalLines(
 }
 
 export function messageLines(
-  event: Event<"laterTerm"> | Event<"drop">,
+  event: Event<"higherTerm"> | Event<"drop">,
   { id, term, role }: ReplicaView,
 ): LogLine[] {
   const { message } = event;
-  const sender = `${nameOf(message)} message with ${event.type === "laterTerm" ? "higher" : "lower"} term from ${hex(message.from)}`;
-  if (event.type === "laterTerm")
+  const sender = `${getTypeName(message)} message with ${event.type === "higherTerm" ? "higher" : "lower"} term from ${hex(message.from)}`;
+  if (event.type === "higherTerm")
     return [info(`${hex(id)} [term: ${term}] received a ${sender} [term: ${message.term}]`)];
   switch (event.reason) {
     case "staleTerm":
@@ -120,12 +120,12 @@ export function messageLines(
       ];
     case "leaderIsAlive":
     case "unknownSender":
-      // Told of elsewhere, or, like etcd, not at all.
+      // These are logged through another event, or not at all, as in etcd.
       return [];
     default:
       return [
         warn(
-          `${hex(id)} dropped a ${nameOf(message)} message from ${hex(message.from)}: ${event.reason}`,
+          `${hex(id)} dropped a ${getTypeName(message)} message from ${hex(message.from)}: ${event.reason}`,
         ),
       ];
   }

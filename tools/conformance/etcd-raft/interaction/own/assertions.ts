@@ -5,8 +5,9 @@ import type { Environment } from "../environment.js";
 import type { ScenarioNode } from "../scenario-node.js";
 
 /**
- * `assert leader=ID`, `assert leader=0`, `assert commit id=ID index=N`, `assert applied id=ID index=N`, `assert content id=ID text=WORD`,
- * `assert same-log ID…`, `assert same-state ID…`. What holds prints nothing.
+ * `assert leader=ID`, `assert leader=0`, `assert commit id=ID index=N`,
+ * `assert applied id=ID index=N`, `assert content id=ID text=WORD`, `assert same-log ID…`,
+ * `assert same-state ID…`. A passing assertion prints only `ok`.
  */
 export const assertCommand: Command = { options: ["leader", "id", "index", "text"], run: assert };
 
@@ -29,7 +30,7 @@ function assert(environment: Environment, args: Arguments): void {
     case "content":
       return expectEqual(
         "content",
-        environment.node(args.required("id")).parts.machine.content,
+        environment.node(args.required("id")).dependencies.machine.content,
         args.text("text", ""),
       );
     case "same-log":
@@ -37,11 +38,11 @@ function assert(environment: Environment, args: Arguments): void {
     case "same-state":
       return assertSame(environment, "state", ids, describeState);
     default:
-      throw new Error(`nothing is known of ${what}`);
+      throw new Error(`unknown assertion ${what}`);
   }
 }
 
-/** Of the latest term that anybody is in; 0 for nobody. */
+/** Checks the leader of the highest term of any node. 0 means no leader. */
 function assertLeader(environment: Environment, leaderId: number): void {
   const statuses = environment.nodes.map(({ status }) => status);
   const term = Math.max(...statuses.map(({ currentTerm }) => currentTerm));
@@ -55,7 +56,7 @@ function expectEqual(what: string, found: string | number, expected: string | nu
   if (found !== expected) throw new Error(`the ${what} is ${found}, not ${expected}`);
 }
 
-/** All nodes must give the same description. */
+/** Checks that `describe` returns the same text for all given nodes. */
 function assertSame(
   environment: Environment,
   what: string,
@@ -68,10 +69,10 @@ function assertSame(
     throw new Error(`the nodes differ in their ${what}: ${[...found].join(" / ")}`);
 }
 
-function describeLog({ parts: { storage } }: ScenarioNode): string {
+function describeLog({ dependencies: { storage } }: ScenarioNode): string {
   return storage.entries.map(describeEntry).join(", ");
 }
 
-function describeState({ parts: { machine } }: ScenarioNode): string {
+function describeState({ dependencies: { machine } }: ScenarioNode): string {
   return `"${machine.content}" at ${machine.latest.index}`;
 }

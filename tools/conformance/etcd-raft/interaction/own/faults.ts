@@ -1,10 +1,15 @@
 import type { Arguments } from "../arguments.js";
 import type { Command } from "../commands.js";
-import { describeEntry, describeHardState, describeParcel, describeSnapshot } from "../describe.js";
+import {
+  describeEntry,
+  describeEnvelope,
+  describeHardState,
+  describeSnapshot,
+} from "../describe.js";
+import { type Envelope, isLocal } from "../envelope.js";
 import type { Environment } from "../environment.js";
-import { isLocal, type Parcel } from "../parcel.js";
 
-/** What can go wrong with nodes, and with messages between them. */
+/** Commands that inject node and network faults. */
 export const faultCommands: Readonly<Record<string, Command>> = {
   crash: { options: ["lose-unsynced"], run: crash },
   restart: { options: [], run: restart },
@@ -16,7 +21,10 @@ export const faultCommands: Readonly<Record<string, Command>> = {
   "report-snapshot": { options: ["from", "to", "delivered"], run: reportSnapshot },
 };
 
-/** `crash ID [lose-unsynced=false]`: the node is gone, and what it had handed to storage is lost, unless storage gets it done. */
+/**
+ * `crash ID [lose-unsynced=false]`: stops a node. Its pending writes are lost, or completed with
+ * `lose-unsynced=false`.
+ */
 function crash(environment: Environment, args: Arguments): void {
   const node = environment.takeDown(args.id(0));
   const isLost = args.text("lose-unsynced", "true") !== "false";
@@ -28,75 +36,89 @@ function crash(environment: Environment, args: Arguments): void {
       environment.printer.line(`${verb} Snapshot ${describeSnapshot(write.snapshot)}`);
     for (const entry of write.entries) environment.printer.line(`${verb} ${describeEntry(entry)}`);
   }
-  // Nobody is there any more to take the answers.
+  // The node is down, so the responses are discarded.
   if (!isLost) while (node.hasAppendWork) node.processAppend(() => undefined);
 }
 
-/** `restart ID`: starts a node again after a crash. */
+/** `restart ID`: restarts a crashed node. */
 function restart(environment: Environment, args: Arguments): void {
   const id = args.id(0);
   if (!environment.isDown(id)) throw new Error(`node ${id} is up: crash it first`);
-  environment.put(environment.nodeOrRest(id).restarted());
+  environment.put(environment.nodeIncludingDown(id).restart());
 }
 
-/** Those that are on their way between nodes, as the options say. */
-function selected(environment: Environment, args: Arguments): Parcel[] {
+/** Returns the in-flight messages between nodes that match `from`, `to` and `type`. */
+function selected(environment: Environment, args: Arguments): Envelope[] {
   const matches = (key: string, value: string | number): boolean =>
     !args.has(key) || args.text(key, "") === String(value);
-  return environment.inFlight.filter((parcel) => {
-    const { from, to, type } = parcel;
-    return !isLocal(parcel) && matches("from", from) && matches("to", to) && matches("type", type);
+  return environment.inFlight.filter((envelope) => {
+    const { from, to, type } = envelope;
+    return (
+      !isLocal(envelope) && matches("from", from) && matches("to", to) && matches("type", type)
+    );
   });
 }
 
-/** `dup [from=ID] [to=ID] [type=NAME]`: each of these messages arrives once more, after all that is on its way now. */
+/**
+ * `dup [from=ID] [to=ID] [type=NAME]`: queues a duplicate of each matching message after all
+ * messages in flight.
+ */
 function duplicate(environment: Environment, args: Arguments): void {
-  for (const parcel of selected(environment, args)) {
-    environment.inFlight.push({ ...parcel });
-    environment.printer.line(`again: ${describeParcel(parcel)}`);
+  for (const envelope of selected(environment, args)) {
+    environment.inFlight.push({ ...envelope });
+    environment.printer.line(`again: ${describeEnvelope(envelope)}`);
   }
 }
 
-/** `reorder to=ID [order=(N,…)]`: its messages arrive in this order; by default the last one first. */
+/**
+ * `reorder to=ID [order=(N,…)]`: reorders a node's incoming messages. The default is reverse order.
+ */
 function reorder(environment: Environment, args: Arguments): void {
   const before = selected(environment, args);
   const order = args.has("order") ? args.list("order") : before.map((_, at) => before.length - at);
   const after = order.map((place) => {
-    const parcel = before[place - 1];
-    if (parcel === undefined)
+    const envelope = before[place - 1];
+    if (envelope === undefined)
       throw new Error(`there is no message ${place} among ${before.length}`);
-    return parcel;
+    return envelope;
   });
   if (new Set(after).size !== before.length)
     throw new Error(`the order must name each of the ${before.length} messages once`);
   const moved = new Set(before);
-  environment.inFlight = [...environment.inFlight.filter((parcel) => !moved.has(parcel)), ...after];
-  for (const parcel of after) environment.printer.line(describeParcel(parcel));
+  environment.inFlight = [
+    ...environment.inFlight.filter((envelope) => !moved.has(envelope)),
+    ...after,
+  ];
+  for (const envelope of after) environment.printer.line(describeEnvelope(envelope));
 }
 
-/** `partition ID…`: from now on nothing passes between these nodes and the others. */
+/** `partition ID…`: drops all messages between these nodes and the others. */
 function partition(environment: Environment, args: Arguments): void {
-  environment.cutOff = new Set(args.ids);
+  environment.partition = new Set(args.ids);
 }
 
-/** `heal`: everything passes again. */
+/** `heal`: removes the partition. */
 function heal(environment: Environment): void {
-  environment.cutOff = new Set();
+  environment.partition = new Set();
 }
 
-/** `fail-snapshot from=ID to=ID`: the snapshot that is on its way is lost, and the sender learns of it. */
+/**
+ * `fail-snapshot from=ID to=ID`: drops an in-flight snapshot and reports the failure to the sender.
+ */
 function failSnapshot(environment: Environment, args: Arguments): void {
   const to = args.required("to");
   const lost = selected(environment, args).filter(({ type }) => type === "MsgSnap");
-  if (lost.length === 0) throw new Error(`no snapshot is on its way to ${to}`);
-  for (const parcel of lost) environment.printer.line(`dropped: ${describeParcel(parcel)}`);
-  environment.inFlight = environment.inFlight.filter((parcel) => !lost.includes(parcel));
+  if (lost.length === 0) throw new Error(`no snapshot is in flight to node ${to}`);
+  for (const envelope of lost) environment.printer.line(`dropped: ${describeEnvelope(envelope)}`);
+  environment.inFlight = environment.inFlight.filter((envelope) => !lost.includes(envelope));
   environment
     .node(args.required("from"))
     .step({ snapshotReports: [{ peer: to, delivered: false }] });
 }
 
-/** `report-snapshot from=ID to=ID [delivered=true]`: the sender learns what became of its snapshot. */
+/**
+ * `report-snapshot from=ID to=ID [delivered=true]`: reports the result of a transfer to the sender.
+ */
 function reportSnapshot(environment: Environment, args: Arguments): void {
   const report = { peer: args.required("to"), delivered: args.flag("delivered") };
   environment.node(args.required("from")).step({ snapshotReports: [report] });

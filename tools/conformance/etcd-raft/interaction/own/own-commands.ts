@@ -3,7 +3,10 @@ import { type Command, etcdCommands } from "../commands.js";
 import { assertCommand } from "./assertions.js";
 import { faultCommands } from "./faults.js";
 
-/** The commands of our own scenarios: etcd's, and what those leave out. */
+/**
+ * Creates the commands of our own scenarios: etcd's commands plus faults, assertions, reads and
+ * ticks.
+ */
 export function createOwnCommands(): Readonly<Record<string, Command>> {
   let reads = 0;
   return {
@@ -14,14 +17,17 @@ export function createOwnCommands(): Readonly<Record<string, Command>> {
       run: (environment, args) => addNodes(environment, args, false),
     },
     assert: assertCommand,
-    /** `read-index ID [lease=true]`: asks for an index from which a read is linearizable. Reads are numbered through the scenario. */
+    /**
+     * `read-index ID [lease=true]`: requests a read index. Reads are numbered from 1 within a
+     * scenario.
+     */
     "read-index": {
       options: ["lease"],
       run: (environment, args) => {
         environment.node(args.id(0)).step({ reads: [{ id: ++reads, lease: args.flag("lease") }] });
       },
     },
-    /** `tick ID… [ticks=1]`: time passes for these nodes, for one after the other. */
+    /** `tick ID… [ticks=1]`: ticks the given nodes, one node after the other. */
     tick: {
       options: ["ticks"],
       run: (environment, args) => {

@@ -1,24 +1,27 @@
 import type { CoreDriver } from "./core-driver.js";
 import { singleChanges } from "./describe.js";
-import { type Party, type Proposal, proposalTo } from "./parcel.js";
+import { createForwardedProposal, type Endpoint, type Proposal } from "./envelope.js";
 import { encodeConfigurationChange, type RaftOutput } from "./raft.js";
 
-/** What the core made of a proposal, and the data of its entry. */
+/** The core's output for a proposal, and the data of its entry. */
 interface Outcome {
   readonly output: RaftOutput;
   readonly data: Uint8Array;
 }
 
-/** Proposes on a node, which passes it on if it is not the leader. @param from - who had the wish first. @returns etcd's complaint, or null. */
-export function propose(driver: CoreDriver, proposal: Proposal, from: Party): string | null {
+/**
+ * Proposes on a node. A follower forwards the proposal to the leader. @param from - the original
+ * proposer. @returns etcd's error text, or null.
+ */
+export function propose(driver: CoreDriver, proposal: Proposal, from: Endpoint): string | null {
   const { output, data } =
     proposal.kind === "command"
       ? proposeCommand(driver, proposal.data)
       : proposeChange(driver, proposal);
-  if (output.proposed?.refusal == null && output.changed?.accepted !== false) return null;
+  if (output.proposed?.rejection == null && output.changed?.accepted !== false) return null;
   const { role, leaderId } = driver.status;
   if (role !== "follower" || leaderId === 0) return "raft proposal dropped";
-  driver.send(proposalTo(leaderId, from, proposal, data));
+  driver.send(createForwardedProposal(leaderId, from, proposal, data));
   return null;
 }
 
@@ -26,7 +29,7 @@ function proposeCommand(driver: CoreDriver, data: Uint8Array): Outcome {
   return { output: driver.step({ proposals: [data] }), data };
 }
 
-const reasonsOfAnyProposal: readonly string[] = ["notLeader", "removed", "transferring"];
+const generalRejections: readonly string[] = ["notLeader", "removed", "transferring"];
 
 function proposeChange(
   driver: CoreDriver,
@@ -34,8 +37,8 @@ function proposeChange(
 ): Outcome {
   const output = driver.step({ change: { change, mustKeepQuorum: false } });
   const { changed } = output;
-  if (changed?.accepted === false && !reasonsOfAnyProposal.includes(changed.refusal)) {
-    // etcd puts an empty entry in the place of a change that does not fit.
+  if (changed?.accepted === false && !generalRejections.includes(changed.rejection)) {
+    // etcd replaces a rejected change with an empty entry.
     return proposeCommand(driver, new Uint8Array(0));
   }
   const [entry] =

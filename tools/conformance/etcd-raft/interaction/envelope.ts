@@ -8,49 +8,52 @@ import type {
   Term,
 } from "./raft.js";
 
-/** Who sends or receives: a node, or one of the two threads that a node with asynchronous storage has. */
-export type Party = number | "AppendThread" | "ApplyThread";
+/** A sender or recipient: a node, or one of the two threads of a node with asynchronous storage. */
+export type Endpoint = number | "AppendThread" | "ApplyThread";
 
-/** A wish to append that is passed on to the leader. */
+/** A command or membership change, which a follower forwards to the leader. */
 export type Proposal =
   | { readonly kind: "command"; readonly data: Uint8Array }
   | { readonly kind: "change"; readonly change: ConfigurationChange; readonly isV1: boolean };
 
-/** What the receiver does with a parcel. */
+/** What the recipient of an envelope processes. */
 export type Payload =
   | { readonly kind: "message"; readonly message: Message }
-  /** Storage has done everything up to the write `sequence`: a node's answer to itself. */
+  /** A node's response to itself: all writes up to `sequence` are durable. */
   | { readonly kind: "durable"; readonly sequence: number }
-  /** The append thread has done everything up to the write `sequence`. */
+  /** The append thread has completed all writes up to `sequence`. */
   | { readonly kind: "stored"; readonly sequence: number }
   /** The apply thread has applied everything up to `index`. */
   | { readonly kind: "applied"; readonly index: Index; readonly bytes: number }
   | { readonly kind: "proposal"; readonly proposal: Proposal }
-  /** Work for a thread, which takes it from its own queue. */
+  /** A request for a thread, which takes it from its own queue. */
   | { readonly kind: "work" };
 
-/** What travels between nodes, and between a node and its storage threads, as etcd would show it. */
-export interface Parcel {
-  /** etcd's name of the message. */
+/**
+ * A message between nodes, or between a node and its storage threads, with the fields that etcd
+ * prints.
+ */
+export interface Envelope {
+  /** etcd's name for the message type. */
   readonly type: string;
-  readonly from: Party;
-  readonly to: Party;
+  readonly from: Endpoint;
+  readonly to: Endpoint;
   readonly term: Term;
   readonly logTerm: Term;
   readonly index: Index;
-  /** Present in a refusal. */
+  /** Set only in a rejection. */
   readonly rejectHint: Index | null;
   readonly commit: Index;
   readonly vote: number;
-  /** What only our messages have: shown at the end of the line if not empty. */
+  /** Fields that only our messages have. Printed if not empty. */
   readonly detail: string;
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMetadata | null;
-  readonly responses: readonly Parcel[];
+  readonly responses: readonly Envelope[];
   readonly payload: Payload;
 }
 
-/** etcd's answer to a response from nobody that it knows. */
+/** etcd's error for a response from an unknown peer. */
 export const peerNotFound = "raft: cannot step as peer not found";
 
 const blank = {
@@ -64,22 +67,29 @@ const blank = {
   entries: [],
   snapshot: null,
   responses: [],
-} satisfies Partial<Parcel>;
+} satisfies Partial<Envelope>;
 
-type Fields = Partial<Omit<Parcel, "from" | "to" | "term" | "payload">> & Pick<Parcel, "type">;
+type Fields = Partial<Omit<Envelope, "from" | "to" | "term" | "payload">> & Pick<Envelope, "type">;
 
-/** A message of the core. */
-export function parcelOf(message: Message): Parcel {
+/** Wraps a message of the core. */
+export function toEnvelope(message: Message): Envelope {
   const { from, to, term } = message;
-  return { ...blank, from, to, term, ...fieldsOf(message), payload: { kind: "message", message } };
+  return {
+    ...blank,
+    from,
+    to,
+    term,
+    ...toEtcdFields(message),
+    payload: { kind: "message", message },
+  };
 }
 
-/** etcd's name of a message. */
-export function nameOf(message: Message): string {
-  return fieldsOf(message).type;
+/** Returns etcd's name for the type of a message. */
+export function getTypeName(message: Message): string {
+  return toEtcdFields(message).type;
 }
 
-function fieldsOf(message: Message): Fields {
+function toEtcdFields(message: Message): Fields {
   switch (message.type) {
     case "AppendEntries": {
       const { prevLogIndex: index, prevLogTerm: logTerm, leaderCommit: commit, entries } = message;
@@ -87,7 +97,7 @@ function fieldsOf(message: Message): Fields {
     }
     case "AppendEntriesResponse": {
       const { index, rejected, hintIndex } = message;
-      // etcd writes 0 where it does not know a term, we -1.
+      // An unknown term is 0 in etcd and -1 in our core.
       return {
         type: "MsgAppResp",
         index,
@@ -109,10 +119,10 @@ function fieldsOf(message: Message): Fields {
       return {
         type: "MsgHeartbeat",
         commit: message.commitIndex,
-        detail: roundOf(message.readRound),
+        detail: describeRound(message.readRound),
       };
     case "HeartbeatResponse":
-      return { type: "MsgHeartbeatResp", detail: roundOf(message.readRound) };
+      return { type: "MsgHeartbeatResp", detail: describeRound(message.readRound) };
     case "ReadIndex":
       return {
         type: "MsgReadIndex",
@@ -131,12 +141,20 @@ function fieldsOf(message: Message): Fields {
   }
 }
 
-function roundOf(readRound: number): string {
+function describeRound(readRound: number): string {
   return readRound === 0 ? "" : `Round:${readRound}`;
 }
 
-/** A leader's answer to itself: its own entries up to `index` are durable. Our core needs no message for it. */
-export function selfAppendResponse(id: number, term: Term, index: Index, sequence: number): Parcel {
+/**
+ * Creates etcd's acknowledgement from a leader to itself that its entries up to `index` are
+ * durable. Our core needs no such message.
+ */
+export function selfAppendResponse(
+  id: number,
+  term: Term,
+  index: Index,
+  sequence: number,
+): Envelope {
   return {
     ...blank,
     type: "MsgAppResp",
@@ -148,18 +166,18 @@ export function selfAppendResponse(id: number, term: Term, index: Index, sequenc
   };
 }
 
-/** A vote for oneself, which counts once it is durable. */
-export function selfVote(message: Message, sequence: number): Parcel {
-  return { ...parcelOf(message), payload: { kind: "durable", sequence } };
+/** Wraps a candidate's vote for itself, which counts once it is durable. */
+export function selfVote(message: Message, sequence: number): Envelope {
+  return { ...toEnvelope(message), payload: { kind: "durable", sequence } };
 }
 
-/** A proposal on its way to the leader. */
-export function proposalTo(
+/** Creates the message that forwards a proposal to the leader. */
+export function createForwardedProposal(
   leaderId: number,
-  from: Party,
+  from: Endpoint,
   proposal: Proposal,
   data: Uint8Array,
-): Parcel {
+): Envelope {
   const entry: Entry = {
     index: 0,
     term: 0,
@@ -176,19 +194,19 @@ export function proposalTo(
   };
 }
 
-/** What the append thread is to write. */
+/** A write for the append thread. */
 export interface AppendRequest {
   readonly hardState: HardState | null;
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMetadata | null;
 }
 
-/** Work for the append thread; `responses` go out when it is done. */
+/** Creates a request for the append thread. `responses` are sent when it completes. */
 export function storageAppend(
   id: number,
   { hardState, entries, snapshot }: AppendRequest,
-  responses: readonly Parcel[],
-): Parcel {
+  responses: readonly Envelope[],
+): Envelope {
   const {
     currentTerm: term,
     commitIndex: commit,
@@ -210,20 +228,23 @@ export function storageAppend(
   };
 }
 
-/** What a node last knew of its log when it gave work to the append thread; both 0 if nothing is unstable. */
+/**
+ * The index and term of a log's last entry. In an append response, both are 0 if no entry is
+ * unstable.
+ */
 export interface LastEntry {
   readonly index: Index;
   readonly term: Term;
 }
 
-/** The append thread's answer to its node. */
+/** Creates the append thread's response to its node. */
 export function storageAppendResponse(
   id: number,
   term: Term,
   last: LastEntry,
   snapshot: SnapshotMetadata | null,
   sequence: number,
-): Parcel {
+): Envelope {
   const fields = { type: "MsgStorageAppendResp", index: last.index, logTerm: last.term, snapshot };
   return {
     ...blank,
@@ -235,15 +256,15 @@ export function storageAppendResponse(
   };
 }
 
-/** Work for the apply thread. @param bytes - what the entries weigh. */
+/** Creates a request for the apply thread. @param bytes - the size of the entries. */
 export function storageApply(
   id: number,
   entries: readonly Entry[],
   index: Index,
   bytes: number,
-): Parcel {
+): Envelope {
   const payload = { kind: "applied", index, bytes } as const;
-  const response: Parcel = {
+  const response: Envelope = {
     ...blank,
     type: "MsgStorageApplyResp",
     from: "ApplyThread",
@@ -263,7 +284,7 @@ export function storageApply(
   };
 }
 
-/** Whether a parcel stays within its node, and so cannot be lost. */
-export function isLocal({ from, to }: Parcel): boolean {
+/** Returns whether an envelope stays within its node and therefore cannot be lost. */
+export function isLocal({ from, to }: Envelope): boolean {
   return from === to || typeof from === "string" || typeof to === "string";
 }

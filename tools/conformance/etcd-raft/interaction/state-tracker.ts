@@ -1,8 +1,8 @@
 import type { HardState, RaftStatus } from "./raft.js";
 import type { Ready, SoftState } from "./ready.js";
 
-/** What a node has last told of its state, so that it tells only what changed. */
-export class StateNews {
+/** Tracks the last reported soft and hard state, so that a Ready contains only changes. */
+export class StateTracker {
   #softState: SoftState;
   #hardState: HardState;
 
@@ -11,28 +11,33 @@ export class StateNews {
     this.#hardState = hardState;
   }
 
-  isNews({ leaderId, role }: RaftStatus): boolean {
+  hasSoftStateChanged({ leaderId, role }: RaftStatus): boolean {
     return leaderId !== this.#softState.leaderId || role !== this.#softState.role;
   }
 
-  /** @param hardState - what the core wants written, or null. @param entryCount - how many entries go with it. */
+  /**
+   * @param hardState - the hard state to write, or null. @param entryCount - the number of entries
+   *   in the same write.
+   */
   take(
     status: RaftStatus,
     hardState: HardState | null,
     entryCount: number,
   ): Pick<Ready, "softState" | "hardState" | "mustSync"> {
-    const softState = this.isNews(status) ? { leaderId: status.leaderId, role: status.role } : null;
+    const softState = this.hasSoftStateChanged(status)
+      ? { leaderId: status.leaderId, role: status.role }
+      : null;
     this.#softState = softState ?? this.#softState;
     const before = this.#hardState;
     const after = hardState ?? before;
     this.#hardState = after;
-    const isPromise =
+    const isTermOrVoteChanged =
       after.currentTerm !== before.currentTerm || after.votedFor !== before.votedFor;
-    const isChanged = isPromise || after.commitIndex !== before.commitIndex;
+    const isChanged = isTermOrVoteChanged || after.commitIndex !== before.commitIndex;
     return {
       softState,
       hardState: isChanged ? after : null,
-      mustSync: isPromise || entryCount > 0,
+      mustSync: isTermOrVoteChanged || entryCount > 0,
     };
   }
 }

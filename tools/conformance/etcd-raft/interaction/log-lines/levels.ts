@@ -1,7 +1,7 @@
 import type { LogLine } from "../printer.js";
 import type { TraceEvent } from "../raft.js";
 
-/** One kind of event. */
+/** A trace event of the given type. */
 export type Event<Type extends TraceEvent["type"]> = TraceEvent & { readonly type: Type };
 
 export const debug = (text: string): LogLine => ({ level: "DEBUG", text });
