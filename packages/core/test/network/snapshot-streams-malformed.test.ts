@@ -147,7 +147,7 @@ describe("a snapshot receiver", () => {
       for (const part of [...begin, prefix]) stream.write(part);
       await harness.runPending();
       // The receiver stopped the stream; the sender did not end it.
-      expect(() => stream.write(data)).toThrow(/gave up reading/);
+      expect(() => stream.write(data)).toThrow(/peer stopped reading/);
       expect(stream.read()?.subarray(4)).toEqual(
         new TextEncoder().encode("\x05A frame is longer than 131072 bytes."),
       );
