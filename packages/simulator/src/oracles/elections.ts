@@ -68,8 +68,8 @@ export class Elections {
     const { index } = this.#history.configurations.at(commitIndex);
     if (index > active.index)
       throw new OracleViolation(
+        "campaign",
         `node ${id} campaigned with the configuration of index ${active.index}, although it knows that the change at ${index} is committed`,
-        `node ${id} campaigns in the configuration of ${active.index}, though it knows that the change at ${index} is committed`,
       );
   }
 
