@@ -90,7 +90,7 @@ describe("docs/PARITY.md", () => {
   });
 
   it("maps each of the 24 Rust test files to a test", () => {
-    const rows = readRows("Its tests");
+    const rows = readRows("Test files");
     const files = rows.flatMap(([names = ""]) =>
       [...names.matchAll(/`(\w+)`/g)].map(([, name]) => name),
     );
@@ -99,8 +99,8 @@ describe("docs/PARITY.md", () => {
   });
 
   it.each([
-    ["Defects that we do not have", 34],
-    ["Holes in its tests that ours do not have", 10],
+    ["Defects fixed", 34],
+    ["Test gaps closed", 10],
   ])("has a test for each row of: %s", (heading, count) => {
     const rows = readRows(heading);
     expect(rows.map(([number]) => Number(number))).toEqual(
