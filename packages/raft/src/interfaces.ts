@@ -127,8 +127,8 @@ export interface PeerNetwork {
     signal: AbortSignal,
   ): Promise<void>;
   /**
-   * Starts delivering the messages of `group` to `receiver`. @returns a function that stops
-   * delivery.
+   * Starts delivering the messages of `group` to `receiver`.
+   * @returns a function that stops delivery.
    */
   attach(group: GroupId, receiver: PeerReceiver): () => void;
 }

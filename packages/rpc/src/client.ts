@@ -255,8 +255,8 @@ export class ConnectionClient implements RpcClient {
   }
 
   /**
-   * Returns the stream for a new call. @throws {RpcError} if none is available or a limit is
-   * reached.
+   * Returns the stream for a new call.
+   * @throws {RpcError} if none is available or a limit is reached.
    */
   #admit(method: string, size: number): ClientStream {
     const { maxOutboundCalls, maxQueuedBytes } = this.#endpoint.config;

@@ -63,7 +63,8 @@ const maxCachedNames = 1_024;
 const nameCache = new Map<string, Uint8Array>();
 
 /**
- * Returns the encoded name, which is shared between calls. @throws {RangeError} if it is invalid.
+ * Returns the encoded name, which is shared between calls.
+ * @throws {RangeError} if it is invalid.
  */
 export function encodeMethodName(name: string): Uint8Array {
   const cached = nameCache.get(name);

@@ -125,7 +125,8 @@ export function resolveShippingLaneOptions(options: ShippingLaneOptions = {}): S
 }
 
 /**
- * Validates a per-transfer option. @throws {RangeError} unless it is an integer of at least `min`.
+ * Validates a per-transfer option.
+ * @throws {RangeError} unless it is an integer of at least `min`.
  */
 export function checkNumber(name: string, value: number, min: number): void {
   if (Number.isSafeInteger(value) && value >= min) return;

@@ -107,14 +107,14 @@ function given<Input, Output>({
   const drawsMembership =
     (plan?.changes ?? changes) === undefined &&
     createPlan({ seed }).changes.some(isMembershipChange);
-  const mild =
+  const losslessFaults =
     drawsMembership && Array.isArray(faults) ? faults.filter((kind) => !causesDataLoss(kind)) : [];
   return {
     // Bursts are opt-in, because the concurrency that a model can check depends on the model.
     maxBurst: 1,
     ...(nodes !== undefined && { nodes }),
     ...(operations !== undefined && { operations }),
-    ...(faults !== undefined && { faults: mild.length > 0 ? mild : faults }),
+    ...(faults !== undefined && { faults: losslessFaults.length > 0 ? losslessFaults : faults }),
     ...(changes !== undefined && { changes }),
   };
 }

@@ -150,10 +150,10 @@ const remedies: ReadonlyMap<unknown, string> = new Map([
 
 /**
  * Reports a failed file operation.
- * @param doing - the operation, such as `write to`.
+ * @param operation - the operation, such as `write to`.
  */
 export function ioError(
-  doing: string,
+  operation: string,
   path: string,
   cause: unknown,
   outcome?: Outcome,
@@ -164,7 +164,7 @@ export function ioError(
     "Check the disk";
   // A failed read or open can be retried. A failed write or close requires reopening the log.
   const next = outcome === undefined ? "try again" : "open the log again";
-  const message = `Could not ${doing} ${path}: ${why}. ${remedy}, then ${next}.`;
+  const message = `Could not ${operation} ${path}: ${why}. ${remedy}, then ${next}.`;
   const extras = { cause, details: { path } };
   return new WalrusError(
     "OCTOPII_WALRUS_IO_FAILED",
@@ -174,8 +174,8 @@ export function ioError(
 }
 
 /** Returns a {@link WalrusError} unchanged, and wraps any other error as an I/O error. */
-export function asWalrusError(error: unknown, doing: string, path: string): WalrusError {
-  return isWalrusError(error) ? error : ioError(doing, path, error);
+export function asWalrusError(error: unknown, operation: string, path: string): WalrusError {
+  return isWalrusError(error) ? error : ioError(operation, path, error);
 }
 
 /**

@@ -324,8 +324,8 @@ describe("a repair", () => {
     flip(files, "/log/closed.mark", 40);
     const { otherLosses } = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
     expect(otherLosses).toEqual([
-      'The position of cursor "old" in topic "a": it was at 3, and is at 2 again.',
-      'The position of cursor "new" in topic "a": it was at 4, and is no longer stored.',
+      'Cursor "old" in topic "a" was at 3 and is back at 2.',
+      'Cursor "new" in topic "a" was at 4 and is no longer stored.',
       expect.stringMatching(/^Any other records in the \d+ unreadable bytes at offset/),
     ]);
   });

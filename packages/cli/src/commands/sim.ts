@@ -35,7 +35,10 @@ function resolveSimulator(): string {
   return join(dirname(manifestPath), bin["octopii-sim"]);
 }
 
-/** Runs a script in a child process. @returns Its exit code, or 1 if a signal terminated it. */
+/**
+ * Runs a script in a child process.
+ * @returns Its exit code, or 1 if a signal terminated it.
+ */
 async function runProgram(
   file: string,
   args: readonly string[],

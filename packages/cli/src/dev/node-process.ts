@@ -160,25 +160,25 @@ export class NodeProcess {
   #onEnd(by: string, logStart: number): void {
     this.#child = null;
     this.exitCause = by;
-    this.lastLogLine = lastLine(this.paths.log, logStart);
+    this.lastLogLine = readLastLine(this.paths.log, logStart);
     // A node that did not close in time counts as killed, not as stopped.
     const intended = this.#intent === "stopped" && by === "SIGKILL" ? "killed" : this.#intent;
     this.#setState(intended ?? (by === "exit code 2" ? "rejected" : "crashed"));
   }
 
   #createStartError(): CliError {
-    const words =
+    const reason =
       this.lastLogLine?.replace(/^octopii: /, "") ??
       `its process exited (${this.exitCause}). See ${this.paths.log}.`;
     const details = { node: this.id, log: this.paths.log };
     const kind =
       this.#state === "rejected" ? "OCTOPII_CLI_NODE_REJECTED" : "OCTOPII_CLI_NODE_FAILED";
-    return new CliError(kind, `Node ${this.id} failed to start: ${words}`, { details });
+    return new CliError(kind, `Node ${this.id} failed to start: ${reason}`, { details });
   }
 }
 
 /** Returns the last line of a log after the byte offset `start`, or null if there is none. */
-function lastLine(path: string, start: number): string | null {
+function readLastLine(path: string, start: number): string | null {
   const file = openSync(path, "r");
   try {
     const { size } = fstatSync(file);

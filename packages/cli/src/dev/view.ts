@@ -32,9 +32,9 @@ export interface ViewInput {
  * Returns the path relative to the working directory, if it is inside it and that form is shorter.
  */
 export function shortPath(path: string): string {
-  const fromHere = relative(process.cwd(), path);
-  return fromHere !== "" && fromHere.length < path.length && !fromHere.startsWith("..")
-    ? fromHere
+  const relativePath = relative(process.cwd(), path);
+  return relativePath !== "" && relativePath.length < path.length && !relativePath.startsWith("..")
+    ? relativePath
     : path;
 }
 

@@ -61,7 +61,10 @@ export class AddressBook {
     return encode();
   }
 
-  /** Records the addresses in applied membership changes. @returns Whether any address changed. */
+  /**
+   * Records the addresses in applied membership changes.
+   * @returns Whether any address changed.
+   */
   applyChanges(entries: readonly Entry[]): boolean {
     const before = this.members();
     for (const { kind, data } of entries) {

@@ -266,7 +266,10 @@ export class ReplicatedStateMachine {
     return 0;
   }
 
-  /** Applies the entries in `[from, to]`. @returns False if some of them have been compacted. */
+  /**
+   * Applies the entries in `[from, to]`.
+   * @returns False if some of them have been compacted.
+   */
   async #replay(from: Index, to: Index): Promise<boolean> {
     this.#halt = null;
     for (let next = from; next <= to; ) {

@@ -1,7 +1,6 @@
 import { setMaxListeners } from "node:events";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { RuntimeError } from "./errors.js";
-import { GroupScheduler } from "./group-scheduler.js";
 import type { RuntimeConfig } from "./options.js";
 import { errorPolicies } from "./options.js";
 import type { RuntimeEvent } from "./runtime-events.js";
@@ -14,6 +13,7 @@ import {
   type TaskOwner,
 } from "./task.js";
 import type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./task-group.js";
+import { TaskGroupScheduler } from "./task-group-scheduler.js";
 import type { RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
 
@@ -36,7 +36,7 @@ export interface GroupHost {
 export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   readonly name: string;
   readonly clock: Clock;
-  readonly scheduler: GroupScheduler;
+  readonly scheduler: TaskGroupScheduler;
   readonly #host: GroupHost;
   readonly #tasks = new Set<FunctionTask<unknown>>();
   readonly #endOfRuns = new AbortController();
@@ -51,7 +51,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     this.name = name;
     this.#host = host;
     this.clock = host.clock;
-    this.scheduler = new GroupScheduler(host.scheduler);
+    this.scheduler = new TaskGroupScheduler(host.scheduler);
     // Each pending `run` adds a listener. Their number is bounded, so disable Node.js's leak
     // warning.
     setMaxListeners(0, this.#endOfRuns.signal);

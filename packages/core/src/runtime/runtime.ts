@@ -55,7 +55,10 @@ export interface GroupOptions {
 export interface Runtime extends TaskGroup {
   /** Becomes `closing` when `close` is called or a task with the `close-runtime` policy fails. */
   readonly state: "open" | "closing" | "closed";
-  /** Creates a task group. @throws {RuntimeError} `CLOSED`. */
+  /**
+   * Creates a task group.
+   * @throws {RuntimeError} `CLOSED`.
+   */
   group(name: string, options?: GroupOptions): TaskGroup;
   stats(): RuntimeStats;
   /** Resolves when the runtime has closed, for any reason. */

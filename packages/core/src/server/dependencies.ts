@@ -88,7 +88,10 @@ export interface ResolvedDependencies {
   readonly background: Background;
 }
 
-/** Fills in the default dependencies. @param closeNode - Called if the runtime closes first. */
+/**
+ * Fills in the default dependencies.
+ * @param closeNode - Called if the runtime closes first.
+ */
 export function resolveDependencies(
   provided: NodeDependencies,
   { id, cluster }: { id: NodeId; cluster: string },

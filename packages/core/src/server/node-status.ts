@@ -3,7 +3,10 @@ import type { AddressBook } from "../replication/address-book.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 
-/** Builds a node's status. @param group - Undefined if the node has not been started. */
+/**
+ * Builds a node's status.
+ * @param group - Undefined if the node has not been started.
+ */
 export function getStatus(
   { id, cluster, address }: Pick<NodeStatus, "id" | "cluster" | "address">,
   group: RaftGroup | undefined,

@@ -213,7 +213,10 @@ function openPeers(
   };
 }
 
-/** Runs every closer, even if some fail. @throws the first failure, after all have run. */
+/**
+ * Runs every closer, even if some fail.
+ * @throws the first failure, after all have run.
+ */
 async function closeAll(closers: readonly (() => unknown)[]): Promise<void> {
   const failures: unknown[] = [];
   for (const close of closers) {

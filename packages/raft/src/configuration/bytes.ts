@@ -7,7 +7,7 @@ export type DecodeOutcome<Value> =
   | { readonly accepted: true; readonly value: Value }
   | { readonly accepted: false; readonly rejection: ConfigChangeError };
 
-const two32 = 2 ** 32;
+const twoTo32 = 2 ** 32;
 
 /** Writes a record of known length sequentially. Numbers are little-endian. */
 export class ByteWriter {
@@ -32,8 +32,8 @@ export class ByteWriter {
 
   /** Writes a non-negative safe integer in eight bytes. */
   u64(value: number): void {
-    this.#view.setUint32(this.#at, value % two32, true);
-    this.#view.setUint32(this.#at + 4, Math.floor(value / two32), true);
+    this.#view.setUint32(this.#at, value % twoTo32, true);
+    this.#view.setUint32(this.#at + 4, Math.floor(value / twoTo32), true);
     this.#at += 8;
   }
 
@@ -74,7 +74,7 @@ export class ByteReader {
    */
   u64(): number {
     const at = this.#take(8);
-    return this.#view.getUint32(at + 4, true) * two32 + this.#view.getUint32(at, true);
+    return this.#view.getUint32(at + 4, true) * twoTo32 + this.#view.getUint32(at, true);
   }
 
   /** Returns a view, not a copy. */

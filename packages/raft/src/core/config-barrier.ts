@@ -15,8 +15,8 @@ import { sendTimeoutNow } from "./transfer.js";
 const nothing = new Uint8Array(0);
 
 /**
- * Appends a barrier if applied changes altered the voters. @param former - the configuration before
- * them.
+ * Appends a barrier if applied changes altered the voters.
+ * @param former - the configuration before them.
  */
 export function appendConfigBarrier(raft: RaftState, former: Configuration): void {
   const { configuration, configurationIndex: index, config, role } = raft;

@@ -167,7 +167,10 @@ export function handleInstallSnapshot(raft: RaftState, message: InstallSnapshot)
   acknowledge(raft, from, accepted ? raft.log.lastIndex : raft.log.committedIndex);
 }
 
-/** Ignores stale and duplicate snapshots. @returns whether the snapshot replaced the log. */
+/**
+ * Ignores stale and duplicate snapshots.
+ * @returns whether the snapshot replaced the log.
+ */
 function restoreSnapshot(raft: RaftState, snapshot: SnapshotMetadata): boolean {
   const { log } = raft;
   const ignored = (): false => {

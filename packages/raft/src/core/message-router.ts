@@ -181,8 +181,8 @@ export class MessageRouter {
   }
 
   /**
-   * Follows the sender as leader of the current term. @returns false if the term already has
-   * another leader.
+   * Follows the sender as leader of the current term.
+   * @returns false if the term already has another leader.
    */
   #followSender(message: Message): boolean {
     const raft = this.#raft;

@@ -17,7 +17,10 @@ const nothing: readonly never[] = [];
  */
 const maxApplyEntries = 1_024;
 
-/** Collects the output of a step. @param last - the hard state of the latest write. */
+/**
+ * Collects the output of a step.
+ * @param last - the hard state of the latest write.
+ */
 export function takeOutput(
   raft: RaftState,
   last: HardState,
@@ -46,7 +49,7 @@ function takeWrite(raft: RaftState, last: HardState): LogWrite | null {
     currentTerm,
     votedFor,
     nonVotingUntilIndex,
-    messagesAfterAppend: promises,
+    messagesAfterAppend,
     unwrittenSnapshot: snapshot,
   } = raft;
   const mustSync =
@@ -56,10 +59,15 @@ function takeWrite(raft: RaftState, last: HardState): LogWrite | null {
   const hardState =
     mustSync || raft.log.committedIndex !== last.commitIndex ? getHardState(raft) : null;
   const entries = raft.log.takeUnwritten();
-  if (hardState === null && snapshot === null && entries.length === 0 && promises.length === 0)
+  if (
+    hardState === null &&
+    snapshot === null &&
+    entries.length === 0 &&
+    messagesAfterAppend.length === 0
+  )
     return null;
-  const releases = promises.length > 0 ? promises : nothing;
-  if (promises.length > 0) raft.messagesAfterAppend = [];
+  const releases = messagesAfterAppend.length > 0 ? messagesAfterAppend : nothing;
+  if (messagesAfterAppend.length > 0) raft.messagesAfterAppend = [];
   const lazy = entries.length === 0 && snapshot === null && !mustSync;
   const sequence = raft.writes.add(raft.log.lastIndex, releases, lazy);
   raft.unwrittenSnapshot = null;

@@ -104,7 +104,8 @@ export class Progress {
   }
 
   /**
-   * Starts a new activity period after a quorum check. @param lastIndex - the leader's last index.
+   * Starts a new activity period after a quorum check.
+   * @param lastIndex - the leader's last index.
    */
   beginActivityPeriod(isOwn: boolean, lastIndex: Index): void {
     this.#isStalled =
@@ -167,8 +168,8 @@ export class Progress {
   }
 
   /**
-   * Records that the follower has everything up to `index`. @returns whether the match index
-   * advanced.
+   * Records that the follower has everything up to `index`.
+   * @returns whether the match index advanced.
    */
   updateMatchIndex(index: Index): boolean {
     if (index <= this.matchIndex) return false;

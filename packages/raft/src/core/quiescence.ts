@@ -10,7 +10,10 @@ import { isResponse } from "./well-formed.js";
  * timeout, which wakes the group. Source: dragonboat's quiesce; CockroachDB's quiescent ranges.
  */
 
-/** Called on every leader tick. @returns whether the group became quiescent. */
+/**
+ * Called on every leader tick.
+ * @returns whether the group became quiescent.
+ */
 export function quiesceIfIdle(raft: RaftState): boolean {
   if (raft.config.quiesceTicks === 0) return false;
   raft.idleTicks = isIdle(raft) ? raft.idleTicks + 1 : 0;

@@ -252,7 +252,10 @@ export class RaftState {
     );
   }
 
-  /** Records a completed write. @param isSynced - the write needed an fsync. */
+  /**
+   * Records a completed write.
+   * @param isSynced - the write needed an fsync.
+   */
   recordWrite(isSynced: boolean): void {
     if (isSynced) this.#writeTicks = [this.#writeTicks[1], this.unstoredTicks];
     this.unstoredTicks = 0;
@@ -315,7 +318,10 @@ export class RaftState {
     own.recentlyActive = true;
   }
 
-  /** Puts a configuration into effect. @param added - members that get fresh progress. */
+  /**
+   * Puts a configuration into effect.
+   * @param added - members that get fresh progress.
+   */
   configure(configuration: Configuration, index: Index, added: readonly NodeId[]): void {
     this.configuration = configuration;
     this.configurationIndex = index;

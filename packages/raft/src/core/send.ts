@@ -98,7 +98,10 @@ function isTimeForEntries(
   );
 }
 
-/** Sends `entries`, which start at the follower's next index. @param bytes - their wire size. */
+/**
+ * Sends `entries`, which start at the follower's next index.
+ * @param bytes - their wire size.
+ */
 export function emitAppend(
   raft: RaftState,
   progress: Progress,

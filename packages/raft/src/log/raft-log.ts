@@ -134,7 +134,10 @@ export class RaftLog {
     this.durableIndex = Math.min(this.durableIndex, index - 1);
   }
 
-  /** Advances the commit index. @returns whether it changed. */
+  /**
+   * Advances the commit index.
+   * @returns whether it changed.
+   */
   commitTo(index: Index): boolean {
     if (index <= this.committedIndex) return false;
     if (index > this.lastIndex)

@@ -14,7 +14,10 @@ export interface ApplierEvents<Result> {
   applied(entries: readonly Entry[], results: readonly Result[]): void;
   /** Part of a long range or a restore is done. */
   progressed(): void;
-  /** A whole range is applied. @param configurations - its membership entries. */
+  /**
+   * A whole range is applied.
+   * @param configurations - its membership entries.
+   */
   finished(range: ApplyRange, configurations: readonly Entry[]): void;
   /** The state machine has restored the snapshot. */
   restored(snapshot: SnapshotMetadata): void;

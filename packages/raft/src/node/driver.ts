@@ -112,11 +112,11 @@ export class Driver<Result> {
 
   /**
    * Reports that a write or an apply has completed. Outside a turn this schedules one. Inside a
-   * turn it adds a step if `somethingFollows`; otherwise the completion waits for the next input.
+   * turn it adds a step if `hasFollowUpWork`; otherwise the completion waits for the next input.
    */
-  completed(somethingFollows: boolean): void {
+  completed(hasFollowUpWork: boolean): void {
     if (!this.#inTurn) this.wake();
-    else if (somethingFollows) this.#needsStep = true;
+    else if (hasFollowUpWork) this.#needsStep = true;
   }
 
   /** Schedules a turn unless one is pending. */
@@ -127,8 +127,8 @@ export class Driver<Result> {
   }
 
   /**
-   * Accepts incoming messages. @param dropped - called for each dropped message, with null for a
-   * value that is not a message.
+   * Accepts incoming messages.
+   * @param dropped - called for each dropped message, with null for a value that is not a message.
    */
   receive(
     from: NodeId,
@@ -230,8 +230,8 @@ export class Driver<Result> {
   }
 
   /**
-   * Resolves when all writes so far are on stable storage. @returns `undefined` if they already
-   * are.
+   * Resolves when all writes so far are on stable storage.
+   * @returns `undefined` if they already are.
    */
   sync(): Promise<void> | undefined {
     return this.#writes.sync();

@@ -54,8 +54,8 @@ export class Inbox {
   }
 
   /**
-   * Returns the input and clears the inbox. @param now - the time in ticks; undefined for extra
-   * steps within a turn.
+   * Returns the input and clears the inbox.
+   * @param now - the time in ticks; undefined for extra steps within a turn.
    */
   take(
     now: number | undefined,

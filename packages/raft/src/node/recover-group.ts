@@ -51,9 +51,9 @@ export async function inspectGroup(
   const { hardState, compactedIndex, lastIndex, terms } = stored;
   const all = snapshots === undefined ? [] : await readable(snapshots.list(group));
   const own = findNewestSnapshot(all, stored);
-  const hasBeginning = compactedIndex === 0 || own !== null;
+  const isLogReplayable = compactedIndex === 0 || own !== null;
   const lastTerm = terms[terms.length - 1]?.term ?? 0;
-  const log = hasBeginning ? { index: lastIndex, term: lastTerm } : { index: 0, term: 0 };
+  const log = isLogReplayable ? { index: lastIndex, term: lastTerm } : { index: 0, term: 0 };
   // Compare as in an election. A snapshot's entries were committed, so it wins over a shorter or
   // conflicting log.
   const isAhead = (a: Position, b: Position): boolean =>
@@ -64,11 +64,11 @@ export async function inspectGroup(
   );
   const last = ahead ?? log;
   if (last.index === 0) {
-    if (!hasBeginning && snapshots === undefined)
+    if (!isLogReplayable && snapshots === undefined)
       throw inconsistent("The log was compacted: provide the snapshots dependency as well.", {
         compactedIndex,
       });
-    const problem = hasBeginning
+    const problem = isLogReplayable
       ? "The log is empty"
       : `The log starts after entry ${compactedIndex}, but no snapshot covers the earlier entries`;
     throw inconsistent(

@@ -79,8 +79,8 @@ export class WriteQueue {
   }
 
   /**
-   * Resolves when all writes, including the deferred commit index, are on stable storage. @returns
-   * `undefined` if they already are.
+   * Resolves when all writes, including the deferred commit index, are on stable storage.
+   * @returns `undefined` if they already are.
    */
   sync(): Promise<void> | undefined {
     const deferred = this.#deferredHardState;

@@ -111,7 +111,10 @@ const options = {
   help: { type: "boolean", short: "h" },
 } as const;
 
-/** Parses `process.argv`. @throws if an argument is invalid or an output path is not writable. */
+/**
+ * Parses `process.argv`.
+ * @throws if an argument is invalid or an output path is not writable.
+ */
 export function readArguments(): Arguments {
   const { values } = parseArgs({ options, args: process.argv.slice(2).map(completeJson) });
   const number = (

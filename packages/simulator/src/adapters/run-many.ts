@@ -36,7 +36,7 @@ export async function runMany(options: Arguments, program: URL): Promise<boolean
     { program, start, seeds, profile, workers, untilFailure, seedLimitMs, timeLimitMs, onEnd },
     builder,
   );
-  await repeat(hashes, options, builder, program);
+  await checkDeterminism(hashes, options, builder, program);
   const summary = builder.summary();
   await explainFailures(summary.failures, options, program);
   const isComplete = checkCoverage(summary, profile);
@@ -52,7 +52,7 @@ export async function runMany(options: Arguments, program: URL): Promise<boolean
  * Reruns seeds in a child process with a different V8 hash seed, heap size and time zone. A
  * different hash means that the run depends on something outside the simulation.
  */
-async function repeat(
+async function checkDeterminism(
   hashes: ReadonlyMap<number, string>,
   options: Arguments,
   summary: SummaryBuilder,

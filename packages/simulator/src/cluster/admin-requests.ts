@@ -5,7 +5,10 @@ import type { RaftOracle } from "../oracles/raft-oracle.js";
 /** An admin request and its postcondition. */
 export interface AdminRequest {
   send(node: Node): Promise<unknown>;
-  /** Checks the postcondition. @param result - the value that `send` resolved with. */
+  /**
+   * Checks the postcondition.
+   * @param result - the value that `send` resolved with.
+   */
   tookEffect(result: unknown): boolean;
 }
 

@@ -143,10 +143,10 @@ export class SimulatedMember {
   readSnapshotFile(index: Index): Uint8Array | null {
     const { disk } = this.#process;
     if (disk.silentFaults.triggerCounts.misdirect > 0) return null;
-    const beginning = `0-${String(index).padStart(16, "0")}-`;
+    const prefix = `0-${String(index).padStart(16, "0")}-`;
     const name = disk
       .listDirectory(snapshotDirectory)
-      .findLast((one) => one.startsWith(beginning) && one.endsWith(".snapshot"));
+      .findLast((one) => one.startsWith(prefix) && one.endsWith(".snapshot"));
     return name === undefined ? null : disk.readCached(`${snapshotDirectory}/${name}`);
   }
 
@@ -178,7 +178,10 @@ export class SimulatedMember {
     this.#process.setClockRate(random.between(-maxPartsPerMillion, maxPartsPerMillion));
   }
 
-  /** Cuts the power. @param unsynced - whether unsynced data is lost or the seed decides. */
+  /**
+   * Cuts the power.
+   * @param unsynced - whether unsynced data is lost or the seed decides.
+   */
   crash(unsynced: "seed" | "lose" = "seed"): void {
     this.#end();
     this.#failedSyncsAtBoot = this.#process.disk.faults.triggerCounts.syncDirectory ?? 0;

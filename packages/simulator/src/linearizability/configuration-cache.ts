@@ -56,7 +56,10 @@ export class ConfigurationCache<State> {
     return this.#states.length;
   }
 
-  /** Adds a configuration. @returns `false` if an earlier one covers it. */
+  /**
+   * Adds a configuration.
+   * @returns `false` if an earlier one covers it.
+   */
   add(set: LinearizedSet, state: State): boolean {
     const low =
       this.#hash === undefined

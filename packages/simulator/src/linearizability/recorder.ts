@@ -34,7 +34,10 @@ export interface HistoryRecorder<Input, Output> {
    * @throws {RangeError} if the recorder is full.
    */
   invoke(process: number, input: Input): void;
-  /** Records a success. @throws {TypeError} if the process has no operation in flight. */
+  /**
+   * Records a success.
+   * @throws {TypeError} if the process has no operation in flight.
+   */
   ok(process: number, output: Output): void;
   /**
    * Records that the operation did not and will not take effect.
@@ -52,7 +55,10 @@ export interface HistoryRecorder<Input, Output> {
   operations(): Operation<Input, Output>[];
 }
 
-/** Creates an empty recorder. @throws {RangeError} if an option is out of range. */
+/**
+ * Creates an empty recorder.
+ * @throws {RangeError} if an option is out of range.
+ */
 export function createHistoryRecorder<Input, Output>(
   dependencies: { readonly clock: Pick<Clock, "now"> },
   options: HistoryRecorderOptions = {},

@@ -227,8 +227,8 @@ class Search<State, Input, Output> {
   }
 
   /**
-   * Undoes choices up to and including the latest that had an alternative. @returns `false` if
-   * there was none.
+   * Undoes choices up to and including the latest that had an alternative.
+   * @returns `false` if there was none.
    */
   #undo(): boolean {
     while (this.#depth > 0) {

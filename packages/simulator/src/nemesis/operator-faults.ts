@@ -76,7 +76,7 @@ export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction
 /** Takes a backup of a member's disk and restores it later. */
 function staleBackup(
   context: FaultContext,
-  { member, durationMs, onHit: onHit }: Injection,
+  { member, durationMs, onHit }: Injection,
 ): "armed" | false {
   const backup = member.process.disk.durableImage();
   if (!backup.has(identityPath) || !context.atlas.mayLoseData(member)) return false;
@@ -178,7 +178,10 @@ function removeDisk(_context: FaultContext, member: SimulatedMember): DiskImage 
   return member.process.disk.durableImage();
 }
 
-/** Restores a member's own disk and starts it. @returns false, meaning "no fault injected". */
+/**
+ * Restores a member's own disk and starts it.
+ * @returns false, meaning "no fault injected".
+ */
 function restoreDisk(member: SimulatedMember, image: DiskImage | null): boolean {
   if (image === null || member.outOfService !== "held") return false;
   member.process.disk.restore(image);

@@ -24,7 +24,7 @@ export const targetedFaults: Readonly<Record<(typeof kinds)[number], FaultAction
 /**
  * Repeatedly breaks the remote clients' connections at a commit, so that they miss the response.
  */
-function lostResponse(context: FaultContext, { random, onHit: onHit }: Injection): "armed" | false {
+function lostResponse(context: FaultContext, { random, onHit }: Injection): "armed" | false {
   const { world, plan } = context;
   const hosts = Array.from({ length: Math.min(plan.clients, plan.remoteClients) }, (_, i) =>
     getClientHost(i + 1),
@@ -48,7 +48,7 @@ function lostResponse(context: FaultContext, { random, onHit: onHit }: Injection
  * leave it, and isolates the nodes that vote in only one chosen half. The remaining nodes hold an
  * election that may be won in the other half only.
  */
-function splitAtJoint(context: FaultContext, { random, onHit: onHit }: Injection): "armed" | false {
+function splitAtJoint(context: FaultContext, { random, onHit }: Injection): "armed" | false {
   const { network } = context.world;
   const isArmed = context.atNext("joint", (first, event) => {
     if (event.type !== "configuration") return;
@@ -69,7 +69,7 @@ function splitAtJoint(context: FaultContext, { random, onHit: onHit }: Injection
  * The worst case for a lease. The leader is isolated and gets the slowest allowed clock. The other
  * nodes get the fastest one and campaign as early as possible.
  */
-function leaseRace(context: FaultContext, { onHit: onHit }: Injection): boolean {
+function leaseRace(context: FaultContext, { onHit }: Injection): boolean {
   const { world, fleet, plan } = context;
   const leader = fleet.leader()?.member;
   const followers = fleet.members.filter((member) => member !== leader);
@@ -92,7 +92,7 @@ function leaseRace(context: FaultContext, { onHit: onHit }: Injection): boolean 
  * snapshot immediately, so the old one may receive a snapshot that ends before its own log does. It
  * loses power as soon as that snapshot is on its disk.
  */
-function staleTail(context: FaultContext, { onHit: onHit }: Injection): boolean {
+function staleTail(context: FaultContext, { onHit }: Injection): boolean {
   const leader = context.fleet.leader()?.member;
   if (leader === undefined || context.fleet.members.length < 3) return false;
   const crash = (member: SimulatedMember, forMs: number): void => {
@@ -100,7 +100,7 @@ function staleTail(context: FaultContext, { onHit: onHit }: Injection): boolean 
     member.crash();
     context.revive(member, forMs);
   };
-  const comeBack = (): void => {
+  const restartLeader = (): void => {
     leader.start();
     context.atNext("installed", (member) => crash(member, 1));
   };
@@ -109,7 +109,7 @@ function staleTail(context: FaultContext, { onHit: onHit }: Injection): boolean 
       0,
       () =>
         void callNode(context, next, (node) => node.snapshot()).then(() =>
-          context.later(0, comeBack),
+          context.later(0, restartLeader),
         ),
     );
   context.impose(context.world.network.isolate(leader.host, "out"), outboundDropMs);

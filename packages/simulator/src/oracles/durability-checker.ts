@@ -77,7 +77,10 @@ export class DurabilityChecker {
     );
   }
 
-  /** Called when a node wins an election. @param votes - maps each voter to its candidate. */
+  /**
+   * Called when a node wins an election.
+   * @param votes - maps each voter to its candidate.
+   */
   elected(
     { id, currentTerm: term, active }: ObservedReplica,
     votes: ReadonlyMap<NodeId, NodeId>,

@@ -62,7 +62,10 @@ export class GroupHistory {
     return this.#before.get(hash) === previousHash;
   }
 
-  /** Records an append. @returns the entry's chain hash, and whether it is new to the group. */
+  /**
+   * Records an append.
+   * @returns the entry's chain hash, and whether it is new to the group.
+   */
   append(node: NodeId, previousHash: number, entry: Entry): { hash: number; isNew: boolean } {
     const { index, term } = entry;
     const hash = chainHash(previousHash, entry);
@@ -78,7 +81,10 @@ export class GroupHistory {
     return { hash, isNew: known === undefined };
   }
 
-  /** Records a leader's commit. @param hashAt - returns the chain hashes of the leader's log. */
+  /**
+   * Records a leader's commit.
+   * @param hashAt - returns the chain hashes of the leader's log.
+   */
   commit(count: CountedCommit, term: Term, hashAt: (index: Index) => number): void {
     for (let index = this.committedIndex + 1; index <= count.index; index++) {
       this.#committed[index] = hashAt(index);

@@ -14,10 +14,10 @@ import { SnapshotRules } from "./snapshot-rules.js";
 import { checkStoredLog, type StoredEntries } from "./stored-log-rules.js";
 import { OracleViolation } from "./violation.js";
 
-type Of<Type extends TraceEvent["type"]> = TraceEvent & { readonly type: Type };
+type EventOfType<Type extends TraceEvent["type"]> = TraceEvent & { readonly type: Type };
 
 /** Reasons for dropping a message that a correct peer never causes, however late it arrives. */
-const impossibleDrops: readonly Of<"drop">["reason"][] = [
+const impossibleDrops: readonly EventOfType<"drop">["reason"][] = [
   "wrongRecipient",
   "malformed",
   "contradictsCommitted",
@@ -136,7 +136,7 @@ export class RaftOracle {
     if (replica !== undefined && appliedIndex > 0) this.#snapshots.begin(replica, appliedIndex);
   }
 
-  #dispatch(replica: ObservedReplica, event: Exclude<NodeEvent, Of<"restore">>): void {
+  #dispatch(replica: ObservedReplica, event: Exclude<NodeEvent, EventOfType<"restore">>): void {
     switch (event.type) {
       case "append":
         for (const entry of event.entries) this.#append(replica, entry);

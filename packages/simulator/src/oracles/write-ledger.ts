@@ -57,7 +57,10 @@ export class WriteLedger {
     writes.writeIds.clear();
   }
 
-  /** A member's state machine was given a command. @param at - the index of its entry. */
+  /**
+   * A member's state machine was given a command.
+   * @param at - the index of its entry.
+   */
   applied(member: NodeId, command: Uint8Array, at: Index): void {
     const writeId = this.#getWriteId(command, at);
     if (writeId === null) return;

@@ -44,7 +44,10 @@ export function applyOverrides(drawn: ClusterPlan, given: Partial<ClusterPlan>):
   };
 }
 
-/** `faults: []` also disables background faults, and membership changes exclude data loss. */
+/**
+ * Disables the background faults too if `faults` is empty. Removes the faults that lose data if
+ * membership changes were requested.
+ */
 function adjustFaults(
   drawn: ClusterPlan,
   { faults, changes = [] }: Partial<ClusterPlan>,

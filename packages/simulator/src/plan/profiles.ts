@@ -174,7 +174,10 @@ export const profiles: Readonly<Record<string, Profile>> = {
   },
 };
 
-/** Returns a profile by name. @throws {RangeError} if there is no such profile. */
+/**
+ * Returns a profile by name.
+ * @throws {RangeError} if there is no such profile.
+ */
 export function getProfile(name: string): Profile {
   const profile = Object.hasOwn(profiles, name) ? profiles[name] : undefined;
   if (profile !== undefined) return profile;

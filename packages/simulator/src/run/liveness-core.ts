@@ -13,7 +13,10 @@ export interface LivenessCore {
    * lead without reaching the rest of the core, so only the bridge must catch up and serve.
    */
   readonly bridge: SimulatedMember | null;
-  /** Cuts off all other nodes. @returns a function that undoes it. */
+  /**
+   * Cuts off all other nodes.
+   * @returns a function that undoes it.
+   */
   isolate(): () => void;
 }
 
@@ -70,7 +73,10 @@ export function drawCore(
   return { members, isMinimal, bridge: null, isolate };
 }
 
-/** Partitions the sides. @returns a function that heals the partition. */
+/**
+ * Partitions the sides.
+ * @returns a function that heals the partition.
+ */
 function part({ network }: World, ...sides: readonly (readonly SimulatedMember[])[]): () => void {
   const fault = network.partition(...sides.map((side) => side.map(({ host }) => host)));
   return () => fault.heal();
@@ -89,7 +95,10 @@ function findAbsence(
     : "isolate";
 }
 
-/** Keeps a member out of the core. @returns a function that undoes it. */
+/**
+ * Keeps a member out of the core.
+ * @returns a function that undoes it.
+ */
 export function keepOut(world: World, member: SimulatedMember, how: Absence): () => void {
   if (how === "dead") {
     member.kill();

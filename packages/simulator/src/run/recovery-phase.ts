@@ -197,10 +197,10 @@ export class RecoveryPhase {
       if (isObsolete?.() === true) return true;
       if (world.events < nextCheck) return false;
       nextCheck = world.events + eventsBetweenChecks;
-      const those = members();
-      for (const member of those)
+      const currentMembers = members();
+      for (const member of currentMembers)
         checkHandles(member, maxOpenFiles + member.process.disk.fileCount);
-      return hasConverged(those, leaders, oracle);
+      return hasConverged(currentMembers, leaders, oracle);
     };
     return until(what, isReached, this.#limitMs);
   }

@@ -1,6 +1,6 @@
 import type { RunRecord } from "../run/tracer.js";
-import { findFaultPeriods, matchArrivals, type Period } from "./durations.js";
 import { type EventGroup, getEventGroup } from "./groups.js";
+import { findFaultPeriods, matchArrivals, type Period } from "./intervals.js";
 
 /** The data embedded in the page. Uses tuples to keep the page small. */
 export interface Lanes {

@@ -76,8 +76,8 @@ export class RecordHasher {
   #locate(at: number, end: number): number {
     if (end > this.#end || at < this.#start || this.#currentFill !== this.#hasher.fillCount) {
       // A reverse read needs the preceding records next.
-      const goesBack = at < this.#start && this.#currentFill === this.#hasher.fillCount;
-      this.#start = goesBack ? Math.max(0, end - scratchBytes) : at;
+      const isReverseRead = at < this.#start && this.#currentFill === this.#hasher.fillCount;
+      this.#start = isReverseRead ? Math.max(0, end - scratchBytes) : at;
       this.#end = Math.max(end, Math.min(this.#limit, this.#start + scratchBytes));
       this.#currentFill = this.#hasher.fill(this.#bytes.subarray(this.#start, this.#end));
     }

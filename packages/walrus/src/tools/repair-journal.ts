@@ -41,15 +41,15 @@ export function addLost(
   isEnd: boolean,
 ): void {
   for (const { topic, first, next } of more) {
-    const meets = (one: LostEntries): boolean =>
+    const overlapsOrAdjoins = (one: LostEntries): boolean =>
       one.topic === topic && one.next >= first && (isEnd || one.first <= next);
-    const all = [{ topic, first, next }, ...journal.lost.filter(meets)];
+    const all = [{ topic, first, next }, ...journal.lost.filter(overlapsOrAdjoins)];
     const merged = {
       topic,
       first: Math.min(...all.map((one) => one.first)),
       next: Math.max(...all.map((one) => one.next)),
     };
-    journal.lost = [...journal.lost.filter((one) => !meets(one)), merged];
+    journal.lost = [...journal.lost.filter((one) => !overlapsOrAdjoins(one)), merged];
   }
 }
 

@@ -187,10 +187,10 @@ class Repair {
     const { problem, end } = replay;
     if (problem === null) return;
     if (await this.#removeForeignSegments(log)) return;
-    const [oldest = 0, ...younger] = log.contents.segments;
+    const [oldest = 0, ...newer] = log.contents.segments;
     // Try lossless fixes first. They leave the log as it was closed.
     if (await this.#rebuildHead(log, replay, problem)) return;
-    if (end === null && !(await this.#canBegin(log, younger)))
+    if (end === null && !(await this.#canBegin(log, newer)))
       throw oldest === 0 ? problem : unrepairableError(problem, oldest, this.#backup.directory);
     if (end !== null && !replay.isComplete && (await this.#rebuildSeal(log, replay, end))) return;
     if (log.contents.hasShutdownMarker && !(await this.#needsMarker(log, replay)))
@@ -355,12 +355,12 @@ class Repair {
   async #dropMissing(log: LogDirectory, replay: Replay, end: LogEnd): Promise<void> {
     const name = segmentName(end.segment);
     const missing = missingEntries(replay);
-    const survey = await findTailLoss(log, replay, end);
+    const tailLoss = await findTailLoss(log, replay, end);
     await this.#confirm();
     await this.#backup.copyFiles([name]);
     addLost(this.#journal, missing, false);
     // The torn tail, if any, is overwritten by the commit that drops them.
-    this.#recordTailLoss(survey);
+    this.#recordTailLoss(tailLoss);
     await this.#recordLossyAction(
       log,
       "Dropped missing or corrupt entries, and all earlier entries of their topics.",

@@ -151,11 +151,11 @@ export class Salvage {
   }
 
   /** Applies a new topic, or one listed in a later checkpoint. */
-  #declare(said: TopicDeclaration | undefined): void {
-    if (said === undefined) return;
-    const salvaged = this.#getTopic(said.id);
-    truncateFront(salvaged, said.first);
-    this.#setNextIndex(salvaged, said.next);
+  #declare(declaration: TopicDeclaration | undefined): void {
+    if (declaration === undefined) return;
+    const salvaged = this.#getTopic(declaration.id);
+    truncateFront(salvaged, declaration.first);
+    this.#setNextIndex(salvaged, declaration.next);
   }
 
   #setCursor(type: number, cursor: CursorRecord | undefined): void {

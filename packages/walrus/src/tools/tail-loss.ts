@@ -91,10 +91,8 @@ function describeLostPositions(
     const topic = names.get(id) ?? `(topic ${id})`;
     const now = state.topic(topic)?.cursors.get(name);
     if (now === position) continue;
-    const rest = now === undefined ? "is no longer stored" : `is at ${now} again`;
-    sentences.push(
-      `The position of cursor "${name}" in topic "${topic}": it was at ${position}, and ${rest}.`,
-    );
+    const rest = now === undefined ? "is no longer stored" : `is back at ${now}`;
+    sentences.push(`Cursor "${name}" in topic "${topic}" was at ${position} and ${rest}.`);
   }
   return sentences;
 }

@@ -94,7 +94,7 @@ export class LogWriter {
     else if (this.#isTurnDue()) this.#startLater();
     else if (this.#isWorthWriting(next)) this.#start();
     else if (next.waiting === this.#lastWaiting && this.#needsDisk(next))
-      void settled.then(this.#onSoon);
+      void settled.then(this.#onMicrotask);
     else this.#startLater();
   }
 
@@ -130,7 +130,7 @@ export class LogWriter {
   }
 
   /** Runs in a microtask, after the caller's remaining synchronous calls. */
-  readonly #onSoon = (): void => this.#start();
+  readonly #onMicrotask = (): void => this.#start();
 
   /**
    * Whether to write a group now, so that the disk works while callers produce the next one. It

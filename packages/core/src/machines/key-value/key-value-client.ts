@@ -13,7 +13,10 @@ export interface KeyValueClient<Options extends CallOptions = CallOptions> {
   put(key: string, value: Uint8Array, options?: Options): Promise<boolean>;
   /** Returns the value of `key`, or null. Linearizable by default. The caller owns the bytes. */
   get(key: string, options?: QueryOptions): Promise<Uint8Array | null>;
-  /** Removes `key`. @returns Whether it existed. */
+  /**
+   * Removes `key`.
+   * @returns Whether it existed.
+   */
   delete(key: string, options?: Options): Promise<boolean>;
   /** Returns the keys that start with `prefix`, sorted by UTF-16 code unit. */
   keys(prefix?: string, options?: QueryOptions): Promise<string[]>;

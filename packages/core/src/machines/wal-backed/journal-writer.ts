@@ -65,7 +65,10 @@ export class JournalWriter {
     }
   }
 
-  /** Resolves when all records so far are in the WAL. @throws {@link failure}, if set. */
+  /**
+   * Resolves when all records so far are in the WAL.
+   * @throws {@link failure}, if set.
+   */
   async settled(): Promise<void> {
     await this.#last;
     if (this.#failure !== null) throw this.#failure;

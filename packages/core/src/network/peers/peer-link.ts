@@ -163,7 +163,10 @@ export class PeerLink {
     this.#observer.disconnected();
   }
 
-  /** Handles a hello on a connection that the peer dialed. @returns The response. */
+  /**
+   * Handles a hello on a connection that the peer dialed.
+   * @returns The response.
+   */
   acceptHello(connection: Connection, hello: Handshake): Handshake {
     const verdict = this.#self.knownPeers.verify(this.peerId, hello);
     if (verdict !== "accept") {

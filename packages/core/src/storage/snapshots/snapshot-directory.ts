@@ -87,7 +87,10 @@ export class SnapshotDirectory {
     return newest !== null && this.hold(newest) ? newest : null;
   }
 
-  /** Holds a snapshot for a reader. @returns False if it has been dropped. */
+  /**
+   * Holds a snapshot for a reader.
+   * @returns False if it has been dropped.
+   */
   hold(entry: SnapshotEntry): boolean {
     if (entry.isDropped) return false;
     entry.readers += 1;

@@ -85,7 +85,10 @@ export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }
 
-/** Encodes the header with its checksum. @throws {RangeError} if the configuration is invalid. */
+/**
+ * Encodes the header with its checksum.
+ * @throws {RangeError} if the configuration is invalid.
+ */
 export function encodeHeader(
   group: GroupId,
   { index, term, configuration }: SnapshotMetadata,

@@ -127,8 +127,8 @@ export class LogUnderTest {
   }
 
   /**
-   * Asserts that the log is the result of a prefix of at least `least` operations. @returns its
-   * length.
+   * Asserts that the log is the result of a prefix of at least `least` operations.
+   * @returns its length.
    */
   async expectPrefix(operations: readonly Operation[], least: number, group = 0): Promise<number> {
     const found = await this.contents(group);

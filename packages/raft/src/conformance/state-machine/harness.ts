@@ -18,7 +18,10 @@ export class MachineUnderTest<Result> {
     this.#commands = commands;
   }
 
-  /** Applies commands up to the `count`th, at most `batch` at once. @returns their results. */
+  /**
+   * Applies commands up to the `count`th, at most `batch` at once.
+   * @returns their results.
+   */
   async applyTo(count: number, batch: number = this.#commands.length): Promise<Result[]> {
     const results: Result[] = [];
     while (this.#applied < count) {

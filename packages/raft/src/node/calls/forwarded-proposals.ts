@@ -56,7 +56,10 @@ export class ForwardedProposals<Result> {
     return this.#bytes;
   }
 
-  /** Records a batch sent to the leader of `term`. @returns its request id. */
+  /**
+   * Records a batch sent to the leader of `term`.
+   * @returns its request id.
+   */
   add(leaderId: NodeId, term: Term, { commands, waiters }: Batch<Result>): number {
     const requestId = this.#nextRequestId++;
     let bytes = 0;

@@ -131,7 +131,10 @@ export class PendingCalls<Result> {
     );
   }
 
-  /** Builds the input of the next turn. @param now - in ticks. */
+  /**
+   * Builds the input of the next turn.
+   * @param now - in ticks.
+   */
   takeInput(inbox: Inbox, now: number | undefined): RaftInput {
     const leaderId = this.#host.leaderId();
     const isForwarding = this.#mayForward && leaderId !== 0 && leaderId !== this.#host.id;
@@ -264,8 +267,8 @@ export class PendingCalls<Result> {
   }
 
   /**
-   * Everything up to `index` is applied. @param configurations - the membership entries, which take
-   * effect in the next turn.
+   * Everything up to `index` is applied.
+   * @param configurations - the membership entries, which take effect in the next turn.
    */
   finished(index: Index, configurations: readonly Entry[]): void {
     this.#shares.appliedTo(index);

@@ -35,7 +35,10 @@ export class RequestDeduplicator {
   /** By peer; the newest process last. */
   readonly #seen = new Map<NodeId, SeenProcess[]>();
 
-  /** Records `requestId`. @returns whether it was seen before. */
+  /**
+   * Records `requestId`.
+   * @returns whether it was seen before.
+   */
   isRepeated(peer: NodeId, requestId: number): boolean {
     const processes = this.#seen.get(peer) ?? [];
     const known = processes.find(

@@ -77,7 +77,10 @@ export class Waiter<Value> {
     this.reject(reason);
   }
 
-  /** Rejects the call if its deadline has passed. @returns whether it is settled. */
+  /**
+   * Rejects the call if its deadline has passed.
+   * @returns whether it is settled.
+   */
   expire(now: number, error: () => unknown): boolean {
     if (this.deadline <= now) this.reject(error());
     return this.settled;

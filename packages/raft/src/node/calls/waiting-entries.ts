@@ -81,8 +81,8 @@ export class WaitingEntries<Value> {
     for (const [index, waiter] of this.#far) if (visit(waiter)) this.#far.delete(index);
   }
 
-  /** Removes the waiters from `index` on and passes them to `taker`. */
-  takeFrom(index: Index, taker: (index: Index, waiter: Waiter<Value>) => void): void {
+  /** Removes the waiters from `index` on and passes them to `callback`. */
+  takeFrom(index: Index, callback: (index: Index, waiter: Waiter<Value>) => void): void {
     for (
       let slot = Math.max(this.#head, this.#head + index - this.#firstIndex);
       slot < this.#slots.length;
@@ -92,12 +92,12 @@ export class WaitingEntries<Value> {
       if (waiter === undefined) continue;
       this.#slots[slot] = undefined;
       this.#count--;
-      taker(this.#firstIndex + slot - this.#head, waiter);
+      callback(this.#firstIndex + slot - this.#head, waiter);
     }
     for (const [at, waiter] of this.#far) {
       if (at < index) continue;
       this.#far.delete(at);
-      taker(at, waiter);
+      callback(at, waiter);
     }
   }
 

@@ -9,10 +9,10 @@ export class SnapshotCalls {
   readonly #snapshots: Snapshots | null;
   readonly #logger: Logger | undefined;
   readonly #onFailure: (error: unknown) => void;
-  /** PendingCalls waiting for a snapshot to start. */
+  /** Calls waiting for a snapshot to start. */
   #waiting: Waiter<SnapshotMetadata>[] = [];
-  /** PendingCalls whose snapshot is in progress. */
-  #begun: Waiter<SnapshotMetadata>[] = [];
+  /** Calls whose snapshot is in progress. */
+  #inProgress: Waiter<SnapshotMetadata>[] = [];
   #isDue = false;
 
   constructor(
@@ -26,7 +26,7 @@ export class SnapshotCalls {
   }
 
   get count(): number {
-    return this.#waiting.length + this.#begun.length;
+    return this.#waiting.length + this.#inProgress.length;
   }
 
   add(waiter: Waiter<SnapshotMetadata>): void {
@@ -51,7 +51,7 @@ export class SnapshotCalls {
     if (metadata === null) return this.#nothingToTake();
     const waiters = this.#waiting;
     this.#waiting = [];
-    this.#begun.push(...waiters);
+    this.#inProgress.push(...waiters);
     this.#isDue = false;
     this.#snapshots.take(metadata).then(
       (taken) => {
@@ -81,13 +81,13 @@ export class SnapshotCalls {
     this.#waiting = this.#waiting.filter(
       (waiter) => !waiter.expire(now, () => timeoutError("snapshotBegin")),
     );
-    this.#begun = this.#begun.filter(
+    this.#inProgress = this.#inProgress.filter(
       (waiter) => !waiter.expire(now, () => timeoutError("snapshot")),
     );
   }
 
   rejectAll(error: (outcome: "failed" | "unknown") => unknown): void {
     for (const waiter of this.#waiting) waiter.reject(error("failed"));
-    for (const waiter of this.#begun) waiter.reject(error("unknown"));
+    for (const waiter of this.#inProgress) waiter.reject(error("unknown"));
   }
 }

@@ -36,7 +36,7 @@ interface RetryState {
 }
 
 /** The bounds of the exponential backoff after a failed delivery. */
-const retryAfterMs = { least: 100, most: 10_000 };
+const retryAfterMs = { min: 100, max: 10_000 };
 
 /** Sends snapshots to followers, one at a time per follower. */
 export class SnapshotSender {
@@ -90,7 +90,10 @@ export class SnapshotSender {
     }
   }
 
-  /** Aborts all transfers. @param why - a clause without a full stop. */
+  /**
+   * Aborts all transfers.
+   * @param why - a clause without a full stop.
+   */
   abortAll(why: string): void {
     for (const cancellation of this.#sending.values()) cancellation.abort(snapshotFailed(why));
     this.#retries.clear();
@@ -139,8 +142,8 @@ export class SnapshotSender {
         this.#context.dependencies.clock.now() + this.#context.config.snapshotResumeMs;
       const failures = ++retry.failures;
       const retryMs = Math.min(
-        retryAfterMs.most,
-        retryAfterMs.least * 2 ** Math.min(10, failures - 1),
+        retryAfterMs.max,
+        retryAfterMs.min * 2 ** Math.min(10, failures - 1),
       );
       const details = { peer: to, index: retry.snapshot.index, failures, retryMs, error };
       this.#context.dependencies.logger?.warn(details, "Failed to send a snapshot; retrying");
@@ -167,7 +170,8 @@ export class SnapshotSender {
 
   /**
    * Resumes a transfer if the follower's prefix matches and the log after the snapshot is still
-   * retained. @returns whether it did.
+   * retained.
+   * @returns whether it did.
    */
   async #resume(
     message: InstallSnapshot,

@@ -69,7 +69,10 @@ export class Snapshots {
     });
   }
 
-  /** Counts an applied batch. @returns whether a snapshot threshold is reached. */
+  /**
+   * Counts an applied batch.
+   * @returns whether a snapshot threshold is reached.
+   */
   isDueAfter(entries: readonly Entry[]): boolean {
     this.#entriesSince += entries.length;
     let bytes = 0;

@@ -15,7 +15,7 @@ export type AppendMapOutput =
   | { readonly kind: "put" }
   | { readonly kind: "append" };
 
-const NAME = "append map";
+const modelName = "append map";
 
 /**
  * Creates the model of a map with get, put and append. Appends give a strict test, because one read
@@ -23,7 +23,7 @@ const NAME = "append map";
  */
 export function appendMapModel(): Model<Cell<string>, AppendMapInput, AppendMapOutput> {
   return {
-    name: NAME,
+    name: modelName,
     init: () => ({ value: "" }),
     step,
     equal: sameCell,
@@ -57,7 +57,7 @@ function step(
   input: AppendMapInput,
   output: AppendMapOutput | undefined,
 ): Cell<string> | null {
-  if (output !== undefined && output.kind !== input.kind) throw mismatch(NAME, input, output);
+  if (output !== undefined && output.kind !== input.kind) throw mismatch(modelName, input, output);
   if (input.kind === "get")
     return output?.kind !== "get" || output.value === state.value ? state : null;
   return { value: input.kind === "put" ? input.value : state.value + input.value };

@@ -15,7 +15,7 @@ export type RegisterOutput =
   | { readonly kind: "write" }
   | { readonly kind: "cas"; readonly swapped: boolean };
 
-const NAME = "register";
+const modelName = "register";
 
 /**
  * Creates the model of a register with read, write and compare-and-set, as in Jepsen's etcd test.
@@ -25,7 +25,7 @@ export function registerModel(
   initial: Scalar = null,
 ): Model<Cell<Scalar>, RegisterInput, RegisterOutput> {
   return {
-    name: NAME,
+    name: modelName,
     init: () => ({ value: initial }),
     step,
     equal: sameCell,
@@ -60,7 +60,7 @@ function step(
   input: RegisterInput,
   output: RegisterOutput | undefined,
 ): Cell<Scalar> | null {
-  if (output !== undefined && output.kind !== input.kind) throw mismatch(NAME, input, output);
+  if (output !== undefined && output.kind !== input.kind) throw mismatch(modelName, input, output);
   if (input.kind === "read")
     return output?.kind !== "read" || output.value === state.value ? state : null;
   if (input.kind === "write") return { value: input.value };

@@ -23,7 +23,7 @@ export type StoreOutput =
   | { readonly kind: "delete"; readonly existed?: boolean }
   | { readonly kind: "compare-and-set"; readonly swapped: boolean };
 
-const NAME = "store";
+const modelName = "store";
 /** Represents an absent key in exported histories. */
 const missing = false;
 
@@ -33,7 +33,7 @@ const missing = false;
  */
 export function storeModel(): Model<Cell<string | null>, StoreInput, StoreOutput> {
   return {
-    name: NAME,
+    name: modelName,
     init: () => ({ value: null }),
     step,
     equal: sameCell,
@@ -78,7 +78,7 @@ function step(
   input: StoreInput,
   output: StoreOutput | undefined,
 ): Cell<string | null> | null {
-  if (output !== undefined && output.kind !== input.kind) throw mismatch(NAME, input, output);
+  if (output !== undefined && output.kind !== input.kind) throw mismatch(modelName, input, output);
   switch (input.kind) {
     case "get":
       return output?.kind !== "get" || output.value === state.value ? state : null;

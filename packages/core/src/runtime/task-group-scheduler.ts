@@ -3,11 +3,11 @@ import type { Scheduler, Timer } from "@octopii/interfaces";
 const noopTimer: Timer = { cancel: () => undefined };
 
 /**
- * A scheduler whose timers are all cancelled by {@link close}. `nextTurn` callbacks still run,
- * because a caller may be awaiting their result. As with the base scheduler, a callback that throws
- * crashes the process.
+ * The scheduler of a task group. {@link close} cancels all its timers. `nextTurn` callbacks still
+ * run, because a caller may be awaiting their result. As with the base scheduler, a callback that
+ * throws crashes the process.
  */
-export class GroupScheduler implements Scheduler {
+export class TaskGroupScheduler implements Scheduler {
   readonly #base: Scheduler;
   readonly #timers = new Set<GroupTimer>();
   #turns = 0;

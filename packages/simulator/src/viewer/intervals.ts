@@ -6,14 +6,14 @@ import type { RunRecord } from "../run/tracer.js";
  */
 export function matchArrivals(records: readonly RunRecord[]): Map<RunRecord, number> {
   const arrivals = new Map<RunRecord, number>();
-  const unexplained = new Map<string, number[]>();
+  const unmatched = new Map<string, number[]>();
   for (const record of records.toReversed()) {
     const { time, node, kind, detail, peer } = record;
     if (kind.startsWith("received:")) {
       const key = `${peer} ${node} ${detail}`;
-      unexplained.set(key, [...(unexplained.get(key) ?? []), time]);
+      unmatched.set(key, [...(unmatched.get(key) ?? []), time]);
     } else if (kind.startsWith("sent:")) {
-      const arrival = unexplained.get(`${node} ${peer} ${detail}`)?.shift();
+      const arrival = unmatched.get(`${node} ${peer} ${detail}`)?.shift();
       if (arrival !== undefined) arrivals.set(record, arrival);
     }
   }
