@@ -41,7 +41,7 @@ export function isName(text: unknown): text is string {
 }
 
 /** Returns whether `value` is a positive safe integer. */
-export function isNodeId(value: unknown): value is NodeId {
+function isNodeId(value: unknown): value is NodeId {
   return Number.isSafeInteger(value) && (value as number) > 0;
 }
 

@@ -57,7 +57,7 @@ export class PendingCommands {
     if (unresolved === undefined) throw resultEvictedError(error);
     if (unresolved.digest !== computeDigest(command))
       throw new TypeError(
-        "The error passed as \`again\` belongs to another command. Retry with the same bytes.",
+        "The error passed as `again` belongs to another command. Retry with the same bytes.",
       );
     this.#unresolved.delete(sequence as number);
     return sequence as number;

@@ -56,7 +56,7 @@ describe("walBacked()", () => {
       query: async (request) => machine.query(request),
     });
     await kv.put("colour", bytes("green"));
-    await world.runUntilSettled(machine.flush());
+    await world.runUntilSettled(machine.sync());
     const store = keyValueStore();
     await world.runUntilSettled(walBacked(store, log));
     expect(store.entries()).toEqual([["colour", bytes("green")]]);
@@ -118,7 +118,7 @@ describe("walBacked()", () => {
       expect(() => first.machine.apply(bytes("many"), at(2))).toThrow(Rejection);
       first.machine.query(new Uint8Array(0));
       first.machine.apply(bytes("2"), at(3));
-      await first.machine.flush();
+      await first.machine.sync();
       expect(first.log.count("state-machine")).toBe(2);
       await first.log.close();
       const { machine, log } = await reopen(world);
@@ -130,10 +130,10 @@ describe("walBacked()", () => {
       expect(text(machine.apply(bytes("5"), at(1)))).toBe("5");
       expect(() => machine.apply(bytes("many"), at(2))).toThrow(Rejection);
       expect(text(machine.apply(bytes("2"), at(3)))).toBe("7");
-      await machine.flush();
+      await machine.sync();
       expect(log.count("state-machine")).toBe(2);
       expect(text(machine.apply(bytes("1"), at(4)))).toBe("8");
-      await machine.flush();
+      await machine.sync();
       await log.close();
     };
     await world.runUntilSettled(run());
@@ -147,7 +147,7 @@ describe("walBacked()", () => {
       const compacted = machine.compact?.(100);
       for (let i = 101; i <= 110; i++) machine.apply(bytes("1"), at(i));
       await compacted;
-      await machine.flush();
+      await machine.sync();
       expect(log.count("state-machine")).toBeLessThanOrEqual(13);
       await log.close();
       const second = await reopen(world);
@@ -157,7 +157,7 @@ describe("walBacked()", () => {
       await second.log.append("state-machine", encodeRecord("begin", 900));
       await second.log.append("state-machine", encodeRecord("chunk", 0, bytes("900")));
       second.machine.apply(bytes("1"), at(111));
-      await second.machine.flush();
+      await second.machine.sync();
       await second.log.close();
       const third = await reopen(world);
       expect([value(third.machine), third.machine.appliedIndex]).toEqual(["111", 111]);
@@ -179,7 +179,7 @@ describe("walBacked()", () => {
       const compacted = machine.compact?.(1);
       machine.apply(bytes("10"), at(2));
       await compacted;
-      await machine.flush();
+      await machine.sync();
       await log.close();
       const second = await reopen(world);
       expect([value(second.machine), second.machine.appliedIndex]).toEqual(["11", 2]);
@@ -195,7 +195,7 @@ describe("walBacked()", () => {
       for (let i = 1; i <= 9; i++) ahead.machine.apply(bytes("10"), at(i));
       const chunks: Uint8Array[] = [];
       for await (const chunk of ahead.machine.snapshot?.() ?? []) chunks.push(chunk);
-      await ahead.machine.flush();
+      await ahead.machine.sync();
       await ahead.log.truncateFront("state-machine", 10);
       await ahead.log.close();
       const again = async function* () {
@@ -209,7 +209,7 @@ describe("walBacked()", () => {
       await behind.machine.restore?.(again());
       expect([value(behind.machine), behind.machine.appliedIndex]).toEqual(["90", 9]);
       behind.machine.apply(bytes("1"), at(10));
-      await behind.machine.flush();
+      await behind.machine.sync();
       await behind.log.close();
       const back = await reopen(world);
       expect([value(back.machine), back.machine.appliedIndex]).toEqual(["91", 10]);
@@ -224,7 +224,7 @@ describe("walBacked()", () => {
       const { machine, log } = await reopen(world);
       await log.close();
       machine.apply(bytes("1"), at(1));
-      await expect(machine.flush()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CLOSED" });
+      await expect(machine.sync()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CLOSED" });
       expect(() => machine.apply(bytes("1"), at(2))).toThrow("journal has failed");
     };
     await world.runUntilSettled(run());
@@ -240,13 +240,13 @@ describe("walBacked()", () => {
       // The queue has room for the second command, but not for the first.
       machine.apply(new Uint8Array(20_000), at(1));
       machine.apply(new Uint8Array(1), at(2));
-      await machine.flush();
+      await machine.sync();
       expect(value(await walBacked(tally(), log))).toBe("2");
       others.push(log.append("other", new Uint8Array(20_000)));
       machine.apply(new Uint8Array(20_000), at(3));
       const compacted = machine.compact?.(3);
       machine.apply(new Uint8Array(20_000), at(4));
-      await Promise.all([...others, compacted, machine.flush()]);
+      await Promise.all([...others, compacted, machine.sync()]);
       expect(value(await walBacked(tally(), log))).toBe("4");
       await log.close();
     };
@@ -267,7 +267,7 @@ describe("walBacked()", () => {
       // The space being reclaimed is enough for the second command, but not for the first.
       machine.apply(new Uint8Array(200_000), at(1));
       machine.apply(new Uint8Array(1), at(2));
-      await expect(machine.flush()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_FULL" });
+      await expect(machine.sync()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_FULL" });
       expect((await walBacked(tally(), log)).appliedIndex).toBe(0);
     };
     await world.runUntilSettled(run());
@@ -283,7 +283,7 @@ describe("walBacked()", () => {
       const log = await wal(world);
       const machine = await walBacked(addingTerms(), log);
       machine.apply(bytes(""), { index: 1, term: 2 ** 32 + 7 });
-      await machine.flush();
+      await machine.sync();
       expect(value(await walBacked(addingTerms(), log))).toBe(String(2 ** 32 + 7));
     };
     await world.runUntilSettled(run());
@@ -306,7 +306,7 @@ describe("walBacked()", () => {
       };
       const machine: WalBacked = await walBacked({ ...inner, apply, restore }, log);
       const readJournaledValue = async () =>
-        value(await machine.flush().then(() => walBacked(counter(), log)));
+        value(await machine.sync().then(() => walBacked(counter(), log)));
       machine.apply(bytes("1"), at(1));
       const [first, second] = [machine.snapshot?.(), machine.snapshot?.()];
       await machine.restore?.(first as AsyncIterable<Uint8Array>);
@@ -357,7 +357,7 @@ describe("walBacked()", () => {
     expect((await world.runUntilSettled(proposals)).map(text)).toEqual(
       Array.from({ length: 40 }, (_, i) => String(i + 1)),
     );
-    await world.runUntilSettled(machine.flush());
+    await world.runUntilSettled(machine.sync());
     expect([node.status().halted, log.count("state-machine")]).toEqual([null, 40]);
   });
 
@@ -389,7 +389,7 @@ describe("walBacked()", () => {
       () => value(first.machine) === "40" && first.node.status().compactedIndex > 20,
     );
     await world.runFor(1_000);
-    await world.runUntilSettled(first.machine.flush());
+    await world.runUntilSettled(first.machine.sync());
     expect(first.log.count("state-machine")).toBeLessThan(35);
     const again = await machineOn(1);
     // The state is available before the node has started.

@@ -52,7 +52,7 @@ export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
     world.network.configure({ duplicatePerMillion });
     return duplicatePerMillion > 0;
   },
-  mtuBlackhole: (context, { member, random, durationMs, onHit: onHit }) => {
+  mtuBlackhole: (context, { member, random, durationMs, onHit }) => {
     const { network } = context.world;
     const others = context.fleet.members.filter((other) => other !== member);
     if (others.length === 0) return false;
@@ -103,7 +103,7 @@ function shape(context: FaultContext, { random, durationMs }: Injection, impose:
  * Delays all traffic to and from the leader until the next leader has committed, then delivers it.
  * The old leader briefly sees a quorum of responses to its old requests.
  */
-function lateLeader(context: FaultContext, { random, onHit: onHit }: Injection): boolean {
+function lateLeader(context: FaultContext, { random, onHit }: Injection): boolean {
   const { network } = context.world;
   const leader = context.fleet.leader()?.member;
   const others = context.fleet.members.filter((member) => member !== leader);

@@ -23,7 +23,7 @@ export interface WalBacked extends StateMachine {
    * the WAL is configured for.
    * @throws the error of a failed append.
    */
-  flush(): Promise<void>;
+  sync(): Promise<void>;
 }
 
 const headBytes = 9;
@@ -50,7 +50,7 @@ const twoTo32 = 2 ** 32;
  * before the node starts is wrong until the next compaction.
  * @param inner - A state machine in its initial state.
  * @param wal - Must stay open as long as the node. Close it after closing the node and awaiting
- *   {@link WalBacked.flush}. If it has `maxDiskBytes`, leave `whenFull` at `reject`: compaction
+ *   {@link WalBacked.sync}. If it has `maxDiskBytes`, leave `whenFull` at `reject`: compaction
  *   needs space too, so `wait` can block the replica and its `close` indefinitely, and `evict`
  *   drops records that the state depends on.
  * @throws {CoreError} `CONFIGURATION_INVALID` if `inner` lacks `snapshot` or `restore`.
@@ -188,7 +188,7 @@ class WalBackedStateMachine implements WalBacked {
     await this.#write(this.#appliedIndex, concatChunks([], this.#inner.snapshot()));
   }
 
-  flush(): Promise<void> {
+  sync(): Promise<void> {
     return this.#journal.settled();
   }
 
