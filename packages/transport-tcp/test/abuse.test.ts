@@ -1,5 +1,6 @@
 import { connect as connectTcp, type Socket } from "node:net";
-import type { Connection, Stream } from "@octopii/interfaces";
+import type { Connection, Scheduler, Stream } from "@octopii/interfaces";
+import { systemScheduler } from "@octopii/system";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
 import { createTcpTransport, type TcpTransportOptions } from "../src/index.js";
 import { encodeOpen, frameTypes } from "../src/wire/frame.js";
@@ -30,10 +31,27 @@ afterEach(async () => {
   expect(logger.errors).toEqual([]);
 });
 
-async function listening(options: Partial<TcpTransportOptions> = {}) {
+/** A scheduler whose timers of exactly `heldMs` fire only when the test calls `expire()`. */
+function holdTimers(heldMs: number): { scheduler: Scheduler; expire: () => void } {
+  const held = new Set<() => void>();
+  const setTimer: Scheduler["setTimer"] = (delayMs, callback) => {
+    if (delayMs !== heldMs) return systemScheduler.setTimer(delayMs, callback);
+    held.add(callback);
+    return { cancel: () => void held.delete(callback) };
+  };
+  const expire = (): void => {
+    for (const callback of held) if (held.delete(callback)) callback();
+  };
+  return { scheduler: { ...systemScheduler, setTimer }, expire };
+}
+
+async function listening(
+  options: Partial<TcpTransportOptions> = {},
+  scheduler: Scheduler = systemScheduler,
+) {
   const server = createTcpTransport(
     { ...(await getNodeOptions(cluster, 1)), ...options },
-    { logger },
+    { logger, scheduler },
   );
   toClose.push(() => server.close());
   const accepted: Connection[] = [];
@@ -153,12 +171,16 @@ describe("a TCP listener under attack", () => {
   });
 
   it("times out peers that complete TLS but send no hello", async () => {
-    const { address, accepted } = await listening({ handshakeTimeoutMs: 300 });
+    // On a busy machine a real timer could fire during TLS, when no close frame can be sent.
+    const { scheduler, expire } = holdTimers(300);
+    const { address, accepted } = await listening({ handshakeTimeoutMs: 300 }, scheduler);
     const { credentials } = await getNodeOptions(cluster, 9);
     const peers = await Promise.all(
       Array.from({ length: 10 }, () => RawPeer.open(address, credentials)),
     );
     for (const peer of peers) toClose.push(() => peer.destroy());
+    await until(() => peers.every((peer) => peer.frames.includes("hello")), 20_000);
+    expire();
     await Promise.all(peers.map((peer) => peer.close()));
     expect(accepted).toEqual([]);
   });
