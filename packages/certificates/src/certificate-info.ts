@@ -14,7 +14,10 @@ export interface CertificateInfo {
   readonly cluster: string | null;
   /** The node ID; null unless `kind` is `node`. */
   readonly nodeId: NodeId | null;
-  /** The name of the node or client; null for the other kinds. */
+  /**
+   * The name of the node or client; null for the other kinds. A node's name is its common name, or
+   * `node-ID` if that is missing or not a valid name.
+   */
   readonly name: string | null;
   /** Upper-case hexadecimal. */
   readonly serialNumber: string;
@@ -54,8 +57,11 @@ function findSubject(uris: readonly string[]): CertificateSubject | null {
   return ours.length === 1 && uri !== undefined ? parseSubject(uri) : null;
 }
 
-function parseCommonName(subject: string): string | null {
-  const name = subject.startsWith("CN=") ? subject.slice("CN=".length) : null;
+/** Returns the last (most specific) common name, or null if it is missing or not a valid name. */
+function parseCommonName(subject: string | undefined): string | null {
+  // Node.js escapes both separators inside values.
+  const names = (subject ?? "").split(/\n| \+ /).filter((part) => part.startsWith("CN="));
+  const name = names.at(-1)?.slice("CN=".length);
   return isName(name) ? name : null;
 }
 
@@ -73,10 +79,11 @@ function describe(certificate: X509Certificate): CertificateInfo {
       subject?.kind === "client"
         ? subject.name
         : subject?.kind === "node"
-          ? parseCommonName(certificate.subject)
+          ? (parseCommonName(certificate.subject) ?? `node-${subject.nodeId}`)
           : null,
     serialNumber: certificate.serialNumber,
-    subject: certificate.subject.replaceAll("\n", ", "),
+    // An empty subject is undefined.
+    subject: (certificate.subject as string | undefined)?.replaceAll("\n", ", ") ?? "",
     issuer: certificate.issuer.replaceAll("\n", ", "),
     notBeforeMs: parseValidity(certificate.validFrom),
     notAfterMs: parseValidity(certificate.validTo),
