@@ -28,6 +28,21 @@ const maxReceiveUdpPayloadBytes = 65_527;
 const maxEngineStreams = 2 ** 30 - 1;
 const maxReasonChars = 1_024;
 
+/** BoringSSL's default list lacks P-521 and Ed25519, which the TCP transport accepts. */
+const signatureAlgorithms = [
+  "ecdsa_secp256r1_sha256",
+  "ecdsa_secp384r1_sha384",
+  "ecdsa_secp521r1_sha512",
+  "ed25519",
+  "rsa_pss_rsae_sha256",
+  "rsa_pss_rsae_sha384",
+  "rsa_pss_rsae_sha512",
+  // TLS 1.3 allows these only in certificates (RFC 8446 §4.2.3).
+  "rsa_pkcs1_sha256",
+  "rsa_pkcs1_sha384",
+  "rsa_pkcs1_sha512",
+].join(":");
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -181,6 +196,7 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
     encoder.encode(settings.authorities),
     [encoder.encode(settings.privateKey)],
     [encoder.encode(settings.certificate)],
+    signatureAlgorithms,
   );
   config.setApplicationProtos([settings.applicationProtocol]);
   config.setMaxIdleTimeout(settings.idleTimeoutMs);
