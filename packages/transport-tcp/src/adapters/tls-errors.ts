@@ -29,7 +29,13 @@ export function describeProblem(socket: TLSSocket, serverName: string | null): s
   }
   const { raw } = socket.getPeerCertificate() as { readonly raw?: Uint8Array };
   if (raw === undefined) return "a certificate is required but none was presented";
-  if (serverName === null || new X509Certificate(raw).checkHost(serverName) !== undefined)
+  if (
+    serverName === null ||
+    new X509Certificate(raw).checkHost(serverName, {
+      subject: "never",
+      partialWildcards: false,
+    }) !== undefined
+  )
     return null;
   return `certificate not acceptable: it does not contain the name ${serverName}`;
 }
