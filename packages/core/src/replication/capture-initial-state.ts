@@ -1,3 +1,4 @@
+import { concatChunks } from "../storage/snapshots/concat-chunks.js";
 import type { StateMachine } from "../types/state-machine.js";
 
 /**
@@ -13,7 +14,7 @@ export async function captureInitialState(
   if (machine.snapshot === undefined || machine.restore === undefined) return null;
   const kept: Uint8Array[] = [];
   let size = 0;
-  for await (const chunk of machine.snapshot()) {
+  for await (const chunk of concatChunks([], machine.snapshot())) {
     size += chunk.length;
     if (size > maxBytes) return null;
     kept.push(new Uint8Array(chunk));

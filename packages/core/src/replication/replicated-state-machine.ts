@@ -5,7 +5,7 @@ import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 import { concatChunks } from "../storage/snapshots/concat-chunks.js";
 import { CoreError, validateBytes } from "../types/errors.js";
 import { type Halt, haltedError } from "../types/halt.js";
-import { isRejection, type StateMachine } from "../types/state-machine.js";
+import { isRejection, type Restorable, type StateMachine } from "../types/state-machine.js";
 import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
 import { captureInitialState } from "./capture-initial-state.js";
@@ -112,7 +112,10 @@ export class ReplicatedStateMachine {
         "This node is restoring its state. Retry shortly.",
       );
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");
-    return this.#machine.query(plainView(request));
+    const result = this.#machine.query(plainView(request));
+    const invalid = validateBytes("The return value of query()", result);
+    if (invalid !== null) throw invalid;
+    return result;
   }
 
   /** Returns the state machine interface that `@octopii/raft` drives. */
@@ -126,7 +129,7 @@ export class ReplicatedStateMachine {
     if (this.#machine.snapshot === undefined || this.#machine.restore === undefined) return machine;
     return {
       ...machine,
-      snapshot: () => this.#snapshot(),
+      snapshot: () => this.#snapshot(this.#machine as Restorable),
       restore: (chunks) => this.#install(chunks),
     };
   }
@@ -286,10 +289,10 @@ export class ReplicatedStateMachine {
     return true;
   }
 
-  #snapshot(): AsyncIterable<Uint8Array> {
+  #snapshot(machine: Restorable): AsyncIterable<Uint8Array> {
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");
     const head = [this.#addressBook.encode(), this.#skipped.encode(), ...this.#sessions.encode()];
-    return concatChunks(head, this.#machine.snapshot?.() ?? []);
+    return concatChunks(head, machine.snapshot());
   }
 
   /** Replaces the state with a snapshot, loaded at startup or sent by the leader. */

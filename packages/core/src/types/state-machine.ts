@@ -40,6 +40,9 @@ export interface StateMachine {
    * applied and must not reflect them: copy the mutable parts, or use immutable data. A generator
    * runs synchronously up to its first `yield`, so it must make its copy before that.
    *
+   * Return `[bytes]` for a single chunk. Anything but an iterable of Uint8Arrays is a `TypeError`:
+   * it fails `start()` for the initial state, and otherwise fails the snapshot and keeps the log.
+   *
    * `snapshot` and `restore` enable log compaction and let a lagging member catch up. Without them
    * the log grows without limit, and every start replays all of it.
    */

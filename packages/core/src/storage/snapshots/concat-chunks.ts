@@ -1,17 +1,38 @@
+import { validateBytes } from "../../types/errors.js";
+
 /**
  * Yields `head`, then `rest`. Starts `rest` immediately: a generator would otherwise run only after
  * the head had been read, and capture a later state.
+ * @param rest - The return value of a state machine's `snapshot()`.
+ * @throws {TypeError} if `rest` is not an iterable of chunks. The generator throws at the first
+ *   chunk that is not a Uint8Array, so an invalid snapshot is never completed.
  */
 export function concatChunks(
   head: readonly Uint8Array[],
   rest: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, void> {
+  const invalid = describeInvalidChunks(rest);
+  if (invalid !== null) {
+    if (rest instanceof Promise) rest.catch(() => undefined);
+    throw new TypeError(
+      `snapshot() must return an iterable or async iterable of Uint8Array chunks, but it returned ${invalid}. Return [bytes], or use a generator.`,
+    );
+  }
   const iterator =
     Symbol.asyncIterator in rest ? rest[Symbol.asyncIterator]() : rest[Symbol.iterator]();
   const first = Promise.resolve(iterator.next());
   // The reader receives any error. Avoid an unhandled rejection if there is no reader.
   first.catch(() => undefined);
   return yieldChunks(head, first, iterator);
+}
+
+/** Bytes and strings are iterable too, and an empty one has no chunk that could fail the check. */
+function describeInvalidChunks(value: unknown): string | null {
+  if (value === null || value === undefined) return String(value);
+  if (typeof value !== "object") return `a ${typeof value}`;
+  if (ArrayBuffer.isView(value)) return `a single ${value.constructor.name}`;
+  if (Symbol.asyncIterator in value || Symbol.iterator in value) return null;
+  return value instanceof Promise ? "a Promise" : "an object that is not iterable";
 }
 
 async function* yieldChunks(
@@ -22,7 +43,11 @@ async function* yieldChunks(
   let isDone = false;
   try {
     yield* head;
-    for (let next = await first; next.done !== true; next = await iterator.next()) yield next.value;
+    for (let next = await first; next.done !== true; next = await iterator.next()) {
+      const invalid = validateBytes("Each chunk of snapshot()", next.value);
+      if (invalid !== null) throw invalid;
+      yield next.value;
+    }
     isDone = true;
   } finally {
     if (!isDone) await iterator.return?.();
