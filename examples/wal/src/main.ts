@@ -27,23 +27,26 @@ await log.appendBatch([
 ]);
 console.log(`orders: ${log.count("orders")}, audit: ${log.count("audit")}`);
 
-// At most once (the default): the position is durable before the entries are returned, so none is
+// At most once: the position is durable before the entries are returned, so none is
 // delivered twice.
-const billing = log.cursor("orders", "billing");
+const billing = log.cursor("orders", "billing", { mode: "at-most-once" });
 console.log(`peek: ${texts(await billing.peek({ maxEntries: 2 }))}`); // does not advance the cursor
 console.log(`billing: ${texts(await billing.consume({ maxEntries: 2 }))}`);
 
-// At least once: the position is saved every `persistEvery` entries. After a crash, later entries
-// are delivered again.
-const shipping = log.cursor("orders", "shipping", { mode: "at-least-once", persistEvery: 100 });
+// At least once (the default): the position is saved every `persistEvery` entries. After a crash,
+// later entries are delivered again.
+const shipping = log.cursor("orders", "shipping", { persistEvery: 100 });
 console.log(`shipping: ${texts(await shipping.consume({ maxEntries: 3 }))}`);
 await shipping.checkpoint(); // saves the position now
 
 // Entries and cursor positions survive a restart.
 await log.close();
 log = await openWalrus({ directory });
-console.log(`billing resumes: ${texts(await log.cursor("orders", "billing").consume())}`);
-console.log(`shipping resumes: ${texts(await log.cursor("orders", "shipping").consume())}`);
+for (const name of ["billing", "shipping"]) {
+  const cursor = log.cursor("orders", name);
+  console.log(`${name} resumes: ${texts(await cursor.consume())}`);
+  await cursor.checkpoint();
+}
 
 // Read by index, in reverse, and with an iterator.
 const { first, next } = log.bounds("orders");

@@ -12,7 +12,7 @@ beforeEach(async () => {
   directory = await mkdtemp(`${tmpdir()}/octopii-wal-`);
   const log = await openWalrus({ directory, segmentBytes: 4096 });
   for (let at = 0; at < 12; at++) await log.append("jobs", new Uint8Array(900).fill(at));
-  await log.cursor("jobs", "worker").consume({ maxEntries: 3 });
+  await log.cursor("jobs", "worker", { mode: "at-most-once" }).consume({ maxEntries: 3 });
   await log.close();
 });
 afterEach(async () => {

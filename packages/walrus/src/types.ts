@@ -72,7 +72,7 @@ export interface TailOptions extends ReadOptions {
 /** Options of {@link Walrus.cursor}. */
 export interface CursorOptions {
   /**
-   * The delivery guarantee. Default `at-most-once`.
+   * The delivery guarantee. Default `at-least-once`.
    *
    * - `at-most-once`: `consume()` stores the new position durably before it returns the entries. No
    *   entry is delivered twice, and a crash between the two steps skips those entries.

@@ -87,7 +87,7 @@ async function crowd(
       await log
         .cursor(topic, "c", { mode: "at-least-once", persistEvery: 7 })
         .consume({ maxEntries: 3 });
-    else if (dice < 0.9) await log.cursor(topic, "d").consume();
+    else if (dice < 0.9) await log.cursor(topic, "d", { mode: "at-most-once" }).consume();
     else await log.read(topic, first);
   };
   const worker = async (topic: string): Promise<void> => {

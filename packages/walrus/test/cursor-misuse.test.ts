@@ -36,7 +36,7 @@ describe("rejects cursor misuse and stays usable", () => {
     const disk = new CrashDisk();
     const log = await open({}, disk);
     for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
-    const cursor = log.cursor("a", "c");
+    const cursor = log.cursor("a", "c", { mode: "at-most-once" });
     await expect(cursor.seek(index)).rejects.toBeInstanceOf(RangeError);
     expect(texts(await cursor.peek())).toEqual(["1", "2", "3"]);
     await log.close();
@@ -188,7 +188,7 @@ describe("cursor limits", () => {
       { fileSystem: new CrashDisk() },
     );
     for (let i = 0; i < 3; i++) await log.append("a", new Uint8Array(10));
-    const cursor = log.cursor("a", "c");
+    const cursor = log.cursor("a", "c", { mode: "at-most-once" });
     const consuming = cursor.consume();
     // The queue is full just after the position is stored.
     const filling = (async () => {
@@ -220,7 +220,7 @@ describe("a dropped cursor", () => {
       for (let turns = 0; turns < 12; turns++) {
         const log = await open();
         for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
-        const call = calls[name](log.cursor("a", "c"));
+        const call = calls[name](log.cursor("a", "c", { mode: "at-most-once" }));
         const settled = call.then(
           () => "stored before",
           (error: unknown) => error,
@@ -238,9 +238,9 @@ describe("a dropped cursor", () => {
   test("can be reopened from the start while the drop is pending", async () => {
     const log = await open();
     for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
-    await log.cursor("a", "c").consume();
+    await log.cursor("a", "c", { mode: "at-most-once" }).consume();
     const dropping = log.dropCursor("a", "c");
-    const next = log.cursor("a", "c");
+    const next = log.cursor("a", "c", { mode: "at-most-once" });
     await dropping;
     expect(texts(await next.consume())).toEqual(["1", "2", "3"]);
     await log.close();
@@ -252,7 +252,7 @@ describe("a dropped cursor", () => {
     const old = log.cursor("a", "c", { mode: "at-least-once" });
     await old.consume({ maxEntries: 2 });
     await log.dropCursor("a", "c");
-    const next = log.cursor("a", "c");
+    const next = log.cursor("a", "c", { mode: "at-most-once" });
     for (const call of [old.peek(), ...Object.values(calls).map((use) => use(old))])
       await expect(call).rejects.toMatchObject(dropped);
     expect(texts(await next.consume())).toEqual(["1", "2", "3"]);
@@ -263,8 +263,8 @@ describe("a dropped cursor", () => {
   test("does not hold back retention in a full log", async () => {
     const log = await open({ maxDiskBytes: 16_384, whenFull: "wait", retention: "consumed" });
     for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(500));
-    const reader = log.cursor("a", "reader");
-    const gone = log.cursor("a", "gone").consume({ maxEntries: 1 });
+    const reader = log.cursor("a", "reader", { mode: "at-most-once" });
+    const gone = log.cursor("a", "gone", { mode: "at-most-once" }).consume({ maxEntries: 1 });
     await Promise.allSettled([log.dropCursor("a", "gone"), gone]);
     const writing = follow(
       Promise.all(Array.from({ length: 100 }, () => log.append("a", new Uint8Array(500)))),

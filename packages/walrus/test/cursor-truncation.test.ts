@@ -52,7 +52,7 @@ test.each(["at-most-once", "at-least-once"] as const)(
 
 test("rewinds a cursor first read while its topic was being written", async () => {
   const log = await open();
-  const cursor = log.cursor("a", "c");
+  const cursor = log.cursor("a", "c", { mode: "at-most-once" });
   const filling = fill(log, "old", 1, 5);
   const cutting = log.truncateBack("a", 5);
   expect(texts(await cursor.consume())).toEqual(numbered("old", 1, 4));
@@ -67,7 +67,7 @@ test("does not skip replacement entries after a rejected seek", async () => {
   const disk = new CrashDisk();
   const log = await open({ maxRecordBytes: 2000, maxQueuedBytes: 3000 }, disk);
   await fill(log, "old", 1, 10);
-  const cursor = log.cursor("a", "c".repeat(200));
+  const cursor = log.cursor("a", "c".repeat(200), { mode: "at-most-once" });
   await cursor.consume({ maxEntries: 7 });
   let go = hold(disk, "write");
   const replacing = replace(log);
@@ -91,7 +91,7 @@ test("rewinds a queued seek on back truncation", async () => {
   const disk = new CrashDisk();
   const log = await open({}, disk);
   await fill(log, "old", 1, 10);
-  const cursor = log.cursor("a", "c");
+  const cursor = log.cursor("a", "c", { mode: "at-most-once" });
   const go = hold(disk, "read");
   const calls = [cursor.peek(), cursor.seek(8)];
   await replace(log);

@@ -203,7 +203,7 @@ test.each([0.5, 0.9])(
     const log = await open({ maxDiskBytes, rewriteAtDeadRatio, sync: "never" });
     const batch = [{ topic: "a", append: Array.from({ length: 10 }, () => new Uint8Array(50)) }];
     while (log.status().bytes < maxDiskBytes - 1000) await log.appendBatch(batch);
-    const reader = log.cursor("a", "reader");
+    const reader = log.cursor("a", "reader", { mode: "at-most-once" });
     let most = 0;
     for (let i = 0; i < 3000; i++) {
       await reader.seek(1 + (i % 500));

@@ -112,7 +112,7 @@ test("ends a tail with an error on front truncation or a poisoned log", async ()
 test("stores an at-most-once position before delivery, and peeks without moving", async () => {
   const disk = new CrashDisk();
   const log = await filled(10, {}, disk);
-  const cursor = log.cursor("a", "worker");
+  const cursor = log.cursor("a", "worker", { mode: "at-most-once" });
   expect(indexes(await cursor.peek({ maxEntries: 2 }))).toEqual([1, 2]);
   expect(log.cursors("a").size).toBe(0);
   expect(indexes(await cursor.consume({ maxEntries: 4 }))).toEqual([1, 2, 3, 4]);
@@ -123,12 +123,24 @@ test("stores an at-most-once position before delivery, and peeks without moving"
   ]);
   expect([...indexes(left), ...indexes(right)]).toEqual([5, 6, 7, 8]);
   const crashed = await open({}, new CrashDisk(disk.files()));
-  expect(indexes(await crashed.cursor("a", "worker").consume())).toEqual([9, 10]);
+  expect(indexes(await crashed.cursor("a", "worker", { mode: "at-most-once" }).consume())).toEqual([
+    9, 10,
+  ]);
   expect(indexes(await crashed.cursor("a", "another").peek({ maxEntries: 1 }))).toEqual([1]);
-  expect(await crashed.cursor("a", "worker").consume()).toEqual([]);
+  expect(await crashed.cursor("a", "worker", { mode: "at-most-once" }).consume()).toEqual([]);
   await crashed.dropCursor("a", "worker");
   expect(crashed.cursors("a").size).toBe(0);
   expect(crashed.cursor("a", "worker").position).toBe(1);
+});
+
+test("redelivers unprocessed entries after a crash by default", async () => {
+  const disk = new CrashDisk();
+  const log = await filled(100, {}, disk);
+  const jobs = indexes(await log.cursor("a", "worker").consume());
+  expect(jobs).toHaveLength(100);
+  await log.sync();
+  const crashed = await open({}, new CrashDisk(disk.files()));
+  expect(indexes(await crashed.cursor("a", "worker").consume())).toEqual(jobs);
 });
 
 test("stores an at-least-once position periodically, on demand and on close", async () => {
@@ -167,7 +179,9 @@ test("redelivers the batch that an at-least-once consumer failed on", async () =
   };
   await expect(consume()).rejects.toThrow("cannot do 6");
   const again = await open({}, new CrashDisk(disk.files()));
-  expect(indexes(await again.cursor("a", "worker").consume())).toEqual([5, 6, 7, 8, 9, 10]);
+  expect(indexes(await again.cursor("a", "worker", { mode: "at-most-once" }).consume())).toEqual([
+    5, 6, 7, 8, 9, 10,
+  ]);
 });
 
 test("adjusts the position stored on close for later truncations", async () => {
@@ -184,7 +198,7 @@ test("adjusts the position stored on close for later truncations", async () => {
 
 test("clamps a cursor to its topic on truncation and seek", async () => {
   const log = await filled(10);
-  const cursor = log.cursor("a", "worker");
+  const cursor = log.cursor("a", "worker", { mode: "at-most-once" });
   await cursor.consume({ maxEntries: 8 });
   await log.truncateBack("a", 5);
   expect(cursor.position).toBe(5);
@@ -201,7 +215,10 @@ test("clamps a cursor to its topic on truncation and seek", async () => {
 
 test("drops entries that all cursors have passed under retention consumed", async () => {
   const log = await filled(60, { retention: "consumed" });
-  const [one, two] = [log.cursor("a", "one"), log.cursor("a", "two")];
+  const [one, two] = [
+    log.cursor("a", "one", { mode: "at-most-once" }),
+    log.cursor("a", "two", { mode: "at-most-once" }),
+  ];
   await two.consume({ maxEntries: 5 });
   await one.consume({ maxEntries: 60 });
   expect(log.bounds("a").first).toBe(1);
@@ -215,7 +232,10 @@ test.each(["at-most-once", "at-least-once"] as const)(
   "retains entries for an open cursor with no stored position: %s",
   async (mode) => {
     const log = await filled(60, { retention: "consumed" });
-    const [quick, slow] = [log.cursor("a", "quick"), log.cursor("a", "slow", { mode })];
+    const [quick, slow] = [
+      log.cursor("a", "quick", { mode: "at-most-once" }),
+      log.cursor("a", "slow", { mode }),
+    ];
     await slow.peek();
     await quick.consume();
     await log.sync();

@@ -149,7 +149,7 @@ class History {
       topic.position - topic.first,
       topic.position - topic.first + count,
     );
-    const cursor: Cursor = this.#opened.cursor(name, "reader");
+    const cursor: Cursor = this.#opened.cursor(name, "reader", { mode: "at-most-once" });
     const check = (found: readonly Entry[]): void => {
       const isRight =
         found.length === due.length && found.every((entry, at) => same(entry.payload) === due[at]);

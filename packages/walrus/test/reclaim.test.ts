@@ -81,7 +81,7 @@ describe("an idle topic", () => {
   it("does not pin the space of cursor records", async () => {
     const log = await open(new CrashDisk());
     for (let i = 0; i < 10; i++) await log.append("idle", new Uint8Array(10));
-    const cursor = log.cursor("idle", "reader");
+    const cursor = log.cursor("idle", "reader", { mode: "at-most-once" });
     for (let i = 0; i < 1_000; i++) {
       await cursor.seek((i % 9) + 1);
     }
@@ -260,7 +260,7 @@ describe("a full log with retention consumed", () => {
     const log = await open(new CrashDisk(), options);
     await log.cursor("a", "gone").checkpoint();
     await fill(log);
-    await consumeAll(log.cursor("a", "reader"));
+    await consumeAll(log.cursor("a", "reader", { mode: "at-most-once" }));
     expect(await append(log)).toBe("OCTOPII_WALRUS_FULL");
     await log.dropCursor("a", "gone");
     await rest();
@@ -276,7 +276,7 @@ describe("a full log with retention consumed", () => {
     const disk = new CrashDisk();
     const before = await open(disk, { ...options, retention: "manual" });
     await fill(before);
-    await consumeAll(before.cursor("a", "reader"));
+    await consumeAll(before.cursor("a", "reader", { mode: "at-most-once" }));
     await before.close();
     const log = await open(disk, options);
     expect(await append(log)).toBe("taken");

@@ -48,7 +48,7 @@ describe("the head of a segment", () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: disk });
     for (let i = 0; i < 12; i++) await log.append("a", new Uint8Array(400));
-    await log.cursor("a", "reader").consume();
+    await log.cursor("a", "reader", { mode: "at-most-once" }).consume();
     await log.close();
     return disk.files();
   };

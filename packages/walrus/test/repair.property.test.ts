@@ -27,7 +27,8 @@ async function step(
   const cut = dice > 2 || next === first ? next : first + below(next - first);
   if (dice === 0 && cut < next) return log.truncateBack(topic, cut);
   if (dice === 3) return log.truncateFront(topic, first + below(next - first + 3));
-  if (dice === 4) return log.cursor(topic, "reader").consume({ maxEntries: 2 });
+  if (dice === 4)
+    return log.cursor(topic, "reader", { mode: "at-most-once" }).consume({ maxEntries: 2 });
   const append = Array.from({ length: 1 + below(3) }, () =>
     new Uint8Array(4 + below(300)).fill(number),
   );

@@ -309,7 +309,7 @@ describe("a repair", () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
     for (let i = 0; i < 9; i++) await log.append("a", new Uint8Array(9));
-    await log.cursor("a", "old").consume({ maxEntries: 1 });
+    await log.cursor("a", "old", { mode: "at-most-once" }).consume({ maxEntries: 1 });
     for (const name of ["old", "new", "last"]) await log.cursor("a", name).peek();
     const positions = [
       log.cursor("a", "old").seek(3),
@@ -334,10 +334,10 @@ describe("a repair", () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: disk });
     for (let i = 0; i < 30; i++) await log.append("a", new Uint8Array(400));
-    await log.cursor("a", "old").consume({ maxEntries: 3 });
+    await log.cursor("a", "old", { mode: "at-most-once" }).consume({ maxEntries: 3 });
     await log.append("a", new Uint8Array(400).fill(7));
-    await log.cursor("a", "old").consume({ maxEntries: 3 });
-    await log.cursor("a", "new").consume({ maxEntries: 9 });
+    await log.cursor("a", "old", { mode: "at-most-once" }).consume({ maxEntries: 3 });
+    await log.cursor("a", "new", { mode: "at-most-once" }).consume({ maxEntries: 9 });
     await log.close();
     const files = disk.files();
     const last = listSegments(files).at(-1) as string;

@@ -75,7 +75,7 @@ test.each(["checkpoint", "consume", "close"] as const)(
 test("does not drop or skip a replacement entry with the consumed ones", async () => {
   for (let turns = 0; turns < 40; turns++) {
     const log = await begin({ retention: "consumed" });
-    const cursor = log.cursor("a", "reader");
+    const cursor = log.cursor("a", "reader", { mode: "at-most-once" });
     const consuming = cursor.consume();
     const index = await replaceEnd(log, turns);
     const given = [...(await consuming), ...(await cursor.consume())];

@@ -57,7 +57,7 @@ export class CursorRegistry {
   open(
     topic: string,
     name: string,
-    { mode = "at-most-once", persistEvery = defaultPersistEvery }: CursorOptions,
+    { mode = "at-least-once", persistEvery = defaultPersistEvery }: CursorOptions,
   ): LogCursor {
     checkName(name);
     if (mode !== "at-most-once" && mode !== "at-least-once")

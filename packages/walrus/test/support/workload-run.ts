@@ -65,7 +65,7 @@ export class WorkloadRun {
   }
 
   async #consume(log: Walrus, { topic, cursor: name, count }: Consumption): Promise<void> {
-    const cursor = log.cursor(topic, name);
+    const cursor = log.cursor(topic, name, { mode: "at-most-once" });
     const due = await cursor.peek({ maxEntries: count });
     const position = (due.at(-1)?.index ?? cursor.position - 1) + 1;
     this.#model.move({ topic, cursor: name, position });
