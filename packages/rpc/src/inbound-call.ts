@@ -1,3 +1,4 @@
+import { AsyncResource } from "node:async_hooks";
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "./context.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
@@ -8,6 +9,12 @@ import { frameTypes, noBytes } from "./frame-format.js";
 import type { RpcMetadata } from "./metadata.js";
 import type { RequestBody } from "./request-body.js";
 import { isThenable } from "./thenable.js";
+
+/** The async context in which this module was loaded. No handler runs in it directly. */
+const rootScope = new AsyncResource("OctopiiRpc");
+
+/** Each call needs its own resource, because `enterWith()` modifies the current one. */
+const createCallScope = (): AsyncResource => new AsyncResource("OctopiiRpcCall");
 
 /** Callbacks of an {@link InboundCall}. */
 export interface InboundCallOwner {
@@ -86,11 +93,15 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
     this.owner.onExpired(this);
   }
 
-  /** Runs the handler and reports its result to the owner, possibly synchronously. */
+  /**
+   * Runs the handler in a clean async context and reports its result to the owner, possibly
+   * synchronously.
+   */
   run(handler: (payload: Uint8Array, context: RpcContext) => unknown, payload: Uint8Array): void {
     let result: unknown;
     try {
-      result = handler(payload, new CallContext(this));
+      const scope = rootScope.runInAsyncScope(createCallScope);
+      result = scope.runInAsyncScope(handler, undefined, payload, new CallContext(this));
     } catch (error) {
       this.owner.onFailure(this, error);
       return;
