@@ -51,3 +51,25 @@ export function getErrorCode(error: unknown): unknown {
 export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** Bounds {@link describeCause}, because a chain of causes can be cyclic. */
+const maxCauses = 8;
+
+/**
+ * Describes a thrown value and its causes in one clause, for use inside another message. Includes
+ * system error codes such as `ENOSPC`, and omits text that an outer message already contains.
+ */
+export function describeCause(error: unknown): string {
+  const parts: string[] = [];
+  let current = error;
+  for (let count = 0; count < maxCauses && current !== undefined; count++) {
+    const { message, code, cause } = Object(current) as Record<string, unknown>;
+    const text = Object(current) === current ? message : String(current);
+    const isSystemCode = typeof code === "string" && /^E[A-Z0-9]+$/.test(code);
+    const clause = typeof text === "string" ? text.replace(/\.$/, "") : "";
+    for (const part of isSystemCode && !clause.includes(code) ? [code, clause] : [clause])
+      if (part !== "" && !parts.some((outer) => outer.includes(part))) parts.push(part);
+    current = cause;
+  }
+  return parts.join(": ") || "unknown error";
+}

@@ -1,7 +1,13 @@
 export { addAbortListener, onAbort, removeAbortListener } from "./abort.js";
 export { formatAddress, type HostPort, parseAddress } from "./address.js";
 export { concatBytes, readU32, readU64, toDataView, toHex, writeU32, writeU64 } from "./bytes.js";
-export { defineError, defineErrorGuard, getErrorCode, getErrorMessage } from "./errors.js";
+export {
+  defineError,
+  defineErrorGuard,
+  describeCause,
+  getErrorCode,
+  getErrorMessage,
+} from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { noopLogger } from "./logger.js";
 export {

@@ -76,7 +76,8 @@ export function toCallerError(error: unknown): unknown {
   if (isRaftError(error)) {
     return new CoreError(raftCodes[error.code], error.message, {
       outcome: error.outcome,
-      cause: error,
+      // The message is the same, so expose the underlying error, such as ENOSPC, directly.
+      cause: error.cause ?? error,
       details: error.details,
     });
   }

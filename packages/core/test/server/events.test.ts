@@ -73,6 +73,25 @@ describe("node events", () => {
     expect(await world.runUntilSettled(failed)).toMatchObject([{ error: { cause: fault } }]);
   });
 
+  it.each([
+    ["ENOSPC", "write"],
+    ["EMFILE", "open"],
+  ] as const)(
+    "reports %s in the message and cause of a failed snapshot",
+    async (code, operation) => {
+      const { world, leader } = await startCluster(104);
+      const node = leader();
+      await world.runUntilSettled(keyValueClient(node).put("k", bytes("v")));
+      await world.runFor(1_000);
+      world.process(`n${node.id}`).disk.failNext(operation, { code });
+      const failed = once(node.events, "snapshot:failed");
+      const error = await world.runUntilSettled(node.snapshot().catch((thrown: unknown) => thrown));
+      const expected = { message: expect.stringContaining(code) as unknown, cause: { code } };
+      expect(error).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_FAILED", ...expected });
+      expect(await world.runUntilSettled(failed)).toMatchObject([{ error: expected }]);
+    },
+  );
+
   it("lets a listener call the node, and survives a listener that throws", async () => {
     const { world, leader } = await startCluster(102);
     const node = leader();

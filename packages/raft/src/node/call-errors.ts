@@ -1,3 +1,4 @@
+import { describeCause } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { ConfigurationChange, MemberChange } from "../configuration/index.js";
 import { RaftError } from "../errors.js";
@@ -100,7 +101,7 @@ export function stoppedError(cause: unknown, outcome: "failed" | "unknown"): Raf
   const why =
     cause === null
       ? "The node was closed."
-      : "The node stopped after a fatal error; see the cause.";
+      : `The node stopped after a fatal error: ${describeCause(cause)}.`;
   return new RaftError("OCTOPII_RAFT_STOPPED", why, { outcome, cause: cause ?? undefined });
 }
 

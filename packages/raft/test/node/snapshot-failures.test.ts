@@ -63,6 +63,7 @@ describe("a snapshot that fails", () => {
         expect(outcome).toMatchObject({
           code: "OCTOPII_RAFT_SNAPSHOT_FAILED",
           outcome: "failed",
+          message: expect.stringContaining("ENOSPC") as unknown,
           cause: broken,
         });
       }

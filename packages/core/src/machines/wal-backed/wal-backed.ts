@@ -1,3 +1,4 @@
+import { describeCause } from "@octopii/common";
 import type { Walrus } from "@octopii/walrus";
 import { captureInitialState } from "../../replication/capture-initial-state.js";
 import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
@@ -113,7 +114,10 @@ class WalBackedStateMachine implements WalBacked {
   apply(command: Uint8Array, context: ApplyContext): Uint8Array {
     const { failure } = this.#journal;
     if (failure !== null)
-      throw new Error("The state machine journal has failed. Reopen its WAL.", { cause: failure });
+      throw new Error(
+        `The state machine journal has failed: ${describeCause(failure)}. Reopen its WAL.`,
+        { cause: failure },
+      );
     const result = this.#applyInner(command, context);
     this.#appliedIndex = context.index;
     if (context.index > this.#loggedIndex) {

@@ -1,3 +1,4 @@
+import { describeCause } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "../../configuration/index.js";
 import type { SnapshotReport } from "../../core/input-output.js";
@@ -124,7 +125,10 @@ export class Snapshots {
       });
       await this.#fill(writer, watchdog.watch(chunks), signal);
     } catch (error) {
-      throw snapshotFailed("the state could not be read or stored; see the cause", error);
+      throw snapshotFailed(
+        `${describeCause(error)}. Fix the cause; the log grows until a snapshot succeeds`,
+        error,
+      );
     } finally {
       watchdog.end();
     }
