@@ -127,8 +127,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/protocol/error-mapping.ts",
     patches: [
       {
-        find: "error.message, { outcome: error.outcome, cause: error, details: error.details }",
-        replace: 'error.message, { outcome: "failed", cause: error, details: error.details }',
+        find: "(raftCodes[error.code], error.message, { outcome: error.outcome",
+        replace: '(raftCodes[error.code], error.message, { outcome: "failed"',
       },
     ],
     profile: "swarm",

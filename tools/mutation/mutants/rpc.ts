@@ -44,9 +44,9 @@ export const rpcMutants: readonly Mutant[] = [
     file: "packages/rpc/src/inbound-call.ts",
     patches: [
       {
-        find: "result = handler(payload, new CallContext(this));",
+        find: "const scope = rootScope",
         replace:
-          "Promise.resolve(handler(payload, new CallContext(this))).catch(() => undefined); result = handler(payload, new CallContext(this));",
+          "Promise.resolve(handler(payload, new CallContext(this))).catch(() => undefined); const scope = rootScope",
       },
     ],
     profile: "swarm",
