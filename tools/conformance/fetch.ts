@@ -24,8 +24,6 @@ interface Upstream {
   readonly generate?: (checkout: string, paths: readonly string[]) => Record<string, string>;
 }
 
-const failedRead = "known failure: our parser treats a failed read as still pending";
-
 const upstreams: readonly Upstream[] = [
   {
     suite: "etcd-raft",
@@ -46,14 +44,9 @@ const upstreams: readonly Upstream[] = [
     suite: "porcupine",
     repository: "https://github.com/anishathalye/porcupine.git",
     tag: "v1.3.1",
-    sha256: "e9790e3c8092f67dd3e797319a7aaa772b8f4ed831ae56fb6e242531670db9dc",
+    sha256: "8a77ba1ee4b5b6eaa6e6da1418a284447fdc8cb9061dafb156333ec72e8301f7",
     folders: { "jepsen-etcd": "test_data/jepsen", kv: "test_data/kv" },
-    excluded: {
-      "jepsen-etcd/etcd_095.log": "the history is empty, and upstream skips it too",
-      "jepsen-etcd/etcd_100.log": failedRead,
-      "jepsen-etcd/etcd_101.log": failedRead,
-      "jepsen-etcd/etcd_102.log": failedRead,
-    },
+    excluded: {},
     generate: extractVerdicts,
   },
 ];

@@ -28,6 +28,8 @@ interface Line {
  */
 export function parseEtcdLog(text: string): RegisterEvent[] {
   return pairLines(text, parseEtcdLine, registerInput, (input, line) => {
+    // A failed read has no effect, and its process goes on to invoke other operations.
+    if (line.type === "fail" && input.kind === "read") return "failed";
     if (isKeyword(line.value)) return "unknown"; // :timed-out, regardless of the event type
     if (line.type === "ok") return registerOutput(input, line.value, true);
     // A compare-and-set that found a different value is logged as a failure, but is a valid result.
@@ -83,7 +85,9 @@ function pairLines<Input, Output extends object>(
       );
     }
   }
-  if (events.length === 0) throw new SyntaxError("The file contains no operations.");
+  // An empty file is an empty history. Text without operations is probably in another format.
+  if (events.length === 0 && text.trim() !== "")
+    throw new SyntaxError("The file contains no operations.");
   return events;
 }
 

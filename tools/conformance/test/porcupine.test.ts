@@ -48,6 +48,16 @@ describe("the Porcupine runner", () => {
     expect(summary).toMatchObject({ passed: 4, failed: 0, notes: [] });
   });
 
+  it("passes an empty history, and one whose process continues after a failed read", async () => {
+    const summary = await runCases({
+      "jepsen-etcd/a.log": "",
+      "jepsen-etcd/b.log": etcd("1 :invoke :read nil", "1 :fail :read :timed-out") + valid,
+      "jepsen-etcd/expected.json": '{"linearizable":{"a.log":true,"b.log":true}}',
+      "kv/empty-ok.txt": "\n",
+    });
+    expect(summary).toMatchObject({ passed: 3, failed: 0 });
+  });
+
   it("reports the file and reason for a wrong verdict", async () => {
     const summary = await runCases({
       "jepsen-etcd/a.log": stale,
@@ -107,7 +117,7 @@ describe("the Porcupine runner", () => {
 });
 
 describe("history parsers", () => {
-  it("treats timeouts as unknown outcomes and a failed cas as a result", () => {
+  it("treats a write timeout as unknown, a failed cas as a result and a failed read as failed", () => {
     const events = parseEtcdLog(
       etcd(
         "0 :invoke :cas [1 2]",
@@ -124,7 +134,7 @@ describe("history parsers", () => {
       ["invoke", undefined],
       ["info", undefined],
       ["invoke", undefined],
-      ["info", undefined],
+      ["fail", undefined],
     ]);
   });
 
