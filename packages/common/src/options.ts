@@ -118,8 +118,13 @@ export class OptionValidator {
     return this;
   }
 
-  /** Records a problem for each key of `options` that is not a key of `known`. */
+  /** Records a problem if `options` is not an object, or for each key that `known` lacks. */
   rejectUnknown(options: object, known: object, prefix = ""): this {
+    if (typeof options !== "object" || options === null || Array.isArray(options)) {
+      // Do not print a string, because it may be a misplaced private key.
+      const given = typeof options === "string" ? "a string" : format(options);
+      return this.add(prefix.slice(0, -1) || "options", `must be an object, not ${given}`);
+    }
     for (const name of Object.keys(options))
       if (!Object.hasOwn(known, name)) this.add(prefix + name, "is not an option");
     return this;

@@ -12,6 +12,7 @@ import {
 } from "@octopii/common";
 import { WalrusError } from "./errors.js";
 import { logIdBytes } from "./format/format.js";
+import type { WalrusDependencies } from "./types.js";
 
 const kib = 1024;
 const mib = 1024 * kib;
@@ -231,6 +232,12 @@ const rules: Omit<Rules<WalrusConfig>, "maxDiskBytes"> = {
  * @throws {WalrusError} `OCTOPII_WALRUS_INVALID_OPTIONS`, listing every invalid option.
  */
 export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
+  if (typeof options !== "object" || options === null) {
+    const example = JSON.stringify(typeof options === "string" ? options : "data/log");
+    new OptionValidator()
+      .add("options", `must be an object, such as { directory: ${example} }`)
+      .throwIfInvalid("log", createOptionsError);
+  }
   const maxRecordBytes = options.maxRecordBytes ?? walrusDefaults.maxRecordBytes;
   const defaults: WalrusConfig = {
     directory: options.directory,
@@ -250,9 +257,25 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
     );
   const { expected, accepts } = integer(4 * config.segmentBytes);
   validator.check(config, { maxDiskBytes: nullable(rule(`${expected} (four segments)`, accepts)) });
-  validator.throwIfInvalid(
-    "log",
-    (message, details) => new WalrusError("OCTOPII_WALRUS_INVALID_OPTIONS", message, { details }),
-  );
+  validator.throwIfInvalid("log", createOptionsError);
   return config;
+}
+
+const dependencyNames: Record<keyof WalrusDependencies, true> = {
+  fileSystem: true,
+  logger: true,
+  clock: true,
+  scheduler: true,
+  random: true,
+};
+
+/** Rejects unknown keys, such as an option that was passed in the wrong argument. */
+export function validateDependencies(dependencies: WalrusDependencies): void {
+  new OptionValidator()
+    .rejectUnknown(dependencies, dependencyNames, "dependencies.")
+    .throwIfInvalid("log", createOptionsError);
+}
+
+function createOptionsError(message: string, details: Record<string, unknown>): WalrusError {
+  return new WalrusError("OCTOPII_WALRUS_INVALID_OPTIONS", message, { details });
 }

@@ -13,10 +13,13 @@ import type { TaskContext } from "../runtime/task.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
 import type { NodeConfig, NodeOptions } from "../types/node-options.js";
-import type { StateMachine } from "../types/state-machine.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { runOrForward } from "./admin/run-or-forward.js";
-import { type NodeDependencies, resolveDependencies } from "./dependencies.js";
+import {
+  type NodeDependencies,
+  resolveDependencies,
+  validateDependencies,
+} from "./dependencies.js";
 import { joinCluster } from "./join-cluster.js";
 import type { Node } from "./node.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
@@ -32,17 +35,7 @@ import { openNode } from "./start.js";
  * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
  */
 export function createNode(options: NodeOptions, dependencies: NodeDependencies): Node {
-  const machine: Partial<StateMachine> | undefined = dependencies?.stateMachine;
-  if (typeof machine?.apply !== "function" || typeof machine.query !== "function") {
-    throw configurationError([
-      "the second argument must have a stateMachine with apply() and query() methods",
-    ]);
-  }
-  if (dependencies.services !== undefined && typeof dependencies.services?.find !== "function") {
-    throw configurationError([
-      "services must be a router created by createRouter() of @octopii/rpc",
-    ]);
-  }
+  validateDependencies(dependencies);
   return new ClusterNode(
     resolveNodeOptions(options, dependencies.transport !== undefined),
     dependencies,

@@ -15,6 +15,7 @@ import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@oct
 import type { NetworkFaults } from "../network/raft/network-faults.js";
 import type { MessageTap } from "../network/raft/tap-network.js";
 import type { Runtime } from "../runtime/runtime.js";
+import { configurationError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
 import type { StateMachine } from "../types/state-machine.js";
 import { Background } from "./background.js";
@@ -86,6 +87,46 @@ export interface ResolvedDependencies {
   readonly authorize: (peer: PeerIdentity) => boolean;
   readonly faults: NetworkFaults | null;
   readonly background: Background;
+}
+
+const dependencyNames: Record<keyof NodeDependencies, true> = {
+  stateMachine: true,
+  transport: true,
+  fileSystem: true,
+  clock: true,
+  scheduler: true,
+  random: true,
+  logger: true,
+  onEvent: true,
+  onMessage: true,
+  services: true,
+  onOffer: true,
+  authorize: true,
+  faults: true,
+  runtime: true,
+  ownsRuntime: true,
+};
+
+/** @throws {CoreError} `CONFIGURATION_INVALID` */
+export function validateDependencies(dependencies: NodeDependencies): void {
+  const machine: Partial<StateMachine> | undefined = dependencies?.stateMachine;
+  if (typeof machine?.apply !== "function" || typeof machine.query !== "function") {
+    throw configurationError([
+      "the second argument must have a stateMachine with apply() and query() methods",
+    ]);
+  }
+  if (dependencies.services !== undefined && typeof dependencies.services?.find !== "function") {
+    throw configurationError([
+      "services must be a router created by createRouter() of @octopii/rpc",
+    ]);
+  }
+  const unknown = Object.keys(dependencies).filter((key) => !Object.hasOwn(dependencyNames, key));
+  if (unknown.length > 0) {
+    const known = Object.keys(dependencyNames).join(", ");
+    throw configurationError([
+      `the second argument does not accept ${unknown.join(", ")} (its keys are ${known})`,
+    ]);
+  }
 }
 
 /**

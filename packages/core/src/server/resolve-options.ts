@@ -60,7 +60,7 @@ const rules: Partial<Rules<NodeOptions>> = {
  */
 export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean): NodeConfig {
   if (typeof options !== "object" || options === null)
-    throw configurationError(["the options argument is missing"]);
+    throw configurationError(["options must be an object with id, cluster, directory and members"]);
   validateNodeOptions(options, hasTransport);
   const raft = { ...raftCoreDefaults, ...pickRaftOptions(options) };
   const { requestTimeoutMs, tickMs } = resolveRaftNodeOptions(options);

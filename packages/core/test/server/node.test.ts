@@ -139,6 +139,13 @@ it("rejects invalid dependencies, and a transfer from a node to itself, immediat
       /must have a stateMachine with apply\(\) and query\(\) methods/,
     );
   }
+  const misplaced = { stateMachine: keyValueStore(), metrics: {}, tickMs: 5 };
+  expect(() => createNode(options, misplaced)).toThrow(
+    /second argument does not accept metrics, tickMs \(its keys are stateMachine, /,
+  );
+  expect(() => createNode("data" as never, { stateMachine: keyValueStore() })).toThrow(
+    /options must be an object with id, cluster/,
+  );
   const services = { greet: () => "hello" } as unknown as NonNullable<NodeDependencies["services"]>;
   expect(() => createNode(options, { stateMachine: keyValueStore(), services })).toThrow(
     /services must be a router created by createRouter/,
