@@ -8,7 +8,9 @@ const stdoutDescriptor = 1;
  * example on a full disk), which Node's own stream ignores.
  */
 export function openStdout(): NodeJS.WriteStream {
-  if (!fstatSync(stdoutDescriptor).isFile()) return process.stdout;
+  // Node.js 20 keeps the last non-bigint stat result in an array that `realpathSync` also reads. If
+  // it describes a pipe, `require` stops resolving symlinks and cannot find pnpm's packages.
+  if (!fstatSync(stdoutDescriptor, { bigint: true }).isFile()) return process.stdout;
   const write = (chunk: Uint8Array, _encoding: unknown, done: (error?: Error) => void): void => {
     try {
       writeFileSync(stdoutDescriptor, chunk);

@@ -81,7 +81,8 @@ export function formatValue(value: unknown): string {
 
 /** Reads a text file after checking that it does not exceed the size limit. */
 function readSmallFile(path: string): string {
-  const { size } = statSync(path);
+  // The path may be a pipe; see `openStdout` for why that needs `bigint`.
+  const { size } = statSync(path, { bigint: true });
   if (size > maxFileBytes)
     throw new Error(`${path} is too large (${size} bytes; the limit is ${maxFileBytes})`);
   return readFileSync(path, "utf8");
