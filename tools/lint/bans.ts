@@ -183,6 +183,11 @@ export const exceptions: readonly Exception[] = [
     ban: "date",
     reason: "@peculiar/x509 represents validity as Date objects; the clock is still injected",
   },
+  {
+    packageFolder: "rpc",
+    ban: "date",
+    reason: "the CBOR codec encodes and decodes Date values; the clock is still injected",
+  },
 ];
 
 /** Packages that are exempt from every ban, with the reason. */
