@@ -150,6 +150,21 @@ export interface HeartbeatResponse extends Envelope {
   readonly readRound: number;
 }
 
+/** Sent instead of {@link HeartbeatResponse} by a follower that has lost acknowledged entries. */
+export interface Recover extends Envelope {
+  readonly type: "Recover";
+  /** A random positive number that distinguishes this attempt from earlier ones. */
+  readonly recoveryId: number;
+}
+
+/** Confirms that the leader has reset the follower's progress after a {@link Recover}. */
+export interface RecoverResponse extends Envelope {
+  readonly type: "RecoverResponse";
+  readonly recoveryId: number;
+  /** The barrier entry, once it is committed and the follower has stored it. Otherwise 0. */
+  readonly index: Index;
+}
+
 /** A follower's request for a read index. The follower chooses `requestId`. Source: thesis §6.4. */
 export interface ReadIndexRequest extends Envelope {
   readonly type: "ReadIndex";
@@ -246,6 +261,8 @@ export type Message =
   | PreVoteResponse
   | Heartbeat
   | HeartbeatResponse
+  | Recover
+  | RecoverResponse
   | ReadIndexRequest
   | ReadIndexResponse
   | TimeoutNow

@@ -161,7 +161,8 @@ export type ReplicationEvent =
   | { readonly type: "progress"; readonly cause: ProgressCause; readonly progress: PeerProgress }
   /**
    * This follower no longer has entries that it acknowledged, because its disk was wiped or
-   * swapped. The leader does not resend them. Emitted once per term.
+   * truncated. It is now recovering: it does not vote, campaign, count towards a quorum or serve
+   * linearizable reads until `recovered`.
    */
   | {
       readonly type: "entriesLost";
@@ -169,6 +170,13 @@ export type ReplicationEvent =
       readonly term: Term;
       readonly acknowledgedIndex: Index;
       readonly lastIndex: Index;
+    }
+  /** This node has stored the committed barrier entry at `index`, and votes again. */
+  | {
+      readonly type: "recovered";
+      readonly leader: NodeId;
+      readonly term: Term;
+      readonly index: Index;
     }
   /** The core or the driver rejected `count` commands, or a membership change. */
   | {

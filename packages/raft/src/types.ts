@@ -56,10 +56,14 @@ export interface HardState {
   /**
    * Set on a node that joined with empty storage. The node does not vote until its commit index
    * reaches this value, even if an older configuration lists it as a voter. Default 0: no
-   * restriction.
+   * restriction. A node that has lost acknowledged entries stores an index that no log reaches,
+   * until it has recovered.
    */
   readonly nonVotingUntilIndex?: Index;
 }
+
+/** The value of {@link HardState.nonVotingUntilIndex} while a node is recovering from data loss. */
+export const recoveringIndex: Index = Number.MAX_SAFE_INTEGER - 1;
 
 /** A node's current role. Source: Raft §5.1; preCandidate: thesis §9.6. */
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";

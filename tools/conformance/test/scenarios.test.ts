@@ -382,6 +382,7 @@ describe("replay helpers", () => {
       configurationIndex: 10,
       transferTarget: 0,
       isQuiescent: false,
+      isRecovering: false,
       progress: [],
     };
     expect(() => view.compare(status)).not.toThrow();

@@ -9,6 +9,7 @@ import type { Entry, Index, SnapshotMetadata } from "../types.js";
 import { recordLeaderCommit, unknownIndex } from "./joining.js";
 import { hasUnappliedChange, switchTo } from "./membership.js";
 import type { RaftState } from "./raft-state.js";
+import { beginRecovery, isAwaitingReset, requestRecovery } from "./recovery.js";
 
 /**
  * Appends the leader's entries, or responds with a hint of where the logs may match. Source: Raft
@@ -16,6 +17,7 @@ import type { RaftState } from "./raft-state.js";
  */
 export function handleAppendEntries(raft: RaftState, message: AppendEntries): void {
   const { log } = raft;
+  if (isAwaitingReset(raft)) return raft.drop(message, "unexpected");
   recordLeaderCommit(raft, message.leaderCommit);
   // These entries are already committed here, so let the leader continue from the commit index.
   if (message.prevLogIndex < log.committedIndex)
@@ -112,11 +114,9 @@ function reject(raft: RaftState, message: AppendEntries): void {
 }
 
 export function handleHeartbeat(raft: RaftState, message: Heartbeat): void {
-  // A correct leader never exceeds the acknowledged index. A faulty one must not crash this node.
-  if (message.commitIndex > raft.log.lastIndex) {
-    reportLostEntries(raft, message);
-    return raft.drop(message, "malformed");
-  }
+  // A heartbeat's commit index never exceeds what this node has acknowledged.
+  if (message.commitIndex > raft.log.lastIndex && !raft.isRecovering) beginRecovery(raft, message);
+  if (raft.isRecovering) return requestRecovery(raft, message);
   raft.campaignRequested = false;
   raft.commitTo(message.commitIndex);
   const { group, id: from, currentTerm: term } = raft;
@@ -139,26 +139,12 @@ export function handleHeartbeat(raft: RaftState, message: Heartbeat): void {
   );
 }
 
-function reportLostEntries(
-  raft: RaftState,
-  { from: leader, term, commitIndex: acknowledgedIndex }: Heartbeat,
-): void {
-  if (raft.lossReportedInTerm === term) return;
-  raft.lossReportedInTerm = term;
-  raft.trace({
-    type: "entriesLost",
-    leader,
-    term,
-    acknowledgedIndex,
-    lastIndex: raft.log.lastIndex,
-  });
-}
-
 /**
  * Replaces the log with a snapshot if needed, and acknowledges the resulting index. Source: Raft
  * §7.
  */
 export function handleInstallSnapshot(raft: RaftState, message: InstallSnapshot): void {
+  if (isAwaitingReset(raft)) return raft.drop(message, "unexpected");
   const { from, snapshot } = message;
   const accepted = restoreSnapshot(raft, snapshot);
   // An acknowledgement may get a joining node promoted, so it must first learn

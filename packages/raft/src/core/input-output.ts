@@ -265,6 +265,8 @@ export interface RaftStatus {
   readonly transferTarget: NodeId;
   /** The node's timers are stopped; see `quiesceTicks`. */
   readonly isQuiescent: boolean;
+  /** The node has lost acknowledged entries, and does not vote until the leader has repaired it. */
+  readonly isRecovering: boolean;
   /** On the leader, the progress of each member including itself. Otherwise empty. */
   readonly progress: readonly PeerProgress[];
 }

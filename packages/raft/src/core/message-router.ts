@@ -22,6 +22,7 @@ import {
 import { handleQuiesce, handleWake, wakeForMessage } from "./quiescence.js";
 import type { RaftState } from "./raft-state.js";
 import { handleReadIndex, handleReadIndexResponse } from "./read-index.js";
+import { handleRecover, handleRecoverResponse } from "./recovery.js";
 import { handleAppendEntriesResponse, handleHeartbeatResponse } from "./replication.js";
 import { isResponse, isWellFormed } from "./well-formed.js";
 
@@ -164,6 +165,12 @@ export class MessageRouter {
         return raft.role === "leader"
           ? handleHeartbeatResponse(raft, message)
           : raft.drop(message, "unexpected");
+      case "Recover":
+        return raft.role === "leader"
+          ? handleRecover(raft, message)
+          : raft.drop(message, "unexpected");
+      case "RecoverResponse":
+        return this.#followSender(message) ? handleRecoverResponse(raft, message) : undefined;
       case "ReadIndex":
         return handleReadIndex(raft, message);
       case "ReadIndexResponse":
@@ -210,6 +217,7 @@ function isMemberOnlyMessage({ type }: Message): boolean {
   return (
     type === "TimeoutNow" ||
     type === "Quiesce" ||
+    type === "RecoverResponse" ||
     type === "ReadIndex" ||
     type === "ReadIndexResponse"
   );

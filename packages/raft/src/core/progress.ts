@@ -62,6 +62,11 @@ export class Progress {
   /** The latest read round that it confirmed. */
   confirmedReadRound = 0;
   due: SendDue = "nothing";
+  /** It has lost data, and counts towards no quorum until it has stored `recoveryIndex`. */
+  isRecovering = false;
+  /** The follower's latest recovery attempt and its barrier entry; 0 for none. */
+  recoveryId = 0;
+  recoveryIndex: Index = 0;
 
   constructor(
     id: NodeId,
@@ -135,7 +140,21 @@ export class Progress {
    * can help to commit.
    */
   get isResponsive(): boolean {
-    return (this.#hadContact || this.#hadContactBefore) && !this.#isStalled;
+    return (this.#hadContact || this.#hadContactBefore) && !this.#isStalled && !this.isRecovering;
+  }
+
+  /** Forgets the follower's acknowledgements and probes its log again, starting at `barrier`. */
+  beginRecovery(recoveryId: number, barrier: Index): void {
+    this.isRecovering = true;
+    this.recoveryId = recoveryId;
+    this.recoveryIndex = barrier;
+    this.#resetMatchIndex(barrier);
+  }
+
+  #resetMatchIndex(nextIndex: Index): void {
+    this.matchIndex = 0;
+    this.sentCommit = 0;
+    this.#enter("probe", nextIndex);
   }
 
   becomeProbe(): void {
@@ -186,8 +205,11 @@ export class Progress {
    * @returns false for a stale rejection, which changes nothing.
    */
   handleRejection(rejectedIndex: Index, hint: Index): boolean {
+    // A delayed acknowledgement from before the data loss may have raised the match index again.
+    if (this.isRecovering && rejectedIndex <= this.matchIndex)
+      this.#resetMatchIndex(rejectedIndex + 1);
     // Either the rejection predates an acknowledgement, or the follower lost acknowledged entries
-    // and resending would not help.
+    // and has not started recovering yet.
     if (rejectedIndex <= this.matchIndex) return false;
     if (this.state === "replicate") {
       this.nextIndex = this.matchIndex + 1;

@@ -38,6 +38,7 @@ function isIdle({ id, log, reads, transferTarget, progress }: RaftState): boolea
 }
 
 export function handleQuiesce(raft: RaftState, message: Quiesce): void {
+  if (raft.isRecovering) return raft.drop(message, "unexpected");
   // Newer entries may have overtaken the message.
   if (raft.config.quiesceTicks === 0 || message.commitIndex !== raft.log.lastIndex)
     return raft.drop(message, "unexpected");

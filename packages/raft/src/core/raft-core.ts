@@ -214,6 +214,7 @@ export class RaftCore {
       configurationIndex: raft.configurationIndex,
       transferTarget: raft.transferTarget,
       isQuiescent: raft.isQuiescent,
+      isRecovering: raft.isRecovering,
       progress: raft.progress.map((progress) => progress.view()),
     };
   }

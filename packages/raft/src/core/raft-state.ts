@@ -6,7 +6,16 @@ import type { Message } from "../messages.js";
 import type { RaftCoreConfig } from "../options.js";
 import { jointCommittedIndex, jointVoteResult, type VoteResult } from "../quorum/index.js";
 import type { DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
-import type { Entry, GroupId, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
+import {
+  type Entry,
+  type GroupId,
+  type HardState,
+  type Index,
+  type Role,
+  recoveringIndex,
+  type SnapshotMetadata,
+  type Term,
+} from "../types.js";
 import type { FetchRequest, ReadReady } from "./input-output.js";
 import { Lease } from "./lease.js";
 import { PendingReads } from "./pending-reads.js";
@@ -121,8 +130,10 @@ export class RaftState {
   unappliedChangeIndexes: Index[] = [];
   /** The leader whose heartbeats timed out, until a leader makes contact. Otherwise 0. */
   timedOutLeaderId: NodeId = 0;
-  /** The last term in which `entriesLost` was emitted. */
-  lossReportedInTerm: Term = 0;
+  /** Identifies the current recovery attempt; 0 for none. Every start uses a new one. */
+  recoveryId = 0;
+  /** The term whose leader has reset this node's progress for `recoveryId`; 0 for none. */
+  recoveryTerm: Term = 0;
   /**
    * The last index at startup. Entries up to here may contain changes that `unappliedChangeIndexes`
    * does not list.
@@ -140,9 +151,9 @@ export class RaftState {
   /** A snapshot to include in this step's write. */
   unwrittenSnapshot: SnapshotMetadata | null = null;
 
-  readonly #getMatchIndex = (id: NodeId): Index => this.#progressById.get(id)?.matchIndex ?? 0;
+  readonly #getMatchIndex = (id: NodeId): Index => this.getQuorumProgress(id)?.matchIndex ?? 0;
   readonly #getReadRound = (id: NodeId): number =>
-    this.#progressById.get(id)?.confirmedReadRound ?? 0;
+    this.getQuorumProgress(id)?.confirmedReadRound ?? 0;
 
   constructor(
     start: RaftStateStart,
@@ -178,6 +189,18 @@ export class RaftState {
     return this.isConfiguredVoter(this.id);
   }
 
+  /** Whether this node has lost acknowledged entries and has not recovered yet. */
+  get isRecovering(): boolean {
+    return this.nonVotingUntilIndex === recoveringIndex;
+  }
+
+  /** Starts a new recovery attempt, with a random ID that differs from the previous one. */
+  renewRecoveryId(): void {
+    const step = (this.#random.uint32() >>> 13) * 2 ** 32 + this.#random.uint32() + 1;
+    this.recoveryId = (this.recoveryId % 2 ** 51) + step;
+    this.recoveryTerm = 0;
+  }
+
   /** Whether this leader is no longer a voter and only remains until the change is confirmed. */
   get isLeaving(): boolean {
     return this.barrierIndex !== 0 && !this.isVoter;
@@ -191,6 +214,12 @@ export class RaftState {
 
   getProgress(id: NodeId): Progress | undefined {
     return this.#progressById.get(id);
+  }
+
+  /** Like {@link getProgress}, but undefined for a recovering member, which is in no quorum. */
+  getQuorumProgress(id: NodeId): Progress | undefined {
+    const progress = this.#progressById.get(id);
+    return progress?.isRecovering === true ? undefined : progress;
   }
 
   /** Whether `id` is a voter in either half of the configuration. */

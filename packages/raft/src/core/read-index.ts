@@ -15,7 +15,7 @@ const localNode: NodeId = 0;
 export function requestRead(raft: RaftState, { id, lease }: ReadRequest): void {
   if (raft.reads.isFull) return rejectRead(raft, localNode, id, "tooManyReads");
   if (raft.role === "leader") return readOnLeader(raft, localNode, id, lease);
-  if (raft.leaderId === 0) return rejectRead(raft, localNode, id, "noLeader");
+  if (raft.leaderId === 0 || raft.isRecovering) return rejectRead(raft, localNode, id, "noLeader");
   raft.reads.addForwarded(id);
   const { group, id: from, leaderId: to, currentTerm: term } = raft;
   raft.send({ type: "ReadIndex", group, from, to, term, requestId: id, lease });

@@ -100,16 +100,33 @@ export function handleHeartbeatResponse(raft: RaftState, message: HeartbeatRespo
   progress.recordResponse();
   progress.applyProgress = message.applyProgress;
   progress.heartbeats++;
+  resumeReplication(raft, progress);
+  finishRecovery(raft, progress);
+  if (message.readRound > progress.confirmedReadRound && message.readRound <= raft.reads.round) {
+    progress.confirmedReadRound = message.readRound;
+    confirmReads(raft);
+  }
+}
+
+/**
+ * Counts a recovering follower again once it has stored its barrier and the other voters have
+ * committed it.
+ */
+export function finishRecovery(raft: RaftState, progress: Progress): void {
+  const { isRecovering, matchIndex, recoveryIndex } = progress;
+  if (!isRecovering || Math.min(raft.log.committedIndex, matchIndex) < recoveryIndex) return;
+  progress.isRecovering = false;
+  if (advanceCommit(raft, matchIndex)) broadcastCommit(raft);
+}
+
+/** Resumes replication to a follower that responded to a heartbeat and is behind. */
+export function resumeReplication(raft: RaftState, progress: Progress): void {
   const isBehind = progress.matchIndex < raft.log.lastIndex || progress.state === "probe";
   // Resume at most once per tick. Read rounds cause thousands of responses, and each would resend
   // entries still in flight.
   if (isBehind && progress.resumedInTick !== raft.tickCount) {
     progress.resumedInTick = raft.tickCount;
     probeFollower(raft, progress);
-  }
-  if (message.readRound > progress.confirmedReadRound && message.readRound <= raft.reads.round) {
-    progress.confirmedReadRound = message.readRound;
-    confirmReads(raft);
   }
 }
 

@@ -52,7 +52,7 @@ function tickLeader(raft: RaftState): void {
 }
 
 function hasActiveQuorum(raft: RaftState): boolean {
-  const result = raft.quorumVote((id) => raft.getProgress(id)?.recentlyActive ?? false);
+  const result = raft.quorumVote((id) => raft.getQuorumProgress(id)?.recentlyActive ?? false);
   for (const progress of raft.progress)
     progress.beginActivityPeriod(progress.id === raft.id, raft.log.lastIndex);
   return result === "won";

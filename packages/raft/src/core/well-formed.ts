@@ -53,6 +53,10 @@ export function isWellFormed(message: Message): boolean {
       return message.term > 0 && isPosition(message.commitIndex) && isCount(message.readRound);
     case "HeartbeatResponse":
       return isCount(message.readRound) && isApplyProgress(message.applyProgress);
+    case "Recover":
+      return isCount(message.recoveryId) && message.recoveryId > 0;
+    case "RecoverResponse":
+      return message.term > 0 && isCount(message.recoveryId) && isPosition(message.index);
     case "InstallSnapshot":
       return (
         isSnapshot(message.snapshot) &&
@@ -101,6 +105,7 @@ export function isResponse({ type }: Message): boolean {
   switch (type) {
     case "AppendEntriesResponse":
     case "HeartbeatResponse":
+    case "Recover":
     case "RequestVoteResponse":
     case "PreVoteResponse":
       return true;

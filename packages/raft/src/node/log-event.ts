@@ -61,7 +61,12 @@ function logEvent(logger: Logger, event: TraceEvent): void {
           acknowledgedIndex: event.acknowledgedIndex,
           lastIndex: event.lastIndex,
         },
-        "Acknowledged entries are missing from disk; replace this node with a new member under a new id",
+        "Acknowledged entries are missing from disk; recovering them from the leader",
+      );
+    case "recovered":
+      return logger.info(
+        { leaderId: event.leader, index: event.index },
+        "Recovered from data loss",
       );
     case "snapshot":
       return logger.info(

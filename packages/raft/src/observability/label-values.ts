@@ -165,6 +165,8 @@ export const messageTypes: Values<MessageType | "unknown"> = {
   PreVoteResponse: true,
   Heartbeat: true,
   HeartbeatResponse: true,
+  Recover: true,
+  RecoverResponse: true,
   ReadIndex: true,
   ReadIndexResponse: true,
   TimeoutNow: true,

@@ -34,6 +34,8 @@ const messageTypes: readonly MessageType[] = [
   "Quiesce",
   "Wake",
   "SnapshotResumeOffset",
+  "Recover",
+  "RecoverResponse",
 ];
 /**
  * Set in the type byte when an optional field follows: `omitted` in `InstallSnapshot`, or
@@ -146,6 +148,10 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u64(message.requestId);
       writer.u64(message.index);
       return writeRejection(writer, message.rejection, readRejections);
+    case "Recover":
+    case "RecoverResponse":
+      writer.u64(message.recoveryId);
+      return message.type === "Recover" ? undefined : writer.u64(message.index);
     case "Quiesce":
       return writer.u64(message.commitIndex);
     case "Wake":
@@ -258,6 +264,10 @@ function readMessageBody(reader: ByteReader, type: MessageType | undefined): Mes
       return { type, ...envelope, snapshot: readSnapshot(reader) };
     case "SnapshotResumeOffset":
       return { type, ...envelope, index: reader.u64(), prefix: readPrefix(reader) };
+    case "Recover":
+      return { type, ...envelope, recoveryId: reader.u64() };
+    case "RecoverResponse":
+      return { type, ...envelope, recoveryId: reader.u64(), index: reader.u64() };
     case "Quiesce":
       return { type, ...envelope, commitIndex: reader.u64() };
     case "Wake":

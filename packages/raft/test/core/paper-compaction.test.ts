@@ -194,10 +194,10 @@ describe("Raft §7, log compaction", () => {
   it("§7: does not commit beyond the snapshot on a heartbeat", () => {
     const replica = follower([], 0);
     replica.receiveAndSync(install({ ...route, term: 4 }, createSnapshot(5, 3)));
-    replica.receiveAndSync(heartbeat({ ...route, term: 4 }, 6));
-    expect(replica.status.commitIndex).toBe(5);
     expect(
       only("HeartbeatResponse", replica.receiveAndSync(heartbeat({ ...route, term: 4 }, 5))),
     ).toHaveLength(1);
+    replica.receiveAndSync(heartbeat({ ...route, term: 4 }, 6));
+    expect(replica.status.commitIndex).toBe(5);
   });
 });

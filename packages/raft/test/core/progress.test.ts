@@ -164,7 +164,7 @@ describe("commit indexes", () => {
     expect(replica.progress(2).matchIndex).toBe(1);
   });
 
-  it("ignores a heartbeat whose commit index is beyond the follower's log", () => {
+  it("starts recovery if a heartbeat's commit index is beyond the follower's log", () => {
     const replica = new TestReplica(2);
     replica.receiveAndSync(append({ from: 1, to: 2, term: 1 }, [0, 0], [1]));
     expect(
@@ -177,7 +177,7 @@ describe("commit indexes", () => {
         commitIndex: 2,
         readRound: 0,
       }),
-    ).toEqual([]);
+    ).toMatchObject([{ type: "Recover" }]);
     expect(replica.status.commitIndex).toBe(0);
   });
 });

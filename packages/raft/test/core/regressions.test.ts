@@ -147,7 +147,7 @@ describe("bugs in other implementations", () => {
     cluster.replicas.set(3, wiped);
     cluster.tick(30);
     cluster.run(1, { proposals: [bytes("after")] });
-    // The follower rejects every append. The leader must not retry in a tight loop.
+    // The follower has recovered. The leader must not retry in a tight loop.
     let appends = 0;
     cluster.filter = ({ type, to }) => {
       if (type === "AppendEntries" && to === 3) appends++;
@@ -157,12 +157,7 @@ describe("bugs in other implementations", () => {
     expect(appends).toBeLessThanOrEqual(30);
     expect(cluster.leader.id).toBe(1);
     expect(cluster.at(2).state).toHaveLength(6);
-    expect(wiped.status.commitIndex).toBe(0);
-    // The follower has lost its votes and acknowledgements. Removing and adding it resets its
-    // progress.
-    cluster.change(1, change("r3"));
-    cluster.change(1, change("l3"));
-    cluster.tick(2);
+    expect(wiped.status.isRecovering).toBe(false);
     expect(wiped.state).toHaveLength(6);
   });
 

@@ -23,7 +23,7 @@ export const types: readonly MessageType[] = [
     "ReadIndexResponse",
     "TimeoutNow",
   ] as const),
-  ...(["Quiesce", "Wake", "SnapshotResumeOffset"] as const),
+  ...(["Quiesce", "Wake", "SnapshotResumeOffset", "Recover", "RecoverResponse"] as const),
 ];
 
 export const createConfiguration = (parts: Partial<Configuration>): Configuration => ({
@@ -126,6 +126,10 @@ export function generatePlausible(
           ? { index: 0, rejection: random.pick(["noLeader", "tooManyReads"] as const) }
           : { index: 1 + pickIndex(target), rejection: null }),
       };
+    case "Recover":
+      return { type, ...head, recoveryId: 1 + random.below(3) };
+    case "RecoverResponse":
+      return { type, ...head, recoveryId: 1 + random.below(3), index: pickIndex(target) };
     case "Quiesce":
       return { type, ...head, commitIndex: pickIndex(target) };
     case "SnapshotResumeOffset":

@@ -53,6 +53,7 @@ function createStatus(
       snapshotIndex: 0,
       transferTarget: 0,
       isQuiescent: false,
+      isRecovering: false,
     },
     ...indexes,
     configuration: withVoters(1, 2, 3),

@@ -229,6 +229,7 @@ describe("raft metrics", () => {
         configurationIndex: 9,
         transferTarget: 0,
         isQuiescent: false,
+        isRecovering: false,
         ...indexes,
       },
       progress: [

@@ -36,7 +36,9 @@ describe("random schedules", () => {
     if (failing === null) return;
     const shrunk = shrink(failing);
     expect(shrunk.actions.length).toBeLessThan(failing.actions.length / 3);
-    expect(runSchedule(shrunk)?.message).toMatch(/lost|durable|safety|lacks|voted|restarts/);
+    expect(runSchedule(shrunk)?.message).toMatch(
+      /lost|durable|safety|lacks|voted|restarts|not on the disks/,
+    );
     expect(runSchedule({ ...shrunk, setup: { ...shrunk.setup, isDiskHonest: true } })).toBeNull();
   });
 

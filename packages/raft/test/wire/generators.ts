@@ -193,6 +193,14 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
   }),
   ReadIndexResponse: readResponses,
   TimeoutNow: fc.record({ type: fc.constant("TimeoutNow" as const), ...envelope }),
+  Recover: fc.record({ type: fc.constant("Recover" as const), ...envelope, recoveryId: positive }),
+  RecoverResponse: fc.record({
+    type: fc.constant("RecoverResponse" as const),
+    ...envelope,
+    term: positive,
+    recoveryId: positive,
+    index: count,
+  }),
   Quiesce: fc.record({
     type: fc.constant("Quiesce" as const),
     ...envelope,

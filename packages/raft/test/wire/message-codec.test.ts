@@ -16,9 +16,9 @@ describe("message codec", () => {
         for (const { type } of messages) seen.add(type);
         expect(decodeMessages(join(encodeMessages(messages)))).toEqual(messages);
       }),
-      { numRuns: 300 },
+      { numRuns: 400 },
     );
-    expect(seen.size).toBe(17);
+    expect(seen.size).toBe(19);
   });
 
   it("encodes large data without copying it", () => {

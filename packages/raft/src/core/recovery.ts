@@ -1,0 +1,84 @@
+import type { Heartbeat, Recover, RecoverResponse } from "../messages.js";
+import { recoveringIndex } from "../types.js";
+import type { RaftState } from "./raft-state.js";
+import { appendOwn, finishRecovery, resumeReplication } from "./replication.js";
+import { broadcastAppend } from "./send.js";
+
+/**
+ * A follower that has lost acknowledged entries may also have lost votes, so it must not be part of
+ * any quorum. It recovers in four steps:
+ *
+ * 1. It durably marks itself as recovering, and responds to heartbeats with `Recover`.
+ * 2. The leader resets the follower's progress, stops counting it, and appends a barrier entry.
+ * 3. The follower catches up. It accepts entries only from a leader that has done step 2.
+ * 4. Once the other voters have committed the barrier and the follower has stored it, the follower
+ *    votes again.
+ *
+ * The barrier proves that the leader was not stale. It also keeps a candidate that holds a lost
+ * vote from winning, because that candidate's log lacks the barrier.
+ *
+ * Source: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018).
+ */
+
+/** Enters the recovering state, because the leader holds an acknowledgement for missing entries. */
+export function beginRecovery(raft: RaftState, { from, term, commitIndex }: Heartbeat): void {
+  raft.nonVotingUntilIndex = recoveringIndex;
+  raft.campaignRequested = false;
+  raft.reads.rejectAll(raft.readyReads);
+  raft.trace({
+    type: "entriesLost",
+    leader: from,
+    term,
+    acknowledgedIndex: commitIndex,
+    lastIndex: raft.log.lastIndex,
+  });
+}
+
+/**
+ * Responds to a heartbeat. The response waits until the recovering state is durable, because the
+ * leader then forgets the acknowledgements that revealed the loss.
+ */
+export function requestRecovery(raft: RaftState, { from: to }: Heartbeat): void {
+  if (raft.recoveryId === 0) raft.renewRecoveryId();
+  const { group, id: from, currentTerm: term, recoveryId } = raft;
+  raft.sendAfterAppend({ type: "Recover", group, from, to, term, recoveryId });
+}
+
+/** Whether this node must ignore entries, because the leader would count its acknowledgements. */
+export function isAwaitingReset(raft: RaftState): boolean {
+  return raft.isRecovering && raft.recoveryTerm !== raft.currentTerm;
+}
+
+export function handleRecover(raft: RaftState, message: Recover): void {
+  const { from: to, recoveryId } = message;
+  const progress = raft.getProgress(to);
+  if (progress === undefined || to === raft.id) return raft.drop(message, "unknownSender");
+  if (progress.recoveryId !== recoveryId) {
+    appendOwn(raft, "noop", [new Uint8Array(0)]);
+    progress.beginRecovery(recoveryId, raft.log.lastIndex);
+    broadcastAppend(raft);
+  }
+  progress.recordResponse();
+  resumeReplication(raft, progress);
+  finishRecovery(raft, progress);
+  const { group, id: from, currentTerm: term } = raft;
+  const index = progress.isRecovering ? 0 : progress.recoveryIndex;
+  raft.send({ type: "RecoverResponse", group, from, to, term, recoveryId, index });
+}
+
+export function handleRecoverResponse(raft: RaftState, message: RecoverResponse): void {
+  const { recoveryId, index, term, from: leader } = message;
+  if (!raft.isRecovering || recoveryId !== raft.recoveryId) return raft.drop(message, "unexpected");
+  raft.recoveryTerm = term;
+  if (index === 0) return;
+  // A random source with a fixed seed can repeat the ID of an earlier recovery.
+  if (!raft.log.matches(index, term) && index > raft.log.compactedIndex)
+    return raft.renewRecoveryId();
+  raft.commitTo(index);
+  raft.nonVotingUntilIndex = index;
+  raft.recoveryId = 0;
+  raft.recoveryTerm = 0;
+  // This node may have voted in the current term, so it must not vote in it again.
+  if (raft.votedFor === 0) raft.votedFor = leader;
+  raft.trace({ type: "recovered", leader, term, index });
+}

@@ -1,0 +1,140 @@
+import { describe, expect, it } from "vitest";
+import type { Message } from "../../src/index.js";
+import { bytes, TestCluster } from "./cluster.js";
+
+/** Crashes a node and removes all but its first `keep` entries from its disk. */
+function loseTail(cluster: TestCluster, id: number, keep: number): void {
+  const { disk } = cluster.at(id);
+  disk.entries.splice(keep);
+  disk.hardState = { ...disk.hardState, votedFor: 0, commitIndex: keep };
+  cluster.restart(id);
+}
+
+/** Nodes 1 and 2 commit entries 2 to 4 while node 3 is down. Then node 2 loses them and notices. */
+function loseCommittedEntries(
+  before: (cluster: TestCluster) => void = () => undefined,
+): TestCluster {
+  const cluster = new TestCluster(3, { checkQuorum: true, preVote: true });
+  cluster.elect(1);
+  cluster.stop(3);
+  before(cluster);
+  cluster.run(1, { proposals: ["a", "b", "c"].map((text) => bytes(text)) });
+  expect(cluster.at(1).status.commitIndex).toBe(4);
+  loseTail(cluster, 2, 1);
+  return cluster;
+}
+
+const getLeaders = (cluster: TestCluster): number[] =>
+  [...cluster.replicas.values()]
+    .filter(({ id, status }) => status.role === "leader" && !cluster.down.has(id))
+    .map(({ id }) => id);
+
+describe("a follower that lost acknowledged entries", () => {
+  it("does not help to elect a node that lacks them, also after a restart", () => {
+    const cluster = loseCommittedEntries();
+    cluster.filter = ({ type }) => type === "Heartbeat";
+    cluster.tick(2);
+    cluster.stop(1);
+    cluster.heal();
+    cluster.restart(2);
+    cluster.restart(3);
+    cluster.tick(100);
+    expect(cluster.at(2).status.isRecovering).toBe(true);
+    expect(getLeaders(cluster)).toEqual([]);
+
+    cluster.restart(1);
+    cluster.tick(100);
+    expect(getLeaders(cluster)).toEqual([1]);
+    expect(cluster.at(2).status.isRecovering).toBe(false);
+    expect(cluster.at(2).disk.entries).toEqual(cluster.at(1).disk.entries);
+  });
+
+  it("catches up but counts towards no quorum while the other voter is down", () => {
+    const cluster = loseCommittedEntries();
+    cluster.tick(3);
+    cluster.run(1, { proposals: [bytes("d")] });
+    expect(cluster.at(2).status).toMatchObject({ isRecovering: true, lastIndex: 6 });
+    expect(cluster.at(1).status).toMatchObject({ role: "leader", commitIndex: 4 });
+    cluster.tick(100);
+    expect(getLeaders(cluster)).toEqual([]);
+    expect(cluster.at(2).status.isRecovering).toBe(true);
+  });
+
+  it("votes and counts again once the others have committed its barrier", () => {
+    const cluster = loseCommittedEntries();
+    cluster.restart(3);
+    cluster.tick(5);
+    expect(cluster.at(2).status).toMatchObject({
+      isRecovering: false,
+      commitIndex: 5,
+      votedFor: 1,
+    });
+    cluster.stop(3);
+    cluster.run(1, { proposals: [bytes("d")] });
+    expect(cluster.at(1).status.commitIndex).toBe(6);
+    cluster.stop(1);
+    cluster.restart(3);
+    cluster.tick(100);
+    expect(getLeaders(cluster)).toEqual([2]);
+  });
+
+  it("acknowledges nothing to a leader that has not reset its progress", () => {
+    const cluster = loseCommittedEntries();
+    const sent = new Set<string>();
+    cluster.filter = ({ from, type }) => {
+      if (from === 2) sent.add(type);
+      return type !== "Recover";
+    };
+    cluster.tick(2);
+    cluster.run(1, { proposals: [bytes("d")] });
+    cluster.tick(2);
+    expect([...sent]).toEqual(["Recover"]);
+  });
+
+  it("sends Recover only after the recovering state is durable", () => {
+    const follower = loseCommittedEntries().at(2);
+    const heartbeat = { type: "Heartbeat", group: 0, from: 1, to: 2, term: 1 } as const;
+    expect(follower.receive({ ...heartbeat, commitIndex: 4, readRound: 0 })).toEqual([]);
+    expect(follower.sync()).toMatchObject([{ type: "Recover" }]);
+  });
+
+  it("does not request a read index", () => {
+    const cluster = loseCommittedEntries();
+    cluster.tick(3);
+    expect(cluster.at(2).status).toMatchObject({ isRecovering: true, leaderId: 1 });
+    expect(cluster.at(2).step({ reads: [{ id: 1, lease: false }] })).toEqual([]);
+  });
+
+  it("recovers although acknowledgements from before the loss arrive late", () => {
+    const acknowledgements: Message[] = [];
+    const cluster = loseCommittedEntries((early) => {
+      early.filter = (message) => {
+        if (message.type === "AppendEntriesResponse") acknowledgements.push(message);
+        return true;
+      };
+    });
+    cluster.filter = ({ type }) => type !== "AppendEntries";
+    cluster.tick(2);
+    cluster.drain(acknowledgements);
+    expect(cluster.at(1).progress(2).matchIndex).toBe(4);
+    cluster.heal();
+    cluster.restart(3);
+    cluster.tick(8);
+    expect(cluster.at(2).status).toMatchObject({
+      isRecovering: false,
+      currentTerm: 1,
+      lastIndex: 5,
+    });
+  });
+
+  it("recovers from a second loss under the same leader", () => {
+    const cluster = loseCommittedEntries();
+    cluster.restart(3);
+    cluster.tick(5);
+    loseTail(cluster, 2, 1);
+    cluster.at(2).disk.hardState = { currentTerm: 1, votedFor: 0, commitIndex: 1 };
+    cluster.restart(2);
+    cluster.tick(8);
+    expect(cluster.at(2).status).toMatchObject({ isRecovering: false, commitIndex: 6 });
+  });
+});
