@@ -15,6 +15,8 @@ export interface NodeJson {
   readonly lag: number | null;
   /** The entry at which the node's state machine halted, and why. */
   readonly halted: NodeStatus["halted"];
+  /** The node has lost acknowledged entries, and the leader has not repaired it yet. */
+  readonly isRecovering: boolean;
 }
 
 /** The status of a cluster, as `octopii status --json` and `octopii dev --once --json` print it. */
@@ -43,6 +45,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       appliedIndex: row.status?.appliedIndex ?? null,
       lag: getLag(row, commit),
       halted: row.status?.halted ?? null,
+      isRecovering: row.status?.isRecovering ?? false,
     })),
   };
 }

@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
+import { isHealthy } from "../src/commands/status.js";
 import { getLag, getLeaderCommitIndex, type NodeRow, renderTable } from "../src/dev/table.js";
 import { colourful, measureWidth, plain } from "../src/dev/text.js";
 import { toStatusJson } from "../src/status-json.js";
@@ -27,6 +28,7 @@ function status(
     compactedIndex: 0,
     snapshotIndex: 0,
     halted: null,
+    isRecovering: false,
     members: [],
   };
 }
@@ -152,8 +154,31 @@ describe("the status as JSON", () => {
           appliedIndex: null,
           lag: null,
           halted: null,
+          isRecovering: false,
         },
       ],
     });
+  });
+});
+
+describe("cluster health", () => {
+  const leader = row(1, "up", status(1, "leader", 1, 5));
+  const follower = status(2, "follower", 1, 5);
+
+  it("requires a leader, but not every node", () => {
+    expect(isHealthy([leader, row(2, "up", follower), row(3, "down", null)])).toBe(true);
+    expect(isHealthy([row(2, "up", follower)])).toBe(false);
+  });
+
+  it("fails for a halted node", () => {
+    const halted = { index: 3, term: 1, reason: "apply() threw", needsRestart: false };
+    expect(isHealthy([leader, row(2, "up", { ...follower, halted })])).toBe(false);
+  });
+
+  it("fails for a recovering node, and shows it in the table and in JSON", () => {
+    const rows = [leader, row(2, "up", { ...follower, isRecovering: true })];
+    expect(isHealthy(rows)).toBe(false);
+    expect(renderTable(rows, 100, plain).at(-1)).toContain("recovering");
+    expect(toStatusJson("dev", rows).nodes[1]?.isRecovering).toBe(true);
   });
 });

@@ -20,8 +20,8 @@ running, but was removed or has not been added yet.
 Example:
   octopii status --json --config client.json
 
-Exit codes: 0 a leader was found; 1 no leader was found; 2 authentication failed
-with every reachable node, or invalid input.`;
+Exit codes: 0 a leader was found; 1 no leader was found, or a node is halted or
+recovering; 2 authentication failed with every reachable node, or invalid input.`;
 
 const responseTimeoutMs = 2_000;
 
@@ -44,7 +44,16 @@ async function showStatus(config: ClientConfig, json: boolean, io: Io): Promise<
   print(config.cluster, rows, json, io);
   const authError = responses.find((response) => response.authError !== null)?.authError ?? null;
   if (authError !== null && responses.every(({ status }) => status === null)) throw authError;
-  return rows.some(({ status }) => status?.role === "leader") ? 0 : 1;
+  return isHealthy(rows) ? 0 : 1;
+}
+
+/** Whether the cluster has a leader and no node is halted or recovering. */
+export function isHealthy(rows: readonly NodeRow[]): boolean {
+  const statuses = rows.flatMap(({ status }) => status ?? []);
+  return (
+    statuses.some(({ role }) => role === "leader") &&
+    statuses.every(({ halted, isRecovering }) => halted === null && !isRecovering)
+  );
 }
 
 /** The result of querying one address. `status` is null if the query failed. */

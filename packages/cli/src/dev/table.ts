@@ -136,6 +136,7 @@ function lagCell(row: NodeRow, leaderCommit: number | null): Cell {
 
 function stateCell({ state, status }: NodeRow): Cell {
   if (status?.halted) return { text: `halted at ${status.halted.index}`, tone: "bad" };
+  if (status?.isRecovering) return { text: "recovering", tone: "bad" };
   if (state === "up")
     return status === null
       ? { text: "unresponsive", tone: "warning" }

@@ -128,6 +128,7 @@ class ClusterNode extends AdminBase implements Node {
       const limits = { lease: consistency === "lease", ...attempt };
       if (consistency !== "stale")
         await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
+      else if (raft.status().isRecovering) throw createRecoveringError(this.id);
       return stateMachine.query(request);
     });
   }
@@ -292,6 +293,13 @@ class ClusterNode extends AdminBase implements Node {
     );
   }
 }
+
+const createRecoveringError = (id: NodeId): CoreError =>
+  new CoreError(
+    "OCTOPII_CORE_UNAVAILABLE",
+    `Node ${id} is recovering from data loss and serves no reads. Query another member. If the other voters cannot form a quorum, see "octopii recover".`,
+    { outcome: "failed" },
+  );
 
 const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node is closed.");
 

@@ -29,6 +29,7 @@ export function getStatus(
     compactedIndex: raft?.compactedIndex ?? 0,
     snapshotIndex: raft?.snapshotIndex ?? 0,
     halted,
+    isRecovering: raft?.isRecovering ?? false,
     members:
       group === undefined || raft === undefined ? [] : toMemberStatuses(raft, group.addressBook),
   };

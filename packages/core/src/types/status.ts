@@ -56,6 +56,11 @@ export interface NodeStatus {
   readonly snapshotIndex: number;
   /** Where the state machine has halted, or null. A halted node still votes and replicates. */
   readonly halted: Halt | null;
+  /**
+   * The node has lost acknowledged entries and is being repaired by the leader. Until then it does
+   * not vote or count towards a quorum.
+   */
+  readonly isRecovering: boolean;
   /** The membership in effect on this node. Empty while the node waits to be added. */
   readonly members: readonly MemberStatus[];
 }

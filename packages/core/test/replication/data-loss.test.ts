@@ -1,0 +1,82 @@
+import { createSimulation } from "@octopii/testing";
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import { keyValueClient, keyValueStore, type NodeEvent } from "../../src/index.js";
+import { bytes, createIdentity, createTestNode, text } from "../support/cluster.js";
+
+beforeAll(prepareWalrus);
+
+/**
+ * Starts three nodes. The leader and `damaged` commit `count` keys while `lagging` is down. Then
+ * the disk of `damaged` reverts to before those writes, and the node notices.
+ */
+async function loseCommittedWrites(seed: number, count: number) {
+  const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
+  const members = [1, 2, 3].map((id) => {
+    const events: NodeEvent[] = [];
+    const options = { snapshotThreshold: 20, trailingEntries: 2 };
+    const process = world.process(`n${id}`, createIdentity(id));
+    return {
+      events,
+      process,
+      node: createTestNode(process, id, keyValueStore(), events, options),
+      async restart(): Promise<void> {
+        this.process = this.process.restart();
+        this.node = createTestNode(this.process, id, keyValueStore(), events, options);
+        await world.runUntilSettled(this.node.start());
+      },
+    };
+  });
+  await world.runUntilSettled(Promise.all(members.map(({ node }) => node.start())));
+  await world.runUntil(() => members.every(({ node }) => node.status().appliedIndex > 0));
+  const leader = members.find(({ node }) => node.isLeader) ?? expect.fail("no leader");
+  const [damaged, lagging] = members.filter((member) => member !== leader);
+  if (damaged === undefined || lagging === undefined) throw new Error("too few followers");
+  await world.runFor(100);
+  const backup = damaged.process.disk.durableImage();
+  lagging.process.crash();
+  const keys = Array.from({ length: count }, (_, i) => `key ${i}`);
+  for (const key of keys)
+    await world.runUntilSettled(keyValueClient(leader.node).put(key, bytes(key)));
+  await world.runFor(50);
+  damaged.process.crash();
+  damaged.process.disk.restore(backup);
+  await damaged.restart();
+  return { world, members, leader, damaged, lagging, keys };
+}
+
+describe("a follower whose disk lost committed entries", () => {
+  // With 40 keys the leader has compacted its log, so the repair needs a snapshot.
+  it.each([1, 2, 3, 4, 5, 6].map((seed) => [seed, seed % 2 === 0 ? 40 : 5]))(
+    "loses no write when the leader restarts (seed %i, %i keys)",
+    async (seed, count) => {
+      const { world, members, leader, damaged, lagging, keys } = await loseCommittedWrites(
+        seed,
+        count,
+      );
+      await world.runUntil(() => damaged.node.status().isRecovering);
+      await world.runFor(20);
+      leader.process.crash();
+      damaged.process.crash();
+      await damaged.restart();
+      await lagging.restart();
+      await world.runFor(5_000);
+      expect([damaged.node.leader, lagging.node.leader]).toEqual([null, null]);
+      const stale = keyValueClient(damaged.node).get("key 0", {
+        consistency: "stale",
+        timeoutMs: 100,
+      });
+      await expect(world.runUntilSettled(stale)).rejects.toThrow("recovering from data loss");
+
+      await leader.restart();
+      await world.runUntil(() => damaged.events.some(({ type }) => type === "recovered"));
+      for (const { node } of members)
+        for (const key of keys)
+          expect(text(await world.runUntilSettled(keyValueClient(node).get(key)))).toBe(key);
+
+      leader.process.crash();
+      await world.runUntil(() => damaged.node.isLeader || lagging.node.isLeader);
+      await world.runUntilSettled(keyValueClient(damaged.node).put("after", bytes("after")));
+    },
+  );
+});
