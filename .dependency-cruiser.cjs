@@ -22,7 +22,7 @@ const allowedImports = {
   "transport-quic": { packages: ["transport-common"], npm: ["@matrixai/quic"] },
   "transport-tcp": { packages: ["transport-common"] },
   certificates: { npm: ["@peculiar/x509", "reflect-metadata"] },
-  rpc: {},
+  rpc: { npm: ["cbor-x"] },
   "shipping-lane": {},
   streams: { system: false },
   core: {

@@ -1,6 +1,7 @@
-import { decodeCbor } from "./cbor-decoder.js";
-import { encodeCbor } from "./cbor-encoder.js";
+import { addExtension, Encoder } from "cbor-x/encode";
+import { validateCbor } from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
+import { RpcError } from "./errors.js";
 
 /** Options of {@link cborCodec}. */
 export interface CborCodecOptions<T> {
@@ -9,21 +10,79 @@ export interface CborCodecOptions<T> {
    * safe only if the peer runs the same program.
    */
   readonly check?: (value: unknown) => T;
-  /** The nesting limit for objects, arrays, sets and maps: 1 to 512. Default: 64. */
+  /** The nesting limit for arrays, maps and tags when decoding: 1 to 512. Default: 64. */
   readonly maxDepth?: number;
 }
 
 /** The default of {@link CborCodecOptions.maxDepth}. */
 export const defaultCborDepth = 64;
 
+// Produces standard CBOR: no record extension, shortest map headers and untagged bytes. Decoded
+// bytes are copied, so that a small value does not retain a large buffer. The instance is shared,
+// because it keeps no state between calls.
+const cbor = new Encoder({
+  useRecords: false,
+  mapsAsObjects: true,
+  variableMapSize: true,
+  tagUint8Array: false,
+  copyBuffers: true,
+});
+
 /**
- * Creates a CBOR (RFC 8949) codec that is safe on untrusted input. It preserves numbers,
- * well-formed strings, booleans, null, undefined, bigints up to 8,192 bits, plain objects, dense
- * arrays, `Date`, `Set`, `Map`, `Buffer` and typed arrays. `encode` throws a `TypeError` for any
- * other value, including instances of subclasses and objects from another realm.
+ * Errors and regular expressions use a tag that the decoder rejects, so fail early on the sender.
+ */
+function throwUnsupported(kind: string): never {
+  throw new TypeError(
+    `The CBOR codec does not support ${kind}. Convert them to plain values first.`,
+  );
+}
+addExtension({
+  Class: Error,
+  tag: 27,
+  encode: () => throwUnsupported("errors"),
+  decode: () => throwUnsupported("tag 27"),
+});
+addExtension({
+  Class: RegExp,
+  tag: 27,
+  encode: () => throwUnsupported("regular expressions"),
+  decode: () => throwUnsupported("tag 27"),
+});
+
+/**
+ * Encodes a value as CBOR.
+ * @throws if it is not encodable, such as a function or a cycle.
+ */
+export function encodeCbor(value: unknown): Uint8Array {
+  const encoded = cbor.encode(value);
+  return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
+}
+
+/**
+ * Validates and decodes CBOR.
+ * @throws {RpcError} `OCTOPII_RPC_INVALID_ARGUMENT` unless `bytes` is exactly one supported item.
+ *   The outcome is `unknown`: a handler may decode something after a side effect, and `failed`
+ *   would let its caller retry.
+ */
+export function decodeCbor(bytes: Uint8Array, maxDepth: number): unknown {
+  const problem = validateCbor(bytes, maxDepth);
+  if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem);
+  try {
+    // Pass a new view: the decoder adds a property to its input, and must not be given a Buffer.
+    return cbor.decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+  } catch (cause) {
+    throw new RpcError("INVALID_ARGUMENT", "Failed to decode the CBOR item.", { cause });
+  }
+}
+
+/**
+ * Creates a CBOR (RFC 8949) codec that is safe on untrusted input. It supports numbers, strings,
+ * booleans, null, undefined, bytes, arrays, plain objects, bigints up to 8,192 bits, dates, sets,
+ * maps and typed arrays.
  *
- * Integers beyond 32 bits are encoded as 64-bit floats. 64-bit integers from other encoders are
- * decoded as bigints. An object that is referenced twice is decoded as two equal objects.
+ * Integers above 2^32 are encoded as 64-bit floats, which are exact up to 2^53. 64-bit integers
+ * from other encoders are decoded as bigints. Negative zero becomes zero, a `__proto__` key is
+ * renamed, and a string longer than 64 bytes loses a leading byte order mark.
  *
  * @throws {RangeError} if `maxDepth` is out of range.
  */
@@ -33,7 +92,7 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): Codec<T> {
     throw new RangeError(`maxDepth must be an integer from 1 to 512, not ${String(maxDepth)}.`);
   }
   return Object.freeze({
-    encode: (value: T) => encodeCbor(value, maxDepth),
+    encode: (value: T) => encodeCbor(value),
     decode: (bytes: Uint8Array) => {
       const value = decodeCbor(bytes, maxDepth);
       return check === undefined ? (value as T) : check(value);

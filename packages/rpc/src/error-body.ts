@@ -1,6 +1,4 @@
-import { defaultCborDepth } from "./cbor-codec.js";
-import { decodeCbor } from "./cbor-decoder.js";
-import { encodeCbor } from "./cbor-encoder.js";
+import { decodeCbor, defaultCborDepth, encodeCbor } from "./cbor-codec.js";
 import { readUint16 } from "./frame-format.js";
 
 /** The body of an ERROR frame. */
@@ -58,7 +56,7 @@ function encodeDetails(
 ): Uint8Array {
   if (details === undefined) return new Uint8Array(0);
   try {
-    const encoded = encodeCbor(details, defaultCborDepth);
+    const encoded = encodeCbor(details);
     if (encoded.length <= maxDetailsBytes) return encoded;
     onDetailsLost(`The details are ${encoded.length} bytes, but the limit is ${maxDetailsBytes}.`);
   } catch (error) {
