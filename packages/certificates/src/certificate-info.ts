@@ -1,4 +1,5 @@
 import { X509Certificate } from "node:crypto";
+import { findPemCertificates } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { parseValidity } from "./adapters/validity.js";
 import { CertificatesError } from "./errors.js";
@@ -108,7 +109,8 @@ export function readCertificate(certificate: string | Uint8Array): CertificateIn
 /** @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE`. */
 export function parseCertificate(certificate: string | Uint8Array): X509Certificate {
   try {
-    return new X509Certificate(certificate);
+    const [block] = typeof certificate === "string" ? findPemCertificates(certificate) : [];
+    return new X509Certificate(block ?? certificate);
   } catch (cause) {
     throw new CertificatesError(
       "OCTOPII_CERTIFICATES_UNREADABLE",

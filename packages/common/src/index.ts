@@ -26,5 +26,6 @@ export {
   text,
   withDefaults,
 } from "./options.js";
+export { findPemCertificates, findPemPrivateKey } from "./pem.js";
 export { Semaphore } from "./semaphore.js";
 export { getParentDirectory, sanitizeText } from "./text.js";

@@ -44,9 +44,9 @@ export type Identify = (chain: readonly Uint8Array[]) => Identification;
 export interface TlsCredentials {
   /** The local certificate, followed by any intermediate certificates. */
   readonly certificate: string;
-  /** The private key of `certificate` (PKCS #8). */
+  /** The private key of `certificate`: unencrypted PKCS #8, PKCS #1 or SEC 1. */
   readonly privateKey: string;
-  /** One or more CA certificates. A peer's certificate must chain to one of them. */
+  /** CA certificates. A peer's certificate must chain to a self-signed root among them. */
   readonly authorities: string;
 }
 

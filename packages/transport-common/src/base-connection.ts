@@ -7,6 +7,7 @@ import type {
   PeerIdentity,
   Stream,
 } from "@octopii/interfaces";
+import { findPeerProblem } from "./certificate-policy.js";
 import { sharedCodes, truncateReason, validateApplicationCode } from "./close.js";
 import type { SharedConfig, TransportContext } from "./context.js";
 import type { RejectionLog } from "./rejection-log.js";
@@ -138,7 +139,10 @@ export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
 
   #identify(): Identification {
     try {
-      return this.context.config.identify(this.getPeerChain());
+      const { identify, serverName } = this.context.config;
+      const chain = this.getPeerChain();
+      const reason = findPeerProblem(chain, this.accepted ? null : serverName);
+      return reason === null ? identify(chain) : { accepted: false, reason };
     } catch (error) {
       this.context.logger.error(
         { remote: this.remoteAddress, error },

@@ -87,11 +87,14 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
    * Validates `credentials`, then calls `create` to load them into the TLS library.
    * @throws `INVALID_CREDENTIALS`, or the system error if the key log file cannot be opened.
    */
-  protected loadCredentials<T>(credentials: TlsCredentials, create: () => T): T {
+  protected loadCredentials<T>(
+    credentials: TlsCredentials,
+    create: (normalized: TlsCredentials) => T,
+  ): T {
     const { createError } = this.context;
-    validateCredentials(credentials, createError);
+    const normalized = validateCredentials(credentials, createError);
     try {
-      return create();
+      return create(normalized);
     } catch (cause) {
       // The key log is the only file that is opened here.
       if ((cause as NodeJS.ErrnoException).syscall === "open") throw cause;

@@ -1,37 +1,79 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { findPemCertificates, findPemPrivateKey } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
+import {
+  findAlgorithmProblem,
+  findChainProblem,
+  findIssuers,
+  isSelfSigned,
+  quoteSubject,
+} from "./certificate-policy.js";
 import type { CreateError } from "./context.js";
 
 /**
- * Checks that the credentials parse and that the key matches the certificate. TLS would detect some
- * of these mistakes only during a handshake, where they look like the peer's fault.
+ * Checks that the credentials parse, that the key matches the certificate, and that peers can
+ * accept them. TLS would detect these mistakes only during a handshake, where they look like the
+ * peer's fault.
+ * @returns the credentials as strict PEM, which both TLS libraries read in the same way.
  * @throws `INVALID_CREDENTIALS`.
  */
 export function validateCredentials(
-  { certificate, privateKey, authorities }: TlsCredentials,
+  credentials: TlsCredentials,
   createError: CreateError,
-): void {
-  const parse = <T>(message: string, read: () => T): T => {
+): TlsCredentials {
+  const invalid = (problem: string, options?: { cause: unknown }): Error =>
+    createError("INVALID_CREDENTIALS", `credentials.${problem}.`, options);
+  const parse = <T>(name: keyof TlsCredentials, problem: string, read: (pem: string) => T): T => {
+    const pem = credentials[name];
+    if (typeof pem !== "string")
+      throw invalid(`${name} must be a string. Read PEM files with the "utf8" encoding`);
     try {
-      return read();
+      return read(pem);
     } catch (cause) {
-      throw createError("INVALID_CREDENTIALS", message, { cause });
+      throw invalid(`${name} ${problem}`, { cause });
     }
   };
-  const own = parse(
-    "credentials.certificate is not a PEM certificate.",
-    () => new X509Certificate(certificate),
+  const chain = parse("certificate", "is not a PEM certificate", parseCertificates);
+  const key = parse("privateKey", "is not an unencrypted PEM key", (pem) =>
+    createPrivateKey(findPemPrivateKey(pem)),
   );
-  const key = parse("credentials.privateKey is not an unencrypted PEM key.", () =>
-    createPrivateKey(privateKey),
+  const authorities = parse(
+    "authorities",
+    "contains no PEM certificate, or a damaged one",
+    parseCertificates,
   );
-  parse(
-    "credentials.authorities contains no PEM certificate.",
-    () => new X509Certificate(authorities),
+  const [own, ...rest] = chain;
+  if (!own.checkPrivateKey(key))
+    throw invalid(
+      "privateKey does not match credentials.certificate. Use the key that was issued with the certificate, and put that certificate before its issuers",
+    );
+  const chainProblem = findChainProblem(own, rest);
+  if (chainProblem !== null) throw invalid(`certificate is not accepted: ${chainProblem}`);
+  const trustProblem = findTrustProblem(chain, authorities);
+  if (trustProblem !== null) throw invalid(`authorities is not accepted: ${trustProblem}`);
+  return {
+    certificate: chain.join(""),
+    privateKey: key.export({ type: "pkcs8", format: "pem" }).toString(),
+    authorities: authorities.join(""),
+  };
+}
+
+type Certificates = readonly [X509Certificate, ...X509Certificate[]];
+
+/** @throws if `pem` has no certificate or an invalid one. */
+function parseCertificates(pem: string): Certificates {
+  const [first = "", ...rest] = new Set(findPemCertificates(pem));
+  return [new X509Certificate(first), ...rest.map((block) => new X509Certificate(block))];
+}
+
+function findTrustProblem(chain: Certificates, authorities: Certificates): string | null {
+  const weak = authorities.map(findAlgorithmProblem).find(Boolean);
+  if (weak) return weak;
+  // The QUIC engine accepts only chains that end in a self-signed certificate.
+  const ownAnchors = findIssuers(chain[0], [...chain, ...authorities]).filter((one) =>
+    authorities.includes(one),
   );
-  if (own.checkPrivateKey(key)) return;
-  throw createError(
-    "INVALID_CREDENTIALS",
-    "credentials.privateKey does not match credentials.certificate. Use the key that was issued with the certificate.",
-  );
+  const anchors = ownAnchors.length > 0 ? ownAnchors : authorities;
+  if (anchors.some(isSelfSigned)) return null;
+  return `the intermediate CA ${anchors.map(quoteSubject).join(" or ")} cannot be a trust anchor; add its self-signed root certificate`;
 }

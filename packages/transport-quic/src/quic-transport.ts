@@ -207,9 +207,9 @@ class QuicTransport
   async #createContext(credentials: TlsCredentials): Promise<EngineContext> {
     const engine = await this.#importEngine();
     const { config } = this.context;
-    return this.loadCredentials(credentials, () =>
+    return this.loadCredentials(credentials, (normalized) =>
       engine.createContext({
-        ...credentials,
+        ...normalized,
         applicationProtocol,
         idleTimeoutMs: config.idleTimeoutMs,
         udpPayloadBytes: config.udpPayloadBytes,

@@ -9,7 +9,6 @@ import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import { createQuicTransport, type QuicTransportDependencies } from "../src/index.js";
 import { getPort, plainSocket } from "./plain-socket.js";
 import { RawClient, type RawClientOptions } from "./raw-client.js";
-import { selfSigned } from "./self-signed.js";
 import { acceptAny, createCertificates, getRejection, until } from "./support.js";
 
 const { cluster, good, trusted, invalid } = await createCertificates();
@@ -17,7 +16,7 @@ const { cluster, good, trusted, invalid } = await createCertificates();
 /** Certificates that must be rejected, with the expected reasons. */
 const invalidCertificates = {
   "from another authority": { own: invalid.otherAuthority, reason: /TLS alert (42|48|51), / },
-  "that is self-signed": { own: selfSigned, reason: /TLS alert (42|46|48), / },
+  "that is self-signed": { own: invalid.selfSigned, reason: /TLS alert (42|46|48), / },
   "that has expired": { own: invalid.expired, reason: /expired/ },
   "that is not valid yet": { own: invalid.notYetValid, reason: /not yet valid|TLS alert 42/ },
   "from another cluster": { own: invalid.otherCluster, reason: /cluster 'lagoon'/ },

@@ -203,16 +203,9 @@ class TcpTransport
 
   #createTlsContext(credentials: TlsCredentials): TlsContext {
     const { serverName, insecureKeyLogFile: keyLogFile } = this.context.config;
-    const { certificate, privateKey, authorities } = credentials;
-    const settings = {
-      certificate,
-      privateKey,
-      authorities,
-      applicationProtocol,
-      serverName,
-      keyLogFile,
-    };
-    return this.loadCredentials(credentials, () => this.#sockets.createContext(settings));
+    return this.loadCredentials(credentials, (normalized) =>
+      this.#sockets.createContext({ ...normalized, applicationProtocol, serverName, keyLogFile }),
+    );
   }
 
   // ConnectionHost

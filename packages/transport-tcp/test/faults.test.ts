@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { tcpCodes } from "../src/codes.js";
@@ -19,7 +20,7 @@ function idleSocket(overrides: Partial<TlsSocket> = {}): TlsSocket {
     onDrain: null,
     onData: null,
     onClose: null,
-    peerChain: () => [],
+    peerChain: () => [new X509Certificate(options.credentials.certificate).raw],
     acquire: () => new Uint8Array(1024),
     send: () => undefined,
     release: () => undefined,

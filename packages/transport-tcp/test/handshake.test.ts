@@ -13,10 +13,7 @@ const { cluster, good, trusted, invalid } = await createCertificates();
 /** Certificates that must be rejected, with the expected reasons. */
 const cases = {
   "from another authority": { own: invalid.otherAuthority, reason: /unknown authority/ },
-  "that is self-signed": {
-    own: invalid.selfSignedAuthority,
-    reason: /unknown authority|usage|purpose/,
-  },
+  "that is self-signed": { own: invalid.selfSigned, reason: /unknown authority/ },
   "that has expired": { own: invalid.expired, reason: /expired/ },
   "that is not valid yet": { own: invalid.notYetValid, reason: /not yet valid/ },
   "from another cluster": { own: invalid.otherCluster, reason: /cluster 'lagoon'/ },

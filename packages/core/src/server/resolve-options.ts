@@ -9,6 +9,7 @@ import {
 } from "@octopii/raft";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
+import { findNonTextFields, pemTextReason } from "../network/tls/validate-credentials.js";
 import { maxEnvelopeOverheadBytes } from "../protocol/envelope.js";
 import { isAddress } from "../types/address.js";
 import { CoreError, configurationError } from "../types/errors.js";
@@ -120,6 +121,9 @@ function validateNodeOptions(options: NodeOptions, hasTransport: boolean): void 
       "credentials",
       "are missing: pass the node's certificate, its key and the cluster's CA, or a transport",
     );
+  if (options.credentials)
+    for (const name of findNonTextFields(options.credentials))
+      validator.add(`credentials.${name}`, pemTextReason);
   validator.throwIfInvalid(
     "node",
     (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),

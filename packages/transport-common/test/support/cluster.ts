@@ -6,6 +6,7 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import type { Identify, IdentityRejection, TlsTransportOptions } from "@octopii/interfaces";
+import { selfSigned } from "./self-signed.js";
 
 /** A cluster's certificate authority and its node certificates. */
 export interface Cluster {
@@ -61,7 +62,7 @@ export async function createCertificates() {
     trusted: [cluster.authority, old, lagoon].map(({ certificate }) => certificate).join(""),
     invalid: {
       otherAuthority: await issue(await createAuthority({ cluster: "reef" }), "reef"),
-      selfSignedAuthority: await createAuthority({ cluster: "reef" }),
+      selfSigned,
       expired: await issue(old, "reef", inDays(-100), 1),
       notYetValid: await issue(old, "reef", inDays(50), 1),
       otherCluster: await issue(lagoon, "lagoon"),

@@ -19,8 +19,6 @@ export interface SocketOptions {
   readonly remoteAddress: string;
   readonly applicationProtocol: string;
   readonly pool: BufferPool;
-  /** The name that the peer's certificate must contain. Null for an incoming connection. */
-  readonly serverName: string | null;
 }
 
 /**
@@ -61,7 +59,7 @@ export class NodeTlsSocket implements TlsSocket {
       tls.on("error", (error) => this.fail(error));
       tls.on("close", () => this.#tcp.destroy());
     }
-    const { applicationProtocol, serverName } = this.#options;
+    const { applicationProtocol } = this.#options;
     if (
       tls.alpnProtocol !== applicationProtocol ||
       tls.getProtocol() !== "TLSv1.3" ||
@@ -76,7 +74,7 @@ export class NodeTlsSocket implements TlsSocket {
       markAsUntransferable(bytes.buffer);
       this.onData?.(bytes);
     });
-    this.onSecure?.(describeProblem(tls, serverName));
+    this.onSecure?.(describeProblem(tls));
   }
 
   peerChain(): readonly Uint8Array[] {

@@ -1,4 +1,3 @@
-import { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import type { TlsFailure } from "../dependencies.js";
 
@@ -18,26 +17,11 @@ const certificateProblems: Readonly<Record<string, string>> = {
   CERT_REVOKED: "certificate revoked",
 };
 
-/**
- * Returns why the peer's certificate is invalid, without a trailing period, or null if it is valid.
- * @param serverName - the name that the certificate must contain. Null for an incoming connection.
- */
-export function describeProblem(socket: TLSSocket, serverName: string | null): string | null {
-  if (!socket.authorized) {
-    const code = String(socket.authorizationError ?? "unknown");
-    return certificateProblems[code] ?? `certificate not acceptable (${code})`;
-  }
-  const { raw } = socket.getPeerCertificate() as { readonly raw?: Uint8Array };
-  if (raw === undefined) return "a certificate is required but none was presented";
-  if (
-    serverName === null ||
-    new X509Certificate(raw).checkHost(serverName, {
-      subject: "never",
-      partialWildcards: false,
-    }) !== undefined
-  )
-    return null;
-  return `certificate not acceptable: it does not contain the name ${serverName}`;
+/** Returns why OpenSSL rejected the peer's chain, without a trailing period, or null. */
+export function describeProblem(socket: TLSSocket): string | null {
+  if (socket.authorized) return null;
+  const code = String(socket.authorizationError ?? "unknown");
+  return certificateProblems[code] ?? `certificate not acceptable (${code})`;
 }
 
 /** The alerts with which a peer rejects our certificate or the proof of owning its key. */

@@ -86,7 +86,7 @@ class NodeTlsSockets implements TlsSockets {
       servername: serverName,
       ALPNProtocols: [applicationProtocol],
       minVersion: "TLSv1.3",
-      // `describeProblem` verifies the certificate before any data is sent, so that the peer can be
+      // The connection verifies the certificate before any data is sent, so that the peer can be
       // sent the reason for a rejection.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
@@ -96,7 +96,6 @@ class NodeTlsSockets implements TlsSockets {
     const socket = new NodeTlsSocket(tls, {
       remoteAddress: formatAddress(host, port),
       applicationProtocol,
-      serverName,
       pool: this.#pool,
     });
     tls.on("secureConnect", () => socket.completeHandshake(tls));
@@ -166,7 +165,6 @@ class NodeTlsServer implements TlsServer {
     const socket = new NodeTlsSocket(tcp, {
       remoteAddress,
       applicationProtocol,
-      serverName: null,
       pool: this.#pool,
     });
     if (remoteAddress === "") tcp.destroy();

@@ -1,14 +1,13 @@
 import { createHash, X509Certificate } from "node:crypto";
+import { findPemCertificates } from "@octopii/common";
 import { configurationError } from "../../types/errors.js";
-
-const certificatePattern = /-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g;
 
 /** Far more than a CA rotation needs. The limit exists because `node.json` records them all. */
 const maxAuthorities = 256;
 
 /** Parses the certificates in a PEM string, ignoring any that are invalid. */
 export function parseAuthorities(pem: string): X509Certificate[] {
-  return (pem.match(certificatePattern) ?? [])
+  return findPemCertificates(pem)
     .map(parseCertificate)
     .filter((certificate) => certificate !== null);
 }
@@ -16,7 +15,7 @@ export function parseAuthorities(pem: string): X509Certificate[] {
 /** Parses the first certificate in a PEM string. Returns null if it is invalid. */
 export function parseCertificate(pem: string): X509Certificate | null {
   try {
-    return new X509Certificate(pem);
+    return new X509Certificate(findPemCertificates(pem)[0] ?? "");
   } catch {
     return null;
   }

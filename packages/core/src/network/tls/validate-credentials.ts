@@ -1,7 +1,17 @@
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { checkValidity, readCertificate } from "@octopii/certificates";
+import { findPemPrivateKey } from "@octopii/common";
 import type { Clock, NodeId, TlsCredentials } from "@octopii/interfaces";
 import { parseAuthorities, parseCertificate } from "./authorities.js";
+
+/** Completes a sentence that starts with the name of a field that is not a string. */
+export const pemTextReason: string = 'must be a string (read PEM files with the "utf8" encoding)';
+
+/** Returns the fields of `credentials` that are not strings, such as Buffers. */
+export function findNonTextFields(credentials: TlsCredentials): string[] {
+  const names = ["certificate", "privateKey", "authorities"] as const;
+  return names.filter((name) => typeof credentials?.[name] !== "string");
+}
 
 /**
  * Validates a node's own credentials. Returns one clause per problem, without a final period. Peers
@@ -13,6 +23,9 @@ export function validateCredentials(
   nodeId: NodeId,
   clock: Clock,
 ): string[] {
+  const wrongTypes = findNonTextFields(credentials);
+  if (wrongTypes.length > 0)
+    return wrongTypes.map((name) => `credentials.${name} ${pemTextReason}`);
   const certificate = parseCertificate(credentials.certificate);
   if (certificate === null)
     return [
@@ -21,7 +34,7 @@ export function validateCredentials(
   return [
     ...validateIdentity(credentials.certificate, cluster, nodeId),
     ...validateKey(certificate, credentials.privateKey),
-    ...validateIssuer(certificate, credentials.authorities),
+    ...validateIssuer(certificate, credentials),
     ...validateExpiry(credentials.certificate, clock),
   ];
 }
@@ -46,7 +59,7 @@ function validateIdentity(pem: string, cluster: string, nodeId: NodeId): string[
 
 function validateKey(certificate: X509Certificate, privateKey: string): string[] {
   try {
-    return certificate.checkPrivateKey(createPrivateKey(privateKey))
+    return certificate.checkPrivateKey(createPrivateKey(findPemPrivateKey(privateKey)))
       ? []
       : ["the private key does not match the certificate (use the key that was generated with it)"];
   } catch {
@@ -56,16 +69,20 @@ function validateKey(certificate: X509Certificate, privateKey: string): string[]
   }
 }
 
-function validateIssuer(certificate: X509Certificate, authorities: string): string[] {
-  const known = parseAuthorities(authorities);
+function validateIssuer(certificate: X509Certificate, credentials: TlsCredentials): string[] {
+  const known = parseAuthorities(credentials.authorities);
   if (known.length === 0)
     return ["authorities contains no valid PEM certificate (add the cluster's CA certificate)"];
-  const signed = known.some(
-    (authority) => certificate.checkIssued(authority) && certificate.verify(authority.publicKey),
-  );
-  return signed
+  const candidates = [...known, ...parseAuthorities(credentials.certificate)];
+  const path = new Set([certificate]);
+  for (const child of path)
+    for (const issuer of candidates)
+      if (child.checkIssued(issuer) && child.verify(issuer.publicKey)) path.add(issuer);
+  return known.some((authority) => path.has(authority))
     ? []
-    : ["the certificate is not signed by any CA in authorities (issue it with the cluster's CA)"];
+    : [
+        "the certificate is not signed by any CA in authorities (issue it with the cluster's CA, or append its intermediate certificates)",
+      ];
 }
 
 function validateExpiry(pem: string, clock: Clock): string[] {
