@@ -2,8 +2,11 @@ import { validateConfiguration } from "../configuration/index.js";
 import {
   type ApplyProgress,
   forwardRejections,
+  type InstallSnapshot,
   type Message,
   type PreVote,
+  type Recover,
+  type RecoverResponse,
   type RequestVote,
   readRejections,
   type SnapshotPrefix,
@@ -54,15 +57,10 @@ export function isWellFormed(message: Message): boolean {
     case "HeartbeatResponse":
       return isCount(message.readRound) && isApplyProgress(message.applyProgress);
     case "Recover":
-      return isCount(message.recoveryId) && message.recoveryId > 0;
     case "RecoverResponse":
-      return message.term > 0 && isCount(message.recoveryId) && isPosition(message.index);
+      return isRecovery(message);
     case "InstallSnapshot":
-      return (
-        isSnapshot(message.snapshot) &&
-        message.snapshot.term <= message.term &&
-        (message.omitted === undefined || isPrefix(message.omitted))
-      );
+      return isInstallSnapshot(message);
     case "SnapshotResumeOffset":
       return isPosition(message.index) && isPrefix(message.prefix);
     case "ReadIndex":
@@ -112,6 +110,17 @@ export function isResponse({ type }: Message): boolean {
     default:
       return false;
   }
+}
+
+function isRecovery(message: Recover | RecoverResponse): boolean {
+  if (!isCount(message.recoveryId) || message.recoveryId === 0) return false;
+  return message.type === "Recover" || (message.term > 0 && isPosition(message.index));
+}
+
+function isInstallSnapshot({ snapshot, term, omitted }: InstallSnapshot): boolean {
+  return (
+    isSnapshot(snapshot) && snapshot.term <= term && (omitted === undefined || isPrefix(omitted))
+  );
 }
 
 function isBallot(message: RequestVote | PreVote): boolean {

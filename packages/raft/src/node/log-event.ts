@@ -76,16 +76,20 @@ function logEvent(logger: Logger, event: TraceEvent): void {
     case "compact":
       return logger.info({ index: event.index }, "Log compacted");
     case "drop":
-      if (event.reason === "unknownFormat")
-        return logger.error(
-          { from: event.message.from },
-          "Received a membership change in a newer format; upgrade this node",
-        );
-      return logger.debug(
-        { message: event.message.type, from: event.message.from, reason: event.reason },
-        "Message dropped",
-      );
+      return logDrop(logger, event);
     default:
       return;
   }
+}
+
+function logDrop(logger: Logger, event: Extract<TraceEvent, { type: "drop" }>): void {
+  if (event.reason === "unknownFormat")
+    return logger.error(
+      { from: event.message.from },
+      "Received a membership change in a newer format; upgrade this node",
+    );
+  return logger.debug(
+    { message: event.message.type, from: event.message.from, reason: event.reason },
+    "Message dropped",
+  );
 }

@@ -1,6 +1,7 @@
 import { decodeConfiguration, encodeConfiguration } from "../configuration/index.js";
 import { isWellFormed } from "../core/well-formed.js";
 import {
+  type AppendEntriesResponse,
   forwardRejections,
   type Message,
   type MessageType,
@@ -110,10 +111,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u64(message.leaderCommit);
       return writeEntries(writer, message.entries);
     case "AppendEntriesResponse":
-      writer.u8(message.rejected ? 1 : 0);
-      writer.u64(message.index);
-      writer.u64(message.hintIndex);
-      return writer.u64(Math.max(0, message.hintTerm));
+      return writeAppendResponse(writer, message);
     case "RequestVote":
       writer.u64(message.lastLogIndex);
       writer.u64(message.lastLogTerm);
@@ -167,6 +165,13 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u64(message.entryTerm);
       return writeRejection(writer, message.rejection, forwardRejections);
   }
+}
+
+function writeAppendResponse(writer: ByteWriter, message: AppendEntriesResponse): void {
+  writer.u8(message.rejected ? 1 : 0);
+  writer.u64(message.index);
+  writer.u64(message.hintIndex);
+  writer.u64(Math.max(0, message.hintTerm));
 }
 
 function getFlags(message: Message): number {
