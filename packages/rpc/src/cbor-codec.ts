@@ -1,4 +1,5 @@
-import { addExtension, Encoder } from "cbor-x/encode";
+import { Encoder } from "cbor-x/encode";
+import { checkEncodable } from "./cbor-encodable.js";
 import { validateCbor } from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
 import { RpcError } from "./errors.js";
@@ -10,7 +11,7 @@ export interface CborCodecOptions<T> {
    * safe only if the peer runs the same program.
    */
   readonly check?: (value: unknown) => T;
-  /** The nesting limit for arrays, maps and tags when decoding: 1 to 512. Default: 64. */
+  /** The nesting limit for arrays, maps and tags: 1 to 512. Default: 64. */
   readonly maxDepth?: number;
 }
 
@@ -29,31 +30,11 @@ const cbor = new Encoder({
 });
 
 /**
- * Errors and regular expressions use a tag that the decoder rejects, so fail early on the sender.
- */
-function throwUnsupported(kind: string): never {
-  throw new TypeError(
-    `The CBOR codec does not support ${kind}. Convert them to plain values first.`,
-  );
-}
-addExtension({
-  Class: Error,
-  tag: 27,
-  encode: () => throwUnsupported("errors"),
-  decode: () => throwUnsupported("tag 27"),
-});
-addExtension({
-  Class: RegExp,
-  tag: 27,
-  encode: () => throwUnsupported("regular expressions"),
-  decode: () => throwUnsupported("tag 27"),
-});
-
-/**
  * Encodes a value as CBOR.
- * @throws if it is not encodable, such as a function or a cycle.
+ * @throws {TypeError} if the value would not be decoded unchanged.
  */
-export function encodeCbor(value: unknown): Uint8Array {
+export function encodeCbor(value: unknown, maxDepth: number): Uint8Array {
+  checkEncodable(value, maxDepth);
   const encoded = cbor.encode(value);
   return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
@@ -77,12 +58,12 @@ export function decodeCbor(bytes: Uint8Array, maxDepth: number): unknown {
 
 /**
  * Creates a CBOR (RFC 8949) codec that is safe on untrusted input. It supports numbers, strings,
- * booleans, null, undefined, bytes, arrays, plain objects, bigints up to 8,192 bits, dates, sets,
- * maps and typed arrays.
+ * booleans, null, undefined, arrays, plain objects, bigints up to 8,192 bits, dates, sets,
+ * maps and typed arrays. `encode` throws a `TypeError` for any value that would not arrive
+ * unchanged, such as a class instance, a `Buffer` or negative zero.
  *
  * Integers above 2^32 are encoded as 64-bit floats, which are exact up to 2^53. 64-bit integers
- * from other encoders are decoded as bigints. Negative zero becomes zero, a `__proto__` key is
- * renamed, and a string longer than 64 bytes loses a leading byte order mark.
+ * from other encoders are decoded as bigints.
  *
  * @throws {RangeError} if `maxDepth` is out of range.
  */
@@ -92,7 +73,7 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): Codec<T> {
     throw new RangeError(`maxDepth must be an integer from 1 to 512, not ${String(maxDepth)}.`);
   }
   return Object.freeze({
-    encode: (value: T) => encodeCbor(value),
+    encode: (value: T) => encodeCbor(value, maxDepth),
     decode: (bytes: Uint8Array) => {
       const value = decodeCbor(bytes, maxDepth);
       return check === undefined ? (value as T) : check(value);

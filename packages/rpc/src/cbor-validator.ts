@@ -4,7 +4,7 @@
 // record definitions.
 
 /** 8,192 bits. Converting a byte string to a bigint takes quadratic time. */
-const maxBigIntegerBytes = 1_024;
+export const maxBigIntegerBytes = 1_024;
 
 const majorTypes = { bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
 

@@ -17,9 +17,21 @@ export const bytesCodec: Codec<Uint8Array> = Object.freeze({
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Encodes strings as UTF-8. Decoding throws on invalid UTF-8. */
+/** @throws {TypeError} if `text` has an unpaired surrogate, which UTF-8 cannot represent. */
+function checkWellFormed(text: string): void {
+  const index = text.search(/\p{Surrogate}/u);
+  if (index >= 0)
+    throw new TypeError(
+      `The string has an unpaired surrogate at index ${index}, which UTF-8 cannot represent. Call toWellFormed() first.`,
+    );
+}
+
+/** Encodes strings as UTF-8. Throws on an unpaired surrogate and on invalid UTF-8. */
 export const textCodec: Codec<string> = Object.freeze({
-  encode: (value: string) => encoder.encode(value),
+  encode: (value: string) => {
+    checkWellFormed(value);
+    return encoder.encode(value);
+  },
   decode: (bytes: Uint8Array) => decoder.decode(bytes),
 });
 

@@ -56,7 +56,7 @@ function encodeDetails(
 ): Uint8Array {
   if (details === undefined) return new Uint8Array(0);
   try {
-    const encoded = encodeCbor(details);
+    const encoded = encodeCbor(details, defaultCborDepth);
     if (encoded.length <= maxDetailsBytes) return encoded;
     onDetailsLost(`The details are ${encoded.length} bytes, but the limit is ${maxDetailsBytes}.`);
   } catch (error) {

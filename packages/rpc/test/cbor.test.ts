@@ -1,6 +1,7 @@
+import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { cborCodec, isRpcError } from "../src/index.js";
+import { cborCodec, isRpcError, textCodec } from "../src/index.js";
 
 const codec = cborCodec<unknown>();
 const hex = (digits: string) => new Uint8Array(Buffer.from(digits.replaceAll(" ", ""), "hex"));
@@ -15,12 +16,21 @@ function getDecodeError(bytes: Uint8Array, options = {}): string {
   throw new Error("Expected decoding to fail.");
 }
 
+function succeeds(action: () => unknown): boolean {
+  try {
+    action();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 describe("cborCodec", () => {
   it("round-trips all supported value types", () => {
     const scalar = fc.oneof(
-      fc.string({ unit: "grapheme" }),
+      fc.string({ unit: "grapheme" }).filter((text) => !text.startsWith("\ufeff")),
       fc.maxSafeInteger(),
-      fc.double({ noDefaultInfinity: false }),
+      fc.double({ noDefaultInfinity: false }).map((number) => number + 0),
       fc.boolean(),
       fc.constant(null),
       fc.constant(undefined),
@@ -28,9 +38,7 @@ describe("cborCodec", () => {
       fc.uint8Array(),
       fc.float64Array(),
       fc.int32Array(),
-      fc
-        .date({ noInvalidDate: true, min: new Date(0), max: new Date("2100-01-01") })
-        .map((date) => new Date(Math.floor(date.getTime()))),
+      fc.date({ noInvalidDate: true, min: new Date(-1e15), max: new Date(1e15) }),
     );
     const key = fc.string().filter((name) => name !== "__proto__");
     const value = fc.letrec((tie) => ({
@@ -51,12 +59,7 @@ describe("cborCodec", () => {
     })).value;
     fc.assert(
       fc.property(value, (original) => {
-        // Negative zero is documented to become zero.
-        fc.pre(
-          !Object.is(original, -0) &&
-            !JSON.stringify(original, negativeZero)?.includes("negative zero"),
-        );
-        expect(codec.decode(codec.encode(original))).toEqual(original);
+        expect(codec.decode(codec.encode(original))).toStrictEqual(original);
       }),
       { numRuns: 300 },
     );
@@ -156,14 +159,116 @@ describe("cborCodec", () => {
     );
   });
 
-  it("fails to encode unsupported values", () => {
-    expect(() => codec.encode(new Error("x"))).toThrow(/does not support errors/);
-    expect(() => codec.encode({ nested: [/x/] })).toThrow(/does not support regular expressions/);
-    expect(() => codec.encode(() => 1)).toThrow();
-    const cycle: { self?: unknown } = {};
-    cycle.self = cycle;
-    expect(() => codec.encode(cycle)).toThrow();
-    expect(codec.decode(codec.encode({ fine: true }))).toEqual({ fine: true });
+  it.each<[string, unknown]>([
+    [
+      "integers at each size boundary",
+      [23, 24, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32].flatMap((n) => [n, -n, -n - 1]),
+    ],
+    ["byte order marks inside a string", ["x\ufeff", `x\ufeff${"x".repeat(100)}`]],
+    ["special keys", { toJSON: 1, toString: 2, hasOwnProperty: 3, "": 4 }],
+    ["extreme dates", [8.64e15, -8.64e15, -1, 2 ** 32 * 1_000].map((ms) => new Date(ms))],
+    [
+      "bigints at each size boundary",
+      [0n, 255n, 2n ** 64n - 1n, 2n ** 64n, 2n ** 8_192n - 1n].flatMap((n) => [n, -n]),
+    ],
+    ["a repeated reference", new Array(2).fill({ a: 1 })],
+    ["a partial view", Int16Array.of(1, -2, 3).subarray(1)],
+    [
+      "every typed array",
+      [
+        Uint8Array,
+        Uint8ClampedArray,
+        Int8Array,
+        Uint16Array,
+        Int16Array,
+        Uint32Array,
+        Int32Array,
+        Float32Array,
+        Float64Array,
+        BigInt64Array,
+        BigUint64Array,
+      ].map((Class) => new Class(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8).buffer)),
+    ],
+    ["objects inside a map with object keys", new Map([[{ a: 1 }, { b: new Map([[1, {}]]) }]])],
+  ])("preserves %s", (_, value) => {
+    expect(codec.decode(codec.encode(value))).toStrictEqual(value);
+  });
+
+  const cycle: unknown[] = [];
+  cycle.push(cycle);
+  it.each<[string, unknown[]]>([
+    ["functions and symbols", [() => 1, Symbol("s"), { toJSON: () => 1 }]],
+    [
+      "other built-in classes",
+      [
+        new Error("x"),
+        /x/,
+        new URL("https://example.org/"),
+        new ArrayBuffer(1),
+        new DataView(new ArrayBuffer(1)),
+        new WeakMap(),
+        Promise.resolve(),
+        [1].values(),
+        Object(1),
+        Math,
+      ],
+    ],
+    [
+      "subclasses",
+      [
+        new (class {})(),
+        new (class extends Map {})(),
+        new (class extends Array {})(),
+        new (class extends Uint8Array {})(1),
+      ],
+    ],
+    ["objects from another realm", runInNewContext("[new Date(5), new Uint8Array(2), {}, []]")],
+    ["objects without a prototype", [Object.create(null)]],
+    ["hidden properties", [{ [Symbol("s")]: 1 }, Object.defineProperty({}, "a", { value: 1 })]],
+    [
+      "extra properties",
+      [[], new Date(), new Map(), new Set(), new Uint8Array(1), Buffer.alloc(1), new Array(1)].map(
+        (value) => Object.assign(value, { extra: 1 }),
+      ),
+    ],
+    ["buffers", [Buffer.from("abc")]],
+    ["proxies", [new Proxy({}, {})]],
+    ["accessors", [Object.defineProperty({}, "a", { get: () => 1, enumerable: true })]],
+    ["negative zero", [-0, new Map([[1, -0]])]],
+    ["leading byte order marks", ["\ufeff", `\ufeff${"x".repeat(100)}`, { "\ufeff": 1 }]],
+    ["__proto__ keys", [JSON.parse('{"__proto__":{"x":1}}')]],
+    ["invalid and imprecise dates", [new Date(Number.NaN), new Date(4.45e15 + 21)]],
+    ["array holes", [new Array(2)]],
+    ["unpaired surrogates", ["a\ud83d", { "\ude00": 1 }]],
+    ["oversized bigints", [2n ** 8_192n]],
+    ["cycles", [cycle]],
+  ])("fails to encode %s", (_, values) => {
+    for (const value of values)
+      expect(() => codec.encode({ value })).toThrow(/does not support .* at value\.value/);
+  });
+
+  it("names the path and the remedy in a TypeError", () => {
+    const encode = () => codec.encode({ ok: [1], "a b": [0, new Map([["k", [-0]]])] });
+    expect(encode).toThrow(TypeError);
+    expect(encode).toThrow('negative zero at value["a b"][1][0].value[0]. Add 0 to convert it');
+  });
+
+  it("preserves a key named constructor", () => {
+    for (const value of [{ constructor: null }, { constructor: "Array" }])
+      expect(Object.entries(codec.decode(codec.encode(value)) as object)).toEqual(
+        Object.entries(value),
+      );
+  });
+
+  it("applies the same maxDepth to encoding and decoding", () => {
+    const empty = [[], {}, new Set(), new Map(), new Uint8Array(1), new Int8Array(1)];
+    const filled = [[1], { a: 1 }, new Set([1]), new Map([[1, 1]]), new Date(5), 1n, -(2n ** 64n)];
+    for (const item of [...empty, ...filled])
+      for (const maxDepth of [1, 2, 3]) {
+        const shallow = cborCodec<unknown>({ maxDepth });
+        const bytes = codec.encode([item]);
+        expect(succeeds(() => shallow.encode([item]))).toBe(succeeds(() => shallow.decode(bytes)));
+      }
   });
 
   it("validates decoded values with the check option", () => {
@@ -178,11 +283,8 @@ describe("cborCodec", () => {
   });
 });
 
-function negativeZero(_: string, value: unknown): unknown {
-  if (Object.is(value, -0)) return "negative zero";
-  if (typeof value === "bigint") return value.toString();
-  if (ArrayBuffer.isView(value))
-    return Array.from(value as Float64Array, (item) => negativeZero("", item));
-  if (value instanceof Map) return [...value.values()];
-  return value;
-}
+describe("textCodec", () => {
+  it("fails to encode an unpaired surrogate", () => {
+    expect(() => textCodec.encode("a\ud83d")).toThrow(/unpaired surrogate at index 1/);
+  });
+});
