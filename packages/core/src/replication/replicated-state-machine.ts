@@ -171,7 +171,9 @@ export class ReplicatedStateMachine {
     try {
       return this.#applyEnvelope(entry, envelope);
     } catch (error) {
-      const reason = `${(getErrorMessage(error)).replace(/\.$/, "")}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
+      // The status RPC sends the reason, and its codec rejects these characters.
+      const message = getErrorMessage(error).replace(/^\ufeff|\p{Surrogate}/gu, "\ufffd");
+      const reason = `${message.replace(/\.$/, "")}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
       this.#halt = { index: entry.index, term: entry.term, reason, needsRestart: false };
       this.#events.halted(this.#halt, error);
       return { halted: this.#halt };

@@ -2,7 +2,7 @@ import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, type Node, type StateMachine } from "../../src/index.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
+import { proposeMethod, statusMethod } from "../../src/protocol/methods.js";
 import {
   bytes,
   createIdentity,
@@ -78,6 +78,20 @@ async function restart(
 }
 
 describe("a command that makes apply() throw an unexpected error", () => {
+  it("reports a reason that the status RPC can encode, even for a malformed message", async () => {
+    const { world, leader } = await startCluster(79, () => ({
+      ...createJournal(),
+      apply: () => {
+        throw new Error("\ufeffbad \ud83d");
+      },
+    }));
+    await world.runUntilSettled(getOutcome(leader().propose(bytes("a"))));
+    const { response } = statusMethod;
+    expect(response.decode(response.encode(leader().status())).halted?.reason).toMatch(
+      /^\ufffdbad \ufffd\./,
+    );
+  });
+
   it("halts every replica at that entry, while elections and replication continue", async () => {
     const cluster = await startCluster(80, createJournal);
     const { world, nodes, leader } = cluster;
