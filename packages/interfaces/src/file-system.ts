@@ -51,9 +51,18 @@ export interface File {
 export interface FileLock {
   /**
    * Makes the lock final: takes over the lock file and removes stale ones. Call this before the
-   * first change to the directory. Idempotent. Rejects with `EBADF` after `release()`.
+   * first change to the directory. Idempotent. Rejects with `EBADF` after `release()`, and with
+   * `ELOCKED` if the lock file was removed or replaced.
    */
   confirm(): Promise<void>;
+  /**
+   * Checks that a confirmed lock, and the open file that its owner appends to, are still in place.
+   * A file system that other programs cannot modify may omit this method.
+   * @throws an error with code `ESTALE` if the lock file or the file at `path` is missing, if
+   *   either was replaced, or if the file is shorter than `minBytes`. The first of consecutive
+   *   calls with one `path` records the file's identity.
+   */
+  verify?(path: string, minBytes: number): void;
   /**
    * Releases the lock. Releasing a provisional lock restores the files that {@link FileSystem.lock}
    * found. Releasing a confirmed lock removes the lock file. Idempotent.
@@ -85,8 +94,9 @@ export interface FileSystem {
    * Locks the directory at `path` with a lock file inside it.
    *
    * Rejects with code `ELOCKED`, naming the owner's pid, if a running process (including this one)
-   * holds the lock. The directory is then unchanged. A stale lock, left by a dead process or from
-   * before a reboot, does not block the call; its file remains until the new lock is confirmed.
+   * holds the lock, or if the owner's state cannot be determined. The directory is then unchanged.
+   * A stale lock, left by a dead process or from before a reboot, does not block the call; its file
+   * remains until the new lock is confirmed.
    */
   lock(path: string): Promise<FileLock>;
 }

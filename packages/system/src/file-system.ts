@@ -13,10 +13,9 @@ import { syncDirectory } from "./file-system/sync-directory.js";
  * On Linux, `durableWrites` uses `O_DSYNC`, so one thread pool task both writes and syncs. On other
  * platforms each write is followed by an fsync (`F_FULLFSYNC` on macOS).
  *
- * `lock()` detects a dead owner by its pid, boot ID and start time. On Linux it also checks the
- * thread, so a terminated worker's lock is free. Processes that share a directory must therefore
- * share a pid namespace. Up to 16 unconfirmed lock files of killed processes remain until a lock is
- * confirmed.
+ * `lock()` detects a dead owner by its pid and start time within one pid namespace, and by a Unix
+ * socket in the directory between Linux containers. On Linux a terminated worker's lock is free. Up
+ * to 16 unconfirmed claims of killed processes remain until a lock is confirmed.
  */
 export const nodeFileSystem: FileSystem = {
   open: openNodeFile,

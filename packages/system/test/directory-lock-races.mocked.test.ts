@@ -107,7 +107,24 @@ vi.mock("node:fs/promises", () => {
 
 vi.mock("../src/file-system/process-identity.js", () => ({
   ownIdentity: () => ({ pid: self.getStore()?.pid, bootId: null, startTime: null }),
-  isAlive: ({ pid }: { pid: number }) => sandbox.current?.living.has(pid) === true,
+  ownPidScope: () => null,
+}));
+vi.mock("../src/file-system/owner-state.js", () => ({
+  ownLocation: async () => ({}),
+  getOwnerState: async (_: string, { pid }: { pid: number }) =>
+    sandbox.current?.living.has(pid) === true ? "alive" : "dead",
+}));
+vi.mock("../src/file-system/lock-socket.js", () => ({
+  socketPrefix: "lock.socket.",
+  listenOnSocket: async () => async () => undefined,
+  removeSocket: async () => undefined,
+}));
+vi.mock("../src/file-system/ownership-check.js", () => ({
+  OwnershipCheck: class {
+    close(): void {
+      // The simulated directory has no file descriptors.
+    }
+  },
 }));
 
 const { lockDirectory } = await import("../src/file-system/directory-lock.js");

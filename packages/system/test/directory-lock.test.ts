@@ -1,11 +1,12 @@
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { ownLocation } from "../src/file-system/owner-state.js";
 import { ownIdentity } from "../src/file-system/process-identity.js";
 import { nodeFileSystem as fileSystem } from "../src/index.js";
 
@@ -20,7 +21,13 @@ afterEach(async () => {
 async function writeClaim(name: string, fields: Record<string, unknown>): Promise<void> {
   await writeFile(
     `${directory}/${name}`,
-    JSON.stringify({ version: 1, ...ownIdentity(), nonce: "1234", ...fields }),
+    JSON.stringify({
+      version: 1,
+      ...ownIdentity(),
+      ...(await ownLocation(directory)),
+      nonce: "1234",
+      ...fields,
+    }),
   );
 }
 
@@ -29,12 +36,23 @@ function deadPid(): number {
   return spawnSync(process.execPath, ["--version"]).pid;
 }
 
+function isSocket(name: string): boolean {
+  return name.startsWith("lock.socket.");
+}
+
+/** The names in a directory with a confirmed lock. */
+const heldNames =
+  process.platform === "linux" ? ["lock", expect.stringMatching(/^lock\.socket\./)] : ["lock"];
+
 /** Returns the inode and contents of each file in the directory, by name. */
 async function snapshot(): Promise<Record<string, string>> {
   const names = await readdir(directory);
   const pairs = names.map(async (name) => {
     const path = `${directory}/${name}`;
-    return [name, `${(await stat(path)).ino} ${await readFile(path, "utf8")}`] as const;
+    return [
+      name,
+      `${(await stat(path)).ino} ${isSocket(name) ? "" : await readFile(path, "utf8")}`,
+    ] as const;
   });
   return Object.fromEntries(await Promise.all(pairs));
 }
@@ -78,7 +96,7 @@ test("rejects without writing when a live process holds the lock", async () => {
   await writeClaim("lock", { pid: 1, startTime: null, thread: null });
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({
     code: "ELOCKED",
-    message: expect.stringContaining("process 1."),
+    message: expect.stringContaining("process 1 on "),
   });
   expect(await readdir(directory)).toEqual(["lock"]);
   expect((await stat(directory, { bigint: true })).mtimeNs).toBe(before.mtimeNs);
@@ -87,7 +105,7 @@ test("rejects without writing when a live process holds the lock", async () => {
 test.each<[string, () => Record<string, unknown>]>([
   ["a dead process", () => ({ pid: deadPid() })],
   ["a process whose pid was reused", () => ({ startTime: "1" })],
-  ["a previous boot", () => ({ bootId: "another boot" })],
+  ["a previous boot", () => ({ bootId: "another boot", pidScope: "another boot" })],
 ])("keeps the stale lock of %s until the new lock is confirmed", async (_, fields) => {
   await writeClaim("lock", fields());
   const before = await snapshot();
@@ -107,7 +125,7 @@ test.each<[string, () => Record<string, unknown>]>([
     ...ownIdentity(),
     version: 1,
   });
-  expect(await readdir(directory)).toEqual(["lock"]);
+  expect(await readdir(directory)).toEqual(heldNames);
   await lock.release();
   expect(await readdir(directory)).toEqual([]);
 });
@@ -140,11 +158,11 @@ test("keeps the claims of killed processes until the lock is confirmed", async (
   await (await fileSystem.lock(directory)).release();
   expect(await snapshot()).toEqual(before);
   const lock = await fileSystem.lock(directory);
-  expect(Object.keys(await snapshot())).toEqual(
+  expect(Object.keys(await snapshot()).filter((name) => !isSocket(name))).toEqual(
     [...Object.keys(before), "lock.takeover.cc"].sort(),
   );
   await lock.confirm();
-  expect(await readdir(directory)).toEqual(["lock"]);
+  expect(await readdir(directory)).toEqual(heldNames);
   await lock.release();
   expect(await readdir(directory)).toEqual([]);
 });
@@ -174,11 +192,13 @@ class Locker {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #lines: AsyncGenerator<string>;
 
-  constructor() {
+  /** @param wrapper - a command that runs the process, such as `unshare`. */
+  constructor(wrapper: readonly string[] = [], path = directory) {
     const script = fileURLToPath(new URL("./support/child/locker.ts", import.meta.url));
     const config = fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url));
     const env = { ...process.env, TSX_TSCONFIG_PATH: config };
-    this.#child = spawn(process.execPath, ["--import", "tsx", script, directory], { env });
+    const [command, ...args] = [...wrapper, process.execPath, "--import", "tsx", script, path];
+    this.#child = spawn(command ?? process.execPath, args, { env });
     this.#lines = readLines(this.#child);
   }
 
@@ -196,7 +216,7 @@ class Locker {
   }
 
   async kill(): Promise<void> {
-    const exited = once(this.#child, "exit");
+    const exited = once(this.#child, "close");
     this.#child.kill("SIGKILL");
     await exited;
   }
@@ -252,16 +272,16 @@ test("takes over from a process killed before or after confirm()", {
     "confirmed",
   ]);
   await first?.kill();
-  expect(await readdir(directory)).toEqual(["lock"]);
+  expect(await readdir(directory)).toEqual(heldNames);
   expect(await second?.send("lock")).toBe("locked");
   await second?.kill();
   const before = await snapshot();
-  expect(Object.keys(before)).toHaveLength(2);
+  expect(Object.keys(before)).toHaveLength(2 * heldNames.length);
   await (await fileSystem.lock(directory)).release();
   expect(await snapshot()).toEqual(before);
   const lock = await fileSystem.lock(directory);
   await lock.confirm();
-  expect([await readdir(directory), await ownerPid()]).toEqual([["lock"], process.pid]);
+  expect([await readdir(directory), await ownerPid()]).toEqual([heldNames, process.pid]);
   await lock.release();
 });
 
@@ -318,4 +338,51 @@ test.runIf(process.platform === "linux")("takes over the lock of a zombie proces
   } finally {
     parent.kill();
   }
+});
+
+test.each<[string, Record<string, unknown>]>([
+  ["another host of a network file system", { bootId: "other", pidScope: "other", isLocal: false }],
+  ["another container that has no socket", { pidScope: "other" }],
+])("rejects with a remedy when the owner is in %s", async (_, fields) => {
+  await writeClaim("lock", { pid: deadPid(), host: "db-2", ...fields });
+  const before = await snapshot();
+  await expect(fileSystem.lock(directory)).rejects.toMatchObject({
+    code: "ELOCKED",
+    message: expect.stringMatching(/on db-2.*cannot be determined.*then remove .*\/lock\.$/),
+  });
+  expect(await snapshot()).toEqual(before);
+});
+
+test("rejects confirm() after the provisional lock was replaced", async () => {
+  const lock = await fileSystem.lock(directory);
+  await writeClaim("lock", {});
+  await expect(lock.confirm()).rejects.toMatchObject({ code: "ELOCKED" });
+  await lock.release();
+  expect(await readdir(directory)).toEqual(["lock"]);
+});
+
+test("holds between containers on a long path until the owner is killed", {
+  timeout: 60_000,
+}, async ({ skip }) => {
+  const flags = ["-Urpfn", "--mount-proc", "--kill-child"];
+  if (spawnSync("unshare", [...flags, "true"]).status !== 0) {
+    process.stderr.write("Skipped: unshare cannot create namespaces here.\n");
+    skip();
+  }
+  const path = `${directory}/${"long".repeat(50)}`;
+  await mkdir(path);
+  const first = new Locker(["unshare", ...flags], path);
+  const second = new Locker(["unshare", ...flags], path);
+  await Promise.all([first.readResponse(), second.readResponse()]);
+  expect([await first.send("lock"), await first.send("confirm")]).toEqual(["locked", "confirmed"]);
+  expect(await second.send("lock")).toBe("ELOCKED");
+  await expect(fileSystem.lock(path)).rejects.toThrow(/process 1 on .*Stop it first/);
+  await first.kill();
+  // A killed process may close its standard output before its socket.
+  await expect.poll(() => second.send("lock"), { timeout: 20_000 }).toBe("locked");
+  expect(await second.send("confirm")).toBe("confirmed");
+  expect(await readdir(path)).toEqual(heldNames);
+  expect(await second.send("release")).toBe("released");
+  await second.kill();
+  expect(await readdir(path)).toEqual([]);
 });

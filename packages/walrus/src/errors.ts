@@ -144,6 +144,7 @@ const remedies: ReadonlyMap<unknown, string> = new Map([
   ["EACCES", "Give this process read and write permission"],
   ["EPERM", "Give this process read and write permission"],
   ["EROFS", "Remount the file system read-write"],
+  ["ESTALE", "Stop the program that changes or uses the directory"],
   ["ENOTDIR", "Check the path"],
   ["ENOENT", "Check the path, and that its disk is mounted"],
 ]);

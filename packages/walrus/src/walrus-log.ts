@@ -123,6 +123,7 @@ export class WalrusLog implements Walrus {
       isPoisoned: () => this.#writer.failure !== null,
       isClosing: () => this.#closing !== null,
       isSynced: () => this.#writer.active.unsyncedBytes === 0,
+      checkOwnership: () => this.#writer.checkOwnership("failed"),
       poison: (error) => this.#writer.poison(error),
       ...own,
       ...context,
@@ -356,9 +357,11 @@ export class WalrusLog implements Walrus {
   async #close(): Promise<void> {
     const { directory } = this.#context.config;
     try {
+      const lost = this.#writer.failure === null ? this.#writer.checkOwnership("unknown") : null;
       await this.#drain();
       this.#changes.notify();
       await this.#closeFiles();
+      if (lost !== null) throw lost.cause;
       if (this.#writer.failure === null) await this.#writeShutdownMarker();
       // Unsynced writes were already acknowledged, so only `close()` can report that they may be
       // lost.

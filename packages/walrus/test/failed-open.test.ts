@@ -65,10 +65,14 @@ const failures: Record<
 };
 
 async function writeClaim(name: string, pid: number, nonce: string): Promise<void> {
-  await writeFile(
-    `${directory}/${name}`,
-    JSON.stringify({ version: 1, pid, bootId: null, startTime: null, nonce }),
-  );
+  // Start from a real claim, so that the owner appears to be in this pid namespace.
+  const scratch = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
+  const log = await openWalrus({ directory: scratch });
+  const claim = JSON.parse(await readFile(`${scratch}/lock`, "utf8")) as object;
+  await log.close();
+  await rm(scratch, { recursive: true });
+  const fields = { pid, startTime: null, thread: null, nonce };
+  await writeFile(`${directory}/${name}`, JSON.stringify({ ...claim, ...fields }));
 }
 
 /** The lock files left by earlier processes. */
@@ -111,7 +115,8 @@ test.each(cases)(
 test("replaces stale lock files by its own, and removes that on close", async () => {
   await owners["a killed owner and one that was killed while it opened the log"]?.();
   const log = await openWalrus({ directory });
-  expect(await readdir(directory)).toEqual([segment, "lock"]);
+  const names = await readdir(directory);
+  expect(names.filter((name) => !name.startsWith("lock.socket."))).toEqual([segment, "lock"]);
   expect(JSON.parse(await readFile(`${directory}/lock`, "utf8"))).toMatchObject({
     pid: process.pid,
   });

@@ -33,6 +33,7 @@ test("removes a segment that became dead while there was nothing to rewrite", as
     admission: { barrier: async () => (removable = 1) },
     wakeWriter: () => undefined,
     logger: null,
+    checkOwnership: () => null,
     ...{ isPoisoned: () => false, isClosing: () => false, isSynced: () => true },
   };
   const reclaimer = new Reclaimer(parts as unknown as ReclaimerContext);

@@ -11,7 +11,10 @@ import {
   readOwner,
   writeOwner,
 } from "./lock-owner.js";
-import { isAlive } from "./process-identity.js";
+import { listenOnSocket, probeSocket, removeSocket, socketPrefix } from "./lock-socket.js";
+import { getOwnerState } from "./owner-state.js";
+import { OwnershipCheck } from "./ownership-check.js";
+import { ownPidScope } from "./process-identity.js";
 
 /*
  * Locking protocol. A process holds the directory by creating a claim file at `lock`. If a dead
@@ -22,6 +25,9 @@ import { isAlive } from "./process-identity.js";
  * Only the holder of `lock.takeover.<nonce>` may replace the stale claim with that nonce, so two
  * processes cannot both take over from one dead owner. An unconfirmed claim changes no existing
  * file. Confirming moves the claim up the chain with one atomic rename per stale claim.
+ *
+ * An owner listens on `lock.socket.<nonce>` for as long as its claim is published, so that
+ * processes in other containers can determine whether it is alive.
  */
 
 /** Bounds the retries when other processes keep acquiring and releasing the lock. */
@@ -53,8 +59,10 @@ interface ClaimChain {
   readonly path: string;
 }
 
-function describeOwner({ pid }: Owner): string {
-  return pid === process.pid ? `another thread of this process, ${pid}` : `process ${pid}`;
+function describeOwner({ pid, host, pidScope }: Owner): string {
+  return pid === process.pid && pidScope === ownPidScope()
+    ? `another thread of this process, ${pid}`
+    : `process ${pid} on ${host}`;
 }
 
 async function readClaimChain(directory: string): Promise<ClaimChain> {
@@ -63,7 +71,13 @@ async function readClaimChain(directory: string): Promise<ClaimChain> {
   while (staleClaims.length <= maxChainLength) {
     const owner = await readOwner(directory, path);
     if (owner === null) return { staleClaims, path };
-    if (isAlive(owner))
+    const state = await getOwnerState(directory, owner);
+    if (state === "unknown")
+      throw createLockedError(
+        directory,
+        `${describeOwner(owner)}, or was until that process ended. Its state cannot be determined from this host or container. Make sure that it has stopped, then remove ${path}.`,
+      );
+    if (state === "alive")
       throw createLockedError(
         directory,
         `${describeOwner(owner)}. Stop it first, or use a separate directory for each log.`,
@@ -131,8 +145,6 @@ async function tryClaim(directory: string, own: string): Promise<ClaimChain | nu
 }
 
 async function claimDirectory(directory: string, owner: Owner): Promise<ClaimChain> {
-  // Check first, so that nothing is written to a directory that has a live owner.
-  await readClaimChain(directory);
   const own = `${directory}/lock.claim.${owner.nonce}`;
   try {
     await writeOwner(own, owner);
@@ -150,13 +162,18 @@ async function claimDirectory(directory: string, owner: Owner): Promise<ClaimCha
   }
 }
 
-/** Removes the claim files of dead processes. Only the holder of a confirmed lock may call this. */
+/** Removes the files of dead processes. Only the holder of a confirmed lock may call this. */
 async function removeStaleClaims(directory: string): Promise<void> {
-  for (const name of await readdir(directory)) {
-    if (!name.startsWith("lock.")) continue;
+  const names = (await readdir(directory)).filter((name) => name.startsWith("lock."));
+  for (const name of names.filter((name) => !name.startsWith(socketPrefix))) {
     const owner = await readOwner(directory, `${directory}/${name}`).catch(() => null);
-    if (owner !== null && !isAlive(owner))
+    if (owner !== null && (await getOwnerState(directory, owner)) === "dead")
       await unlink(`${directory}/${name}`).catch(ignoreMissing);
+  }
+  // Sockets go last, because they are the proof that a claim is stale.
+  for (const name of names.filter((name) => name.startsWith(socketPrefix))) {
+    const nonce = name.slice(socketPrefix.length);
+    if ((await probeSocket(directory, nonce)) === "closed") await removeSocket(directory, nonce);
   }
 }
 
@@ -164,11 +181,19 @@ class DirectoryLock implements FileLock {
   readonly #directory: string;
   readonly #nonce: string;
   readonly #staleClaims: StaleClaim[];
+  readonly #closeSocket: () => Promise<void>;
   #path: string;
+  #check: OwnershipCheck | null = null;
   #confirmed: Promise<void> | null = null;
   #released: Promise<void> | null = null;
 
-  constructor(directory: string, nonce: string, chain: ClaimChain) {
+  constructor(
+    directory: string,
+    nonce: string,
+    chain: ClaimChain,
+    closeSocket: () => Promise<void>,
+  ) {
+    this.#closeSocket = closeSocket;
     this.#directory = directory;
     this.#nonce = nonce;
     this.#staleClaims = chain.staleClaims;
@@ -187,6 +212,14 @@ class DirectoryLock implements FileLock {
     return this.#confirmed;
   }
 
+  verify(path: string, minBytes: number): void {
+    if (this.#check === null) {
+      const message = `EBADF: the lock of ${this.#directory} is provisional or was released`;
+      throw Object.assign(new Error(message), { code: "EBADF" });
+    }
+    this.#check.verify(this.#path, path, minBytes);
+  }
+
   release(): Promise<void> {
     this.#released ??= this.#release();
     return this.#released;
@@ -202,19 +235,33 @@ class DirectoryLock implements FileLock {
       await rename(this.#path, dead.path);
       this.#path = dead.path;
       this.#staleClaims.pop();
+      await removeSocket(this.#directory, dead.nonce);
     }
   }
 
   async #confirm(): Promise<void> {
+    await this.#assertOurs();
     await this.replaceStaleClaims(0);
+    this.#check = new OwnershipCheck(this.#path);
+    // The check above must have opened this claim, not a replacement.
+    await this.#assertOurs();
     await removeStaleClaims(this.#directory).catch(() => undefined);
+  }
+
+  async #assertOurs(): Promise<void> {
+    if ((await readOwner(this.#directory, this.#path))?.nonce === this.#nonce) return;
+    const by = `an unknown owner: ${this.#path} was removed or replaced. Try again.`;
+    throw createLockedError(this.#directory, by);
   }
 
   async #release(): Promise<void> {
     await this.#confirmed?.catch(() => undefined);
     try {
+      this.#check?.close();
+      this.#check = null;
       if (await this.#isOurs()) await unlink(this.#path);
     } finally {
+      await this.#closeSocket();
       heldDirectories.delete(this.#directory);
     }
   }
@@ -242,14 +289,19 @@ export async function lockDirectory(path: string): Promise<FileLock> {
     throw createLockedError(directory, `this process (${process.pid}). ${remedy}`);
   }
   heldDirectories.add(directory);
-  const owner = createOwner(randomUUID());
+  let closeSocket: (() => Promise<void>) | undefined;
   try {
+    // Check first, so that nothing is written to a directory that has a live owner.
+    await readClaimChain(directory);
+    const owner = await createOwner(directory, randomUUID());
+    closeSocket = await listenOnSocket(directory, owner.nonce);
     const chain = await claimDirectory(directory, owner);
     const isTooLong = chain.staleClaims.length > maxKeptStaleClaims;
-    const lock = new DirectoryLock(directory, owner.nonce, chain);
+    const lock = new DirectoryLock(directory, owner.nonce, chain, closeSocket);
     if (isTooLong) await lock.replaceStaleClaims(1);
     return lock;
   } catch (error) {
+    await closeSocket?.();
     heldDirectories.delete(directory);
     throw error;
   }

@@ -1,17 +1,18 @@
 import { open, readFile } from "node:fs/promises";
 import { errnoCode } from "./callbacks.js";
+import { type Location, ownLocation } from "./owner-state.js";
 import { ownIdentity, type ProcessIdentity } from "./process-identity.js";
 
 /** The contents of a lock file. */
-export interface Owner extends ProcessIdentity {
+export interface Owner extends ProcessIdentity, Location {
   readonly version: 1;
   /** Uniquely identifies this claim. */
   readonly nonce: string;
 }
 
 /** Returns the lock file contents for a claim by the current thread. */
-export function createOwner(nonce: string): Owner {
-  return { version: 1, ...ownIdentity(), nonce };
+export async function createOwner(directory: string, nonce: string): Promise<Owner> {
+  return { version: 1, ...ownIdentity(), ...(await ownLocation(directory)), nonce };
 }
 
 /** Creates the `ELOCKED` error. `by` describes the owner and the remedy. */

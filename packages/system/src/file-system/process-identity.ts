@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, readlinkSync } from "node:fs";
+import { hostname } from "node:os";
 import { errnoCode } from "./callbacks.js";
 
 /**
@@ -82,6 +83,21 @@ function bootId(): string | null {
   return readOrNull("/proc/sys/kernel/random/boot_id")?.trim() ?? null;
 }
 
+/**
+ * Identifies the set of processes whose pids this process can check: the boot and pid namespace on
+ * Linux, and the host elsewhere. Returns null if `/proc` is missing or shows another namespace.
+ */
+export function ownPidScope(): string | null {
+  if (process.platform !== "linux") return hostname();
+  try {
+    const boot = bootId();
+    if (boot === null || readlinkSync("/proc/self") !== `${process.pid}`) return null;
+    return `${boot} ${readlinkSync("/proc/self/ns/pid")}`;
+  } catch {
+    return null;
+  }
+}
+
 /** Returns the identity of the current process and thread. */
 export function ownIdentity(): ProcessIdentity {
   return {
@@ -93,12 +109,10 @@ export function ownIdentity(): ProcessIdentity {
 }
 
 /**
- * Returns whether the identified thread is still running. Returns true if that cannot be
- * determined, because taking over a live owner's lock would lose data.
+ * Returns whether the identified thread in this pid scope is still running. Returns true if that
+ * cannot be determined, because taking over a live owner's lock would lose data.
  */
 export function isAlive(identity: ProcessIdentity): boolean {
-  const boot = bootId();
-  if (identity.bootId !== null && boot !== null && identity.bootId !== boot) return false;
   try {
     process.kill(identity.pid, 0);
   } catch (error) {

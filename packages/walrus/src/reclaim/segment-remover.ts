@@ -13,6 +13,7 @@ export interface SegmentRemoverContext {
   readonly directorySyncer: DirectorySyncer;
   readonly state: LogState;
   readonly files: SegmentFiles;
+  readonly checkOwnership: () => WalrusError | null;
   readonly poison: (error: WalrusError) => void;
 }
 
@@ -35,6 +36,11 @@ export class SegmentRemover {
     const { config, directorySyncer, files, state, poison } = this.#context;
     const number = state.segments.first;
     await files.retire(number);
+    const lost = this.#context.checkOwnership();
+    if (lost !== null) {
+      poison(lost);
+      return false;
+    }
     const removed = await this.#renameToTemporary(number);
     try {
       await directorySyncer.sync();

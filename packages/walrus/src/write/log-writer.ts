@@ -1,5 +1,5 @@
 import { getErrorMessage } from "@octopii/common";
-import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
+import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
 import { ioError, WalrusError } from "../errors.js";
 import { FrameKind } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
@@ -29,6 +29,7 @@ export interface LogWriterContext {
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
   readonly directory: string;
+  readonly lock: FileLock;
   readonly segmentBytes: number;
   /** Whether writes are asynchronous, so that other work can overlap them. */
   readonly overlaps: boolean;
@@ -63,6 +64,8 @@ export class LogWriter {
   constructor(context: LogWriterContext, active: ActiveSegment) {
     this.#context = context;
     this.#active = active;
+    // Records the identity of the segment. The first write repeats the check and reports a failure.
+    this.checkOwnership("failed");
   }
 
   get active(): ActiveSegment {
@@ -153,14 +156,27 @@ export class LogWriter {
     }
   }
 
+  /** Returns an error if the lock or the active segment no longer belongs to this log. */
+  checkOwnership(outcome: "failed" | "unknown"): WalrusError | null {
+    try {
+      this.#context.lock.verify?.(this.#active.path, this.#active.end);
+      return null;
+    } catch (error) {
+      return ioError("keep ownership of", this.#context.directory, error, outcome);
+    }
+  }
+
   /** Writes one group and settles its callers. Never rejects. */
   async #write(group: Group): Promise<void> {
     const { queue, policy, overlaps, onSettled } = this.#context;
     const count = group.frame.count;
     this.#writing = true;
+    // The first check protects a new owner's data. The second prevents a false acknowledgement.
     const error =
       this.#failure ??
-      (count === 0 && !group.beginsSegment ? await this.#sync(group) : await this.#commit(group));
+      this.checkOwnership("failed") ??
+      (count === 0 && !group.beginsSegment ? await this.#sync(group) : await this.#commit(group)) ??
+      this.checkOwnership("unknown");
     this.#writing = false;
     this.#writingBytes = 0;
     if (error !== null) {

@@ -1,0 +1,98 @@
+import { copyFile, mkdtemp, readdir, rename, rm, truncate } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { nodeFileSystem } from "@octopii/system";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { openWalrus } from "../src/index.js";
+import { payload } from "./support/model.js";
+
+let root: string;
+let directory: string;
+let segment: string;
+beforeEach(async () => {
+  root = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
+  directory = `${root}/log`;
+  segment = `${directory}/0000000000000001.wal`;
+});
+afterEach(() => rm(root, { recursive: true, force: true }));
+
+const lost = { code: "OCTOPII_WALRUS_IO_FAILED", cause: { code: "ESTALE" } };
+
+async function replace(path: string): Promise<void> {
+  await copyFile(path, `${root}/copy`);
+  await rename(`${root}/copy`, path);
+}
+
+test.each<[string, () => Promise<void>]>([
+  ["its lock is removed", () => rm(`${directory}/lock`)],
+  ["its lock is replaced", () => replace(`${directory}/lock`)],
+  ["its segment is removed", () => rm(segment)],
+  ["its segment is replaced", () => replace(segment)],
+  ["its segment is truncated", () => truncate(segment, 10)],
+  ["its directory is removed", () => rm(directory, { recursive: true })],
+  ["its directory is moved", () => rename(directory, `${root}/moved`)],
+])("rejects appends after %s", async (_, change) => {
+  const log = await openWalrus({ directory });
+  await change();
+  await expect(log.append("a", payload("1"))).rejects.toMatchObject({ ...lost, outcome: "failed" });
+  expect(log.status().state).toBe("poisoned");
+  await log.close();
+});
+
+test("does not acknowledge a write during which the lock was removed", async () => {
+  let isArmed = false;
+  const open: typeof nodeFileSystem.open = async (path, options) => {
+    const file = await nodeFileSystem.open(path, options);
+    const write = file.write.bind(file);
+    file.write = async (buffers, position) => {
+      await write(buffers, position);
+      if (isArmed) await rm(`${directory}/lock`, { force: true });
+    };
+    return file;
+  };
+  const log = await openWalrus({ directory }, { fileSystem: { ...nodeFileSystem, open } });
+  isArmed = true;
+  await expect(log.append("a", payload("1"))).rejects.toMatchObject({
+    ...lost,
+    outcome: "unknown",
+  });
+  await log.close();
+});
+
+test("leaves the next owner's entries intact when it closes", async () => {
+  const first = await openWalrus({ directory });
+  await first.append("a", payload("1"));
+  await first.sync();
+  await rm(`${directory}/lock`);
+  const moved = `${root}/moved`;
+  await rename(directory, moved);
+  const second = await openWalrus({ directory: moved });
+  await second.append("a", payload("2"));
+  await expect(first.close()).rejects.toMatchObject(lost);
+  await second.close();
+  const reopened = await openWalrus({ directory: moved, verifyOnOpen: "all" });
+  expect(reopened.count("a")).toBe(2);
+  await reopened.close();
+});
+
+test("removes no segment after its lock is removed", async () => {
+  // The reclaimer closes a segment's read handle just before it removes the segment.
+  let isArmed = false;
+  const open: typeof nodeFileSystem.open = async (path, options) => {
+    const file = await nodeFileSystem.open(path, options);
+    const close = file.close.bind(file);
+    file.close = async () => {
+      if (isArmed && options.mode === "read") await rm(`${directory}/lock`, { force: true });
+      await close();
+    };
+    return file;
+  };
+  const fileSystem = { ...nodeFileSystem, open };
+  const log = await openWalrus({ directory, segmentBytes: 4096 }, { fileSystem });
+  for (const text of ["1", "2"]) await log.append("a", payload(text, 3000));
+  await log.get("a", 1);
+  isArmed = true;
+  await log.truncateFront("a", 2);
+  await expect.poll(() => log.status().state, { timeout: 10_000 }).toBe("poisoned");
+  await log.close();
+  expect(await readdir(directory)).toContain("0000000000000001.wal");
+});
