@@ -6,6 +6,7 @@ import { raftLogMutants } from "./raft-log.js";
 import { raftMembershipMutants } from "./raft-membership.js";
 import { raftNodeMutants } from "./raft-node.js";
 import { raftReadsMutants } from "./raft-reads.js";
+import { raftRecoveryMutants } from "./raft-recovery.js";
 import { rpcMutants } from "./rpc.js";
 import { shippingLaneMutants } from "./shipping-lane.js";
 import { walrusMutants } from "./walrus.js";
@@ -16,6 +17,7 @@ export const mutants: readonly Mutant[] = [
   ...raftLogMutants,
   ...raftMembershipMutants,
   ...raftReadsMutants,
+  ...raftRecoveryMutants,
   ...raftNodeMutants,
   ...raftExtensionsMutants,
   ...walrusMutants,
