@@ -150,7 +150,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/tick.ts",
     patches: [
       {
-        find: "if (raft.config.checkQuorum && !hasQuorum) {",
+        find: "if (needsQuorum && !hasQuorum) {",
         replace: "if (raft.config.checkQuorum && !hasQuorum && raft.currentTerm < 0) {",
       },
     ],

@@ -114,7 +114,7 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/send.ts",
     patches: [
       {
-        find: "const commitIndex = Math.min(progress.matchIndex, raft.log.committedIndex);",
+        find: "const commitIndex = Math.min(acknowledgedIndex, raft.log.committedIndex);",
         replace: "const commitIndex = raft.log.committedIndex;",
       },
     ],

@@ -67,6 +67,10 @@ export class Progress {
   /** The follower's latest recovery attempt and its barrier entry; 0 for none. */
   recoveryId = 0;
   recoveryIndex: Index = 0;
+  /** The highest match index that a recovery has reset. */
+  lostMatchIndex: Index = 0;
+  /** Its last response to a heartbeat was `Recover`, so it cannot vote yet. */
+  requestedRecovery = false;
 
   constructor(
     id: NodeId,
@@ -140,7 +144,12 @@ export class Progress {
    * can help to commit.
    */
   get isResponsive(): boolean {
-    return (this.#hadContact || this.#hadContactBefore) && !this.#isStalled && !this.isRecovering;
+    return (
+      (this.#hadContact || this.#hadContactBefore) &&
+      !this.#isStalled &&
+      !this.isRecovering &&
+      !this.requestedRecovery
+    );
   }
 
   /** Forgets the follower's acknowledgements and probes its log again, starting at `barrier`. */
@@ -148,6 +157,7 @@ export class Progress {
     this.isRecovering = true;
     this.recoveryId = recoveryId;
     this.recoveryIndex = barrier;
+    this.lostMatchIndex = Math.max(this.lostMatchIndex, this.matchIndex);
     this.#resetMatchIndex(barrier);
   }
 

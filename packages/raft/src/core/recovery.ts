@@ -59,6 +59,7 @@ export function handleRecover(raft: RaftState, message: Recover): void {
     broadcastAppend(raft);
   }
   progress.recordResponse();
+  progress.requestedRecovery = true;
   resumeReplication(raft, progress);
   finishRecovery(raft, progress);
   const { group, id: from, currentTerm: term } = raft;

@@ -100,6 +100,7 @@ export function handleHeartbeatResponse(raft: RaftState, message: HeartbeatRespo
   progress.recordResponse();
   progress.applyProgress = message.applyProgress;
   progress.heartbeats++;
+  progress.requestedRecovery = false;
   resumeReplication(raft, progress);
   finishRecovery(raft, progress);
   if (message.readRound > progress.confirmedReadRound && message.readRound <= raft.reads.round) {

@@ -166,8 +166,11 @@ export function broadcastHeartbeat(raft: RaftState): void {
 }
 
 function sendHeartbeat(raft: RaftState, progress: Progress): void {
-  // Never exceed the match index: the follower's tail may still be from another leader.
-  const commitIndex = Math.min(progress.matchIndex, raft.log.committedIndex);
+  // Never exceed the match index: the follower's tail may still be from another leader. Include
+  // acknowledgements from before a recovery, so that a follower that also loses its recovering
+  // state notices again.
+  const acknowledgedIndex = Math.max(progress.matchIndex, progress.lostMatchIndex);
+  const commitIndex = Math.min(acknowledgedIndex, raft.log.committedIndex);
   const { group, id: from, currentTerm: term } = raft;
   raft.send({
     type: "Heartbeat",

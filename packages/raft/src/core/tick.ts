@@ -35,7 +35,10 @@ function tickLeader(raft: RaftState): void {
     raft.electionElapsedTicks = 0;
     // Track activity even without checkQuorum, because validating a membership change needs it.
     const hasQuorum = hasActiveQuorum(raft);
-    if (raft.config.checkQuorum && !hasQuorum) {
+    // A delayed `Recover` can exclude a healthy follower. Only a new term clears that without a
+    // quorum.
+    const needsQuorum = raft.config.checkQuorum || raft.progress.some((one) => one.isRecovering);
+    if (needsQuorum && !hasQuorum) {
       raft.trace({ type: "quorumLost", term: raft.currentTerm });
       return raft.becomeFollower(raft.currentTerm, 0);
     }

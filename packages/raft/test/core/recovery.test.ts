@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { Message } from "../../src/index.js";
-import { bytes, TestCluster } from "./cluster.js";
+import { bytes, change, TestCluster } from "./cluster.js";
 
 /** Crashes a node and removes all but its first `keep` entries from its disk. */
 function loseTail(cluster: TestCluster, id: number, keep: number): void {
@@ -136,5 +136,35 @@ describe("a follower that lost acknowledged entries", () => {
     cluster.restart(2);
     cluster.tick(8);
     expect(cluster.at(2).status).toMatchObject({ isRecovering: false, commitIndex: 6 });
+  });
+
+  it("notices again if it also loses its recovering state", () => {
+    const cluster = loseCommittedEntries();
+    cluster.filter = ({ type }) => type !== "AppendEntries";
+    cluster.tick(2);
+    expect(cluster.at(1).progress(2).matchIndex).toBe(0);
+    cluster.at(2).disk.hardState = { currentTerm: 1, votedFor: 0, commitIndex: 1 };
+    cluster.restart(2);
+    cluster.tick(2);
+    expect(cluster.at(2).status.isRecovering).toBe(true);
+  });
+
+  it("does not count as a remaining voter until it knows that it has recovered", () => {
+    const cluster = loseCommittedEntries();
+    cluster.filter = (message) => message.type !== "RecoverResponse" || message.index === 0;
+    cluster.restart(3);
+    cluster.tick(25);
+    expect(cluster.at(2).status).toMatchObject({ isRecovering: true, lastIndex: 5 });
+    expect(cluster.change(1, change("r3"), true)).toMatchObject({ rejection: "wouldLoseQuorum" });
+  });
+
+  it("does not block a healthy quorum with a delayed Recover, even without checkQuorum", () => {
+    const cluster = new TestCluster(3, { checkQuorum: false });
+    cluster.elect(1);
+    cluster.stop(3);
+    cluster.drain([{ type: "Recover", group: 0, from: 2, to: 1, term: 1, recoveryId: 7 }]);
+    cluster.tick(100);
+    const { commitIndex, lastIndex } = cluster.leader.status;
+    expect(commitIndex).toBe(lastIndex);
   });
 });
