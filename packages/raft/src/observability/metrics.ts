@@ -146,6 +146,9 @@ class Recorder {
         return to.appendMismatches.add(1);
       case "appendRejected":
         return to.appendsRejected.add(1);
+      case "recovered":
+        // The loss itself is counted, and `status()` reports a recovery in progress.
+        return;
       case "entriesLost":
         return to.entriesLost.add(event.acknowledgedIndex - event.lastIndex);
       case "progress":
