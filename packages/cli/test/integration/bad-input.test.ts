@@ -121,7 +121,7 @@ describe("octopii node rejects", () => {
     });
     await expectRejection(
       config,
-      /certificate is not signed by any CA in authorities \(issue it with the cluster's CA\)/,
+      /certificate is not signed by any CA in authorities \(issue it with the cluster's CA, or append its intermediate certificates\)/,
     );
   });
 
