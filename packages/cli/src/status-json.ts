@@ -17,6 +17,8 @@ export interface NodeJson {
   readonly halted: NodeStatus["halted"];
   /** The node has lost acknowledged entries, and the leader has not repaired it yet. */
   readonly isRecovering: boolean;
+  /** The conditions on the node that need an operator. */
+  readonly alarms: NodeStatus["alarms"];
 }
 
 /** The status of a cluster, as `octopii status --json` and `octopii dev --once --json` print it. */
@@ -46,6 +48,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       lag: getLag(row, commit),
       halted: row.status?.halted ?? null,
       isRecovering: row.status?.isRecovering ?? false,
+      alarms: row.status?.alarms ?? [],
     })),
   };
 }

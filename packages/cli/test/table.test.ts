@@ -2,7 +2,13 @@ import { stripVTControlCharacters } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { isHealthy } from "../src/commands/status.js";
-import { getLag, getLeaderCommitIndex, type NodeRow, renderTable } from "../src/dev/table.js";
+import {
+  getLag,
+  getLeaderCommitIndex,
+  type NodeRow,
+  renderAlarms,
+  renderTable,
+} from "../src/dev/table.js";
 import { colourful, measureWidth, plain } from "../src/dev/text.js";
 import { toStatusJson } from "../src/status-json.js";
 
@@ -29,6 +35,7 @@ function status(
     snapshotIndex: 0,
     halted: null,
     isRecovering: false,
+    alarms: [],
     members: [],
   };
 }
@@ -155,6 +162,7 @@ describe("the status as JSON", () => {
           lag: null,
           halted: null,
           isRecovering: false,
+          alarms: [],
         },
       ],
     });
@@ -173,6 +181,15 @@ describe("cluster health", () => {
   it("fails for a halted node", () => {
     const halted = { index: 3, term: 1, reason: "apply() threw", needsRestart: false };
     expect(isHealthy([leader, row(2, "up", { ...follower, halted })])).toBe(false);
+  });
+
+  it("fails for an alarm, and shows it in the table, below it and in JSON", () => {
+    const alarms = [{ type: "logDiverged", message: "Replace it.", index: 3 }] as const;
+    const rows = [leader, row(2, "up", { ...follower, alarms })];
+    expect(isHealthy(rows)).toBe(false);
+    expect(renderTable(rows, 100, plain).at(-1)).toContain("alarm");
+    expect(renderAlarms(rows, plain)).toEqual(["Alarm logDiverged on node 2: Replace it."]);
+    expect(toStatusJson("dev", rows).nodes[1]?.alarms).toEqual(alarms);
   });
 
   it("fails for a recovering node, and shows it in the table and in JSON", () => {

@@ -52,6 +52,7 @@ export {
 } from "./server/recover-cluster.js";
 export { UnreadableRecordError } from "./storage/log/entry-record.js";
 export { type LoadObserver, WalrusLogStorage } from "./storage/log/walrus-log-storage.js";
+export type { Alarm, LogDivergedAlarm, StateDivergedAlarm } from "./types/alarm.js";
 export type { CallOptions, Consistency, QueryOptions } from "./types/call-options.js";
 export {
   CoreError,
@@ -59,7 +60,7 @@ export {
   type CoreErrorOptions,
   isCoreError,
 } from "./types/errors.js";
-export type { NodeEvent, ReplicaHalted } from "./types/events.js";
+export type { AlarmChanged, NodeEvent, ReplicaHalted } from "./types/events.js";
 export type { Halt } from "./types/halt.js";
 export type { Member, NodeOptions } from "./types/node-options.js";
 export type { Replicated } from "./types/replicated.js";

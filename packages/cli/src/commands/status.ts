@@ -7,7 +7,7 @@ import {
   defaultClientConfigPath,
   readClientConfig,
 } from "../config/client-config.js";
-import { type NodeRow, renderTable } from "../dev/table.js";
+import { type NodeRow, renderAlarms, renderTable } from "../dev/table.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
 import { toStatusJson } from "../status-json.js";
 
@@ -20,8 +20,9 @@ running, but was removed or has not been added yet.
 Example:
   octopii status --json --config client.json
 
-Exit codes: 0 a leader was found; 1 no leader was found, or a node is halted or
-recovering; 2 authentication failed with every reachable node, or invalid input.`;
+Exit codes: 0 a leader was found; 1 no leader was found, or a node is halted, is
+recovering or has an alarm; 2 authentication failed with every reachable node,
+or invalid input.`;
 
 const responseTimeoutMs = 2_000;
 
@@ -47,12 +48,14 @@ async function showStatus(config: ClientConfig, json: boolean, io: Io): Promise<
   return isHealthy(rows) ? 0 : 1;
 }
 
-/** Whether the cluster has a leader and no node is halted or recovering. */
+/** Whether the cluster has a leader and no node is halted, is recovering or has an alarm. */
 export function isHealthy(rows: readonly NodeRow[]): boolean {
   const statuses = rows.flatMap(({ status }) => status ?? []);
   return (
     statuses.some(({ role }) => role === "leader") &&
-    statuses.every(({ halted, isRecovering }) => halted === null && !isRecovering)
+    statuses.every(
+      ({ halted, isRecovering, alarms }) => halted === null && !isRecovering && alarms.length === 0,
+    )
   );
 }
 
@@ -145,4 +148,5 @@ function print(
   const paint = wantsColour(stdout, env) ? colourful : plain;
   for (const line of renderTable(rows, (stdout.columns || 81) - 1, paint))
     stdout.write(`${line}\n`);
+  for (const line of renderAlarms(rows, paint)) stdout.write(`\n${line}\n`);
 }

@@ -71,6 +71,15 @@ export function renderTable(rows: readonly NodeRow[], width: number, paint: Pain
   return layOut(narrow, rows, commit, 1, (_, text) => text).map((line) => truncate(line, width));
 }
 
+/** Renders one line for each alarm of each node. */
+export function renderAlarms(rows: readonly NodeRow[], paint: Paint): string[] {
+  return rows.flatMap(({ id, status }) =>
+    (status?.alarms ?? []).map(
+      ({ type, message }) => `${paint("bad", `Alarm ${type} on node ${id}:`)} ${message}`,
+    ),
+  );
+}
+
 /** Returns the commit index of the leader with the highest term, or null if there is no leader. */
 export function getLeaderCommitIndex(rows: readonly NodeRow[]): number | null {
   const leaders = rows.flatMap(({ status }) => (status?.role === "leader" ? [status] : []));
@@ -137,6 +146,7 @@ function lagCell(row: NodeRow, leaderCommit: number | null): Cell {
 function stateCell({ state, status }: NodeRow): Cell {
   if (status?.halted) return { text: `halted at ${status.halted.index}`, tone: "bad" };
   if (status?.isRecovering) return { text: "recovering", tone: "bad" };
+  if (status?.alarms.length) return { text: "alarm", tone: "bad" };
   if (state === "up")
     return status === null
       ? { text: "unresponsive", tone: "warning" }

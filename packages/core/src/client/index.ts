@@ -10,6 +10,7 @@ export { type CounterClient, counterClient } from "../machines/counter.js";
 export { type KeyValueClient, keyValueClient } from "../machines/key-value/key-value-client.js";
 export type { ClusterAdmin } from "../protocol/cluster-admin.js";
 export type { Session, SessionCallOptions } from "../protocol/session.js";
+export type { Alarm, LogDivergedAlarm, StateDivergedAlarm } from "../types/alarm.js";
 export type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 export {
   CoreError,

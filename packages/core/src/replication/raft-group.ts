@@ -16,6 +16,7 @@ import { haltedError } from "../types/halt.js";
 import type { Member, NodeConfig } from "../types/node-options.js";
 import type { StateMachine } from "../types/state-machine.js";
 import { AddressBook } from "./address-book.js";
+import { Alarms } from "./alarms.js";
 import type { ApplyResult } from "./apply-result.js";
 import { unwrapResult } from "./apply-result.js";
 import { type LogEntriesOptions, type LogEntry, readCommittedEntries } from "./log-entries.js";
@@ -68,17 +69,20 @@ export class RaftGroup {
   readonly raft: RaftNode<ApplyResult>;
   readonly stateMachine: ReplicatedStateMachine;
   readonly addressBook: AddressBook;
+  readonly alarms: Alarms;
   readonly #log: LogStorage;
 
   private constructor(
     raft: RaftNode<ApplyResult>,
     stateMachine: ReplicatedStateMachine,
     addressBook: AddressBook,
+    alarms: Alarms,
     log: LogStorage,
   ) {
     this.raft = raft;
     this.stateMachine = stateMachine;
     this.addressBook = addressBook;
+    this.alarms = alarms;
     this.#log = log;
   }
 
@@ -93,6 +97,7 @@ export class RaftGroup {
     const snapshots = background.trackSnapshots(
       withCompactionHook(host.snapshots, (index) => machine.compact?.(index)),
     );
+    const alarms = new Alarms(logger, (event) => observer.onEvent(event));
     const skips = new LoggedSkips();
     const storage = new WalrusLogStorage(host.wal, {
       onEntry: (entry) => skips.read(entry),
@@ -121,7 +126,7 @@ export class RaftGroup {
       config.raft,
       background.trackReplica((event) => observer.onEvent(event)),
     );
-    return new RaftGroup(raft, replicated, addressBook, storage);
+    return new RaftGroup(raft, replicated, addressBook, alarms, storage);
   }
 
   get isLogEmpty(): boolean {

@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { Logger, NodeId, Scheduler } from "@octopii/interfaces";
 import type { Index, Role, Term } from "@octopii/raft";
+import type { Alarm } from "../types/alarm.js";
 import type { NodeEvent, ReplicaHalted } from "../types/events.js";
 
 /** The events of {@link Node.events}. Each has at most one argument. */
@@ -29,6 +30,10 @@ export interface NodeEventMap {
   "replica:halted": [ReplicaHalted];
   /** The state machine is applying committed entries again. */
   "replica:resumed": [];
+  /** An alarm was raised or updated. It is listed in `status().alarms` until it clears. */
+  alarm: [Alarm];
+  /** The cause of an alarm is gone. */
+  "alarm:cleared": [Alarm];
   /** The node stopped after a fatal error. You must still call `close()`. */
   "node:stopped": [{ readonly error: unknown }];
 }
@@ -96,6 +101,8 @@ export class NodeEventEmitter {
         return this.emit("snapshot:restored", { index: event.snapshot.index });
       case "halted":
         return this.emit("replica:halted", event);
+      case "alarm":
+        return this.emit(event.isActive ? "alarm" : "alarm:cleared", event.alarm);
       case "stopped":
         return this.emit("node:stopped", { error: event.error });
       default:

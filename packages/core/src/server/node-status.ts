@@ -30,6 +30,7 @@ export function getStatus(
     snapshotIndex: raft?.snapshotIndex ?? 0,
     halted,
     isRecovering: raft?.isRecovering ?? false,
+    alarms: group?.alarms.list() ?? [],
     members:
       group === undefined || raft === undefined ? [] : toMemberStatuses(raft, group.addressBook),
   };

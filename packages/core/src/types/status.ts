@@ -1,4 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
+import type { Alarm } from "./alarm.js";
 import type { Halt } from "./halt.js";
 
 /** A node's Raft role, or `stopped` if it is not running. */
@@ -61,6 +62,8 @@ export interface NodeStatus {
    * not vote or count towards a quorum.
    */
   readonly isRecovering: boolean;
+  /** The conditions on this node that need an operator. Empty on a healthy node. */
+  readonly alarms: readonly Alarm[];
   /** The membership in effect on this node. Empty while the node waits to be added. */
   readonly members: readonly MemberStatus[];
 }

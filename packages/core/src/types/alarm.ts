@@ -1,0 +1,29 @@
+import type { NodeId } from "@octopii/interfaces";
+
+/**
+ * A condition that needs an operator. A node has at most one alarm of each `type`. More types may
+ * be added.
+ */
+export type Alarm = LogDivergedAlarm | StateDivergedAlarm;
+
+/** This node's committed log contradicts the leader's. */
+export interface LogDivergedAlarm {
+  readonly type: "logDiverged";
+  /** The cause and the remedy. */
+  readonly message: string;
+  /** The index at which the logs conflict. */
+  readonly index: number;
+}
+
+/** Replicas applied the same commands, but their results or digests differ. */
+export interface StateDivergedAlarm {
+  readonly type: "stateDiverged";
+  /** The cause and the remedy. */
+  readonly message: string;
+  /** The first index of the range in which the replicas began to differ. */
+  readonly fromIndex: number;
+  /** The last index of that range. */
+  readonly toIndex: number;
+  /** The members that differ from this node. */
+  readonly differingNodes: readonly NodeId[];
+}
