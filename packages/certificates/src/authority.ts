@@ -114,8 +114,13 @@ export async function issueClientCertificate(
   options: ClientCertificateOptions,
   dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
-  const { cluster, name, validityDays = certificateDefaults.clientValidityDays } = options;
-  checkOptions("client certificate", { cluster, name, validityDays });
+  const {
+    cluster,
+    name,
+    role = "read-write",
+    validityDays = certificateDefaults.clientValidityDays,
+  } = options;
+  checkOptions("client certificate", { cluster, name, role, validityDays });
   const period = checkAuthority(
     authority,
     cluster,
@@ -125,7 +130,7 @@ export async function issueClientCertificate(
   return issueSigned(
     {
       commonName: name,
-      uri: formatSubject({ kind: "client", cluster, name }),
+      uri: formatSubject({ kind: "client", cluster, name, role }),
       dnsName: null,
       authority: false,
       serverUse: false,

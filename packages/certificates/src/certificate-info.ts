@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
-import type { NodeId } from "@octopii/interfaces";
+import type { ClientRole, NodeId } from "@octopii/interfaces";
 import { parseValidity } from "./adapters/validity.js";
 import { CertificatesError } from "./errors.js";
-import { type CertificateSubject, isName, parseSubject, uriScheme } from "./names.js";
+import { type CertificateSubject, isName, parseSubject } from "./names.js";
 
 /** The parsed fields of a certificate. */
 export interface CertificateInfo {
@@ -20,6 +20,8 @@ export interface CertificateInfo {
    * `node-ID` if that is missing or not a valid name.
    */
   readonly name: string | null;
+  /** The client's role; null unless `kind` is `client`. */
+  readonly role: ClientRole | null;
   /** Upper-case hexadecimal. */
   readonly serialNumber: string;
   readonly subject: string;
@@ -52,10 +54,12 @@ function parseAlternativeNames(text: string | undefined, prefix: "DNS:" | "URI:"
     .map((entry) => entry.slice(prefix.length));
 }
 
-function findSubject(uris: readonly string[]): CertificateSubject | null {
-  const ours = uris.filter((uri) => uri.startsWith(uriScheme));
-  const [uri] = ours;
-  return ours.length === 1 && uri !== undefined ? parseSubject(uri) : null;
+/** A second Octopii URI makes the role ambiguous, even if it is malformed, quoted or upper-case. */
+function findSubject(alternativeNames = ""): CertificateSubject | null {
+  const [entry, ...others] = alternativeNames
+    .split(", ")
+    .filter((one) => /^URI:"?octopii:/i.test(one));
+  return entry === undefined || others.length > 0 ? null : parseSubject(entry.slice("URI:".length));
 }
 
 /** Returns the last (most specific) common name, or null if it is missing or not a valid name. */
@@ -68,7 +72,7 @@ function parseCommonName(subject: string | undefined): string | null {
 
 function describe(certificate: X509Certificate): CertificateInfo {
   const uris = parseAlternativeNames(certificate.subjectAltName, "URI:");
-  const named = findSubject(uris);
+  const named = findSubject(certificate.subjectAltName);
   // The URI and the basic constraints must agree on whether this is an authority.
   const subject = named !== null && (named.kind === "authority") === certificate.ca ? named : null;
   const usages = (certificate.keyUsage as string[] | undefined) ?? [];
@@ -82,6 +86,7 @@ function describe(certificate: X509Certificate): CertificateInfo {
         : subject?.kind === "node"
           ? (parseCommonName(certificate.subject) ?? `node-${subject.nodeId}`)
           : null,
+    role: subject?.kind === "client" ? subject.role : null,
     serialNumber: certificate.serialNumber,
     // An empty subject is undefined.
     subject: (certificate.subject as string | undefined)?.replaceAll("\n", ", ") ?? "",

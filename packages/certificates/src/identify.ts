@@ -49,7 +49,7 @@ function verifyPeer(
 ): Identification {
   if (info.kind !== "node" && info.kind !== "client") {
     return reject(
-      `the certificate of '${info.subject}' names neither a node nor a client of a cluster`,
+      `the certificate of '${info.subject}' names neither a node nor a client of a cluster: it needs exactly one URI octopii://<cluster>/<role>/<name> with the role node, admin, client, read-write or read-only, but has ${info.uris.join(", ") || "none"}`,
     );
   }
   if (info.name === null)
@@ -65,6 +65,11 @@ function verifyPeer(
     return reject(
       `'${info.name}' is a ${info.kind}, and only a ${accept.join(" or ")} may connect here`,
     );
-  const peer: PeerIdentity = { name: info.name, cluster, nodeId: info.nodeId };
+  const peer: PeerIdentity = {
+    name: info.name,
+    cluster,
+    nodeId: info.nodeId,
+    ...(info.role !== null && { role: info.role }),
+  };
   return { accepted: true, peer };
 }

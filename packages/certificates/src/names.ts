@@ -1,4 +1,4 @@
-import type { NodeId } from "@octopii/interfaces";
+import type { ClientRole, NodeId } from "@octopii/interfaces";
 
 /**
  * The DNS name in every node certificate, and the TLS server name that transports connect with. A
@@ -11,18 +11,34 @@ export const nodeServerName: string = "node.octopii.internal";
 export type CertificateSubject =
   | { readonly kind: "authority"; readonly cluster: string }
   | { readonly kind: "node"; readonly cluster: string; readonly nodeId: NodeId }
-  | { readonly kind: "client"; readonly cluster: string; readonly name: string };
+  | {
+      readonly kind: "client";
+      readonly cluster: string;
+      readonly name: string;
+      readonly role: ClientRole;
+    };
 
 const namePattern = "[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?";
 const clusterPattern = "[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?";
 const wholeName = new RegExp(`^${namePattern}$`);
 const wholeCluster = new RegExp(`^${clusterPattern}$`);
 const uriPattern = new RegExp(
-  `^octopii://(${clusterPattern})/(?:(authority)|node/([1-9][0-9]{0,15})|client/(${namePattern}))$`,
+  `^octopii://(${clusterPattern})/(?:(authority)|node/([1-9][0-9]{0,15})|([a-z-]+)/(${namePattern}))$`,
 );
 
+/**
+ * The role that each path segment grants. The role precedes the name, so that an issuer's policy
+ * can restrict it with a URI prefix.
+ */
+const rolesBySegment = new Map<string | undefined, ClientRole>([
+  ["admin", "admin"],
+  ["client", "read-write"],
+  ["read-write", "read-write"],
+  ["read-only", "read-only"],
+]);
+
 /** The scheme of the URIs that name subjects. */
-export const uriScheme: string = "octopii://";
+const uriScheme: string = "octopii://";
 
 /**
  * Returns whether `text` is a valid cluster name: 1 to 63 of `a-z`, `0-9` and `-`, starting and
@@ -40,12 +56,17 @@ export function isName(text: unknown): text is string {
   return typeof text === "string" && wholeName.test(text);
 }
 
+/** Returns whether `value` is the name of a client role. */
+export function isClientRole(value: unknown): value is ClientRole {
+  return [...rolesBySegment.values()].includes(value as ClientRole);
+}
+
 /** Returns whether `value` is a positive safe integer. */
 function isNodeId(value: unknown): value is NodeId {
   return Number.isSafeInteger(value) && (value as number) > 0;
 }
 
-/** The URI of a subject: `octopii://<cluster>/authority`, `…/node/<id>` or `…/client/<name>`. */
+/** The URI of a subject: `octopii://<cluster>/authority`, `…/node/<id>` or `…/<role>/<name>`. */
 export function formatSubject(subject: CertificateSubject): string {
   const base = `${uriScheme}${subject.cluster}`;
   switch (subject.kind) {
@@ -54,16 +75,18 @@ export function formatSubject(subject: CertificateSubject): string {
     case "node":
       return `${base}/node/${subject.nodeId}`;
     case "client":
-      return `${base}/client/${subject.name}`;
+      return `${base}/${subject.role === "read-write" ? "client" : subject.role}/${subject.name}`;
   }
 }
 
 /** Parses a subject URI. Returns null for any other text. */
 export function parseSubject(uri: string): CertificateSubject | null {
-  const [, cluster, authority, id, name] = uriPattern.exec(uri) ?? [];
+  const [, cluster, authority, id, segment, name] = uriPattern.exec(uri) ?? [];
   if (cluster === undefined) return null;
   if (authority !== undefined) return { kind: "authority", cluster };
-  if (name !== undefined) return { kind: "client", cluster, name };
+  const role = rolesBySegment.get(segment);
+  if (name !== undefined)
+    return role === undefined ? null : { kind: "client", cluster, name, role };
   const nodeId = Number(id);
   return isNodeId(nodeId) ? { kind: "node", cluster, nodeId } : null;
 }

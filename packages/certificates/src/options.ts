@@ -1,5 +1,6 @@
 import { integer, OptionValidator, positive, rule } from "@octopii/common";
-import { isClusterName, isName } from "./names.js";
+import type { ClientRole } from "@octopii/interfaces";
+import { isClientRole, isClusterName, isName } from "./names.js";
 
 /** Options of {@link createAuthority}. */
 export interface AuthorityOptions {
@@ -30,6 +31,8 @@ export interface ClientCertificateOptions {
   readonly cluster: string;
   /** The client's name, unique in the cluster. The rules for node names apply. */
   readonly name: string;
+  /** What the client may do. Default: `read-write`. */
+  readonly role?: ClientRole;
   /** The lifetime in days, capped at the authority's expiry. Default: 365. */
   readonly validityDays?: number;
 }
@@ -56,6 +59,7 @@ interface CertificateOptions {
   readonly cluster: string;
   readonly name?: string;
   readonly nodeId?: number;
+  readonly role?: ClientRole;
   readonly validityDays: number;
 }
 
@@ -69,6 +73,7 @@ export function checkOptions(subject: string, options: CertificateOptions): void
         name: rule(`1 to 63 letters, digits, '.', '_' or '-', ${ends}`, isName),
       }),
       ...("nodeId" in options && { nodeId: integer(1) }),
+      ...("role" in options && { role: rule("admin, read-write or read-only", isClientRole) }),
       validityDays: positive(maxValidityDays),
     })
     .throwIfInvalid(subject);

@@ -68,6 +68,19 @@ describe("certificates", () => {
     });
   });
 
+  it.each(["admin", "read-write", "read-only"] as const)("identifies the role %s", async (role) => {
+    const issued = await issueClientCertificate(authority, { cluster: "reef", name: "ada", role });
+    expect(identifyForCluster({ cluster: "reef" })([der(issued)])).toEqual({
+      accepted: true,
+      peer: { name: "ada", cluster: "reef", nodeId: null, role },
+    });
+  });
+
+  it("refuses to issue an unknown role", async () => {
+    const options = { cluster: "reef", name: "ada", role: "root" as "admin" };
+    await expect(issueClientCertificate(authority, options)).rejects.toThrow(/role.*read-only/);
+  });
+
   it("issues certificates that verify against their authority", () => {
     const root = new X509Certificate(authority.certificate);
     for (const issued of [node, client]) {
@@ -154,7 +167,7 @@ describe("certificates", () => {
     });
     expect(identify([der(client), der(authority)])).toEqual({
       accepted: true,
-      peer: { name: "dashboard", cluster: "reef", nodeId: null },
+      peer: { name: "dashboard", cluster: "reef", nodeId: null, role: "read-write" },
     });
     const foreignNode = await issueNodeCertificate(other, {
       cluster: "lagoon",
@@ -200,7 +213,12 @@ describe("certificates", () => {
         cluster,
         nodeId: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
       }),
-      fc.record({ kind: fc.constant("client" as const), cluster, name }),
+      fc.record({
+        kind: fc.constant("client" as const),
+        role: fc.constantFrom(...(["admin", "read-write", "read-only"] as const)),
+        cluster,
+        name,
+      }),
     );
     fc.assert(
       fc.property(subject, (value) => {

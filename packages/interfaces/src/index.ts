@@ -17,6 +17,7 @@ export type { Counter, Gauge, Histogram, Logger, MetricLabels, Metrics } from ".
 export type { Random } from "./random.js";
 export type { Clock, Scheduler, Timer } from "./time.js";
 export type {
+  ClientRole,
   Connection,
   ConnectionClose,
   ConnectionStats,

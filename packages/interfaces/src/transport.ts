@@ -1,5 +1,8 @@
 import type { NodeId } from "./node-id.js";
 
+/** The role in a client's certificate. Each role has the rights of the roles after it. */
+export type ClientRole = "admin" | "read-write" | "read-only";
+
 /** The authenticated identity of a connection's peer, taken from its certificate. */
 export interface PeerIdentity {
   /** The name used in logs and errors. Unique within the cluster. */
@@ -10,6 +13,11 @@ export interface PeerIdentity {
   readonly cluster: string | null;
   /** The peer's node ID, or null for a client. */
   readonly nodeId: NodeId | null;
+  /**
+   * A client's role. Default: `read-write`. A node has none, because its rights depend on the
+   * cluster's membership.
+   */
+  readonly role?: ClientRole;
 }
 
 /** The result of an {@link Identify} function. */

@@ -150,7 +150,12 @@ describe("authentication", () => {
     });
     await client.connect(listener.address);
     await until(() => accepted.length === 1);
-    expect(accepted[0]?.peer).toEqual({ name: "dashboard", cluster: "reef", nodeId: null });
+    expect(accepted[0]?.peer).toEqual({
+      name: "dashboard",
+      cluster: "reef",
+      nodeId: null,
+      role: "read-write",
+    });
     const posing = await client.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
     await expect((await nodes.node(2)).connect(posing.address)).rejects.toMatchObject({
       code: "OCTOPII_QUIC_PEER_REJECTED",

@@ -1,4 +1,4 @@
-import type { Clock, Logger, NodeId, Random, Scheduler } from "@octopii/interfaces";
+import type { Clock, Logger, NodeId, PeerIdentity, Random, Scheduler } from "@octopii/interfaces";
 import {
   type GroupId,
   type LogStorage,
@@ -131,6 +131,11 @@ export class RaftGroup {
 
   get isLogEmpty(): boolean {
     return this.raft.status().lastIndex === 0;
+  }
+
+  /** Whether a peer of this cluster is a current member or has the `admin` role. */
+  isMemberOrAdmin({ nodeId, role }: PeerIdentity): boolean {
+    return nodeId === null ? role === "admin" : this.raft.isMember(nodeId);
   }
 
   /** Proposes an encoded envelope once and resolves with the state machine's result. */

@@ -292,6 +292,11 @@ export class RaftNode<Result> {
     return this.#context.core.leaderId;
   }
 
+  /** Whether `id` is a voter or learner in the configuration that this node has applied. */
+  isMember(id: NodeId): boolean {
+    return this.#context.core.isKnownMember(id);
+  }
+
   /** Returns this node's view of the group. A closed or stopped node returns its last state. */
   status(): RaftStatus {
     return this.#context.status();

@@ -1,11 +1,12 @@
-import type { Identification, PeerIdentity } from "@octopii/interfaces";
+import type { ClientRole, Identification, PeerIdentity } from "@octopii/interfaces";
 
 const prefix = "octopii fake certificate 1\n";
+const roles: readonly unknown[] = ["admin", "read-write", "read-only"] satisfies ClientRole[];
 
 /** Encodes `identity` as a fake certificate for the in-memory transport. It is not signed. */
 export function encodeFakeCertificate(identity: PeerIdentity): Uint8Array {
-  const { name, cluster, nodeId } = identity;
-  return new TextEncoder().encode(prefix + JSON.stringify({ name, cluster, nodeId }));
+  const { name, cluster, nodeId, role } = identity;
+  return new TextEncoder().encode(prefix + JSON.stringify({ name, cluster, nodeId, role }));
 }
 
 function reject(reason: string): Identification {
@@ -24,7 +25,12 @@ export function identifyFakeCertificate(chain: readonly Uint8Array[]): Identific
     if (isIdentity(value))
       return {
         accepted: true,
-        peer: { name: value.name, cluster: value.cluster, nodeId: value.nodeId },
+        peer: {
+          name: value.name,
+          cluster: value.cluster,
+          nodeId: value.nodeId,
+          ...(value.role && { role: value.role }),
+        },
       };
   } catch {
     // Invalid JSON is rejected below, like an invalid identity.
@@ -34,9 +40,10 @@ export function identifyFakeCertificate(chain: readonly Uint8Array[]): Identific
 
 function isIdentity(value: unknown): value is PeerIdentity {
   if (typeof value !== "object" || value === null) return false;
-  const { name, cluster, nodeId } = value as Record<string, unknown>;
+  const { name, cluster, nodeId, role } = value as Record<string, unknown>;
   return (
     typeof name === "string" &&
+    (role === undefined || (nodeId === null && roles.includes(role))) &&
     (cluster === null || typeof cluster === "string") &&
     (nodeId === null || (Number.isSafeInteger(nodeId) && (nodeId as number) > 0))
   );
