@@ -28,7 +28,7 @@ const allowedImports = {
   core: {
     packages: ["raft", "walrus", "rpc", "shipping-lane", "certificates"],
     lazy: ["transport-quic", "transport-tcp"],
-    npm: ["piscina"],
+    npm: ["piscina", "sorted-btree"],
   },
   cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },

@@ -69,6 +69,9 @@ catalogs:
     sherif:
       specifier: 1.13.0
       version: 1.13.0
+    sorted-btree:
+      specifier: 2.1.0
+      version: 2.1.0
     tar:
       specifier: 7.5.24
       version: 7.5.24
@@ -412,6 +415,9 @@ importers:
       '@octopii/walrus':
         specifier: workspace:^
         version: link:../walrus
+      sorted-btree:
+        specifier: 'catalog:'
+        version: 2.1.0
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
@@ -2798,6 +2804,9 @@ packages:
     resolution: {integrity: sha512-j7WyPdf0CJoutMzMoPLF/bVXHtKZIT9Rb4eGeEbWw8X2t5oirjPgpL+OpaENZrILYaXqYwnVH+qgUwVbl+pUJQ==}
     engines: {node: '>= 18'}
 
+  sorted-btree@2.1.0:
+    resolution: {integrity: sha512-AtYXy3lL+5jrATpbymC2bM8anN/3maLkmVCd94MzypnKjokfCid/zeS3rvXedv7W6ffSfqKIGdz3UaJPWRBZ0g==}
+
   source-map-js@1.2.4:
     resolution: {integrity: sha512-J7ZjMvHd9O1fcT/5V09QWaaSl2BbWx3F6O08spde82Namf9UB0GxRVIPiNbVsdKkoizHiSpTodo3vp2bAy91MA==}
     engines: {node: '>=6.0.0'}
@@ -5063,6 +5072,8 @@ snapshots:
   slash@3.0.0: {}
 
   smol-toml@1.9.1: {}
+
+  sorted-btree@2.1.0: {}
 
   source-map-js@1.2.4: {}
 

@@ -26,6 +26,7 @@ catalog:
   publint: 0.3.25
   reflect-metadata: 0.2.2
   sherif: 1.13.0
+  sorted-btree: 2.1.0
   tar: 7.5.24
   tsup: 8.5.1
   tsx: 4.23.15

@@ -17,7 +17,12 @@ export {
   counter,
   counterClient,
 } from "./machines/counter.js";
-export { type KeyValueClient, keyValueClient } from "./machines/key-value/key-value-client.js";
+export {
+  type KeyPageOptions,
+  type KeyValueClient,
+  keyValueClient,
+} from "./machines/key-value/key-value-client.js";
+export type { KeyPage } from "./machines/key-value/key-value-codec.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
 export {
   type WalBacked,

@@ -86,7 +86,7 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: "snapshot the state without copying it",
     file: "packages/core/src/machines/key-value/key-value-store.ts",
-    patches: [{ find: "snapshotChunks([...values])", replace: "snapshotChunks(values as never)" }],
+    patches: [{ find: "values.clone().entries()", replace: "values.entries()" }],
     profile: "large-values",
   },
   {

@@ -1,6 +1,8 @@
+import { once } from "node:events";
 import { createReadStream } from "node:fs";
 import { isCoreError, keyValueClient } from "@octopii/core";
 import type { Command } from "commander";
+import { integerParser } from "../argument-parsers.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { describeFileError } from "../config/config-file.js";
@@ -19,6 +21,9 @@ put and del are retried until the cluster responds, and are applied at most
 once. After a timeout the outcome may be unknown: the write may have been
 applied, or may be applied later. stderr reports this, and with --json stdout
 has "outcome": "unknown". With --json, a value is in base64, or null if missing.
+
+keys reads one page at a time, and --timeout applies to each page. With --json
+and --limit, "next" is the value for --after if more keys follow.
 
 Exit codes: 0 success; 1 key not found, no quorum, or unknown outcome; 2 invalid
 input.`;
@@ -50,8 +55,17 @@ export function addKvCommand(program: Command, { io }: CommandContext): void {
     .description("Remove a key")
     .action((key: string) => withCluster(kv, io, (call) => del(key, call)));
   kv.command("keys [prefix]")
-    .description("List the keys, one per line")
-    .action((prefix?: string) => withCluster(kv, io, (call) => listKeys(prefix ?? "", call)));
+    .description("List the keys in order, one per line")
+    .option("--after <key>", "start after this key")
+    .option("--limit <count>", "list at most this many keys", integerParser(1))
+    .action((prefix: string | undefined, range: KeyRange) =>
+      withCluster(kv, io, (call) => listKeys(prefix ?? "", range, call)),
+    );
+}
+
+interface KeyRange {
+  readonly after?: string;
+  readonly limit?: number;
 }
 
 async function put(key: string, value: Uint8Array, call: ClusterCall): Promise<void> {
@@ -81,13 +95,26 @@ async function del(key: string, call: ClusterCall): Promise<void> {
 
 async function listKeys(
   prefix: string,
+  { after, limit = Number.MAX_SAFE_INTEGER }: KeyRange,
   { client, timeoutMs, json, io }: ClusterCall,
 ): Promise<void> {
   const kv = keyValueClient(client);
-  const found = await runRead((limit) => kv.keys(prefix, { timeoutMs: limit }), { timeoutMs });
-  io.stdout.write(
-    json ? `${JSON.stringify({ keys: found })}\n` : found.map((key) => `${key}\n`).join(""),
-  );
+  // JSON is printed at the end, so that a failure leaves no partial document.
+  const keys: string[] = [];
+  let next = after ?? null;
+  let remaining = limit;
+  do {
+    const range = { after: next, limit: remaining };
+    const page = await runRead((ms) => kv.keyPage(prefix, { ...range, timeoutMs: ms }), {
+      timeoutMs,
+    });
+    if (json) keys.push(...page.keys);
+    else if (!io.stdout.write(page.keys.map((key) => `${key}\n`).join("")))
+      await once(io.stdout, "drain");
+    remaining -= page.keys.length;
+    next = page.next;
+  } while (next !== null && remaining > 0);
+  if (json) io.stdout.write(`${JSON.stringify({ keys, ...(next !== null && { next }) })}\n`);
 }
 
 async function write(

@@ -7,7 +7,12 @@
  */
 
 export { type CounterClient, counterClient } from "../machines/counter.js";
-export { type KeyValueClient, keyValueClient } from "../machines/key-value/key-value-client.js";
+export {
+  type KeyPageOptions,
+  type KeyValueClient,
+  keyValueClient,
+} from "../machines/key-value/key-value-client.js";
+export type { KeyPage } from "../machines/key-value/key-value-codec.js";
 export type { ClusterAdmin } from "../protocol/cluster-admin.js";
 export type { Session, SessionCallOptions } from "../protocol/session.js";
 export type { Alarm, LogDivergedAlarm, StateDivergedAlarm } from "../types/alarm.js";

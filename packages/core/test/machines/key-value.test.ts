@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { keyValueClient, keyValueStore, Rejection } from "../../src/index.js";
 import {
   decodeKeyValueRequest,
@@ -15,8 +15,14 @@ const request: fc.Arbitrary<KeyValueRequest> = fc.oneof(
     value: fc.uint8Array({ maxLength: 100 }),
   }),
   fc.record({
-    operation: fc.constantFrom("delete" as const, "get" as const, "keys" as const),
+    operation: fc.constantFrom("delete" as const, "get" as const),
     key,
+  }),
+  fc.record({
+    operation: fc.constant("keys" as const),
+    key,
+    after: fc.option(key),
+    limit: fc.integer({ min: 1 }),
   }),
 );
 const context = { index: 1, term: 1 };
@@ -119,5 +125,63 @@ describe("key-value store", () => {
     store.apply(command, context);
     command.fill(9);
     expect(await kv.get("k")).toEqual(new Uint8Array([1]));
+  });
+});
+
+describe("key listing", () => {
+  const value = new Uint8Array(1);
+
+  it("returns each matching key once and in order, for any prefix, cursor and limit", async () => {
+    const short = fc.string({ unit: fc.constantFrom("a", "b", "\uFFFF", "🐙"), maxLength: 3 });
+    const limits = fc.integer({ min: 1, max: 5 });
+    await fc.assert(
+      fc.asyncProperty(
+        fc.uniqueArray(short, { size: "medium" }),
+        short,
+        fc.option(short),
+        limits,
+        async (keys, prefix, start, limit) => {
+          const { kv } = createLocalStore();
+          for (const one of keys) await kv.put(one, value);
+          let rest = keys
+            .filter((one) => one.startsWith(prefix) && (start === null || one > start))
+            .sort();
+          let after = start;
+          do {
+            const page = await kv.keyPage(prefix, { after, limit });
+            expect(page.keys).toEqual(rest.slice(0, limit));
+            rest = rest.slice(limit);
+            after = page.next;
+            expect(after === null).toBe(rest.length === 0);
+          } while (after !== null);
+        },
+      ),
+    );
+  });
+
+  it("limits a page by size and visits no key beyond it", async () => {
+    const { kv } = createLocalStore();
+    const keys = Array.from({ length: 5_000 }, (_, i) => String(i).padStart(96, "0"));
+    for (const one of keys) await kv.put(one, value);
+    const visits = vi.spyOn(String.prototype, "startsWith");
+    const page = await kv.keyPage("0", { after: keys[2_000] as string, limit: 1e9 });
+    const visited = visits.mock.calls.length;
+    visits.mockRestore();
+    expect(page).toEqual({ keys: keys.slice(2_001, 2_309), next: keys[2_308] });
+    expect(visited).toBe(310);
+    expect(await kv.keys()).toEqual(keys);
+  });
+
+  it("lists keys that are larger than a page", async () => {
+    const { kv } = createLocalStore();
+    const keys = ["a", "b"].map((letter) => letter.repeat(100_000));
+    for (const one of keys) await kv.put(one, value);
+    expect(await kv.keys()).toEqual(keys);
+  });
+
+  it("rejects an invalid limit or cursor", async () => {
+    const { kv } = createLocalStore();
+    await expect(kv.keyPage("", { limit: 0 })).rejects.toThrow(/limit must be an integer/);
+    await expect(kv.keyPage("", { after: 1 as never })).rejects.toThrow(/after option must be/);
   });
 });

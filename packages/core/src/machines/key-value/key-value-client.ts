@@ -1,6 +1,19 @@
 import type { CallOptions, QueryOptions } from "../../types/call-options.js";
 import type { Replicated } from "../../types/replicated.js";
-import { decodeFound, decodeKeys, encodeKeyValueRequest } from "./key-value-codec.js";
+import {
+  decodeFound,
+  decodeKeyPage,
+  encodeKeyValueRequest,
+  type KeyPage,
+} from "./key-value-codec.js";
+
+/** Options of {@link KeyValueClient.keyPage}. */
+export interface KeyPageOptions extends QueryOptions {
+  /** Lists only keys that sort after this one. Pass the previous page's `next`. Default: null. */
+  readonly after?: string | null;
+  /** The most keys to return. A page also ends at about 30 KiB. Default: only that size limit. */
+  readonly limit?: number;
+}
 
 /**
  * A typed client for the key-value store. Options and errors are those of `propose` and `query`.
@@ -18,7 +31,12 @@ export interface KeyValueClient<Options extends CallOptions = CallOptions> {
    * @returns Whether it existed.
    */
   delete(key: string, options?: Options): Promise<boolean>;
-  /** Returns the keys that start with `prefix`, sorted by UTF-16 code unit. */
+  /** Returns one page of the keys that start with `prefix`. */
+  keyPage(prefix?: string, options?: KeyPageOptions): Promise<KeyPage>;
+  /**
+   * Returns all keys that start with `prefix`, sorted by UTF-16 code unit. Each page is a separate
+   * query with its own timeout, so a key that is added or removed meanwhile may or may not appear.
+   */
   keys(prefix?: string, options?: QueryOptions): Promise<string[]>;
 }
 
@@ -26,6 +44,11 @@ export interface KeyValueClient<Options extends CallOptions = CallOptions> {
 export function keyValueClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): KeyValueClient<Options> {
+  const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
+    const { after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
+    const request = encodeKeyValueRequest({ operation: "keys", key: prefix, after, limit });
+    return decodeKeyPage(await target.query(request, rest));
+  };
   return {
     async put(key, value, options) {
       return flag(
@@ -42,10 +65,16 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
         await target.propose(encodeKeyValueRequest({ operation: "delete", key }), options),
       );
     },
-    async keys(prefix = "", options) {
-      return decodeKeys(
-        await target.query(encodeKeyValueRequest({ operation: "keys", key: prefix }), options),
-      );
+    keyPage,
+    async keys(prefix, options) {
+      const keys: string[] = [];
+      let after: string | null = null;
+      do {
+        const page: KeyPage = await keyPage(prefix, { ...options, after });
+        keys.push(...page.keys);
+        after = page.next;
+      } while (after !== null);
+      return keys;
     },
   };
 }

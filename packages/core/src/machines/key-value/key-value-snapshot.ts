@@ -3,6 +3,7 @@ import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
 
 const snapshotVersion = 1;
 const lengthsBytes = 8;
+const encoder = new TextEncoder();
 /** Larger than any command. A longer field means corruption, so no memory is allocated for it. */
 const maxFieldBytes = 2 ** 30;
 /** The target size of a snapshot chunk. */
@@ -13,12 +14,12 @@ const snapshotChunkBytes = 256 * 1024;
  * `key length u32, value length u32, key, value`.
  */
 export function* snapshotChunks(
-  pairs: readonly (readonly [string, Uint8Array])[],
+  pairs: Iterable<readonly [string, Uint8Array]>,
 ): Generator<Uint8Array, void, void> {
   let parts: Uint8Array[] = [new Uint8Array([snapshotVersion])];
   let bytes = 1;
   for (const [key, value] of pairs) {
-    const keyBytes = new TextEncoder().encode(key);
+    const keyBytes = encoder.encode(key);
     const lengths = new Uint8Array(lengthsBytes);
     writeU32(lengths, 0, keyBytes.length);
     writeU32(lengths, 4, value.length);

@@ -1,9 +1,12 @@
+// The package's main entry has only a CommonJS default export, which loaders treat differently.
+import { BTreeEx } from "sorted-btree/extended/index.js";
 import type { Restorable } from "../../types/state-machine.js";
 import { Rejection } from "../../types/state-machine.js";
 import {
   decodeKeyValueRequest,
   encodeFound,
-  encodeKeys,
+  encodeKeyPage,
+  type KeysRequest,
   type KeyValueRequest,
 } from "./key-value-codec.js";
 import { readSnapshot, snapshotChunks } from "./key-value-snapshot.js";
@@ -20,20 +23,20 @@ export interface KeyValueStore extends Restorable {
 
 /** Creates a key-value state machine. Each node needs its own instance. */
 export function keyValueStore(): KeyValueStore {
-  const values = new Map<string, Uint8Array>();
+  const values = new BTreeEx<string, Uint8Array>(undefined, (a, b) =>
+    a < b ? -1 : a === b ? 0 : 1,
+  );
   return {
     get size() {
       return values.size;
     },
-    entries: () =>
-      [...values].sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, value]) => [key, value.slice()]),
+    entries: () => values.toArray().map(([key, value]) => [key, value.slice()]),
     apply(command) {
       const request = decode(command);
       if (request.operation === "put") {
-        const existed = values.has(request.key);
         // Copy the value, so that it does not retain the whole message it arrived in.
-        values.set(request.key, request.value.slice());
-        return new Uint8Array([existed ? 1 : 0]);
+        const isNew = values.set(request.key, request.value.slice());
+        return new Uint8Array([isNew ? 0 : 1]);
       }
       if (request.operation === "delete")
         return new Uint8Array([values.delete(request.key) ? 1 : 0]);
@@ -43,18 +46,29 @@ export function keyValueStore(): KeyValueStore {
       const request = decode(bytes);
       if (request.operation === "get") return encodeFound(values.get(request.key));
       if (request.operation === "keys")
-        return encodeKeys([...values.keys()].filter((key) => key.startsWith(request.key)).sort());
+        return encodeKeyPage(scanKeys(values, request), request.limit);
       throw new Rejection(
         `A ${request.operation} request modifies the store. Send it with propose().`,
       );
     },
-    // Values are never modified in place, so a shallow copy captures the state.
-    snapshot: () => snapshotChunks([...values]),
+    // Values are never modified in place, so a copy-on-write clone captures the state in O(1).
+    snapshot: () => snapshotChunks(values.clone().entries()),
     async restore(chunks) {
       values.clear();
       for await (const [key, value] of readSnapshot(chunks)) values.set(key, value);
     },
   };
+}
+
+/** Yields the matching keys in order. They are adjacent in the tree, so no other key is visited. */
+function* scanKeys(
+  values: BTreeEx<string, Uint8Array>,
+  { key: prefix, after }: KeysRequest,
+): Generator<string, void, void> {
+  for (const key of values.keys(after !== null && after > prefix ? after : prefix)) {
+    if (!key.startsWith(prefix)) return;
+    if (key !== after) yield key;
+  }
 }
 
 function decode(bytes: Uint8Array): KeyValueRequest {
