@@ -46,6 +46,7 @@ export class FrameReader {
   #length = 0;
   #partial: Uint8Array = empty;
   #partialFilled = 0;
+  #skipBytes = 0;
   #chunk: Uint8Array = empty;
   #offset = 0;
 
@@ -65,10 +66,29 @@ export class FrameReader {
     return this.#prefixFilled + this.#partialFilled;
   }
 
+  /** The memory allocated for an incomplete frame. */
+  get allocatedBytes(): number {
+    return this.#partial.length;
+  }
+
+  /**
+   * Frees the incomplete frame and ignores the rest of it as it arrives. Returns the part that was
+   * received. `allocatedBytes` must be above 0.
+   */
+  skip(): Uint8Array {
+    const received = this.#partial.subarray(0, this.#partialFilled);
+    this.#skipBytes = this.#length - this.#partialFilled;
+    this.#partial = empty;
+    this.#partialFilled = 0;
+    this.#prefixFilled = 0;
+    return received;
+  }
+
   /** Supplies the next chunk. `next` must have returned false since the previous one. */
   push(chunk: Uint8Array): void {
     this.#chunk = chunk;
-    this.#offset = 0;
+    this.#offset = Math.min(this.#skipBytes, chunk.length);
+    this.#skipBytes -= this.#offset;
   }
 
   /** Advances to the next frame. Returns false if it needs more bytes or a length is invalid. */

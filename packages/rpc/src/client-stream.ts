@@ -26,14 +26,13 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   #lastId = 0;
   #idsWrapped = false;
   #ended = false;
+  #abortCode: number | undefined;
 
   constructor(endpoint: Endpoint, stream: Stream, peerName: string, owner: ClientStreamOwner) {
     this.#endpoint = endpoint;
     this.#owner = owner;
     this.#peerName = peerName;
-    this.#frames = new FrameStream(stream, endpoint, this, {
-      readWhileBelowBytes: Number.POSITIVE_INFINITY,
-    });
+    this.#frames = new FrameStream(stream, endpoint, this);
   }
 
   /** Whether new calls can use this stream. */
@@ -143,7 +142,8 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     this.#owner.onProgress();
   }
 
-  onLost(reason: string): void {
+  onLost(reason: string, code: number | undefined): void {
+    this.#abortCode = code;
     for (const call of [...this.#pending.values()]) {
       this.#forget(call);
       this.#endpoint.counters.callsFailed += 1;
@@ -208,7 +208,8 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
         ? "The request was not sent, so it is safe to retry."
         : "Retry only if the method is idempotent.";
     const message = `Call to "${call.method}" on ${this.#peerName} failed. ${reason} ${advice}`;
-    return new RpcError("UNAVAILABLE", message, { outcome, method: call.method });
+    const details = this.#abortCode ? { details: { streamCode: this.#abortCode } } : {};
+    return new RpcError("UNAVAILABLE", message, { outcome, method: call.method, ...details });
   }
 
   /**

@@ -18,4 +18,14 @@ export interface RpcContext {
   readonly signal: AbortSignal;
   /** Returns the time until the deadline, or 0. Use it as the `timeoutMs` of nested calls. */
   remainingMs(): number;
+  /**
+   * Returns whether the endpoint and this connection are within `maxMemoryBytes`. Check it before
+   * building a large response.
+   */
+  hasMemory(): boolean;
+  /**
+   * Counts a response against `maxMemoryBytes` as soon as it is built, instead of when the
+   * handler's promise settles. The budget then does not reject that response.
+   */
+  reserveMemory(bytes: number): void;
 }

@@ -11,4 +11,5 @@ export interface Endpoint {
   readonly logger: Logger | null;
   readonly counters: RpcCounters;
   readonly deadlines: DeadlineQueue;
+  readonly priorityMethods: readonly string[];
 }

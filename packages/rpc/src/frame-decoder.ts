@@ -1,5 +1,11 @@
 import { FrameReader, readU32 } from "@octopii/common";
-import { formatVersion, headerBytes, readUint16, rpcStreamCodes } from "./frame-format.js";
+import {
+  formatVersion,
+  headerBytes,
+  lengthBytes,
+  readUint16,
+  rpcStreamCodes,
+} from "./frame-format.js";
 
 /** Receives the frames of a {@link FrameDecoder}. */
 export interface FrameSink {
@@ -46,6 +52,16 @@ export class FrameDecoder {
   /** The bytes received of an incomplete frame. */
   get bufferedBytes(): number {
     return this.#reader.bufferedBytes;
+  }
+
+  /** The memory allocated for an incomplete frame. */
+  get allocatedBytes(): number {
+    return this.#reader.allocatedBytes;
+  }
+
+  /** Discards the incomplete frame and returns its call ID, or null if its header is incomplete. */
+  skipFrame(): number | null {
+    return this.bufferedBytes < lengthBytes + headerBytes ? null : readU32(this.#reader.skip(), 4);
   }
 
   /**

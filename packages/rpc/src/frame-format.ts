@@ -35,12 +35,15 @@ export const rpcStreamCodes: Readonly<{
   unsupportedVersion: 3;
   /** The connection has reached the receiver's `maxInboundStreams`. */
   tooManyStreams: 4;
+  /** The sender held memory for too long while the receiver had reached `maxMemoryBytes`. */
+  tooSlow: 5;
 }> = Object.freeze({
   closed: 0,
   malformedFrame: 1,
   frameTooLarge: 2,
   unsupportedVersion: 3,
   tooManyStreams: 4,
+  tooSlow: 5,
 });
 
 export const formatVersion = 1;

@@ -12,18 +12,16 @@ export interface FrameStreamOwner extends FrameSink {
   onPeerEnded(): void;
   /** Called when the write queue becomes empty. */
   onFlushed(): void;
-  /** Called once when the stream is closed or lost. No callback follows it. */
-  onLost(reason: string): void;
-}
-
-/** Options of {@link FrameStream}. */
-export interface FrameStreamOptions {
   /**
-   * Reading pauses while this many bytes are queued for writing. This applies back-pressure to a
-   * peer that sends requests without reading the responses. Clients pass Infinity, because pausing
-   * on both sides would deadlock.
+   * Called once when the stream is closed or lost. No callback follows it.
+   * @param code - The code with which either side aborted the stream, if any.
    */
-  readonly readWhileBelowBytes: number;
+  onLost(reason: string, code: number | undefined): void;
+  /**
+   * Called before each read. Returning false applies back-pressure until the next write completes
+   * or the owner calls `read()`. Clients omit it, because pausing on both sides would deadlock.
+   */
+  mayRead?(): boolean;
 }
 
 /** Reads and writes RPC frames on one stream. */
@@ -33,28 +31,21 @@ export class FrameStream implements FrameWriterOwner {
   readonly #owner: FrameStreamOwner;
   readonly #decoder: FrameDecoder;
   readonly #writer: FrameWriter;
-  readonly #readWhileBelowBytes: number;
   #open = true;
   #reading = false;
   #ending = false;
   #peerEnded = false;
 
-  constructor(
-    stream: Stream,
-    endpoint: Endpoint,
-    owner: FrameStreamOwner,
-    options: FrameStreamOptions,
-  ) {
+  constructor(stream: Stream, endpoint: Endpoint, owner: FrameStreamOwner) {
     this.#stream = stream;
     this.#endpoint = endpoint;
     this.#owner = owner;
-    this.#readWhileBelowBytes = options.readWhileBelowBytes;
     this.#decoder = new FrameDecoder(endpoint.config.maxFrameBytes, owner);
     this.#writer = new FrameWriter(stream, endpoint, this);
     endpoint.counters.openStreams += 1;
     stream.onReadable = () => this.read();
     stream.onDrain = () => this.#onDrain();
-    stream.onClose = (close) => this.#markLost(describeClose(close));
+    stream.onClose = (close) => this.#markLost(describeClose(close), close.error?.code);
   }
 
   get open(): boolean {
@@ -69,6 +60,26 @@ export class FrameStream implements FrameWriterOwner {
   /** Whether the write queue is empty. */
   get idle(): boolean {
     return this.#writer.queuedBytes === 0;
+  }
+
+  /** Whether the peer is reading more slowly than frames are sent. */
+  get blocked(): boolean {
+    return this.#writer.blocked;
+  }
+
+  /** The memory used by frames that have not been sent. */
+  get sendingBytes(): number {
+    return this.#writer.memoryBytes;
+  }
+
+  /** The memory used by a frame that is still arriving. */
+  get receivingBytes(): number {
+    return this.#decoder.allocatedBytes;
+  }
+
+  /** See {@link FrameDecoder.skipFrame}. */
+  skipFrame(): number | null {
+    return this.#decoder.skipFrame();
   }
 
   hasRoom(bytes: number): boolean {
@@ -95,7 +106,7 @@ export class FrameStream implements FrameWriterOwner {
   read(): void {
     if (this.#reading) return;
     this.#reading = true;
-    while (this.#open && this.#writer.queuedBytes < this.#readWhileBelowBytes) {
+    while (this.#open && this.#owner.mayRead?.() !== false) {
       const bytes = this.#stream.read();
       if (bytes === null) break;
       this.#endpoint.counters.bytesReceived += bytes.length;
@@ -105,8 +116,10 @@ export class FrameStream implements FrameWriterOwner {
     this.#reading = false;
     if (this.#open && this.#stream.ended && !this.#peerEnded) this.#endOfInput();
     const { resetCode } = this.#stream;
-    if (this.#open && resetCode !== null)
-      this.abort(rpcStreamCodes.closed, describeClose({ error: { by: "reset", code: resetCode } }));
+    if (this.#open && resetCode !== null) {
+      const reason = describeClose({ error: { by: "reset", code: resetCode } });
+      this.abort(rpcStreamCodes.closed, reason, resetCode);
+    }
   }
 
   /** Ends the sending side once the write queue is empty. */
@@ -123,10 +136,13 @@ export class FrameStream implements FrameWriterOwner {
       ignoreErrors(() => this.#stream.stop(rpcStreamCodes.closed));
   }
 
-  /** Aborts both directions immediately. */
-  abort(code: number, reason: string): void {
+  /**
+   * Aborts both directions immediately.
+   * @param causeCode - The code to report to the owner, if the peer aborted first.
+   */
+  abort(code: number, reason: string, causeCode: number = code): void {
     if (!this.#open) return;
-    this.#markLost(reason);
+    this.#markLost(reason, causeCode);
     ignoreErrors(() => this.#stream.reset(code));
     ignoreErrors(() => this.#stream.stop(code));
   }
@@ -139,7 +155,8 @@ export class FrameStream implements FrameWriterOwner {
 
   onWriteFailed(error: unknown): void {
     const reason = getErrorMessage(error);
-    this.abort(rpcStreamCodes.closed, `Failed to write to the stream: ${reason}`);
+    const code = (error as { details?: Partial<StreamClose> } | null)?.details?.error?.code;
+    this.abort(rpcStreamCodes.closed, `Failed to write to the stream: ${reason}`, code);
   }
 
   #onDrain(): void {
@@ -166,7 +183,7 @@ export class FrameStream implements FrameWriterOwner {
     this.abort(problem.code, problem.reason);
   }
 
-  #markLost(reason: string): void {
+  #markLost(reason: string, code: number | undefined): void {
     if (!this.#open) return;
     this.#open = false;
     this.#stream.onReadable = null;
@@ -174,7 +191,7 @@ export class FrameStream implements FrameWriterOwner {
     this.#stream.onClose = null;
     this.#writer.close();
     this.#endpoint.counters.openStreams -= 1;
-    this.#owner.onLost(reason);
+    this.#owner.onLost(reason, code);
     if (this.#endpoint.counters.openStreams === 0) this.#endpoint.deadlines.release();
   }
 }

@@ -13,6 +13,8 @@ const maxBatchBytes = 262_144;
 const largePayloadBytes = 16_384;
 /** The queue is compacted once dropped frames exceed both this number and the live frames. */
 const compactionThreshold = 64;
+/** The approximate size of the objects that a queued frame retains. */
+const frameOverheadBytes = 1_024;
 
 /** Callbacks of a {@link FrameWriter}. */
 export interface FrameWriterOwner {
@@ -40,6 +42,7 @@ export class FrameWriter {
   #unfinished: OutgoingFrame | null = null;
   #scheduled = false;
   #blocked = false;
+  #lastWriteBytes = 0;
   #closed = false;
 
   constructor(stream: Stream, endpoint: Endpoint, owner: FrameWriterOwner) {
@@ -54,6 +57,17 @@ export class FrameWriter {
 
   get queuedBytes(): number {
     return this.#queuedBytes;
+  }
+
+  /** Whether the stream is applying back-pressure. */
+  get blocked(): boolean {
+    return this.#blocked;
+  }
+
+  /** The memory used by the queue, and by the write that the stream has not drained yet. */
+  get memoryBytes(): number {
+    const overhead = frameOverheadBytes * (this.#queue.length - this.#head);
+    return this.#queuedBytes + overhead + (this.#blocked ? this.#lastWriteBytes : 0);
   }
 
   /** Returns whether `bytes` more fit in the queue. Flushes first if they do not. */
@@ -197,6 +211,7 @@ export class FrameWriter {
 
   #write(bytes: Uint8Array): void {
     this.#blocked = !this.#stream.write(bytes);
+    this.#lastWriteBytes = bytes.length;
     const { counters } = this.#endpoint;
     counters.writes += 1;
     counters.bytesSent += bytes.length;

@@ -26,6 +26,8 @@ export interface InboundCallOwner {
   onFailure(call: InboundCall, error: unknown): void;
   /** Called if the deadline expires while the handler is running. */
   onExpired(call: InboundCall): void;
+  hasMemory(): boolean;
+  reserveMemory(call: InboundCall, bytes: number): void;
 }
 
 /**
@@ -50,6 +52,8 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
   readonly owner: InboundCallOwner;
   /** The bytes counted against the connection's `maxInboundBytes`. */
   readonly heldBytes: number;
+  /** The bytes that the handler has reserved for its response. */
+  reservedBytes = 0;
   /**
    * Whether the call was cancelled, timed out or closed. The handler's result is then discarded.
    */
@@ -161,5 +165,15 @@ class CallContext implements RpcContext {
 
   remainingMs(): number {
     return Math.max(0, this.#call.deadline - this.#call.owner.endpoint.clock.now());
+  }
+
+  hasMemory(): boolean {
+    return this.#call.owner.hasMemory();
+  }
+
+  reserveMemory(bytes: number): void {
+    if (!Number.isSafeInteger(bytes) || bytes < 0)
+      throw new RangeError(`bytes must be an integer of at least 0, not ${String(bytes)}.`);
+    this.#call.owner.reserveMemory(this.#call, bytes);
   }
 }

@@ -40,6 +40,12 @@ export interface RpcOptions {
    * are rejected. Default: 32,768.
    */
   readonly maxHandlers?: number;
+  /**
+   * The memory budget for incoming requests and their responses across all connections. One
+   * connection may use a quarter of it. Beyond it, requests and responses above 1 KiB fail with
+   * `RESOURCE_EXHAUSTED`. Usage may exceed it by one frame. Default: 256 MiB.
+   */
+  readonly maxMemoryBytes?: number;
   /** The limit on the encoded metadata of a call. Default: 8 KiB. */
   readonly maxMetadataBytes?: number;
 }
@@ -83,6 +89,8 @@ export const rpcDefaults: RpcConfig = Object.freeze({
   maxInboundStreams: 8,
   /** Four connections at their limit. */
   maxHandlers: 32_768,
+  /** Four connections at their limit. */
+  maxMemoryBytes: 268_435_456,
   /** The header size limit of gRPC and many HTTP servers. */
   maxMetadataBytes: 8_192,
 });
@@ -98,6 +106,7 @@ const rules: Rules<RpcConfig> = {
   maxInboundBytes: integer(32_768, 1_099_511_627_776),
   maxInboundStreams: integer(1, 65_536),
   maxHandlers: integer(1, 16_777_216),
+  maxMemoryBytes: integer(1_048_576, 1_099_511_627_776),
   maxMetadataBytes: integer(2, 65_537),
 };
 

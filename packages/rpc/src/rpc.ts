@@ -19,6 +19,11 @@ export interface RpcDependencies {
   readonly logger?: Logger;
   /** Default: a new, empty router. */
   readonly router?: RpcRouter;
+  /**
+   * Methods that are served even when `maxHandlers` or `maxMemoryBytes` is reached, such as health
+   * checks. Their requests must be at most 1 KiB, and their responses small. Default: none.
+   */
+  readonly priorityMethods?: readonly string[];
 }
 
 /**
@@ -60,6 +65,7 @@ export function createRpc(dependencies: RpcDependencies = {}, options: RpcOption
     scheduler = systemScheduler,
     logger = null,
     router = createRouter(),
+    priorityMethods = [],
   } = dependencies;
   const config = resolveRpcOptions(options);
   const deadlines = new DeadlineQueue(clock, scheduler);
@@ -71,6 +77,7 @@ export function createRpc(dependencies: RpcDependencies = {}, options: RpcOption
       logger,
       counters: createCounters(),
       deadlines,
+      priorityMethods,
     },
     router,
   );

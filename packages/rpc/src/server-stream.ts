@@ -4,19 +4,22 @@ import { encodeErrorBody } from "./error-body.js";
 import { isRpcError, RpcError } from "./errors.js";
 import type { FrameProblem } from "./frame-decoder.js";
 import { getPrefixSize, PlainFrame } from "./frame-encoder.js";
-import { cancelReasons, frameFlags, frameTypes, rpcStreamCodes } from "./frame-format.js";
+import {
+  cancelReasons,
+  frameFlags,
+  frameTypes,
+  lengthBytes,
+  rpcStreamCodes,
+} from "./frame-format.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import { InboundCall, type InboundCallOwner } from "./inbound-call.js";
 import { decodeRequestBody, type RequestBody } from "./request-body.js";
 import type { RpcRouter } from "./router.js";
 import { type RpcStatus, rpcStatusNumbers } from "./status.js";
+import { type ConnectionLoad, StreamMemory, smallPayloadBytes } from "./stream-memory.js";
 
-/** The resources used by one connection across all its streams. */
-export interface ConnectionLoad {
-  calls: number;
-  bytes: number;
-  streams: number;
-}
+/** Reading yields to the event loop after this many frames, so that a flood delays no timer. */
+const maxFramesPerTurn = 1_024;
 
 /** The server that owns a {@link ServerStream}. */
 export interface ServerStreamOwner {
@@ -28,6 +31,8 @@ export interface ServerStreamOwner {
   forget(stream: ServerStream): void;
   /** Called when a handler settles or the write queue empties. */
   onProgress(): void;
+  /** Resets streams that have held memory for too long, if the budget is used up. */
+  reclaimMemory(): void;
 }
 
 /** The reason for rejecting a request without running its handler. */
@@ -43,6 +48,7 @@ interface Rejection {
 export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   readonly endpoint: Endpoint;
   readonly connection: Connection;
+  readonly memory: StreamMemory;
   readonly #server: ServerStreamOwner;
   readonly #router: RpcRouter;
   readonly #load: ConnectionLoad;
@@ -54,6 +60,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   readonly #requests = new Map<number, InboundCall>();
   readonly #oneWays = new Set<InboundCall>();
   #peerEnded = false;
+  #framesThisTurn = 0;
 
   constructor(
     server: ServerStreamOwner,
@@ -67,9 +74,8 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     this.#router = server.router;
     this.#load = load;
     this.#load.streams += 1;
-    this.#frames = new FrameStream(stream, server.endpoint, this, {
-      readWhileBelowBytes: server.endpoint.config.maxQueuedBytes / 4,
-    });
+    this.#frames = new FrameStream(stream, server.endpoint, this);
+    this.memory = new StreamMemory(server.endpoint, load, this.#frames);
   }
 
   /** Reads the bytes that arrived before the stream was accepted. */
@@ -80,6 +86,38 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   /** Whether no handler is running and the write queue is empty. */
   get idle(): boolean {
     return this.#requests.size === 0 && this.#oneWays.size === 0 && this.#frames.idle;
+  }
+
+  mayRead(): boolean {
+    const frames = this.#frames;
+    this.memory.update();
+    if (frames.receivingBytes > 2 * smallPayloadBytes && !this.hasMemory(frames.receivingBytes))
+      this.#skipRequest();
+    if (this.#framesThisTurn >= maxFramesPerTurn) return false;
+    // Even rejections use memory, so a peer that does not read its responses must wait.
+    if (frames.blocked && !this.hasMemory()) return false;
+    return frames.queuedBytes < this.endpoint.config.maxQueuedBytes / 4;
+  }
+
+  hasMemory(ownBytes = 0): boolean {
+    this.memory.update();
+    if (this.memory.hasRoom(ownBytes)) return true;
+    this.#server.reclaimMemory();
+    // That may have reset this very stream.
+    return this.#frames.open && this.memory.hasRoom(ownBytes);
+  }
+
+  reserveMemory(call: InboundCall, bytes: number): void {
+    if (this.#requests.get(call.callId) !== call) return;
+    call.reservedBytes += bytes;
+    this.memory.add(bytes);
+  }
+
+  /** Resets the stream to free its buffers. */
+  evict(): void {
+    const fields = { peer: this.connection.peer.name, bytes: this.memory.bufferedBytes };
+    this.endpoint.logger?.warn(fields, "Slow RPC stream reset: maxMemoryBytes reached");
+    this.#frames.abort(rpcStreamCodes.tooSlow, "The peer was too slow.");
   }
 
   onFrame(
@@ -94,6 +132,12 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     const { counters } = this.endpoint;
     if (!this.#frames.open) return null;
     counters.framesReceived += 1;
+    if (++this.#framesThisTurn === maxFramesPerTurn)
+      this.endpoint.scheduler.nextTurn(() => {
+        this.#framesThisTurn = 0;
+        this.#frames.read();
+      });
+    this.memory.update();
     if (type === frameTypes.cancel) this.#onCancel(callId, extra);
     else if (type !== frameTypes.request && type !== frameTypes.oneWay) counters.ignoredFrames += 1;
     else {
@@ -123,6 +167,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
 
   onLost(reason: string): void {
     this.#load.streams -= 1;
+    this.memory.update();
     const error = new RpcError(
       "CANCELLED",
       `The call was cancelled because its stream closed. ${reason}`,
@@ -255,7 +300,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     hasHandler: boolean,
     remainingMs: number,
   ): Rejection | null {
-    const { config, counters } = this.endpoint;
+    const { config, counters, priorityMethods } = this.endpoint;
     const load = this.#load;
     if ((flags & ~frameFlags.metadata) !== 0) {
       return {
@@ -280,8 +325,13 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       return createLimitRejection("maxInboundCalls", config.maxInboundCalls);
     if (load.bytes + body.payload.length > config.maxInboundBytes)
       return createLimitRejection("maxInboundBytes", config.maxInboundBytes);
-    if (counters.runningHandlers >= config.maxHandlers)
+    const isSmall = body.payload.length <= smallPayloadBytes;
+    if (
+      counters.runningHandlers >= config.maxHandlers &&
+      !(isSmall && priorityMethods.includes(body.method))
+    )
       return createLimitRejection("maxHandlers", config.maxHandlers);
+    if (!isSmall && !this.hasMemory()) return this.#createMemoryRejection();
     if (body.metadataBytes <= config.maxMetadataBytes) return null;
     return {
       status: "RESOURCE_EXHAUSTED",
@@ -289,9 +339,27 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     };
   }
 
+  /** Rejects a request that is still arriving, without buffering the rest of it. */
+  #skipRequest(): void {
+    const callId = this.#frames.open ? this.#frames.skipFrame() : null;
+    const { counters } = this.endpoint;
+    if (callId === 0) counters.oneWayDropped += 1;
+    else if (callId !== null && !this.#requests.has(callId)) {
+      counters.requestsRejected += 1;
+      this.#reject(callId, this.#createMemoryRejection());
+    }
+    this.memory.update();
+  }
+
+  #createMemoryRejection(): Rejection {
+    const message = `The server is overloaded (its memory budget is ${this.endpoint.config.maxMemoryBytes} bytes, a quarter of it per connection). Retry later.`;
+    return { status: "RESOURCE_EXHAUSTED", message };
+  }
+
   #begin(call: InboundCall): void {
     this.#load.calls += 1;
     this.#load.bytes += call.heldBytes;
+    this.memory.add(call.heldBytes);
     this.endpoint.counters.runningHandlers += 1;
     this.endpoint.deadlines.add(call);
   }
@@ -303,6 +371,8 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   #release(call: InboundCall): void {
     this.#load.calls -= 1;
     this.#load.bytes -= call.heldBytes;
+    this.memory.add(-call.heldBytes - call.reservedBytes);
+    this.memory.update();
     this.endpoint.counters.runningHandlers -= 1;
     this.endpoint.deadlines.remove(call);
     if (call.oneWay) this.#oneWays.delete(call);
@@ -314,10 +384,21 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   #checkResponse(call: InboundCall): RpcError | null {
     const bytes = getPrefixSize(call) + call.payload.length;
     const { maxFrameBytes, maxQueuedBytes } = this.endpoint.config;
-    if (bytes > maxFrameBytes) {
+    if (bytes - lengthBytes > maxFrameBytes) {
       return new RpcError(
         "RESOURCE_EXHAUSTED",
         `The response of "${call.method}" is too large (maxFrameBytes is ${maxFrameBytes}).`,
+      );
+    }
+    if (
+      call.payload.length > Math.max(call.reservedBytes, smallPayloadBytes) &&
+      !this.hasMemory(call.heldBytes) &&
+      !this.endpoint.priorityMethods.includes(call.method)
+    ) {
+      const { status, message } = this.#createMemoryRejection();
+      return new RpcError(
+        status,
+        `"${call.method}" ran, but its response was discarded. ${message}`,
       );
     }
     if (this.#frames.hasRoom(bytes)) return null;

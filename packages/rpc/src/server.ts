@@ -4,7 +4,13 @@ import type { Endpoint } from "./endpoint.js";
 import { rpcProtocol, rpcStreamCodes } from "./frame-format.js";
 import { ignoreErrors } from "./frame-stream.js";
 import type { RpcRouter } from "./router.js";
-import { type ConnectionLoad, ServerStream, type ServerStreamOwner } from "./server-stream.js";
+import { ServerStream, type ServerStreamOwner } from "./server-stream.js";
+import type { ConnectionLoad } from "./stream-memory.js";
+
+/** How long a stream may wait for its peer before it can be reset to free memory. */
+const maxWaitMs = 10_000;
+/** The minimum time between two searches for such streams. */
+const reclaimIntervalMs = 1_000;
 
 /** The server side of an endpoint. Owns all incoming RPC streams. */
 export class RpcServer implements ServerStreamOwner {
@@ -13,6 +19,7 @@ export class RpcServer implements ServerStreamOwner {
   readonly #streams = new Set<ServerStream>();
   readonly #loads = new WeakMap<Connection, ConnectionLoad>();
   #drain: Drain | null = null;
+  #nextReclaimAt = Number.NEGATIVE_INFINITY;
 
   constructor(endpoint: Endpoint, router: RpcRouter) {
     this.endpoint = endpoint;
@@ -51,6 +58,20 @@ export class RpcServer implements ServerStreamOwner {
     this.#drain?.check();
   }
 
+  reclaimMemory(): void {
+    const { clock, config, counters } = this.endpoint;
+    const now = clock.now();
+    if (counters.memoryBytes < config.maxMemoryBytes || now < this.#nextReclaimAt) return;
+    this.#nextReclaimAt = now + reclaimIntervalMs;
+    const slow = [...this.#streams]
+      .filter(({ memory }) => memory.bufferedBytes > 0 && now - memory.waitingSince >= maxWaitMs)
+      .sort((a, b) => b.memory.bufferedBytes - a.memory.bufferedBytes);
+    for (const stream of slow) {
+      if (counters.memoryBytes < config.maxMemoryBytes / 2) return;
+      stream.evict();
+    }
+  }
+
   /** Rejects new requests and waits for running handlers until `deadline`. */
   close(deadline: number): Promise<void> {
     this.#drain ??= new Drain(
@@ -67,7 +88,7 @@ export class RpcServer implements ServerStreamOwner {
   #getLoad(connection: Connection): ConnectionLoad {
     let load = this.#loads.get(connection);
     if (load === undefined) {
-      load = { calls: 0, bytes: 0, streams: 0 };
+      load = { calls: 0, bytes: 0, memoryBytes: 0, streams: 0 };
       this.#loads.set(connection, load);
     }
     return load;

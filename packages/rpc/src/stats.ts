@@ -52,6 +52,8 @@ export interface RpcStats {
   readonly runningHandlers: number;
   /** Gauge: bytes in write queues. */
   readonly queuedBytes: number;
+  /** Gauge: bytes counted against `maxMemoryBytes`. */
+  readonly memoryBytes: number;
   /** Gauge: open streams, incoming and outgoing. */
   readonly openStreams: number;
 }
@@ -87,6 +89,7 @@ export function createCounters(): RpcCounters {
     pendingCalls: 0,
     runningHandlers: 0,
     queuedBytes: 0,
+    memoryBytes: 0,
     openStreams: 0,
   };
 }

@@ -199,6 +199,16 @@ describe("server limits", () => {
     expect(server.stats().openStreams).toBe(2);
   });
 
+  it("accepts a response of exactly maxFrameBytes and rejects a larger one", async () => {
+    const { client, server, time } = createHarness({ caller: small, server: small });
+    server.router.handle("size", (extra) => new Uint8Array(small.maxFrameBytes - 8 + extra.length));
+    const fits = client.call("size", none);
+    const error = rejection(client.call("size", new Uint8Array(1)));
+    await time.settle();
+    expect(await fits).toHaveLength(small.maxFrameBytes - 8);
+    expect(String(await error)).toMatch(/too large/);
+  });
+
   it("replaces an oversized response with an error", async () => {
     const { client, server, time } = createHarness({ server: small });
     server.router.handle("large", () => new Uint8Array(small.maxFrameBytes));

@@ -1,0 +1,56 @@
+import type { Endpoint } from "./endpoint.js";
+import type { FrameStream } from "./frame-stream.js";
+
+/** Payloads up to this size cost no more than rejecting them, so the budget admits them. */
+export const smallPayloadBytes = 1_024;
+
+/** The resources used by one connection across all its streams. */
+export interface ConnectionLoad {
+  calls: number;
+  /** The payload bytes of running handlers. */
+  bytes: number;
+  /** The bytes counted against `maxMemoryBytes`. */
+  memoryBytes: number;
+  streams: number;
+}
+
+/** Counts the memory of one incoming stream against the endpoint's `maxMemoryBytes`. */
+export class StreamMemory {
+  /** The memory in the stream's buffers at the last {@link update}. */
+  bufferedBytes = 0;
+  /** Since when the buffers have been waiting for the peer to read or to complete a frame. */
+  waitingSince = 0;
+  readonly #endpoint: Endpoint;
+  readonly #load: ConnectionLoad;
+  readonly #frames: FrameStream;
+
+  constructor(endpoint: Endpoint, load: ConnectionLoad, frames: FrameStream) {
+    this.#endpoint = endpoint;
+    this.#load = load;
+    this.#frames = frames;
+  }
+
+  /** Counts memory that a handler holds. A negative number releases it. */
+  add(bytes: number): void {
+    this.#load.memoryBytes += bytes;
+    this.#endpoint.counters.memoryBytes += bytes;
+  }
+
+  /** Measures the stream's buffers again. */
+  update(): void {
+    const frames = this.#frames;
+    const bytes = frames.open ? frames.sendingBytes + frames.receivingBytes : 0;
+    if (this.bufferedBytes === 0 && bytes > 0) this.waitingSince = this.#endpoint.clock.now();
+    this.add(bytes - this.bufferedBytes);
+    this.bufferedBytes = bytes;
+  }
+
+  /** Whether the endpoint and the connection are within their limits, apart from `ownBytes`. */
+  hasRoom(ownBytes: number): boolean {
+    const { config, counters } = this.#endpoint;
+    return (
+      counters.memoryBytes - ownBytes < config.maxMemoryBytes &&
+      this.#load.memoryBytes - ownBytes < config.maxMemoryBytes / 4
+    );
+  }
+}
