@@ -45,6 +45,23 @@ describe("octopii certs", () => {
     expect(shown.stdout).toContain("client laptop of cluster reef");
   });
 
+  it("issues a client certificate with a role, and keeps the role when rotating", async () => {
+    const issue = (...args: string[]) =>
+      certs("issue", ...args, "--authority", authority, "--out", directory);
+    expect(await issue("--client", "ada", "--role", "root")).toMatchObject({ code: 2 });
+    expect(await issue("--node", "9", "--role", "admin")).toMatchObject({ code: 2 });
+    expect(await issue("--client", "ada", "--role", "read-only")).toMatchObject({ code: 0 });
+    const config = join(directory, "ada.json");
+    const paths = { certificate: "ada.pem", privateKey: "ada.key" };
+    writeFileSync(config, JSON.stringify({ ...paths, authorities: "authority/authority.pem" }));
+    expect(await certs("rotate", "--config", config, "--authority", authority)).toMatchObject({
+      code: 0,
+    });
+    expect((await certs("show", join(directory, "ada.pem"))).stdout).toContain(
+      "read-only client ada",
+    );
+  });
+
   it("does not rotate with an untrusted authority or a combined PEM file", async () => {
     const other = join(directory, "staging");
     await certs("init", "--cluster", "reef", "--authority", other);
@@ -116,7 +133,7 @@ describe("octopii certs", () => {
     const { code, stdout } = await certs("show", both);
     expect(code).toBe(1);
     expect(stdout).toMatch(
-      /^\S*both\.pem: authority of cluster reef.*^\S*both\.pem: client short of cluster reef/ms,
+      /^\S*both\.pem: authority of cluster reef.*^\S*both\.pem: read-write client short of cluster reef/ms,
     );
   });
 

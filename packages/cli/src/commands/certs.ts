@@ -9,6 +9,7 @@ import {
   issueNodeCertificate,
   readCertificate,
 } from "@octopii/certificates";
+import type { ClientRole } from "@octopii/interfaces";
 import { type Command, Option } from "commander";
 import { integerParser, parseNodeId } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
@@ -23,6 +24,7 @@ const help = `
 Examples:
   octopii certs init --cluster shop
   octopii certs issue --node 1 --out node-1
+  octopii certs issue --client ada --role admin
 
 Anyone who has authority.key can join the cluster, so keep it off the nodes.
 Only rotate overwrites files.
@@ -60,6 +62,11 @@ export function addCertsCommand(program: Command, context: CommandContext): void
       new Option("--node <id>", "issue for a node").argParser(parseNodeId).conflicts("client"),
     )
     .option("--client <name>", "issue for a client")
+    .addOption(
+      new Option("--role <role>", "role of the client (default: read-write)")
+        .choices(["admin", "read-write", "read-only"])
+        .conflicts("node"),
+    )
     .option("--out <dir>", "output directory", ".")
     .action((_options, command: Command) => issue(command.optsWithGlobals(), io));
   addSubcommand("rotate", 365)
@@ -89,17 +96,18 @@ async function issue(
   options: IssueOptions & {
     readonly node?: number;
     readonly client?: string;
+    readonly role?: ClientRole;
     readonly out: string;
   },
   io: Io,
 ): Promise<void> {
-  const { node: nodeId = null, client, out } = options;
+  const { node: nodeId = null, client, role = null, out } = options;
   if (nodeId === null && client === undefined)
     throw usageError("either --node <id> or --client <name> is required");
   const authority = readAuthority(options);
   const cluster = readCertificate(authority.certificate).cluster ?? "";
   const name = client ?? `node-${nodeId}`;
-  const issued = await issueCertificate(authority, { cluster, name, nodeId }, options);
+  const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, options);
   const paths = { certificate: join(out, `${name}.pem`), privateKey: join(out, `${name}.key`) };
   rejectExisting(Object.values(paths));
   writeNew(paths, issued);
@@ -123,14 +131,14 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
   const old = readCertificate(readText(paths.certificate));
   const authority = readAuthority(options);
   assertTrusted(authority, authorities);
-  const { cluster, name, nodeId } = old;
+  const { cluster, name, nodeId, role } = old;
   if (cluster === null || name === null) {
     throw new CliError(
       "OCTOPII_CLI_CONFIGURATION_INVALID",
       `${paths.certificate} is not a node or client certificate.`,
     );
   }
-  const issued = await issueCertificate(authority, { cluster, name, nodeId }, options);
+  const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, options);
   writePair(paths, issued);
   printPaths(options, io, paths, describe(paths.certificate, readCertificate(issued.certificate)));
 }
@@ -138,13 +146,17 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
 /** Issues a node certificate, or a client certificate if `nodeId` is null. */
 function issueCertificate(
   authority: IssuedCertificate,
-  { nodeId, ...names }: { cluster: string; name: string; nodeId: number | null },
+  {
+    nodeId,
+    role,
+    ...names
+  }: { cluster: string; name: string } & Pick<CertificateInfo, "nodeId" | "role">,
   options: IssueOptions,
 ): Promise<IssuedCertificate> {
   const request = { ...names, ...toValidity(options) };
   return withUsageErrors(() =>
     nodeId === null
-      ? issueClientCertificate(authority, request)
+      ? issueClientCertificate(authority, { ...request, ...(role !== null && { role }) })
       : issueNodeCertificate(authority, { ...request, nodeId }),
   );
 }
@@ -182,12 +194,12 @@ function printCertificates(files: readonly string[], json: boolean, io: Io): num
 }
 
 function describe(file: string, info: CertificateInfo): string {
-  const { kind, cluster, nodeId, name, fingerprint } = info;
+  const { kind, cluster, nodeId, name, role, fingerprint } = info;
   const subject =
     kind === "node"
       ? `node ${String(nodeId)} (${String(name)})`
       : kind === "client"
-        ? `client ${String(name)}`
+        ? `${String(role)} client ${String(name)}`
         : kind;
   const date = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
   const period = `${date(info.notBeforeMs)} to ${date(info.notAfterMs)}`;

@@ -14,8 +14,8 @@ Examples:
   octopii members remove 2
 
 The cluster makes one change at a time, and rejects a change that would leave it
-without a quorum. Stop a node after removing it. Its ID can then join again,
-with an empty data directory.
+without a quorum. Changes need a certificate with the admin role. A removed node
+has no rights until it is added again.
 
 Exit codes: 0 success; 1 change rejected, no quorum, or unknown outcome; 2
 invalid input.`;

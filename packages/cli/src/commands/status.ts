@@ -113,7 +113,11 @@ async function queryNode(client: Client, address: string): Promise<NodeResponse>
     return {
       address,
       status: null,
-      authError: isCoreError(error, "OCTOPII_CORE_IDENTITY_REJECTED") ? error : null,
+      authError:
+        isCoreError(error, "OCTOPII_CORE_IDENTITY_REJECTED") ||
+        isCoreError(error, "OCTOPII_CORE_PERMISSION_DENIED")
+          ? error
+          : null,
     };
   }
 }

@@ -24,7 +24,7 @@ export async function prepareCertificates(
   const authority = await prepareAuthority(layout, cluster, isNew);
   const issuer = new X509Certificate(authority.certificate);
   await renew(layout.client, issuer, () =>
-    issueClientCertificate(authority, { cluster, name: "octopii-dev" }),
+    issueClientCertificate(authority, { cluster, name: "octopii-dev", role: "admin" }),
   );
   for (const id of ids) {
     await renew(layout.node(id), issuer, () =>

@@ -109,6 +109,7 @@ export async function writeClient(
   members: readonly Member[],
 ): Promise<string> {
   const { certificate, privateKey } = await issueClientCertificate(authority, {
+    role: "admin",
     cluster,
     name: "test",
   });

@@ -28,7 +28,11 @@ export async function createSingleNode(directory: string): Promise<SingleNode> {
   const [port = 0] = await findFreePorts(1);
   const authority = await createAuthority({ cluster: "lone" });
   const own = await issueNodeCertificate(authority, { cluster: "lone", nodeId: 1, name: "node-1" });
-  const client = await issueClientCertificate(authority, { cluster: "lone", name: "test" });
+  const client = await issueClientCertificate(authority, {
+    cluster: "lone",
+    name: "test",
+    role: "admin",
+  });
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, "authority.pem"), authority.certificate);
   writeFileSync(join(directory, "node.pem"), own.certificate);

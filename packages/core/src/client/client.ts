@@ -29,6 +29,7 @@ import {
   CoreError,
   type CoreErrorCode,
   configurationError,
+  isCoreError,
   validateBytes,
   validateCommand,
 } from "../types/errors.js";
@@ -280,8 +281,10 @@ class ClusterClient extends AdminBase implements Client {
           void this.#switchToLeader(chosen);
         return response;
       } catch (error) {
-        // A rejection is a result, so the member is healthy.
-        if (isRejection(toCallerError(error))) throw error;
+        // A rejection or denial is a result, so the member is healthy.
+        const result = toCallerError(error);
+        if (isRejection(result) || isCoreError(result, "OCTOPII_CORE_PERMISSION_DENIED"))
+          throw error;
         this.#search.avoid(addresses[chosen] as string);
         // After any other error, the next attempt goes to another member.
         this.#failOverFrom(chosen);

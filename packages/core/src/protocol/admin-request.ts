@@ -1,4 +1,4 @@
-import type { NodeId } from "@octopii/interfaces";
+import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, RpcError, voidCodec } from "@octopii/rpc";
 import { isAddress } from "../types/address.js";
 
@@ -22,6 +22,10 @@ export type AdminRequest =
 export interface AdminMessage {
   readonly request: AdminRequest;
   readonly forwarded: boolean;
+  /**
+   * The peer on whose behalf a member forwards the request. Absent for the sender's own request.
+   */
+  readonly caller?: PeerIdentity;
 }
 
 const withAddress: readonly unknown[] = [
@@ -65,10 +69,14 @@ const isPositiveInteger = (value: unknown): boolean =>
   Number.isSafeInteger(value) && (value as number) > 0;
 
 function checkMessage(value: unknown): AdminMessage {
-  const { request, forwarded } = (value ?? {}) as Partial<AdminMessage>;
+  const { request, forwarded, caller } = (value ?? {}) as Partial<AdminMessage>;
   const problem = validateAdminRequest(request as AdminRequest);
   if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem, { outcome: "failed" });
-  return { request: request as AdminRequest, forwarded: forwarded === true };
+  return {
+    request: request as AdminRequest,
+    forwarded: forwarded === true,
+    ...(caller && { caller }),
+  };
 }
 
 /** Runs an admin operation through any member. */

@@ -8,6 +8,7 @@ import type { AdminRequest } from "./admin-request.js";
  *
  * All throw {@link CoreError}:
  * - `CHANGE_REJECTED`: the change is invalid or not possible now. Nothing was changed.
+ * - `PERMISSION_DENIED`: the caller is neither a member nor a client with the `admin` role.
  * - `UNAVAILABLE` or `TIMEOUT`: if `outcome` is `unknown`, check {@link NodeStatus.members}.
  */
 export interface ClusterAdmin {

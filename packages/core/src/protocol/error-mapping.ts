@@ -10,6 +10,7 @@ const statuses: Record<CoreErrorCode, RpcStatus> = {
   OCTOPII_CORE_DIRECTORY_UNUSABLE: "FAILED_PRECONDITION",
   OCTOPII_CORE_LOG_MISSING: "FAILED_PRECONDITION",
   OCTOPII_CORE_IDENTITY_REJECTED: "UNAUTHENTICATED",
+  OCTOPII_CORE_PERMISSION_DENIED: "PERMISSION_DENIED",
   OCTOPII_CORE_ADDRESS_IN_USE: "FAILED_PRECONDITION",
   OCTOPII_CORE_NOT_RUNNING: "UNAVAILABLE",
   OCTOPII_CORE_NOT_MEMBER: "UNAVAILABLE",
@@ -63,7 +64,7 @@ const nodeLocalCodes: readonly CoreErrorCode[] = [
 const rpcCodes: Partial<Record<RpcStatus, CoreErrorCode>> = {
   INTERNAL: "OCTOPII_CORE_INTERNAL",
   INVALID_ARGUMENT: "OCTOPII_CORE_INTERNAL",
-  PERMISSION_DENIED: "OCTOPII_CORE_IDENTITY_REJECTED",
+  PERMISSION_DENIED: "OCTOPII_CORE_PERMISSION_DENIED",
   DEADLINE_EXCEEDED: "OCTOPII_CORE_TIMEOUT",
   RESOURCE_EXHAUSTED: "OCTOPII_CORE_BUSY",
 };
@@ -97,7 +98,7 @@ export function toRpcError(error: unknown): unknown {
     return new RpcError(statuses[own.code], own.message, {
       outcome: own.outcome,
       cause: own,
-      details: { code: own.code },
+      details: { code: own.code, ...getDenialDetails(own.details) },
     });
   return own;
 }
@@ -112,7 +113,14 @@ function fromRpcError(error: RpcError): Error {
   return new CoreError(reported ?? fallback, error.message, {
     outcome: error.outcome,
     cause: error,
+    details: getDenialDetails(error.details),
   });
+}
+
+/** The only details that are sent to a remote caller: the role and operation of a denial. */
+function getDenialDetails(details: CoreError["details"] | undefined): Record<string, string> {
+  const { role, operation } = details ?? {};
+  return typeof role === "string" && typeof operation === "string" ? { role, operation } : {};
 }
 
 /**

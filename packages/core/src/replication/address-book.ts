@@ -3,6 +3,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { decodeConfigurationChange, type Entry, maxChangeContextBytes } from "@octopii/raft";
 import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 import type { Member } from "../types/node-options.js";
+import { RemovedNodes } from "./removed-nodes.js";
 
 /** Far more than any address needs. */
 const maxAddressBytes = 1_024;
@@ -23,6 +24,7 @@ export class AddressBook {
   readonly #configured: ReadonlyMap<NodeId, string>;
   /** Addresses reserved by membership changes in progress. */
   readonly claims: Set<Member> = new Set();
+  readonly removed: RemovedNodes = new RemovedNodes();
   readonly #replicated = new Map<NodeId, string>();
   /**
    * Members whose recorded address is only a copy of a leader's configuration, made for a joining
@@ -62,12 +64,14 @@ export class AddressBook {
   }
 
   /**
-   * Records the addresses in applied membership changes.
+   * Records the addresses and removals in applied membership changes.
    * @returns Whether any address changed.
    */
   applyChanges(entries: readonly Entry[]): boolean {
     const before = this.members();
-    for (const { kind, data } of entries) {
+    for (const entry of entries) {
+      const { kind, data } = entry;
+      this.removed.apply(entry);
       if (kind !== "configuration") continue;
       const change = decodeConfigurationChange(data);
       if (!change.accepted) continue;
@@ -99,7 +103,7 @@ export class AddressBook {
 
   /**
    * Encodes the replicated addresses, little-endian: `version u8, count u32`, then for each member
-   * `id u64, length u15, secondhand u1, address`.
+   * `id u64, length u15, secondhand u1, address`, then the removed nodes.
    */
   encode(): Uint8Array {
     const members = sorted(this.#replicated).map(({ id, address }) => ({
@@ -110,7 +114,8 @@ export class AddressBook {
       (sum, { bytes }) => sum + memberHeaderBytes + bytes.length,
       headerBytes,
     );
-    const encoded = new Uint8Array(length);
+    const removed = this.removed.encode();
+    const encoded = new Uint8Array(length + removed.length);
     const view = new DataView(encoded.buffer);
     view.setUint8(0, formatVersion);
     view.setUint32(1, members.length, true);
@@ -122,6 +127,7 @@ export class AddressBook {
       encoded.set(bytes, at + memberHeaderBytes);
       at += memberHeaderBytes + bytes.length;
     }
+    encoded.set(removed, at);
     return encoded;
   }
 
@@ -153,6 +159,7 @@ export class AddressBook {
       );
       if ((length & secondhandFlag) !== 0) this.#secondhand.add(id);
     }
+    await this.removed.restore(reader);
   }
 }
 

@@ -26,6 +26,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 import { NodeEventEmitter, type NodeEvents } from "./node-event-emitter.js";
 import { MemberLane, type NodeLane } from "./node-lane.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
+import { Permissions } from "./permissions/permissions.js";
 import { resolveNodeOptions } from "./resolve-options.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
 import { openNode } from "./start.js";
@@ -62,7 +63,9 @@ class ClusterNode extends AdminBase implements Node {
       { ...dependencies, random: dependencies.random.fork("shipping-lane") },
       config.shippingLane,
     );
-    lane.onOffer = dependencies.onOffer;
+    const { authorize, logger, onOffer } = dependencies;
+    const permissions = new Permissions(config.cluster, authorize, logger);
+    lane.onOffer = onOffer && permissions.guardOffers(onOffer);
     this.shippingLane = new MemberLane(lane, (getConnection, options) =>
       this.#createRetryContext(options).run(async () => getConnection(this.#expectRunning().peers)),
     );
@@ -70,6 +73,7 @@ class ClusterNode extends AdminBase implements Node {
       config,
       dependencies,
       lane,
+      permissions,
       events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
     };
   }
@@ -230,7 +234,10 @@ class ClusterNode extends AdminBase implements Node {
         return this.#proposeEntry(data, { ...options, retryMs });
       },
       query: (request, options) => this.#query(request, { ...options, retryMs }),
-      operate: (message, options) => this.#operate(message, { ...options, retryMs }),
+      operate: (message, options, sender) => {
+        const caller = this.#context.permissions.getCaller(sender, message);
+        return this.#operate({ ...message, caller }, { ...options, retryMs });
+      },
       snapshot: (options) => this.snapshot(options),
       status: () => this.status(),
     };
@@ -261,7 +268,8 @@ class ClusterNode extends AdminBase implements Node {
   #operate(message: AdminMessage, options: RetryOptions): Promise<void> {
     const expectRunning = (): RunningNode => this.#expectRunning();
     const attempts = (one: RetryOptions): RetryContext => this.#createRetryContext(one);
-    return runOrForward({ id: this.id, expectRunning, attempts }, message, options);
+    const { permissions } = this.#context;
+    return runOrForward({ id: this.id, permissions, expectRunning, attempts }, message, options);
   }
 
   async #close(): Promise<void> {
@@ -306,12 +314,12 @@ const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The n
 /** Validates an entry proposed by a client. Returns the error, or null if it may be appended. */
 function validateEntry(data: Uint8Array, maxEntryBytes: number): Error | null {
   const envelope = decodeEnvelope(data);
-  // Only the leader may append a skip entry, after the checks in `skipOnLeader`.
-  if (envelope.kind === "skip") {
-    return new CoreError(
-      "OCTOPII_CORE_CHANGE_REJECTED",
-      "A skip entry cannot be proposed directly. Use skipEntry().",
-    );
-  }
-  return "command" in envelope ? validateCommand(envelope.command, maxEntryBytes) : null;
+  if ("command" in envelope) return validateCommand(envelope.command, maxEntryBytes);
+  const { kind } = envelope;
+  if (kind === "open" || kind === "close" || kind === "malformed") return null;
+  // Every other kind is internal, and would bypass the permission and checks of its operation.
+  return new CoreError(
+    "OCTOPII_CORE_CHANGE_REJECTED",
+    `A ${kind} entry cannot be proposed directly. Use an admin operation, such as skipEntry().`,
+  );
 }

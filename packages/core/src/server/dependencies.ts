@@ -4,7 +4,6 @@ import type {
   FileSystem,
   Logger,
   NodeId,
-  PeerIdentity,
   Random,
   Scheduler,
   Transport,
@@ -17,6 +16,7 @@ import type { MessageTap } from "../network/raft/tap-network.js";
 import type { Runtime } from "../runtime/runtime.js";
 import { configurationError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
+import type { Authorize } from "../types/operation.js";
 import type { StateMachine } from "../types/state-machine.js";
 import { Background } from "./background.js";
 
@@ -52,14 +52,14 @@ export interface NodeDependencies {
    */
   readonly onOffer?: OfferHandler;
   /**
-   * Decides whether a peer may call the node's built-in methods, such as propose, query and status.
-   * Must not throw. Default: allows peers of this cluster, and peers whose cluster the transport
-   * does not report.
+   * Restricts what peers may do. It is called for each operation that the peer's role permits, and
+   * cannot grant more. Anything but `true` denies the operation, including an exception. For a
+   * forwarded admin operation, the leader calls it too, with the original caller. Default: the role
+   * alone decides.
    *
-   * It does not affect Raft traffic, which is always accepted from members and never from another
-   * cluster.
+   * It is not called for Raft traffic, `services`, or this node's own methods.
    */
-  readonly authorize?: (peer: PeerIdentity) => boolean;
+  readonly authorize?: Authorize;
   /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
   readonly faults?: NetworkFaults;
   /**
@@ -84,7 +84,7 @@ export interface ResolvedDependencies {
   readonly onMessage: MessageTap | null;
   readonly services: RpcRouter | null;
   readonly onOffer: OfferHandler | null;
-  readonly authorize: (peer: PeerIdentity) => boolean;
+  readonly authorize: Authorize | null;
   readonly faults: NetworkFaults | null;
   readonly background: Background;
 }
@@ -135,7 +135,7 @@ export function validateDependencies(dependencies: NodeDependencies): void {
  */
 export function resolveDependencies(
   provided: NodeDependencies,
-  { id, cluster }: { id: NodeId; cluster: string },
+  { id }: { id: NodeId },
   closeNode: () => Promise<void>,
 ): ResolvedDependencies {
   const { runtime, logger = noopLogger } = provided;
@@ -157,7 +157,7 @@ export function resolveDependencies(
     onMessage: provided.onMessage ?? null,
     services: provided.services ?? null,
     onOffer: provided.onOffer ?? null,
-    authorize: provided.authorize ?? ((peer) => peer.cluster === null || peer.cluster === cluster),
+    authorize: provided.authorize ?? null,
     faults: provided.faults ?? null,
     background,
   };

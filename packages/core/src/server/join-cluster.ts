@@ -3,6 +3,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
 import { createClient } from "../client/client.js";
 import type { TaskContext } from "../runtime/task.js";
+import { isCoreError } from "../types/errors.js";
 import type { Halt } from "../types/halt.js";
 import type { NodeStatus } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
@@ -74,6 +75,8 @@ export async function joinCluster(
         if (state === "member" || state === "removed" || listings === maxListings) return;
       } catch (error) {
         if (signal.aborted) return;
+        if (isCoreError(error) && error.details.role === "removed")
+          return logger.warn({ seedAddress }, removedMessage(config));
         logger.warn(
           { seedAddress, error },
           `Failed to join the cluster through ${seedAddress}; retrying: ${getErrorMessage(error)}`,

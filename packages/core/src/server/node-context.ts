@@ -7,6 +7,7 @@ import type { NodeConfig } from "../types/node-options.js";
 import type { ResolvedDependencies } from "./dependencies.js";
 import type { NodeEventEmitter } from "./node-event-emitter.js";
 import type { ConnectedPeers } from "./node-lane.js";
+import type { Permissions } from "./permissions/permissions.js";
 import type { ManagedTransport } from "./transport/managed-transport.js";
 
 /** The state that a node has from its creation, before it is started. */
@@ -14,6 +15,7 @@ export interface NodeContext {
   readonly config: NodeConfig;
   readonly dependencies: ResolvedDependencies;
   readonly lane: ShippingLane;
+  readonly permissions: Permissions;
   readonly events: NodeEventEmitter;
 }
 

@@ -14,6 +14,7 @@ import type { DataDirectory } from "../storage/directory/data-directory.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import { createDataDirectory, createSnapshotStorage, openLog } from "./open-storage.js";
+import { guardNetwork } from "./permissions/guard-network.js";
 import { createNodeRouter } from "./rpc/node-router.js";
 import { ManagedTransport } from "./transport/managed-transport.js";
 
@@ -43,6 +44,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const wal = await openLog(context, directory);
     closers.push(() => wal.close());
     const group = await openGroup(context, { wal, directory, peers, network });
+    context.permissions.group = group;
     if (group.isLogEmpty) await directory.reinitialize();
     connectToPeers(context, peers, directory, group);
     const connectionTo = (member: NodeId): Connection | null => {
@@ -96,7 +98,7 @@ async function openGroup(
   const host = {
     wal,
     snapshots,
-    network,
+    network: guardNetwork(network, context.permissions, clock, config.removedDelayMs),
     clock,
     scheduler,
     random,
@@ -160,11 +162,12 @@ async function openTransport({
 
 function openRpc({
   config,
-  dependencies: { clock, scheduler, logger, services, authorize },
+  permissions,
+  dependencies: { clock, scheduler, logger, services },
 }: NodeContext): Rpc {
   const maxFrameBytes = config.maxEntryBytes + envelopeBytes;
   const maxQueuedBytes = Math.max(4 * maxFrameBytes, 64 * 1024 * 1024);
-  const router = createNodeRouter(services, authorize, logger);
+  const router = createNodeRouter(services, permissions, logger);
   const limits = {
     maxFrameBytes,
     maxQueuedBytes,

@@ -19,8 +19,9 @@ import type {
  *   was not modified. A running node also stops with this code if the leader knows it with a
  *   different data directory.
  * - `IDENTITY_REJECTED`: authentication between the client and the members failed
- *   (`details.rejections` lists each failure), or the member's `authorize` denied the caller.
- *   Retrying does not help.
+ *   (`details.rejections` lists each failure). Retrying does not help.
+ * - `PERMISSION_DENIED`: the caller's role (`details.role`) or the member's `authorize` does not
+ *   permit `details.operation`. Retrying does not help.
  * - `ADDRESS_IN_USE`: another program listens on the node's address.
  * - `NOT_RUNNING`: the node is not started, is closed, or has stopped on the error in `cause`.
  * - `NOT_MEMBER`: this node was removed from the cluster. Use a member, or add the node again.
@@ -50,6 +51,7 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_DIRECTORY_UNUSABLE"
   | "OCTOPII_CORE_LOG_MISSING"
   | "OCTOPII_CORE_IDENTITY_REJECTED"
+  | "OCTOPII_CORE_PERMISSION_DENIED"
   | "OCTOPII_CORE_ADDRESS_IN_USE"
   | "OCTOPII_CORE_NOT_RUNNING"
   | "OCTOPII_CORE_NOT_MEMBER"

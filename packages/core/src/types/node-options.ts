@@ -88,6 +88,8 @@ export interface NodeConfig {
   readonly requestTimeoutMs: number;
   /** How long this node retries a client's call before the client should try another member. */
   readonly clientRetryMs: number;
+  /** How long this node must be without a leader before it accepts a removed node as one. */
+  readonly removedDelayMs: number;
   readonly logSegmentBytes: number;
   readonly shippingLane: ShippingLaneConfig;
   readonly reconnectMinMs: number;

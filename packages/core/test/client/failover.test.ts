@@ -2,7 +2,7 @@ import type { Random } from "@octopii/interfaces";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, keyValueClient, type Node } from "../../src/index.js";
-import { bytes, members, startCluster, text } from "../support/cluster.js";
+import { adminIdentity, bytes, members, startCluster, text } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -42,7 +42,10 @@ describe("a client connected to a member without a leader", () => {
         );
       await world.runFor(5_000);
       for (const call of ["put", "get", "updateAddress"] as const) {
-        const { transport, clock, scheduler, random } = world.process(`client-${call}`);
+        const { transport, clock, scheduler, random } = world.process(
+          `client-${call}`,
+          adminIdentity,
+        );
         // Make the client try the leaderless member first.
         const addresses = [lost.id, ...others.map(({ id }) => id)].map((id) => `n${id}:7000`);
         const client = createClient(

@@ -3,6 +3,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { type AdminRequest, validateAdminRequest } from "../../src/protocol/admin-request.js";
 import {
+  adminIdentity,
   bytes,
   createJoiningNode,
   createTestNode,
@@ -19,7 +20,7 @@ const listRoles = (node: Node): string[] =>
   node.membership().map(({ id, membership }) => `${id} ${membership}`);
 
 function createTestClient({ world }: TestCluster) {
-  const { transport, clock, scheduler, random } = world.process("client");
+  const { transport, clock, scheduler, random } = world.process("client", adminIdentity);
   return createClient({ addresses }, { transport, clock, scheduler, random });
 }
 

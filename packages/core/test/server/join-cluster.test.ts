@@ -228,6 +228,8 @@ it("keeps polling and warns while a partitioned seed still lists the joining nod
     expect.stringContaining(`${address(seedNode)} has no leader or has not applied`),
   ]);
   faults.get(seedNode)?.clear();
+  await world.runUntil(() => warnings.some((warning) => warning.includes("been removed")));
+  await world.runUntilSettled(leader().addLearner(again, address(again)));
   await world.runUntil(() => node.membership().some(({ id }) => id === again), {
     withinMs: 30_000,
   });

@@ -183,7 +183,7 @@ describe("a client", () => {
     const { world } = await startCluster(116, faulty, {}, () => ({ authorize }));
     for (const [name, code] of [
       ["client", "OCTOPII_CORE_INTERNAL"],
-      ["outsider", "OCTOPII_CORE_IDENTITY_REJECTED"],
+      ["outsider", "OCTOPII_CORE_PERMISSION_DENIED"],
     ] as const) {
       const { transport, clock, scheduler, random } = world.process(name);
       const client = createClient(

@@ -16,7 +16,7 @@ function join(world: World, id: number, address: string): Node {
 }
 
 /**
- * Removes and wipes nodes 2 and 3, then lets both rejoin at once. Returns when they have replayed
+ * Removes and wipes nodes 2 and 3, then adds both again. Returns when they have replayed
  * enough of the log to see the old configuration, in which they were voters.
  */
 async function rejoinWipedNodes(
@@ -43,6 +43,7 @@ async function rejoinWipedNodes(
     process.restart();
     world.network.configureLink("n1", `n${id}`, { minDelayMs: 10 });
   }
+  for (const { id, address } of others) await world.runUntilSettled(first.addLearner(id, address));
   const rejoined = others.map(({ id, address }) => join(world, id, address));
   await world.runUntilSettled(Promise.all(rejoined.map((node) => node.start())));
   const votes = (node: Node): boolean =>

@@ -52,6 +52,11 @@ export const createIdentity = (id: number) => ({
   identity: { name: `n${id}`, cluster: "test", nodeId: id },
 });
 
+/** The process options of a client with the `admin` role. */
+export const adminIdentity = {
+  identity: { name: "client", cluster: "test", nodeId: null, role: "admin" },
+} as const;
+
 /** Starts a three-node cluster and waits until every node knows the leader. */
 export async function startCluster(
   seed: number,

@@ -5,10 +5,12 @@ import { CoreError } from "../../types/errors.js";
 import type { Member } from "../../types/node-options.js";
 import { type LeaderContext, skipOnLeader } from "./skip-entry.js";
 
-/** Deadline and cancellation of one step. */
+/** The deadline, cancellation and precondition of one step. */
 interface Limits {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
+  /** Reject the change if its node is no longer a member when the entry is appended. */
+  readonly membersOnly?: boolean;
 }
 
 /**

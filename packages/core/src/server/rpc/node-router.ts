@@ -1,30 +1,49 @@
-import type { Logger, PeerIdentity } from "@octopii/interfaces";
+import type { Logger } from "@octopii/interfaces";
+import { createRouter, type RpcContext, type RpcHandler, type RpcRouter } from "@octopii/rpc";
+import { adminMethod } from "../../protocol/admin-request.js";
+import { toRpcError } from "../../protocol/error-mapping.js";
 import {
-  createRouter,
-  type OneWayHandler,
-  RpcError,
-  type RpcHandler,
-  type RpcRouter,
-} from "@octopii/rpc";
+  proposeMethod,
+  queryMethod,
+  snapshotMethod,
+  staleQueryMethod,
+  statusMethod,
+} from "../../protocol/methods.js";
+import type { AnyOperation, Permissions } from "../permissions/permissions.js";
 
 /** Method names with this prefix are reserved and never routed to the application. */
 const ownPrefix = "octopii.";
 
+/** The operation of each built-in method. Only members may call a method that is not listed. */
+const operations = new Map<string, AnyOperation>([
+  [statusMethod.name, "status"],
+  [queryMethod.name, "query"],
+  [staleQueryMethod.name, "query"],
+  [proposeMethod.name, "propose"],
+  [snapshotMethod.name, "snapshot"],
+]);
+
+type Handler<Result> = (payload: Uint8Array, context: RpcContext) => Result;
+
 /**
- * Creates the router for a node's port. Built-in methods are guarded by `mayUseCluster`;
- * application handlers authorize their own callers.
+ * Creates the router for a node's port, which checks the caller's permission before each handler.
  * @param application - Handlers may be added and removed while the node runs.
  */
 export function createNodeRouter(
   application: RpcRouter | null,
-  mayUseCluster: (peer: PeerIdentity) => boolean,
+  permissions: Permissions,
   logger: Logger,
 ): RpcRouter {
   const own = createRouter();
-  const guarded = new Map<RpcHandler, RpcHandler>();
-  const guard = (handler: RpcHandler, method: string): RpcHandler => {
-    const wrapped: RpcHandler = (payload, context) => {
-      if (!mayUseCluster(context.peer)) throw permissionDeniedError(method, context.peer);
+  const guarded = new WeakMap<Handler<unknown>, Handler<unknown>>();
+  const guard = <Result>(handler: Handler<Result> | undefined, method: string) => {
+    if (handler === undefined) return undefined;
+    const known = guarded.get(handler);
+    if (known !== undefined) return known as Handler<Result>;
+    const operation = isOwn(method) ? (operations.get(method) ?? "internal") : "service";
+    const wrapped: Handler<Result> = (payload, context) => {
+      const denial = permissions.validate(context.peer, operation);
+      if (denial !== null) throw toRpcError(denial);
       return handler(payload, context);
     };
     guarded.set(handler, wrapped);
@@ -40,21 +59,18 @@ export function createNodeRouter(
     }
     own.handle(method as string, handler as RpcHandler);
   };
+  const getRouter = (method: string): RpcRouter | null => (isOwn(method) ? own : application);
   return {
     handle: handle as RpcRouter["handle"],
     onOneWay: own.onOneWay,
     remove: (method) => own.remove(method),
     find: (method) => {
-      if (!method.startsWith(ownPrefix)) return application?.find(method);
-      const handler = own.find(method);
-      return handler === undefined ? undefined : (guarded.get(handler) ?? guard(handler, method));
+      const handler = getRouter(method)?.find(method);
+      // The operation of an admin call is in its request, so `runOrForward` checks it.
+      return method === adminMethod.name ? handler : guard(handler, method);
     },
-    findOneWay: (method): OneWayHandler | undefined =>
-      method.startsWith(ownPrefix) ? own.findOneWay(method) : application?.findOneWay(method),
+    findOneWay: (method) => guard(getRouter(method)?.findOneWay(method), method),
   };
 }
 
-function permissionDeniedError(method: string, { name, cluster }: PeerIdentity): RpcError {
-  const message = `${name}${cluster === null ? "" : ` of cluster ${cluster}`} is not authorized to call "${method}" on this cluster.`;
-  return new RpcError("PERMISSION_DENIED", message, { outcome: "failed" });
-}
+const isOwn = (method: string): boolean => method.startsWith(ownPrefix);

@@ -1,4 +1,4 @@
-import type { Outcome } from "@octopii/interfaces";
+import type { Outcome, PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext, RpcRouter } from "@octopii/rpc";
 import { type AdminMessage, adminMethod } from "../../protocol/admin-request.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
@@ -17,7 +17,7 @@ import type { NodeStatus } from "../../types/status.js";
 export interface ServedNode {
   propose(command: Uint8Array, options: CallOptions): Promise<Uint8Array>;
   query(request: Uint8Array, options: QueryOptions): Promise<Uint8Array>;
-  operate(message: AdminMessage, options: CallOptions): Promise<void>;
+  operate(message: AdminMessage, options: CallOptions, sender: PeerIdentity): Promise<void>;
   snapshot(options: CallOptions): Promise<number>;
   status(): NodeStatus;
 }
@@ -55,8 +55,8 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
   );
   router.handle(
     adminMethod,
-    wrapHandler((message: AdminMessage, options) =>
-      node.operate(message, shortenDeadline(options)),
+    wrapHandler((message: AdminMessage, options, { peer }) =>
+      node.operate(message, shortenDeadline(options), peer),
     ),
   );
   router.handle(
@@ -72,11 +72,15 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
  * retains them.
  */
 function wrapHandler<Request, Response>(
-  handler: (request: Request, options: CallOptions) => Promise<Response>,
+  handler: (request: Request, options: CallOptions, context: RpcContext) => Promise<Response>,
 ) {
   return async (request: Request, context: RpcContext): Promise<Response> => {
     try {
-      return await handler(request, { timeoutMs: context.remainingMs(), signal: context.signal });
+      return await handler(
+        request,
+        { timeoutMs: context.remainingMs(), signal: context.signal },
+        context,
+      );
     } catch (error) {
       throw toRpcError(error);
     }

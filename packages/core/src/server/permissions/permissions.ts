@@ -1,0 +1,149 @@
+import type { ClientRole, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
+import type { OfferHandler } from "@octopii/shipping-lane";
+import type { AdminMessage, AdminRequest } from "../../protocol/admin-request.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { CoreError } from "../../types/errors.js";
+import type { Authorize, Operation } from "../../types/operation.js";
+
+/** A node's role depends on the membership. A `foreign` peer belongs to another cluster. */
+type Role = ClientRole | "member" | "non-member" | "removed" | "foreign";
+
+/**
+ * The operations that `authorize` does not see:
+ * - `internal`: Raft traffic, forwarding for another caller, and any unlisted built-in method.
+ * - `service`: an application method, whose handler authorizes the caller.
+ */
+export type AnyOperation = Operation | "internal" | "service";
+
+const admins: readonly Role[] = ["admin", "member"];
+const writers: readonly Role[] = [...admins, "read-write"];
+const readers: readonly Role[] = [...writers, "read-only"];
+
+/** The roles that may perform each operation. Every other combination is denied. */
+const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
+  service: [...readers, "non-member", "foreign"],
+  // A joining node polls the status to find out whether it has been added.
+  status: [...readers, "non-member"],
+  query: readers,
+  propose: writers,
+  offer: writers,
+  join: ["non-member"],
+  snapshot: admins,
+  addLearner: admins,
+  addVoter: admins,
+  promote: admins,
+  demote: admins,
+  replace: admins,
+  remove: admins,
+  updateAddress: admins,
+  transfer: admins,
+  skip: admins,
+  internal: ["member"],
+};
+
+/**
+ * Decides what a peer may do. Nothing is cached per connection, so a membership change takes effect
+ * with the next operation.
+ */
+export class Permissions {
+  /** Null until the group has opened. Until then no node is a member. */
+  group: RaftGroup | null = null;
+  readonly #cluster: string;
+  readonly #authorize: Authorize | null;
+  readonly #logger: Logger;
+
+  constructor(cluster: string, authorize: Authorize | null, logger: Logger) {
+    this.#cluster = cluster;
+    this.#authorize = authorize;
+    this.#logger = logger;
+  }
+
+  getNodeRole(id: NodeId): Role {
+    if (this.group?.raft.isMember(id)) return "member";
+    return this.group?.addressBook.removed.has(id) ? "removed" : "non-member";
+  }
+
+  /** Returns a `PERMISSION_DENIED` error, or null if `peer` may perform `operation`. */
+  validate(peer: PeerIdentity, operation: AnyOperation): CoreError | null {
+    const role = this.#getRole(peer);
+    if (!permittedRoles[operation].includes(role))
+      return createDeniedError(peer, role, operation, getRemedy(peer, role, operation));
+    if (operation === "internal" || operation === "service" || this.#isAuthorized(peer, operation))
+      return null;
+    const remedy = "The node's authorize() function denied it. Use a certificate that it accepts.";
+    return createDeniedError(peer, role, operation, remedy);
+  }
+
+  /** @throws {CoreError} `PERMISSION_DENIED` unless `caller` may make the request. */
+  checkAdminRequest(caller: PeerIdentity, request: AdminRequest): void {
+    const isJoin =
+      request.type === "addLearner" &&
+      request.id === caller.nodeId &&
+      this.#getRole(caller) !== "member";
+    const denial = this.validate(caller, isJoin ? "join" : request.type);
+    if (denial !== null) throw denial;
+  }
+
+  /**
+   * Returns the peer whose rights apply to a message from `sender`. Only a member may name another
+   * caller.
+   * @throws {CoreError} `PERMISSION_DENIED`, or `NOT_MEMBER` so that the client of a removed node
+   *   tries another member.
+   */
+  getCaller(sender: PeerIdentity, { caller }: AdminMessage): PeerIdentity {
+    if (caller === undefined) return sender;
+    const denial = this.validate(sender, "internal");
+    if (denial === null) return caller;
+    if (sender.nodeId === null) throw denial;
+    const message = `Node ${sender.nodeId} is not a member and cannot forward requests. Use a member.`;
+    throw new CoreError("OCTOPII_CORE_NOT_MEMBER", message);
+  }
+
+  /** Wraps `handler` so that it sees only the offers of permitted peers. */
+  guardOffers(handler: OfferHandler): OfferHandler {
+    return (offer) => {
+      const denial = this.validate(offer.peer, "offer");
+      return denial === null ? handler(offer) : offer.reject(denial.message);
+    };
+  }
+
+  #getRole({ cluster, nodeId, role = "read-write" }: PeerIdentity): Role {
+    if (cluster !== null && cluster !== this.#cluster) return "foreign";
+    return nodeId === null ? role : this.getNodeRole(nodeId);
+  }
+
+  #isAuthorized(peer: PeerIdentity, operation: Operation): boolean {
+    try {
+      // The promise of an async function is truthy, and must not permit everything.
+      const result: unknown = this.#authorize === null || this.#authorize(peer, operation);
+      if (typeof result === "boolean") return result;
+      throw new TypeError(
+        `authorize() must return a boolean synchronously, got ${String(result)}.`,
+      );
+    } catch (error) {
+      this.#logger.error({ error, peer: peer.name, operation }, "authorize() failed");
+      return false;
+    }
+  }
+}
+
+function getRemedy({ nodeId, cluster }: PeerIdentity, role: Role, operation: AnyOperation): string {
+  if (role === "foreign")
+    return `Its certificate is for cluster ${cluster}. Use one of this cluster.`;
+  if (role === "removed" || role === "non-member")
+    return `An administrator can add the node with addLearner() or "octopii members add ${nodeId} ADDRESS".`;
+  const needed = permittedRoles[operation].findLast((one) => one !== "member");
+  return needed === undefined
+    ? "Only members may do this."
+    : `Use a certificate with the role ${needed}: "octopii certs issue --client NAME --role ${needed}".`;
+}
+
+function createDeniedError(
+  { name }: PeerIdentity,
+  role: Role,
+  operation: AnyOperation,
+  remedy: string,
+): CoreError {
+  const message = `Permission denied: ${name} (role ${role}) may not perform the operation "${operation}". ${remedy}`;
+  return new CoreError("OCTOPII_CORE_PERMISSION_DENIED", message, { details: { role, operation } });
+}

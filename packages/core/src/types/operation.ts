@@ -1,0 +1,27 @@
+import type { PeerIdentity } from "@octopii/interfaces";
+
+/**
+ * An operation that a peer requests from a node. Most are named after the method of `Client`.
+ * - `propose` includes opening and closing a session.
+ * - `join`: a node that is not a member adds its own ID as a learner.
+ * - `offer`: a shipping lane transfer.
+ */
+export type Operation =
+  | "status"
+  | "query"
+  | "propose"
+  | "offer"
+  | "join"
+  | "snapshot"
+  | "addLearner"
+  | "addVoter"
+  | "promote"
+  | "demote"
+  | "replace"
+  | "remove"
+  | "updateAddress"
+  | "transfer"
+  | "skip";
+
+/** Returns true to permit an operation that the peer's role already permits. */
+export type Authorize = (peer: PeerIdentity, operation: Operation) => boolean;
