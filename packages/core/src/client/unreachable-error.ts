@@ -35,7 +35,9 @@ export function unreachableError(
   const candidate =
     members.find(({ failure }) => getIdentityRejection(failure) === null) ?? members[0];
   const others = members.length > 1 ? ` or any of the ${members.length - 1} other members` : "";
-  const message = `Cannot reach ${candidate?.address ?? "a member"}${others}: ${describeFailure(candidate?.failure)}`;
+  const failures = members.flatMap(({ failure }) => failure ?? []);
+  const causes = new Set([candidate?.failure, ...failures].map(describeFailure));
+  const message = `Cannot reach ${candidate?.address ?? "a member"}${others}: ${[...causes].join(" ")}`;
   return new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { cause: candidate?.failure });
 }
 

@@ -1,6 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
+import { isRaftError } from "@octopii/raft";
 import type { CallOptions } from "../types/call-options.js";
-import { CoreError, isCoreError } from "../types/errors.js";
+import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
 import { isRetryable, toCallerError } from "./error-mapping.js";
 import type { RetryTimers } from "./retry-timers.js";
 
@@ -27,13 +28,17 @@ export class RetryContext {
   readonly #retryUntil: number;
   readonly #invalid: RangeError | null;
   readonly #signal: AbortSignal | undefined;
+  readonly #describeCauses: (() => readonly string[]) | undefined;
 
+  /** @param describeCauses - Returns sentences that explain why the cluster may be unavailable. */
   constructor(
     clock: Clock,
     retryTimers: RetryTimers,
     options: RetryOptions,
     defaultTimeoutMs: number,
+    describeCauses?: () => readonly string[],
   ) {
+    this.#describeCauses = describeCauses;
     this.#clock = clock;
     this.#retryTimers = retryTimers;
     this.#signal = options.signal;
@@ -79,7 +84,7 @@ export class RetryContext {
     try {
       return await attempt(this.options);
     } catch (error) {
-      throw toCallerError(error);
+      throw this.#explain(toCallerError(error), null);
     }
   }
 
@@ -91,17 +96,35 @@ export class RetryContext {
     attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>,
     idempotent = false,
   ): Promise<Value> {
+    let previous: CoreError | null = null;
     for (;;) {
       this.#check();
       try {
         return await attempt(this.options);
       } catch (error) {
         const callerError = toCallerError(error);
-        if (!isRetryable(callerError, idempotent)) throw callerError;
-        if (this.#clock.now() + retryDelayMs >= this.#retryUntil) throw deadlineError(callerError);
+        if (!isRetryable(callerError, idempotent)) throw this.#explain(callerError, previous);
+        if (this.#clock.now() + retryDelayMs >= this.#retryUntil) throw this.#explain(deadlineError(callerError), previous);
+        previous = callerError as CoreError;
       }
       await this.#retryTimers.sleep(retryDelayMs, this.#signal);
     }
+  }
+
+  /**
+   * Appends the known causes to an error that an unreachable member can produce. The last attempt
+   * may have had too little time to learn them, so a timeout also reports the previous attempt.
+   */
+  #explain(error: unknown, previous: CoreError | null): unknown {
+    if (!isCoreError(error)) return error;
+    const { code, message, outcome, cause, details } = error;
+    if (!networkCodes.includes(code) && !isRaftError(cause, "OCTOPII_RAFT_CATCH_UP_FAILED"))
+      return error;
+    const causes = (this.#describeCauses?.() ?? []).filter((one) => !message.includes(one));
+    if (code === "OCTOPII_CORE_TIMEOUT" && previous !== null)
+      causes.unshift(`The previous attempt failed: ${previous.message}`);
+    if (causes.length === 0) return error;
+    return new CoreError(code, [message, ...causes].join(" "), { outcome, cause, details });
   }
 
   #check(): void {
@@ -109,6 +132,12 @@ export class RetryContext {
     this.#signal?.throwIfAborted();
   }
 }
+
+const networkCodes: readonly CoreErrorCode[] = [
+  "OCTOPII_CORE_UNAVAILABLE",
+  "OCTOPII_CORE_TIMEOUT",
+  "OCTOPII_CORE_TRANSFER_FAILED",
+];
 
 const isDuration = (value: unknown): boolean =>
   typeof value === "number" && Number.isFinite(value) && value >= 0;

@@ -138,7 +138,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   status(): NodeStatus {
-    return getStatus(this.#context.config, this.#running?.group, this.#isStopped);
+    return getStatus(this.#context.config, this.#running, this.#isStopped);
   }
 
   get isLeader(): boolean {
@@ -298,8 +298,11 @@ class ClusterNode extends AdminBase implements Node {
       this.#retryTimers,
       options,
       config.requestTimeoutMs,
+      this.#describeUnreachable,
     );
   }
+
+  readonly #describeUnreachable = (): string[] => this.#running?.links.describeUnreachable() ?? [];
 }
 
 const createRecoveringError = (id: NodeId): CoreError =>

@@ -1,6 +1,7 @@
 import type { Transport } from "@octopii/interfaces";
 import type { Rpc } from "@octopii/rpc";
 import type { ShippingLane } from "@octopii/shipping-lane";
+import type { Peers } from "../network/peers/peers.js";
 import type { MemberCalls } from "../protocol/member-calls.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { NodeConfig } from "../types/node-options.js";
@@ -25,6 +26,7 @@ export interface RunningNode {
   /** Null if a transport was passed in. */
   readonly managedTransport: ManagedTransport | null;
   readonly peers: ConnectedPeers;
+  readonly links: Pick<Peers, "getConnectionError" | "describeUnreachable">;
   readonly rpc: Rpc;
   readonly memberCalls: MemberCalls;
   readonly group: RaftGroup;

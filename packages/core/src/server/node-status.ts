@@ -1,17 +1,17 @@
 import { listMembers, type RaftStatus } from "@octopii/raft";
-import type { AddressBook } from "../replication/address-book.js";
-import type { RaftGroup } from "../replication/raft-group.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+import type { RunningNode } from "./node-context.js";
 
 /**
  * Builds a node's status.
- * @param group - Undefined if the node has not been started.
+ * @param running - Null if the node has not been started.
  */
 export function getStatus(
   { id, cluster, address }: Pick<NodeStatus, "id" | "cluster" | "address">,
-  group: RaftGroup | undefined,
+  running: RunningNode | null,
   isStopped: boolean,
 ): NodeStatus {
+  const group = running?.group;
   const raft = group?.raft.status();
   const halted = group?.stateMachine.halt ?? null;
   return {
@@ -32,13 +32,13 @@ export function getStatus(
     isRecovering: raft?.isRecovering ?? false,
     alarms: group?.alarms.list() ?? [],
     members:
-      group === undefined || raft === undefined ? [] : toMemberStatuses(raft, group.addressBook),
+      running === null || raft === undefined ? [] : toMemberStatuses(raft, running),
   };
 }
 
 function toMemberStatuses(
   { configuration, progress }: RaftStatus,
-  addressBook: AddressBook,
+  { group, links }: RunningNode,
 ): MemberStatus[] {
   const { voters, learners } = configuration;
   return listMembers(configuration).map((id): MemberStatus => {
@@ -49,9 +49,10 @@ function toMemberStatuses(
         : "leaving";
     return {
       id,
-      address: addressBook.getAddress(id),
+      address: group.addressBook.getAddress(id),
       membership,
       matchIndex: progress.find((peer) => peer.id === id)?.matchIndex ?? null,
+      connectionError: links.getConnectionError(id),
     };
   });
 }

@@ -66,6 +66,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       transport,
       managedTransport,
       peers: { connectionTo },
+      links: peers,
       rpc,
       memberCalls: new MemberCalls(rpc, connectionTo),
       group,

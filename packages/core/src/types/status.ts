@@ -19,6 +19,11 @@ export interface MemberStatus {
   readonly membership: Membership;
   /** The highest index replicated to the member. Null unless this node is the leader. */
   readonly matchIndex: number | null;
+  /**
+   * Why this node cannot reach the member, such as a DNS failure, a timeout or a rejected
+   * certificate. Null while they are connected, and until the first dial has failed.
+   */
+  readonly connectionError: string | null;
 }
 
 /** A member's replication progress, as seen by the leader. */

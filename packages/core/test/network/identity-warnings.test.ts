@@ -93,7 +93,7 @@ describe("PeerLink identity warnings", () => {
     await harness.dial(
       rejected("remote", reason),
       rejected("remote", reason),
-      unreachable(),
+      rejected("remote", reason),
       rejected("remote", reason),
     );
     expect(harness.warnings).toEqual([
@@ -138,10 +138,10 @@ describe("PeerLink identity warnings", () => {
     expect(harness.warnings[0]?.length).toBeLessThan(1_000);
   });
 
-  it("does not warn about an unreachable peer", async () => {
+  it("does not report an unreachable peer as a rejection", async () => {
     const harness = new Harness();
     await harness.dial(unreachable(), unreachable(), unreachable());
-    expect(harness.warnings).toEqual([]);
+    expect(harness.warnings).toEqual(["Peer is unreachable"]);
     expect(harness.dials).toBe(3);
   });
 

@@ -1,5 +1,6 @@
 import type { IdentityRejection, Logger, NodeId } from "@octopii/interfaces";
 import type { HandshakeError } from "./known-peers.js";
+import type { Reachability } from "./reachability.js";
 
 /**
  * Distinct warnings per disconnection. Their text may come from the peer, so the set must be
@@ -36,18 +37,20 @@ const handshakeErrors: Readonly<
 };
 
 /**
- * Warns about identity rejections, once per cause until the next successful connection. Unlike a
- * peer that is down, they need an operator's attention.
+ * Warns about identity rejections, once per cause until the next successful connection. Each
+ * warning also becomes the cause in the peer's {@link Reachability}.
  */
 export class IdentityWarnings {
   readonly #logger: Logger;
   readonly #peerId: NodeId;
+  readonly #reachability: Reachability;
   readonly #logged = new Set<string>();
   #undecided = 0;
   /** Handshake errors are logged only once, because redialing such a peer changes nothing. */
   readonly #loggedErrors = new Set<string>();
 
-  constructor(logger: Logger, peerId: NodeId) {
+  constructor(logger: Logger, peerId: NodeId, reachability: Reachability) {
+    this.#reachability = reachability;
     this.#logger = logger;
     this.#peerId = peerId;
   }
@@ -70,10 +73,10 @@ export class IdentityWarnings {
     by: IdentityRejection["by"],
     handshakeError: HandshakeError,
   ): void {
-    if (this.#loggedErrors.has(`${by} ${handshakeError}`)) return;
+    const isRepeated = this.#loggedErrors.has(`${by} ${handshakeError}`);
     this.#loggedErrors.add(`${by} ${handshakeError}`);
     const { reason, remedy } = handshakeErrors[handshakeError](by);
-    this.#log(address, { by, reason }, remedy);
+    this.#log(address, { by, reason }, remedy, isRepeated);
   }
 
   /**
@@ -96,13 +99,15 @@ export class IdentityWarnings {
     this.#logged.clear();
   }
 
-  #log(address: string, { by, reason }: IdentityRejection, remedy: string): void {
+  #log(address: string, { by, reason }: IdentityRejection, remedy: string, isRepeated = false): void {
     const peer = `node ${this.#peerId} at ${address}`;
     const who =
       by === "local"
         ? `This node rejected the identity of ${peer}`
         : `N${peer.slice(1)} rejected the identity of this node`;
     const message = `${who}: ${reason}. ${remedy}.`;
+    if (isRepeated) return this.#reachability.record(message);
+    this.#reachability.rejected(message);
     const isNew = !this.#logged.has(message) && this.#logged.size < maxWarnings;
     if (isNew) this.#logged.add(message);
     this.#logger[isNew ? "warn" : "debug"]({ peer: this.#peerId, by }, message);

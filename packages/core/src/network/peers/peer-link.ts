@@ -1,3 +1,4 @@
+import { getErrorMessage } from "@octopii/common";
 import type {
   Clock,
   Connection,
@@ -13,6 +14,7 @@ import { Backoff, type BackoffOptions } from "./backoff.js";
 import { type Handshake, sendHandshake } from "./handshake.js";
 import { IdentityWarnings } from "./identity-warnings.js";
 import type { HandshakeError, KnownPeers } from "./known-peers.js";
+import { Reachability } from "./reachability.js";
 
 /** What a {@link PeerLink} needs from its node. */
 export interface LinkDependencies {
@@ -84,6 +86,7 @@ export class PeerLink {
   readonly #dependencies: LinkDependencies;
   readonly #backoff: Backoff;
   readonly #observer: LinkObserver;
+  readonly #reachability: Reachability;
   readonly #warnings: IdentityWarnings;
   #address: string | null;
   #connection: Connection | null = null;
@@ -109,7 +112,8 @@ export class PeerLink {
     this.#dependencies = dependencies;
     this.#backoff = new Backoff(backoff, dependencies.scheduler, dependencies.random);
     this.#observer = observer;
-    this.#warnings = new IdentityWarnings(dependencies.logger, peerId);
+    this.#reachability = new Reachability(peerId, dependencies.clock, dependencies.logger);
+    this.#warnings = new IdentityWarnings(dependencies.logger, peerId, this.#reachability);
   }
 
   /** The current connection. If there is none, starts dialing and returns null. */
@@ -121,6 +125,16 @@ export class PeerLink {
   /** The address to dial; null if unknown. */
   get address(): string | null {
     return this.#address;
+  }
+
+  /** Whether the peer has an address but no connection. */
+  get isDisconnected(): boolean {
+    return this.#connection === null && this.#address !== null;
+  }
+
+  /** Why the peer is not connected. Null if it is, or if no dial has failed yet. */
+  get connectionError(): string | null {
+    return this.isDisconnected ? this.#reachability.cause : null;
   }
 
   /** Whether the link has neither a connection nor an address. */
@@ -156,6 +170,7 @@ export class PeerLink {
     this.#address = address;
     this.#cancelAttempt(closeCodes.gone, "member address changed");
     this.#backoff.reset();
+    this.#reachability.record(null);
     const connection = this.#connection;
     if (connection === null || !this.#isDialed) return;
     this.#forget();
@@ -260,9 +275,9 @@ export class PeerLink {
     }
     if (response === null) {
       this.#cancelAttempt(closeCodes.noResponse, "no handshake response");
-      this.#dependencies.logger.debug(
-        { peer: this.peerId },
-        "Peer did not respond to the handshake",
+      this.#reachability.failed(
+        attempt.address,
+        `${attempt.address} accepted the connection but did not respond to the handshake. Check that the node is not overloaded and runs the same version.`,
       );
       return this.#onUnreachable();
     }
@@ -298,11 +313,13 @@ export class PeerLink {
     this.#isDialed = isDialed;
     this.#establishedBy = message;
     this.#warnings.clear();
+    this.#reachability.connected(connection.remoteAddress);
     this.#self.knownPeers.record(this.peerId, message);
     const openedAt = this.#dependencies.clock.now();
     void connection.closed.then((close) => {
       if (connection !== this.#connection) return;
       this.#dependencies.logger.debug({ peer: this.peerId, ...close }, "Peer connection closed");
+      this.#reachability.record(`The connection closed: ${close.reason || `code ${close.code}`}.`);
       this.#forget();
       // A dialer learns this node's identity only from the response, so its rejection arrives as a
       // close code.
@@ -334,8 +351,7 @@ export class PeerLink {
     if (attempt !== this.#attempt) return;
     const { address } = attempt;
     const rejection = getIdentityRejection(error);
-    if (rejection === null)
-      this.#dependencies.logger.debug({ peer: this.peerId, address, error }, "Failed to dial peer");
+    if (rejection === null) this.#reachability.failed(address, getErrorMessage(error));
     else this.#warnings.rejected(address, rejection);
     this.#onUnreachable();
   }

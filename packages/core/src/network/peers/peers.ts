@@ -1,4 +1,4 @@
-import type { Connection, NodeId, Stream } from "@octopii/interfaces";
+import type { Connection, NodeId, Stream, Timer } from "@octopii/interfaces";
 import type { Rpc } from "@octopii/rpc";
 import type { Member } from "../../types/node-options.js";
 import { snapshotProtocol } from "../raft/snapshot-streams.js";
@@ -30,6 +30,8 @@ export class Peers {
   readonly #backoff: BackoffOptions;
   #network: TransportPeerNetwork | null = null;
   #self: LocalNode | null = null;
+  #redialTimer: Timer | null = null;
+  #isClosed = false;
   /** Called when a member rejects this node's handshake. */
   onRejected: ((by: NodeId, handshakeError: HandshakeError) => void) | null = null;
 
@@ -86,6 +88,21 @@ export class Peers {
     return this.#links.get(id)?.connection ?? null;
   }
 
+  /** Returns why a member is not connected. Null if it is, or if no dial has failed yet. */
+  getConnectionError(id: NodeId): string | null {
+    return this.#links.get(id)?.connectionError ?? null;
+  }
+
+  /** Returns one sentence with the cause for each member that is not connected. */
+  describeUnreachable(): string[] {
+    return [...this.#links.values()]
+      .filter((link) => link.isDisconnected)
+      .map(
+        ({ peerId, address, connectionError }) =>
+          `Node ${this.#id} cannot reach node ${peerId} at ${address}: ${connectionError ?? "No response yet."}`,
+      );
+  }
+
   /** Handles an incoming connection. */
   accept(connection: Connection): void {
     connection.onStream = (stream) => {
@@ -95,6 +112,8 @@ export class Peers {
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.#redialTimer?.cancel();
     for (const link of this.#links.values()) link.close();
   }
 
@@ -140,6 +159,7 @@ export class Peers {
         connection.onStream = (stream) => this.#routeStream(stream, connection);
       },
       disconnected: () => {
+        this.#scheduleRedial();
         this.#network?.disconnected(id);
         this.#forgetUnused(id);
       },
@@ -149,6 +169,20 @@ export class Peers {
     });
     this.#links.set(id, link);
     return link;
+  }
+
+  /**
+   * Followers send each other nothing that would trigger a dial, so their connection errors would
+   * otherwise outlast the outage.
+   */
+  #scheduleRedial(): void {
+    if (this.#isClosed) return;
+    this.#redialTimer ??= this.#dependencies.scheduler.setTimer(this.#backoff.maxMs, () => {
+      this.#redialTimer = null;
+      const links = [...this.#links.values()].filter((link) => link.isDisconnected);
+      for (const link of links) link.dial();
+      if (links.length > 0) this.#scheduleRedial();
+    });
   }
 
   #forgetUnused(id: NodeId): void {

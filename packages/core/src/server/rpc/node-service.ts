@@ -55,9 +55,7 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
   );
   router.handle(
     adminMethod,
-    wrapHandler((message: AdminMessage, options, { peer }) =>
-      node.operate(message, shortenDeadline(options), peer),
-    ),
+    wrapHandler((message: AdminMessage, options, { peer }) => node.operate(message, options, peer)),
   );
   router.handle(
     snapshotMethod,
@@ -76,11 +74,8 @@ function wrapHandler<Request, Response>(
 ) {
   return async (request: Request, context: RpcContext): Promise<Response> => {
     try {
-      return await handler(
-        request,
-        { timeoutMs: context.remainingMs(), signal: context.signal },
-        context,
-      );
+      const timeoutMs = shortenTimeout(context.remainingMs());
+      return await handler(request, { timeoutMs, signal: context.signal }, context);
     } catch (error) {
       throw toRpcError(error);
     }
@@ -88,12 +83,11 @@ function wrapHandler<Request, Response>(
 }
 
 /**
- * Shortens the deadline by 10%, at most 250 ms. A timeout error reports how far the operation got,
- * and must reach the caller before its own deadline.
+ * Shortens the deadline by 10%, at most 250 ms. A timeout error reports how far the operation got
+ * and which members are unreachable, so it must reach the caller before its own deadline.
  */
-function shortenDeadline(options: CallOptions): CallOptions {
-  const { timeoutMs = 0 } = options;
-  return { ...options, timeoutMs: timeoutMs - Math.min(timeoutMs / 10, 250) };
+function shortenTimeout(timeoutMs: number): number {
+  return timeoutMs - Math.min(timeoutMs / 10, 250);
 }
 
 /** @param outcome - `failed` for a query, `unknown` for a command. */
