@@ -1,3 +1,4 @@
+import { getErrorMessage } from "@octopii/common";
 import { CoreError, isCoreError } from "@octopii/core";
 import { CliError } from "./errors.js";
 import { type RetryOptions, retry } from "./retry.js";
@@ -73,7 +74,7 @@ export async function runChange<Value>(
   } catch (error) {
     if (signal?.aborted) throw signal.reason;
     if (isCoreError(error) && error.outcome === "unknown") {
-      const message = `It is unknown whether ${what}: the cluster did not confirm it, but may have applied it or may apply it later. Run "${check}" to check.`;
+      const message = `It is unknown whether ${what}: the cluster did not confirm it, but may have applied it or may apply it later. Cause: ${error.message} Run "${check}" to check.`;
       throw new CoreError(error.code, message, { outcome: "unknown", cause: error });
     }
     if (waitsForCatchUp && isCoreError(error, "OCTOPII_CORE_TIMEOUT")) {
@@ -103,6 +104,6 @@ function createNoQuorumError(
   consequence: string,
   timeoutMs: number,
 ): CliError {
-  const message = `The cluster ${problem} within ${timeoutMs / 1_000} s${consequence}. Check that a majority of its nodes are up.`;
+  const message = `The cluster ${problem} within ${timeoutMs / 1_000} s${consequence}. Check that a majority of its nodes are up. Cause: ${getErrorMessage(cause)}`;
   return new CliError("OCTOPII_CLI_NO_QUORUM", message, { cause });
 }

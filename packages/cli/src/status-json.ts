@@ -19,6 +19,18 @@ export interface NodeJson {
   readonly isRecovering: boolean;
   /** The conditions on the node that need an operator. */
   readonly alarms: NodeStatus["alarms"];
+  /** Why the node could not be queried. */
+  readonly error: string | null;
+  /** The members that this node cannot reach, and why. */
+  readonly unreachable: readonly UnreachableMember[];
+}
+
+type UnreachableMember = Pick<NodeStatus["members"][number], "id" | "address" | "connectionError">;
+
+export function findUnreachable({ status }: NodeRow): UnreachableMember[] {
+  return (status?.members ?? [])
+    .filter(({ connectionError }) => connectionError !== null)
+    .map(({ id, address, connectionError }) => ({ id, address, connectionError }));
 }
 
 /** The status of a cluster, as `octopii status --json` and `octopii dev --once --json` print it. */
@@ -49,6 +61,8 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       halted: row.status?.halted ?? null,
       isRecovering: row.status?.isRecovering ?? false,
       alarms: row.status?.alarms ?? [],
+      error: row.error ?? null,
+      unreachable: findUnreachable(row),
     })),
   };
 }

@@ -163,6 +163,8 @@ describe("the status as JSON", () => {
           halted: null,
           isRecovering: false,
           alarms: [],
+          error: null,
+          unreachable: [],
         },
       ],
     });

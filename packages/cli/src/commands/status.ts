@@ -1,3 +1,4 @@
+import { getErrorMessage, sanitizeText } from "@octopii/common";
 import { type Client, type CoreError, isCoreError, type NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
 import type { CommandContext, Io } from "../command.js";
@@ -9,13 +10,14 @@ import {
 } from "../config/client-config.js";
 import { type NodeRow, renderAlarms, renderTable } from "../dev/table.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
-import { toStatusJson } from "../status-json.js";
+import { findUnreachable, toStatusJson } from "../status-json.js";
 
 const help = `
 "lag" is the number of entries that the leader has committed and the node has
 not applied. A "rejected" node is running, but it rejects this client's
 certificate or this client rejects its certificate. A "non-member" node is
-running, but was removed or has not been added yet.
+running, but was removed or has not been added yet. The cause of each failed
+connection, from this client or between nodes, follows the table.
 
 Example:
   octopii status --json --config client.json
@@ -25,6 +27,7 @@ recovering or has an alarm; 2 authentication failed with every reachable node,
 or invalid input.`;
 
 const responseTimeoutMs = 2_000;
+const maxLineChars = 1_000;
 
 export function addStatusCommand(program: Command, context: CommandContext): void {
   program
@@ -63,6 +66,7 @@ export function isHealthy(rows: readonly NodeRow[]): boolean {
 interface NodeResponse {
   readonly address: string;
   readonly status: NodeStatus | null;
+  readonly error: string | null;
   /** Set if either side rejected the other's certificate. */
   readonly authError: CoreError | null;
 }
@@ -107,12 +111,14 @@ async function queryNode(client: Client, address: string): Promise<NodeResponse>
     return {
       address,
       status: await client.status(address, { timeoutMs: responseTimeoutMs }),
+      error: null,
       authError: null,
     };
   } catch (error) {
     return {
       address,
       status: null,
+      error: getErrorMessage(error),
       authError:
         isCoreError(error, "OCTOPII_CORE_IDENTITY_REJECTED") ||
         isCoreError(error, "OCTOPII_CORE_PERMISSION_DENIED")
@@ -124,9 +130,9 @@ async function queryNode(client: Client, address: string): Promise<NodeResponse>
 
 function toRows(responses: readonly NodeResponse[]): NodeRow[] {
   const members = getLatestMembers(responses);
-  return responses.map(({ address, status, authError }) => {
+  return responses.map(({ address, status, error, authError }) => {
     const id = status?.id ?? members.find((member) => member.address === address)?.id ?? null;
-    return { id, address, pid: null, status, state: getState(status, authError, members) };
+    return { id, address, pid: null, status, error, state: getState(status, authError, members) };
   });
 }
 
@@ -153,4 +159,15 @@ function print(
   for (const line of renderTable(rows, (stdout.columns || 81) - 1, paint))
     stdout.write(`${line}\n`);
   for (const line of renderAlarms(rows, paint)) stdout.write(`\n${line}\n`);
+  const failures = rows.flatMap(describeFailures);
+  if (failures.length > 0) stdout.write(`\n${failures.join("\n")}\n`);
+}
+
+function describeFailures(row: NodeRow): string[] {
+  const lines = findUnreachable(row).map(
+    ({ id, address, connectionError }) =>
+      `Node ${row.id} cannot reach node ${id} at ${address}: ${connectionError}`,
+  );
+  if (row.error) lines.push(`No status from ${row.address}: ${row.error}`);
+  return lines.map((line) => sanitizeText(line, maxLineChars));
 }

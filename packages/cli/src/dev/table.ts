@@ -10,6 +10,8 @@ export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {
   readonly state: NodeReport["state"] | "non-member";
   /** Null if the node did not respond and no member has its address. */
   readonly id: number | null;
+  /** Why this client could not query the node. */
+  readonly error?: string | null;
 };
 
 interface Cell {

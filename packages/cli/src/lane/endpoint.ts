@@ -1,4 +1,5 @@
 import { identifyForCluster, readCertificate } from "@octopii/certificates";
+import { getErrorMessage } from "@octopii/common";
 import type { Connection, Listener, Transport } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
@@ -63,7 +64,7 @@ export async function connectTo(
   } catch (error) {
     signal.throwIfAborted();
     if (!isUnreachable(error)) throw error;
-    const message = `Cannot connect to ${address}. Check that a node or "octopii receive" is listening there with the same transport.`;
+    const message = `Cannot connect to ${address}. Check that a node or "octopii receive" is listening there with the same transport. Cause: ${getErrorMessage(error)}`;
     throw new CliError("OCTOPII_CLI_UNREACHABLE", message, { cause: error });
   }
 }

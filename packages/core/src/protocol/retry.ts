@@ -104,7 +104,8 @@ export class RetryContext {
       } catch (error) {
         const callerError = toCallerError(error);
         if (!isRetryable(callerError, idempotent)) throw this.#explain(callerError, previous);
-        if (this.#clock.now() + retryDelayMs >= this.#retryUntil) throw this.#explain(deadlineError(callerError), previous);
+        if (this.#clock.now() + retryDelayMs >= this.#retryUntil)
+          throw this.#explain(deadlineError(callerError), previous);
         previous = callerError as CoreError;
       }
       await this.#retryTimers.sleep(retryDelayMs, this.#signal);

@@ -31,8 +31,7 @@ export function getStatus(
     halted,
     isRecovering: raft?.isRecovering ?? false,
     alarms: group?.alarms.list() ?? [],
-    members:
-      running === null || raft === undefined ? [] : toMemberStatuses(raft, running),
+    members: running === null || raft === undefined ? [] : toMemberStatuses(raft, running),
   };
 }
 

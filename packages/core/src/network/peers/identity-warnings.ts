@@ -99,7 +99,12 @@ export class IdentityWarnings {
     this.#logged.clear();
   }
 
-  #log(address: string, { by, reason }: IdentityRejection, remedy: string, isRepeated = false): void {
+  #log(
+    address: string,
+    { by, reason }: IdentityRejection,
+    remedy: string,
+    isRepeated = false,
+  ): void {
     const peer = `node ${this.#peerId} at ${address}`;
     const who =
       by === "local"
