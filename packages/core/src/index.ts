@@ -57,7 +57,12 @@ export {
 } from "./server/recover-cluster.js";
 export { UnreadableRecordError } from "./storage/log/entry-record.js";
 export { type LoadObserver, WalrusLogStorage } from "./storage/log/walrus-log-storage.js";
-export type { Alarm, LogDivergedAlarm, StateDivergedAlarm } from "./types/alarm.js";
+export type {
+  Alarm,
+  DigestFailedAlarm,
+  LogDivergedAlarm,
+  StateDivergedAlarm,
+} from "./types/alarm.js";
 export type { CallOptions, Consistency, QueryOptions } from "./types/call-options.js";
 export {
   CoreError,

@@ -90,6 +90,16 @@ export const coreMutants: readonly Mutant[] = [
     profile: "large-values",
   },
   {
+    name: "lose the result hashes in a snapshot",
+    file: "packages/core/src/replication/replicated-state-machine.ts",
+    patches: [
+      {
+        find: "await this.#results.restore(reader);",
+        replace: "await new ResultHashes().restore(reader);",
+      },
+    ],
+  },
+  {
     name: "lose the addresses in a snapshot",
     file: "packages/core/src/replication/replicated-state-machine.ts",
     patches: [

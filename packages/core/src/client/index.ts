@@ -15,7 +15,12 @@ export {
 export type { KeyPage } from "../machines/key-value/key-value-codec.js";
 export type { ClusterAdmin } from "../protocol/cluster-admin.js";
 export type { Session, SessionCallOptions } from "../protocol/session.js";
-export type { Alarm, LogDivergedAlarm, StateDivergedAlarm } from "../types/alarm.js";
+export type {
+  Alarm,
+  DigestFailedAlarm,
+  LogDivergedAlarm,
+  StateDivergedAlarm,
+} from "../types/alarm.js";
 export type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 export {
   CoreError,

@@ -30,6 +30,7 @@ export function counter(): Counter {
       return encoder.encode(String(value));
     },
     query: () => encoder.encode(String(value)),
+    digest: () => String(value),
     snapshot: () => [encoder.encode(String(value))],
     async restore(chunks) {
       let text = "";

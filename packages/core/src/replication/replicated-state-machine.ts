@@ -1,4 +1,3 @@
-import { getErrorMessage } from "@octopii/common";
 import type { Entry, Index, StateMachine as RaftStateMachine } from "@octopii/raft";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
@@ -9,6 +8,10 @@ import { isRejection, type Restorable, type StateMachine } from "../types/state-
 import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
 import { captureInitialState } from "./capture-initial-state.js";
+import { describeForStatus } from "./describe-for-status.js";
+import { DigestSamples } from "./divergence/digest-samples.js";
+import type { ReplicaHashes } from "./divergence/divergence-detector.js";
+import { ResultHashes } from "./divergence/result-hashes.js";
 import type { History } from "./history.js";
 import { type CachedResult, SessionTable } from "./session-table.js";
 import { SkippedEntries } from "./skipped-entries.js";
@@ -59,6 +62,8 @@ export class ReplicatedStateMachine {
   readonly #events: StateMachineObserver;
   readonly #sessions = new SessionTable();
   readonly #skipped = new SkippedEntries();
+  readonly #results = new ResultHashes();
+  readonly #digests: DigestSamples;
   /** Resets the state machine to its initial state; null if only a restart can do that. */
   #reset: (() => void | Promise<void>) | null = null;
   #halt: Halt | null = null;
@@ -75,6 +80,7 @@ export class ReplicatedStateMachine {
     this.#addressBook = addressBook;
     this.#history = history;
     this.#events = events;
+    this.#digests = new DigestSamples(machine);
   }
 
   /** Where the state machine halted; null while it is applying entries. */
@@ -84,6 +90,23 @@ export class ReplicatedStateMachine {
 
   hasSkipped(index: Index): boolean {
     return this.#skipped.has(index);
+  }
+
+  /** Returns the hashes to compare with other replicas; null while the state is being replaced. */
+  getHashes(): ReplicaHashes | null {
+    if (this.#isRestoring) return null;
+    const skips = this.#skipped.checksum;
+    return { skips, results: this.#results.list(), digests: this.#digests.list() };
+  }
+
+  /**
+   * Samples `digest()`, unless the state may be half modified. Call it once per round of reports.
+   * @returns Why the last call to `digest()` failed, or null.
+   */
+  sampleDigest(): string | null {
+    if (!this.#isRestoring && this.#halt === null)
+      this.#digests.startRound(this.#results.count, this.#results.index);
+    return this.#digests.failure;
   }
 
   /** Resets the state machine. Call it before anything is restored or applied. */
@@ -171,9 +194,7 @@ export class ReplicatedStateMachine {
     try {
       return this.#applyEnvelope(entry, envelope);
     } catch (error) {
-      // The status RPC sends the reason, and its codec rejects these characters.
-      const message = getErrorMessage(error).replace(/^\ufeff|\p{Surrogate}/gu, "\ufffd");
-      const reason = `${message.replace(/\.$/, "")}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
+      const reason = `${describeForStatus(error)}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
       this.#halt = { index: entry.index, term: entry.term, reason, needsRestart: false };
       this.#events.halted(this.#halt, error);
       return { halted: this.#halt };
@@ -205,7 +226,14 @@ export class ReplicatedStateMachine {
     }
   }
 
-  #applyCommand({ index, term }: Entry, command: Uint8Array): CachedResult {
+  #applyCommand(entry: Entry, command: Uint8Array): CachedResult {
+    const outcome = this.#callApply(entry, command);
+    this.#results.add(entry.index, outcome);
+    this.#digests.sampleIfDue(this.#results.count, entry.index);
+    return outcome;
+  }
+
+  #callApply({ index, term }: Entry, command: Uint8Array): CachedResult {
     if (this.#skipped.trySkip(index)) return skippedResult;
     try {
       const result = this.#machine.apply(plainView(command), { index, term });
@@ -267,6 +295,8 @@ export class ReplicatedStateMachine {
     if (this.#reset === null) return null;
     this.#sessions.clear();
     this.#skipped.restart();
+    this.#results.clear();
+    this.#digests.restart(0);
     await this.#reset();
     return 0;
   }
@@ -293,7 +323,12 @@ export class ReplicatedStateMachine {
 
   #snapshot(machine: Restorable): AsyncIterable<Uint8Array> {
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");
-    const head = [this.#addressBook.encode(), this.#skipped.encode(), ...this.#sessions.encode()];
+    const head = [
+      this.#addressBook.encode(),
+      this.#skipped.encode(),
+      ...this.#sessions.encode(),
+      this.#results.encode(),
+    ];
     return concatChunks(head, machine.snapshot());
   }
 
@@ -314,6 +349,8 @@ export class ReplicatedStateMachine {
       await addressBook.restore(reader);
       await this.#skipped.restore(reader);
       await this.#sessions.restore(reader);
+      await this.#results.restore(reader);
+      this.#digests.restart(this.#results.count);
       await this.#machine.restore?.(reader.remaining());
     } finally {
       // The state machine may stop reading early, which would leave the snapshot file open.

@@ -32,6 +32,11 @@ export class SkippedEntries {
     return this.#skipped.has(index);
   }
 
+  /** The sum of the indexes that the state was built without. */
+  get checksum(): number {
+    return [...this.#skipped].reduce((sum, index) => sum + index, 0);
+  }
+
   /** Called when the state is reset. The cluster's decisions are kept. */
   restart(): void {
     this.#skipped.clear();

@@ -12,6 +12,7 @@ import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory } from "../storage/directory/data-directory.js";
 import { CoreError } from "../types/errors.js";
+import { exchangeHashes } from "./exchange-hashes.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import { createDataDirectory, createSnapshotStorage, openLog } from "./open-storage.js";
 import { guardNetwork } from "./permissions/guard-network.js";
@@ -52,6 +53,8 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
         throw new RangeError(`Node ${member} is this node. Pass the ID of another member.`);
       return dependencies.faults?.of(member).isCut ? null : peers.connectionTo(member);
     };
+    const memberCalls = new MemberCalls(rpc, connectionTo);
+    exchangeHashes(context, { rpc, memberCalls, group });
     const closeOrder = [
       listener,
       group,
@@ -68,7 +71,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       peers: { connectionTo },
       links: peers,
       rpc,
-      memberCalls: new MemberCalls(rpc, connectionTo),
+      memberCalls,
       group,
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };

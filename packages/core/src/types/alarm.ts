@@ -4,7 +4,7 @@ import type { NodeId } from "@octopii/interfaces";
  * A condition that needs an operator. A node has at most one alarm of each `type`. More types may
  * be added.
  */
-export type Alarm = LogDivergedAlarm | StateDivergedAlarm;
+export type Alarm = LogDivergedAlarm | StateDivergedAlarm | DigestFailedAlarm;
 
 /** This node's committed log contradicts the leader's. */
 export interface LogDivergedAlarm {
@@ -26,4 +26,16 @@ export interface StateDivergedAlarm {
   readonly toIndex: number;
   /** The members that differ from this node. */
   readonly differingNodes: readonly NodeId[];
+  /**
+   * The members that this node knows to differ from a majority of the voters, possibly itself.
+   * Empty while no majority is known to agree.
+   */
+  readonly minorityNodes: readonly NodeId[];
+}
+
+/** The state machine's `digest()` threw or returned an invalid value. Clears when it succeeds. */
+export interface DigestFailedAlarm {
+  readonly type: "digestFailed";
+  /** The cause and the remedy. */
+  readonly message: string;
 }

@@ -100,6 +100,8 @@ export function configurationError(problems: readonly string[], cause?: unknown)
 /** Returns a TypeError if `value` is not a Uint8Array, otherwise null. For JavaScript callers. */
 export function validateBytes(what: string, value: unknown): TypeError | null {
   if (value instanceof Uint8Array) return null;
+  // An async method that throws must not also end the process with an unhandled rejection.
+  if (value instanceof Promise) value.catch(() => undefined);
   const type = Array.isArray(value)
     ? "an array"
     : value instanceof Promise

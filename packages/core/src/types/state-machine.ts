@@ -36,6 +36,15 @@ export interface StateMachine {
   /** Runs a read-only query. The request is never a Buffer. */
   query(request: Uint8Array): Uint8Array;
   /**
+   * Returns a short summary of the state, such as a checksum. Replicas compare it after the same
+   * commands, which detects a divergence that the results of `apply` do not show.
+   *
+   * Equal states must have equal digests, also after `restore`. It is called a few times per
+   * second and blocks the node, so maintain it incrementally if the state is large. A throw raises
+   * the `digestFailed` alarm.
+   */
+  digest?(): Uint8Array | string;
+  /**
    * Returns the current state in chunks of any size. The chunks are read while later commands are
    * applied and must not reflect them: copy the mutable parts, or use immutable data. A generator
    * runs synchronously up to its first `yield`, so it must make its copy before that.

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import type { StateMachine } from "../../src/index.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
 import { AddressBook } from "../../src/replication/address-book.js";
+import { ResultHashes } from "../../src/replication/divergence/result-hashes.js";
 import { ReplicatedStateMachine } from "../../src/replication/replicated-state-machine.js";
 import { SessionTable } from "../../src/replication/session-table.js";
 import { SkippedEntries } from "../../src/replication/skipped-entries.js";
@@ -19,6 +20,7 @@ function snapshot(book: AddressBook): {
       yield book.encode();
       yield new SkippedEntries().encode();
       yield* new SessionTable().encode();
+      yield new ResultHashes().encode();
       for (const byte of [1, 2, 3]) yield new Uint8Array([byte]);
     } finally {
       released++;

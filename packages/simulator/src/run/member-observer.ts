@@ -69,6 +69,8 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
         const message = `node ${id} halted at entry ${event.index}: ${describe(event.error)}`;
         return record(new OracleViolation("stop", message));
       }
+      if (event.type === "alarm" && event.alarm.type === "stateDiverged")
+        return record(new OracleViolation("alarm", event.alarm.message));
       runCheck(deps, () => checkEvent(id, event));
       traceEvent(deps, id, event);
       nemesis().observe(id, event);

@@ -19,7 +19,15 @@ type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
  * or have private fields.
  */
 export function withApply(machine: StateMachine, apply: StateMachine["apply"]): StateMachine {
-  const methods = ["query", "backPressure", "snapshot", "restore", "compact", "reset"] as const;
+  const methods = [
+    "query",
+    "digest",
+    "backPressure",
+    "snapshot",
+    "restore",
+    "compact",
+    "reset",
+  ] as const;
   return {
     ...Object.fromEntries(methods.map((name) => [name, machine[name]?.bind(machine)])),
     apply,
@@ -32,11 +40,12 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
  */
 export function guardStateMachine(machine: StateMachine, observer: MachineObserver): StateMachine {
   const guard = new Guard(observer);
-  const { snapshot, restore, backPressure, compact, reset } = machine;
+  const { digest, snapshot, restore, backPressure, compact, reset } = machine;
   return {
     apply: (command, context) =>
       guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
     query: (request) => guard.call("query", () => asBytes(machine.query(request))),
+    ...(digest && { digest: () => guard.call("digest", () => digest.call(machine)) }),
     ...(snapshot && { snapshot: () => guard.snapshot(() => snapshot.call(machine)) }),
     ...(restore && {
       restore: (chunks) => guard.restore(chunks, (watched) => restore.call(machine, watched)),

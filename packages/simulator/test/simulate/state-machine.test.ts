@@ -153,6 +153,20 @@ describe("state machine checks without a model", () => {
     );
   });
 
+  it("deterministically fails if the nodes find that their digests differ", async () => {
+    const runWithHiddenState = (): Promise<ClusterRunResult> => {
+      let instances = 0;
+      return run((account) => {
+        const instance = instances++;
+        return { digest: () => (account.balance > 0 ? String(instance) : "") };
+      });
+    };
+    const { failure, hash } = await runWithHiddenState();
+    expect(failure?.message).toMatch(/^alarm: The values of digest\(\) on node . differ/);
+    expect(await runWithHiddenState()).toMatchObject({ failure, hash });
+    expect((await run((account) => ({ digest: () => account.query() }))).failure).toBeNull();
+  });
+
   it("compares snapshots only if comparesSnapshots is set", async () => {
     let taken = 0;
     const overrides: Overrides = (account) => ({

@@ -79,6 +79,7 @@ export async function walBacked(
 }
 
 class WalBackedStateMachine implements WalBacked {
+  readonly digest?: NonNullable<StateMachine["digest"]>;
   readonly #inner: Restorable;
   readonly #wal: Walrus;
   readonly #topic: string;
@@ -96,6 +97,7 @@ class WalBackedStateMachine implements WalBacked {
   #writing: Promise<void> | null = null;
 
   constructor(inner: Restorable, wal: Walrus, topic: string, resetInner: () => Promise<void>) {
+    if (inner.digest !== undefined) this.digest = inner.digest.bind(inner);
     this.#inner = inner;
     this.#wal = wal;
     this.#topic = topic;

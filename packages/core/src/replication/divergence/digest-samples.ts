@@ -1,0 +1,77 @@
+import type { Index } from "@octopii/raft";
+import { validateBytes } from "../../types/errors.js";
+import type { StateMachine } from "../../types/state-machine.js";
+import { describeForStatus } from "../describe-for-status.js";
+import { hashBytes, hashText } from "./hash.js";
+import type { Checkpoint } from "./result-hashes.js";
+
+const maxSamples = 32;
+
+/**
+ * Recent values of a state machine's `digest()`.
+ *
+ * Replicas must sample after the same commands, but only a few times per round at any command rate.
+ * Each samples when its command count is a multiple of a power of two, which it derives from the
+ * rate and doubles after each sample. Multiples of a larger power are also multiples of a smaller
+ * one, so replicas have samples in common without any coordination.
+ */
+export class DigestSamples {
+  /** Why the last call to `digest()` failed; null if it succeeded. */
+  failure: string | null = null;
+  readonly #machine: StateMachine;
+  #samples: Checkpoint[] = [];
+  #stride = 1;
+  #countAtRoundStart = 0;
+
+  constructor(machine: StateMachine) {
+    this.#machine = machine;
+  }
+
+  /** Returns the samples, oldest first. */
+  list(): readonly Checkpoint[] {
+    return this.#samples;
+  }
+
+  /** Called after each command. */
+  sampleIfDue(count: number, index: Index): void {
+    if (count % this.#stride !== 0) return;
+    this.#stride *= 2;
+    this.#sample(count, index);
+  }
+
+  /**
+   * Samples the current state, which is the one that all replicas reach when the cluster is idle.
+   */
+  startRound(count: number, index: Index): void {
+    const commands = count - this.#countAtRoundStart;
+    this.#stride = 2 ** Math.floor(Math.log2(Math.max(1, commands / 2)));
+    this.#countAtRoundStart = count;
+    this.#sample(count, index);
+  }
+
+  /** Called when the state is replaced by the one after `count` commands. */
+  restart(count: number): void {
+    this.#samples = [];
+    this.#countAtRoundStart = count;
+  }
+
+  #sample(count: number, index: Index): void {
+    if (this.#machine.digest === undefined) return;
+    if (this.#samples.at(-1)?.[0] === count) this.#samples.pop();
+    try {
+      this.#samples.push([count, index, hashDigest(this.#machine.digest())]);
+      this.failure = null;
+    } catch (error) {
+      // Replicas sample at different times, so a throw must not affect the command.
+      this.failure = describeForStatus(error);
+    }
+    if (this.#samples.length > maxSamples) this.#samples.shift();
+  }
+}
+
+function hashDigest(digest: Uint8Array | string): number {
+  if (typeof digest === "string") return hashText(0, digest);
+  const invalid = validateBytes("A digest that is not a string", digest);
+  if (invalid !== null) throw invalid;
+  return hashBytes(0, digest);
+}

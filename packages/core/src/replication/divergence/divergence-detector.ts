@@ -1,0 +1,139 @@
+import type { NodeId } from "@octopii/interfaces";
+import { type Configuration, type Index, listMembers } from "@octopii/raft";
+import type { StateDivergedAlarm } from "../../types/alarm.js";
+import type { Alarms } from "../alarms.js";
+import type { Checkpoint } from "./result-hashes.js";
+
+/** The hashes that describe one replica's history. */
+export interface ReplicaHashes {
+  /**
+   * Identifies the entries that the state was built without. Replicas with different values are not
+   * comparable: one of them is about to roll back.
+   */
+  readonly skips: number;
+  readonly results: readonly Checkpoint[];
+  readonly digests: readonly Checkpoint[];
+}
+
+/** The message that each member periodically sends to the others. */
+export interface HashReport extends ReplicaHashes {
+  /** The sender differs from some member, and a majority of the voters agrees with the sender. */
+  readonly hasMajority: boolean;
+}
+
+const kinds = ["results", "digests"] as const;
+type Kind = (typeof kinds)[number];
+
+interface Difference {
+  readonly kind: Kind;
+  readonly fromIndex: Index;
+  readonly toIndex: Index;
+}
+
+interface Comparison {
+  /** The last index at which the hashes were equal; -1 for none. */
+  readonly equalIndex: Index;
+  readonly difference: Difference | null;
+}
+
+type Peer = Record<Kind, Comparison> & Pick<HashReport, "hasMajority">;
+
+/**
+ * Compares this replica's hashes with those of the other members, and maintains the `stateDiverged`
+ * alarm. A difference lasts until the member is removed, or agrees at that index or a later one. A
+ * member that is down or replaying its log therefore does not clear the alarm.
+ */
+export class DivergenceDetector {
+  readonly #id: NodeId;
+  readonly #alarms: Alarms;
+  readonly #peers = new Map<NodeId, Peer>();
+  #hasMajority = false;
+
+  constructor(id: NodeId, alarms: Alarms) {
+    this.#id = id;
+    this.#alarms = alarms;
+  }
+
+  /** See {@link HashReport.hasMajority}. */
+  get hasMajority(): boolean {
+    return this.#hasMajority;
+  }
+
+  /** Records a member's report. Call {@link updateAlarm} afterwards. */
+  compare(own: ReplicaHashes, from: NodeId, report: HashReport): void {
+    if (own.skips !== report.skips) return;
+    const before = this.#peers.get(from);
+    this.#peers.set(from, {
+      results: compareCheckpoints("results", own, report, before?.results),
+      digests: compareCheckpoints("digests", own, report, before?.digests),
+      hasMajority: report.hasMajority,
+    });
+  }
+
+  updateAlarm(configuration: Configuration): void {
+    const members = listMembers(configuration);
+    for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
+    const peers = [...this.#peers].sort(([a], [b]) => a - b);
+    const differences = peers.flatMap(([, peer]) => listDifferences(peer));
+    const agrees = (peer: Peer | undefined): boolean =>
+      peer !== undefined &&
+      listDifferences(peer).length === 0 &&
+      differences.every(({ kind, toIndex }) => peer[kind].equalIndex >= toIndex);
+    const { voters } = configuration;
+    const agreeing = voters.filter((id) => id === this.#id || agrees(this.#peers.get(id)));
+    const first = differences.sort((a, b) => a.toIndex - b.toIndex)[0];
+    this.#hasMajority = first !== undefined && 2 * agreeing.length > voters.length;
+    if (first === undefined) return this.#alarms.clear("stateDiverged");
+    const differing = peers.filter(([, peer]) => listDifferences(peer).length > 0);
+    const differingNodes = differing.map(([id]) => id);
+    const isOutvoted = differing.some(([, peer]) => peer.hasMajority);
+    const minorityNodes = this.#hasMajority ? differingNodes : isOutvoted ? [this.#id] : [];
+    this.#alarms.raise(createAlarm(this.#id, first, differingNodes, minorityNodes));
+  }
+}
+
+const listDifferences = (peer: Peer): Difference[] =>
+  kinds.flatMap((kind) => peer[kind].difference ?? []);
+
+function compareCheckpoints(
+  kind: Kind,
+  own: ReplicaHashes,
+  other: ReplicaHashes,
+  before: Comparison | undefined,
+): Comparison {
+  const hashes = new Map(other[kind].map(([count, , hash]) => [count, hash]));
+  let equalIndex = -1;
+  let toIndex: Index | null = null;
+  for (const [count, index, hash] of own[kind]) {
+    if (hashes.get(count) === hash) [equalIndex, toIndex] = [index, null];
+    else if (hashes.has(count)) toIndex ??= index;
+  }
+  // Keep the first range that was found, because checkpoints become sparser with age.
+  const known = before?.difference ?? null;
+  if (known !== null && equalIndex < known.toIndex) return { equalIndex, difference: known };
+  if (toIndex === null) return { equalIndex, difference: null };
+  return { equalIndex, difference: { kind, fromIndex: equalIndex + 1, toIndex } };
+}
+
+const nameNodes = (ids: readonly NodeId[]): string =>
+  `${ids.length === 1 ? "node" : "nodes"} ${ids.join(", ")}`;
+
+function createAlarm(
+  id: NodeId,
+  { kind, fromIndex, toIndex }: Difference,
+  differingNodes: readonly NodeId[],
+  minorityNodes: readonly NodeId[],
+): StateDivergedAlarm {
+  const what = kind === "results" ? "The results of apply()" : "The values of digest()";
+  const where =
+    fromIndex === toIndex ? `at entry ${toIndex}` : `between entries ${fromIndex} and ${toIndex}`;
+  const [verdict, target] =
+    minorityNodes.length === 0
+      ? ["No majority of voters is known to agree.", "each node whose state you do not want"]
+      : [
+          `A majority of voters disagrees with ${nameNodes(minorityNodes)}.`,
+          nameNodes(minorityNodes),
+        ];
+  const message = `${what} on node ${id} differ from ${nameNodes(differingNodes)}, starting ${where}. ${verdict} Make the state machine deterministic and run the same version on every node. If the alarm remains, restart ${target} with an empty data directory, one node at a time.`;
+  return { type: "stateDiverged", message, fromIndex, toIndex, differingNodes, minorityNodes };
+}
