@@ -161,7 +161,7 @@ describe("recovery from a repaired log and a snapshot", () => {
     const single = await createCompactedNode(425);
     const before = await single.corruptAndRepair(corruptEntry(25));
     let failures = 0;
-    const reasons: string[] = [];
+    const reasons = new Set<string>();
     for (let skipped = 0; ; skipped++) {
       single.process.disk.restore(before);
       let changes = 0;
@@ -170,7 +170,9 @@ describe("recovery from a repaired log and a snapshot", () => {
       const first = await single.recover().catch((error: unknown) => error);
       single.process.disk.faults.hook = null;
       if (!(first instanceof Error)) break;
-      reasons.push(first.message.startsWith("Could not close the log") ? "closing" : "recovering");
+      const hasFailedTwice = changes > skipped + 1;
+      if (hasFailedTwice)
+        reasons.add(first.message.startsWith("Could not close the log") ? "closing" : "recovering");
       failures++;
       single.process.crash();
       single.process = single.process.restart();
@@ -179,7 +181,7 @@ describe("recovery from a repaired log and a snapshot", () => {
     }
     expect(failures).toBeGreaterThan(20);
     // The original error is reported, even though closing the log then fails too.
-    expect(reasons.indexOf("closing")).toBeGreaterThan(reasons.lastIndexOf("recovering"));
+    expect([...reasons]).toEqual(["recovering"]);
     expect(await single.readKeys()).toEqual(range(2, 20));
   });
 });
