@@ -18,9 +18,7 @@ interface Upstream {
   readonly sha256: string;
   /** Maps each folder in the data directory to its source in the checkout. */
   readonly folders: Readonly<Record<string, string>>;
-  /** Files that are left out, each with the reason. Every other file must pass. */
-  readonly excluded: Readonly<Record<string, string>>;
-  /** Derives additional files from the checkout and the paths of the included files. */
+  /** Derives additional files from the checkout and the paths of its data files. */
   readonly generate?: (checkout: string, paths: readonly string[]) => Record<string, string>;
 }
 
@@ -29,15 +27,11 @@ const upstreams: readonly Upstream[] = [
     suite: "etcd-raft",
     repository: "https://github.com/etcd-io/raft.git",
     tag: "v3.7.0",
-    sha256: "703e5ac13febdc94ee3df687e18dd44ea932df1331588595eb83602b6fcd2b36",
+    sha256: "e01a01174bdf8c9fac9bd1c58c62debba04f2072ac1b6d1754a6724f933ed730",
     folders: {
       quorum: "quorum/testdata",
       confchange: "confchange/testdata",
       interaction: "testdata",
-    },
-    excluded: {
-      "interaction/async_storage_writes_append_aba_race.txt":
-        "known failure: we repeat a paused probe without entries (from line 409)",
     },
   },
   {
@@ -46,7 +40,6 @@ const upstreams: readonly Upstream[] = [
     tag: "v1.3.1",
     sha256: "8a77ba1ee4b5b6eaa6e6da1418a284447fdc8cb9061dafb156333ec72e8301f7",
     folders: { "jepsen-etcd": "test_data/jepsen", kv: "test_data/kv" },
-    excluded: {},
     generate: extractVerdicts,
   },
 ];
@@ -69,8 +62,7 @@ function extractData(upstream: Upstream, checkout: string): Record<string, strin
   const files: Record<string, string> = {};
   for (const [folder, source] of Object.entries(upstream.folders))
     for (const name of readdirSync(join(checkout, source)).sort())
-      if (upstream.excluded[`${folder}/${name}`] === undefined)
-        files[`${folder}/${name}`] = readFileSync(join(checkout, source, name), "utf8");
+      files[`${folder}/${name}`] = readFileSync(join(checkout, source, name), "utf8");
   return { ...files, ...upstream.generate?.(checkout, Object.keys(files)) };
 }
 
@@ -85,15 +77,13 @@ function fetchSuite(upstream: Upstream, checkout: string, target: string): void 
   if (sha256 !== upstream.sha256)
     throw new Error(
       `The data of ${repository} at ${tag} has the digest ${sha256}, not ${upstream.sha256}. ` +
-        "If you changed the tag or the exclusions, update sha256 in tools/conformance/fetch.ts.",
+        "If you changed the tag, update sha256 in tools/conformance/fetch.ts.",
     );
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(target, path)), { recursive: true });
     writeFileSync(join(target, path), text);
   }
   console.log(`${upstream.suite} ${tag}: ${Object.keys(files).length} files in ${target}`);
-  for (const [path, reason] of Object.entries(upstream.excluded))
-    console.log(`  excluded ${path}: ${reason}`);
 }
 
 parseCommandLine(

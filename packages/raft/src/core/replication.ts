@@ -16,6 +16,8 @@ import { broadcastAppend, broadcastCommit, emitAppend } from "./send.js";
 import { continueTransfer } from "./transfer.js";
 
 const nothing = new Uint8Array(0);
+/** A probe below this size fits in one packet, so repeating it costs no more than an empty one. */
+const maxRepeatedProbeBytes = 1_024;
 
 /**
  * Appends a new leader's no-op, which commits the entries of earlier terms. The first entry of a
@@ -136,12 +138,13 @@ export function resumeReplication(raft: RaftState, progress: Progress): void {
  * may have been lost.
  */
 function probeFollower(raft: RaftState, progress: Progress): void {
-  // The last probe may still be in flight, and resending it every tick could saturate a slow link.
-  // If it was lost, the response to an empty append triggers a resend.
+  // The last probe may still be in flight, and resending a large one every tick could saturate a
+  // slow link. If it was lost, the response to an empty append triggers a resend.
   const isProbed =
     progress.state === "probe" &&
     progress.flowPaused &&
-    progress.nextIndex > raft.log.compactedIndex;
+    progress.nextIndex > raft.log.compactedIndex &&
+    raft.log.wireBytesReach(progress.nextIndex, maxRepeatedProbeBytes);
   if (isProbed) return emitAppend(raft, progress, [], 0);
   progress.flowPaused = false;
   raft.scheduleSend(progress, "always");

@@ -87,7 +87,7 @@ describe("many read rounds within one tick", () => {
 
   it("send entries to a probed follower once, then one empty probe per tick", () => {
     const replica = createReplicatingLeader();
-    propose(replica, "a", "b");
+    propose(replica, "a", "b".repeat(1_024));
     replica.step({ unreachable: [2] });
     expect(readRounds(replica)).toEqual([[1, 2]]);
     replica.step({ ticks: 1 });

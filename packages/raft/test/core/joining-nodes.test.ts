@@ -27,7 +27,9 @@ function createRejoinedCluster(): TestCluster {
   for (const id of [3, 2]) cluster.change(1, change(`r${id}`));
   for (const id of [2, 3]) cluster.join(id, joiningHardState);
   cluster.filter = (message) =>
-    message.type !== "AppendEntries" || message.entries.every(({ index }) => index <= lastIndex);
+    message.type !== "AppendEntries" ||
+    message.prevLogIndex > lastIndex ||
+    message.entries.every(({ index }) => index <= lastIndex);
   for (const id of [2, 3]) cluster.change(1, change(`l${id}`));
   cluster.tick(2);
   for (const id of [2, 3])

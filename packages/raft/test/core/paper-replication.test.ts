@@ -238,10 +238,7 @@ describe("Raft §5.3, log replication: followers", () => {
     const term = 2;
     expect(
       only("AppendEntries", leader.receive(heartbeatResponse({ ...route, term }))),
-    ).toMatchObject([{ prevLogIndex: 1, entries: [] }]);
-    expect(only("AppendEntries", leader.receive(accepted({ ...route, term }, 1)))).toMatchObject([
-      { prevLogIndex: 1, entries: [{ index: 2 }] },
-    ]);
+    ).toMatchObject([{ prevLogIndex: 1, entries: [{ index: 2 }] }]);
   });
 
   /** Figure 7; the leader's log is 1 1 1 4 4 5 5 6 6 6. */

@@ -15,9 +15,9 @@ describe("probe", () => {
       paused: true,
     });
     expect(propose(replica, "a")).toEqual([]);
-    expect(propose(replica, "b")).toEqual([]);
+    expect(propose(replica, "b".repeat(1_024))).toEqual([]);
     // A heartbeat response shows that the follower is alive. The probe may be lost or still in
-    // flight, so the leader checks with an empty append.
+    // flight, and it is large, so the leader checks with an empty append.
     expect(summarizeAppends(replica.receive(heartbeatResponse(route)))).toEqual([[0, 0]]);
     expect(summarizeAppends(replica.receive(accepted(route, 0)))).toEqual([[0, 3]]);
     expect(replica.receive(heartbeatResponse({ ...route, from: 3 })).length).toBeGreaterThan(0);

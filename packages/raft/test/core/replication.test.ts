@@ -72,7 +72,7 @@ describe("replication", () => {
     expect(cluster.at(1).core.status()).toMatchObject({ role: "leader", currentTerm: 3 });
     cluster.tick(3);
     // Four of five nodes store the old entry, but it must not be committed.
-    expect([...acknowledged].sort()).toEqual([2, 3, 4]);
+    expect([...acknowledged].sort()).toEqual([3, 4]);
     expect(cluster.at(1).core.status().commitIndex).toBe(1);
     cluster.filter = ({ from, to }) => from !== 5 && to !== 5;
     cluster.tick(3);
