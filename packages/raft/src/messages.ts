@@ -123,11 +123,18 @@ export interface SnapshotResumeOffset extends Envelope {
 
 /**
  * Resets followers' election timers. Separate from {@link AppendEntries} so that a large append
- * cannot cause an election. `commitIndex` never exceeds the follower's match index.
+ * cannot cause an election. `commitIndex` never exceeds `acknowledgedIndex`.
  */
 export interface Heartbeat extends Envelope {
   readonly type: "Heartbeat";
   readonly commitIndex: Index;
+  /**
+   * The highest entry that the follower has acknowledged to this leader. A follower that lacks it
+   * has lost data. Default: 0.
+   */
+  readonly acknowledgedIndex?: Index;
+  /** The term of the entry at `acknowledgedIndex`. Default: 0. */
+  readonly acknowledgedTerm?: Term;
   /**
    * The leader's read round. Echoing it confirms that the sender was still leader when the round
    * began. Source: thesis §6.4.

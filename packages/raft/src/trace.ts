@@ -160,9 +160,9 @@ export type ReplicationEvent =
   /** Leader only: a follower's replication progress changed. */
   | { readonly type: "progress"; readonly cause: ProgressCause; readonly progress: PeerProgress }
   /**
-   * This follower no longer has entries that it acknowledged, because its disk was wiped or
-   * truncated. It is now recovering: it does not vote, campaign, count towards a quorum or serve
-   * linearizable reads until `recovered`.
+   * This follower no longer has entries that it acknowledged, because its disk was wiped, truncated
+   * or rolled back. It is now recovering: it does not vote, campaign, count towards a quorum or
+   * serve linearizable reads until `recovered`.
    */
   | {
       readonly type: "entriesLost";
@@ -170,6 +170,16 @@ export type ReplicationEvent =
       readonly term: Term;
       readonly acknowledgedIndex: Index;
       readonly lastIndex: Index;
+    }
+  /**
+   * The leader's committed entry at `index` contradicts this node's committed log. From now on,
+   * also after a restart, the node ignores all messages and serves no reads, votes or proposals.
+   */
+  | {
+      readonly type: "logDiverged";
+      readonly leader: NodeId;
+      readonly term: Term;
+      readonly index: Index;
     }
   /** This node has stored the committed barrier entry at `index`, and votes again. */
   | {

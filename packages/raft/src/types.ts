@@ -57,13 +57,16 @@ export interface HardState {
    * Set on a node that joined with empty storage. The node does not vote until its commit index
    * reaches this value, even if an older configuration lists it as a voter. Default 0: no
    * restriction. A node that has lost acknowledged entries stores an index that no log reaches,
-   * until it has recovered.
+   * until it has recovered. So does a node whose log has diverged, permanently.
    */
   readonly nonVotingUntilIndex?: Index;
 }
 
 /** The value of {@link HardState.nonVotingUntilIndex} while a node is recovering from data loss. */
 export const recoveringIndex: Index = Number.MAX_SAFE_INTEGER - 1;
+
+/** The value of {@link HardState.nonVotingUntilIndex} once a node's committed log has diverged. */
+export const divergedIndex: Index = Number.MAX_SAFE_INTEGER - 2;
 
 /** A node's current role. Source: Raft §5.1; preCandidate: thesis §9.6. */
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";

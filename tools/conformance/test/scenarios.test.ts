@@ -383,6 +383,7 @@ describe("replay helpers", () => {
       transferTarget: 0,
       isQuiescent: false,
       isRecovering: false,
+      isDiverged: false,
       progress: [],
     };
     expect(() => view.compare(status)).not.toThrow();

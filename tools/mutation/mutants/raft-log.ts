@@ -58,11 +58,11 @@ export const raftLogMutants: readonly Mutant[] = [
         replace: "",
       },
       {
-        find: 'if (conflict.index <= log.committedIndex) return raft.drop(message, "contradictsCommitted");',
-        replace: "",
+        find: "if (contradiction !== 0)",
+        replace: "if (contradiction < 0)",
       },
     ],
-    tests: ["fuzz", "core/replication"],
+    tests: ["core/divergence", "fuzz", "core/replication"],
   },
   {
     name: "truncate matching entries",
@@ -252,7 +252,12 @@ export const raftLogMutants: readonly Mutant[] = [
   {
     name: "never resend a lost probe",
     file: "packages/raft/src/core/replication.ts",
-    patches: [{ find: "progress.flowPaused = false;", replace: "" }],
+    patches: [
+      {
+        find: 'progress.flowPaused = false; raft.scheduleSend(progress, "always");',
+        replace: 'raft.scheduleSend(progress, "always");',
+      },
+    ],
     tests: ["core", "property/log"],
   },
   {
@@ -285,8 +290,8 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/replication.ts",
     patches: [
       {
-        find: 'if (message.index > raft.log.lastIndex) return raft.drop(message, "malformed");',
-        replace: "",
+        find: "if (message.index > raft.log.lastIndex) {",
+        replace: "if (message.index < 0) {",
       },
     ],
     tests: ["fuzz"],

@@ -17,6 +17,10 @@ export class Alarms {
     return [...this.#active.values()];
   }
 
+  get(type: Alarm["type"]): Alarm | undefined {
+    return this.#active.get(type);
+  }
+
   /** Replaces the active alarm of the same type. Does nothing if its message is the same. */
   raise(alarm: Alarm): void {
     if (this.#active.get(alarm.type)?.message === alarm.message) return;

@@ -11,6 +11,7 @@ import type { Walrus } from "@octopii/walrus";
 import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
 import { withCompactionHook } from "../storage/snapshots/compaction-hook.js";
 import type { CallOptions } from "../types/call-options.js";
+import { CoreError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
 import { haltedError } from "../types/halt.js";
 import type { Member, NodeConfig } from "../types/node-options.js";
@@ -124,8 +125,12 @@ export class RaftGroup {
       { id: config.id, configuration: createInitialConfiguration(config) },
       { storage, snapshots, network, stateMachine, clock, scheduler, random, logger },
       config.raft,
-      background.trackReplica((event) => observer.onEvent(event)),
+      background.trackReplica((event) => {
+        observer.onEvent(event);
+        if (event.type === "logDiverged") checkDivergence(raft, alarms);
+      }),
     );
+    checkDivergence(raft, alarms);
     return new RaftGroup(raft, replicated, addressBook, alarms, storage);
   }
 
@@ -142,7 +147,15 @@ export class RaftGroup {
   async propose(data: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     const { halt } = this.stateMachine;
     if (halt !== null) throw haltedError(halt, "failed");
+    this.expectConsistentLog();
     return unwrapResult(await this.raft.propose(data, options));
+  }
+
+  /** @throws {CoreError} `UNAVAILABLE` if this node's committed log contradicts the leader's. */
+  expectConsistentLog(): void {
+    const alarm = this.alarms.get("logDiverged");
+    if (alarm !== undefined)
+      throw new CoreError("OCTOPII_CORE_UNAVAILABLE", alarm.message, { outcome: "failed" });
   }
 
   /** Reads committed entries from this node's log; see `Node.logEntries`. */
@@ -165,6 +178,14 @@ export class RaftGroup {
   close(): Promise<void> {
     return this.raft.close();
   }
+}
+
+function checkDivergence(raft: RaftNode<ApplyResult> | null, alarms: Alarms): void {
+  const status = raft?.status();
+  if (status?.isDiverged !== true) return;
+  const { id, commitIndex: index } = status;
+  const message = `The committed log of node ${id} contradicts the leader's at or before entry ${index}, so the node has stopped serving. The other members lost data or were forcibly recovered without it. Stop the node and keep its data directory, which may hold the only copy of acknowledged writes. Then replace the node.`;
+  alarms.raise({ type: "logDiverged", index, message });
 }
 
 function createInitialConfiguration({ members, join }: RaftGroupConfig) {

@@ -128,7 +128,9 @@ class ClusterNode extends AdminBase implements Node {
     const invalid = validateBytes("The query", request);
     if (invalid !== null) throw invalid;
     return this.#createRetryContext(options).run(async (attempt) => {
-      const { raft, stateMachine } = this.#expectRunning().group;
+      const { group } = this.#expectRunning();
+      const { raft, stateMachine } = group;
+      group.expectConsistentLog();
       const limits = { lease: consistency === "lease", ...attempt };
       if (consistency !== "stale")
         await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));

@@ -11,7 +11,7 @@ export interface LogDivergedAlarm {
   readonly type: "logDiverged";
   /** The cause and the remedy. */
   readonly message: string;
-  /** The index at which the logs conflict. */
+  /** This node's commit index. The logs conflict at or before it. */
   readonly index: number;
 }
 

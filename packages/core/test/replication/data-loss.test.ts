@@ -8,7 +8,7 @@ beforeAll(prepareWalrus);
 
 /**
  * Starts three nodes. The leader and `damaged` commit `count` keys while `lagging` is down. Then
- * the disk of `damaged` reverts to before those writes, and the node notices.
+ * the disk of `damaged` reverts to before those writes, and the node restarts.
  */
 async function loseCommittedWrites(seed: number, count: number) {
   const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
@@ -79,4 +79,30 @@ describe("a follower whose disk lost committed entries", () => {
       await world.runUntilSettled(keyValueClient(damaged.node).put("after", bytes("after")));
     },
   );
+});
+
+describe("a node whose committed log contradicts the leader's", () => {
+  it("raises an alarm and serves nothing, also after a restart", async () => {
+    const { world, leader: old, damaged, lagging } = await loseCommittedWrites(1, 5);
+    // The loss goes unnoticed, because the only node that knows of it is down.
+    old.process.crash();
+    await lagging.restart();
+    await world.runUntil(() => damaged.node.isLeader || lagging.node.isLeader);
+    await world.runUntilSettled(keyValueClient(damaged.node).put("other", bytes("other")));
+    await old.restart();
+    await world.runUntil(() => old.events.some(({ type }) => type === "alarm"));
+    await world.runFor(100);
+    for (const _ of ["before the restart", "after the restart"]) {
+      expect(old.node.status().alarms).toMatchObject([{ type: "logDiverged" }]);
+      const client = keyValueClient(old.node);
+      for (const call of [
+        () => client.get("key 0", { consistency: "stale", timeoutMs: 100 }),
+        () => client.get("key 0", { timeoutMs: 100 }),
+        () => client.put("key 0", bytes("new"), { timeoutMs: 100 }),
+      ])
+        await expect(world.runUntilSettled<unknown>(call())).rejects.toThrow("replace the node");
+      old.process.crash();
+      await old.restart();
+    }
+  });
 });

@@ -6,10 +6,11 @@ import {
 } from "../configuration/index.js";
 import type { AppendEntries, Heartbeat, InstallSnapshot } from "../messages.js";
 import type { Entry, Index, SnapshotMetadata } from "../types.js";
+import { contradictsCommitted, findContradiction, handleContradiction } from "./divergence.js";
 import { recordLeaderCommit, unknownIndex } from "./joining.js";
 import { hasUnappliedChange, switchTo } from "./membership.js";
 import type { RaftState } from "./raft-state.js";
-import { beginRecovery, isAwaitingReset, requestRecovery } from "./recovery.js";
+import { beginRecovery, hasLostEntries, isAwaitingReset, requestRecovery } from "./recovery.js";
 
 /**
  * Appends the leader's entries, or responds with a hint of where the logs may match. Source: Raft
@@ -19,6 +20,9 @@ export function handleAppendEntries(raft: RaftState, message: AppendEntries): vo
   const { log } = raft;
   if (isAwaitingReset(raft)) return raft.drop(message, "unexpected");
   recordLeaderCommit(raft, message.leaderCommit);
+  const contradiction = findContradiction(raft, message);
+  if (contradiction !== 0)
+    return handleContradiction(raft, message, contradiction, message.leaderCommit);
   // These entries are already committed here, so let the leader continue from the commit index.
   if (message.prevLogIndex < log.committedIndex)
     return acknowledge(raft, message.from, log.committedIndex);
@@ -28,7 +32,6 @@ export function handleAppendEntries(raft: RaftState, message: AppendEntries): vo
   if (conflict !== undefined) {
     // Do not help to commit a membership change that this node cannot decode.
     if (message.entries.some(hasUnknownFormat)) return raft.drop(message, "unknownFormat");
-    if (conflict.index <= log.committedIndex) return raft.drop(message, "contradictsCommitted");
     if (conflict.index <= log.lastIndex) replaceFrom(raft, conflict);
     raft.append(fresh === 0 ? message.entries : message.entries.slice(fresh));
   }
@@ -114,8 +117,10 @@ function reject(raft: RaftState, message: AppendEntries): void {
 }
 
 export function handleHeartbeat(raft: RaftState, message: Heartbeat): void {
-  // A heartbeat's commit index never exceeds what this node has acknowledged.
-  if (message.commitIndex > raft.log.lastIndex && !raft.isRecovering) beginRecovery(raft, message);
+  const { acknowledgedIndex: index = 0, acknowledgedTerm = 0 } = message;
+  if (contradictsCommitted(raft, index, acknowledgedTerm))
+    return handleContradiction(raft, message, index, message.commitIndex);
+  if (!raft.isRecovering && hasLostEntries(raft, message)) beginRecovery(raft, message);
   if (raft.isRecovering) return requestRecovery(raft, message);
   raft.campaignRequested = false;
   raft.commitTo(message.commitIndex);
@@ -146,6 +151,8 @@ export function handleHeartbeat(raft: RaftState, message: Heartbeat): void {
 export function handleInstallSnapshot(raft: RaftState, message: InstallSnapshot): void {
   if (isAwaitingReset(raft)) return raft.drop(message, "unexpected");
   const { from, snapshot } = message;
+  if (contradictsCommitted(raft, snapshot.index, snapshot.term))
+    return handleContradiction(raft, message, snapshot.index, snapshot.index);
   const accepted = restoreSnapshot(raft, snapshot);
   // An acknowledgement may get a joining node promoted, so it must first learn
   // `nonVotingUntilIndex` from an append.

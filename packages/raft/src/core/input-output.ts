@@ -267,6 +267,8 @@ export interface RaftStatus {
   readonly isQuiescent: boolean;
   /** The node has lost acknowledged entries, and does not vote until the leader has repaired it. */
   readonly isRecovering: boolean;
+  /** Its committed log contradicts a leader's, so it no longer participates. See `logDiverged`. */
+  readonly isDiverged: boolean;
   /** On the leader, the progress of each member including itself. Otherwise empty. */
   readonly progress: readonly PeerProgress[];
 }

@@ -55,6 +55,7 @@ export class MessageRouter {
       return raft.drop(message, "wrongRecipient");
     if (!isWellFormed(message) || !this.#isPlausible(message))
       return raft.drop(message, "malformed");
+    if (raft.isDiverged) return raft.drop(message, "unexpected");
     // Requests may come from members that this node does not know yet, but it never sent them a
     // request.
     if (isResponse(message) && message.from !== raft.id && !this.isKnownMember(message.from))

@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { ApplyProgress } from "../messages.js";
-import type { Index } from "../types.js";
+import type { Index, Term } from "../types.js";
 import { Inflights } from "./inflights.js";
 import type { PeerProgress, ReplicationState } from "./input-output.js";
 
@@ -67,8 +67,12 @@ export class Progress {
   /** The follower's latest recovery attempt and its barrier entry; 0 for none. */
   recoveryId = 0;
   recoveryIndex: Index = 0;
-  /** The highest match index that a recovery has reset. */
-  lostMatchIndex: Index = 0;
+  /**
+   * The highest entry that it has acknowledged to this leader. A recovery does not reset it, so a
+   * follower that also loses its recovering state notices again.
+   */
+  acknowledgedIndex: Index = 0;
+  acknowledgedTerm: Term = 0;
   /** Its last response to a heartbeat was `Recover`, so it cannot vote yet. */
   requestedRecovery = false;
 
@@ -157,7 +161,6 @@ export class Progress {
     this.isRecovering = true;
     this.recoveryId = recoveryId;
     this.recoveryIndex = barrier;
-    this.lostMatchIndex = Math.max(this.lostMatchIndex, this.matchIndex);
     this.#resetMatchIndex(barrier);
   }
 
@@ -209,6 +212,13 @@ export class Progress {
     return true;
   }
 
+  /** @param term - -1 if the leader has compacted the entry, which was committed without it. */
+  recordAcknowledged(index: Index, term: Term): void {
+    if (index <= this.acknowledgedIndex || term < 0) return;
+    this.acknowledgedIndex = index;
+    this.acknowledgedTerm = term;
+  }
+
   /**
    * Handles the rejection of an append that followed `rejectedIndex`.
    * @param hint - the index at which the logs might match.
@@ -219,7 +229,7 @@ export class Progress {
     if (this.isRecovering && rejectedIndex <= this.matchIndex)
       this.#resetMatchIndex(rejectedIndex + 1);
     // Either the rejection predates an acknowledgement, or the follower lost acknowledged entries
-    // and has not started recovering yet.
+    // and will detect that with the next heartbeat.
     if (rejectedIndex <= this.matchIndex) return false;
     if (this.state === "replicate") {
       this.nextIndex = this.matchIndex + 1;

@@ -42,6 +42,8 @@ export function handleQuiesce(raft: RaftState, message: Quiesce): void {
   // Newer entries may have overtaken the message.
   if (raft.config.quiesceTicks === 0 || message.commitIndex !== raft.log.lastIndex)
     return raft.drop(message, "unexpected");
+  // An idle leader's last entry is from its own term. Any other entry is from a rolled-back disk.
+  if (raft.log.lastTerm !== message.term) return raft.drop(message, "unexpected");
   raft.commitTo(message.commitIndex);
   setQuiescent(raft, true);
 }

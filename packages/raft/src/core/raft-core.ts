@@ -215,6 +215,7 @@ export class RaftCore {
       transferTarget: raft.transferTarget,
       isQuiescent: raft.isQuiescent,
       isRecovering: raft.isRecovering,
+      isDiverged: raft.isDiverged,
       progress: raft.progress.map((progress) => progress.view()),
     };
   }

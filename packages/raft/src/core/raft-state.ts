@@ -7,6 +7,7 @@ import type { RaftCoreConfig } from "../options.js";
 import { jointCommittedIndex, jointVoteResult, type VoteResult } from "../quorum/index.js";
 import type { DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
 import {
+  divergedIndex,
   type Entry,
   type GroupId,
   type HardState,
@@ -192,6 +193,11 @@ export class RaftState {
   /** Whether this node has lost acknowledged entries and has not recovered yet. */
   get isRecovering(): boolean {
     return this.nonVotingUntilIndex === recoveringIndex;
+  }
+
+  /** Whether this node's committed entries contradict a leader's. It then ignores all messages. */
+  get isDiverged(): boolean {
+    return this.nonVotingUntilIndex === divergedIndex;
   }
 
   /** Starts a new recovery attempt, with a random ID that differs from the previous one. */

@@ -20,8 +20,23 @@ import { broadcastAppend } from "./send.js";
  * Source: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018).
  */
 
+/**
+ * Whether the log lacks an entry that this node acknowledged to the sender. A delayed heartbeat
+ * causes no false alarm: within a term, a follower never removes entries that match the leader's.
+ */
+export function hasLostEntries(
+  { log }: RaftState,
+  { commitIndex, acknowledgedIndex = 0, acknowledgedTerm = 0 }: Heartbeat,
+): boolean {
+  if (commitIndex > log.lastIndex) return true;
+  return (
+    acknowledgedIndex > log.committedIndex && !log.matches(acknowledgedIndex, acknowledgedTerm)
+  );
+}
+
 /** Enters the recovering state, because the leader holds an acknowledgement for missing entries. */
-export function beginRecovery(raft: RaftState, { from, term, commitIndex }: Heartbeat): void {
+export function beginRecovery(raft: RaftState, message: Heartbeat): void {
+  const { from, term, commitIndex, acknowledgedIndex = commitIndex } = message;
   raft.nonVotingUntilIndex = recoveringIndex;
   raft.campaignRequested = false;
   raft.reads.rejectAll(raft.readyReads);
@@ -29,7 +44,7 @@ export function beginRecovery(raft: RaftState, { from, term, commitIndex }: Hear
     type: "entriesLost",
     leader: from,
     term,
-    acknowledgedIndex: commitIndex,
+    acknowledgedIndex,
     lastIndex: raft.log.lastIndex,
   });
 }

@@ -61,12 +61,17 @@ export function handleFetched(raft: RaftState, fetched: FetchedEntries): void {
 export function handleAppendEntriesResponse(raft: RaftState, message: AppendEntriesResponse): void {
   const progress = raft.getProgress(message.from);
   if (progress === undefined) return raft.drop(message, "unknownSender");
-  if (message.index > raft.log.lastIndex) return raft.drop(message, "malformed");
+  if (message.index > raft.log.lastIndex) {
+    // The follower may have diverged. Only a probe with entries lets it detect that.
+    if (progress.state === "probe") progress.flowPaused = false;
+    return raft.drop(message, "malformed");
+  }
   progress.recordResponse();
   if (message.rejected) return stepBack(raft, progress, message);
   const hasAdvanced = progress.updateMatchIndex(message.index);
   if (!hasAdvanced && !(progress.state === "probe" && progress.matchIndex === message.index))
     return;
+  progress.recordAcknowledged(message.index, raft.log.termAt(message.index));
   resumeFlow(raft, progress, message.index);
   if (advanceCommit(raft, message.index)) broadcastCommit(raft);
   // Send the latest commit index now instead of waiting for a heartbeat.

@@ -166,10 +166,8 @@ export function broadcastHeartbeat(raft: RaftState): void {
 }
 
 function sendHeartbeat(raft: RaftState, progress: Progress): void {
-  // Never exceed the match index: the follower's tail may still be from another leader. Include
-  // acknowledgements from before a recovery, so that a follower that also loses its recovering
-  // state notices again.
-  const acknowledgedIndex = Math.max(progress.matchIndex, progress.lostMatchIndex);
+  const { acknowledgedIndex, acknowledgedTerm } = progress;
+  // Never exceed the acknowledged entry: the follower's tail may still be from another leader.
   const commitIndex = Math.min(acknowledgedIndex, raft.log.committedIndex);
   const { group, id: from, currentTerm: term } = raft;
   raft.send({
@@ -180,6 +178,8 @@ function sendHeartbeat(raft: RaftState, progress: Progress): void {
     term,
     commitIndex,
     readRound: raft.reads.round,
+    acknowledgedIndex,
+    acknowledgedTerm,
   });
   // An append with a higher commit index may have been lost, so lower `sentCommit` to resend it
   // after the next acknowledgement. Do so only once per tick, because reads cause thousands of

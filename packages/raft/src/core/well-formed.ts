@@ -2,6 +2,7 @@ import { validateConfiguration } from "../configuration/index.js";
 import {
   type ApplyProgress,
   forwardRejections,
+  type Heartbeat,
   type InstallSnapshot,
   type Message,
   type PreVote,
@@ -53,7 +54,7 @@ export function isWellFormed(message: Message): boolean {
     case "PreVote":
       return isBallot(message);
     case "Heartbeat":
-      return message.term > 0 && isPosition(message.commitIndex) && isCount(message.readRound);
+      return isHeartbeat(message);
     case "HeartbeatResponse":
       return isCount(message.readRound) && isApplyProgress(message.applyProgress);
     case "Recover":
@@ -110,6 +111,17 @@ export function isResponse({ type }: Message): boolean {
     default:
       return false;
   }
+}
+
+function isHeartbeat(message: Heartbeat): boolean {
+  const { term, commitIndex, readRound, acknowledgedIndex = 0, acknowledgedTerm = 0 } = message;
+  return (
+    term > 0 &&
+    isPosition(commitIndex) &&
+    isCount(readRound) &&
+    isPosition(acknowledgedIndex) &&
+    isPosition(acknowledgedTerm)
+  );
 }
 
 function isRecovery(message: Recover | RecoverResponse): boolean {

@@ -147,10 +147,12 @@ class Recorder {
       case "appendRejected":
         return to.appendsRejected.add(1);
       case "recovered":
+      case "logDiverged":
         // The loss itself is counted, and `status()` reports a recovery in progress.
         return;
       case "entriesLost":
-        return to.entriesLost.add(event.acknowledgedIndex - event.lastIndex);
+        // A rolled-back log can be longer than the acknowledged one.
+        return to.entriesLost.add(Math.max(1, event.acknowledgedIndex - event.lastIndex));
       case "progress":
         return to.progress[event.cause].add(1);
       case "proposalsDropped":

@@ -127,6 +127,8 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       return writeKnownCommit(writer, message);
     case "Heartbeat":
       writer.u64(message.commitIndex);
+      writer.u64(message.acknowledgedIndex ?? 0);
+      writer.u64(message.acknowledgedTerm ?? 0);
       return writer.u64(message.readRound);
     case "HeartbeatResponse":
       writer.u64(message.readRound);
@@ -262,7 +264,7 @@ function readMessageBody(reader: ByteReader, type: MessageType | undefined): Mes
     case "PreVoteResponse":
       return readBallot(reader, type, envelope);
     case "Heartbeat":
-      return { type, group, from, to, term, commitIndex: reader.u64(), readRound: reader.u64() };
+      return readHeartbeat(reader, envelope);
     case "HeartbeatResponse":
       return { type, group, from, to, term, readRound: reader.u64() };
     case "InstallSnapshot":
@@ -444,6 +446,23 @@ function readSnapshot(reader: ByteReader): SnapshotMetadata {
 function writePrefix(writer: ByteWriter, { bytes, sha256 }: SnapshotPrefix): void {
   writer.u64(bytes);
   writer.bytes(sha256);
+}
+
+function readHeartbeat(
+  reader: ByteReader,
+  { group, from, to, term }: Pick<Message, "group" | "from" | "to" | "term">,
+): Message {
+  return {
+    type: "Heartbeat",
+    group,
+    from,
+    to,
+    term,
+    commitIndex: reader.u64(),
+    acknowledgedIndex: reader.u64(),
+    acknowledgedTerm: reader.u64(),
+    readRound: reader.u64(),
+  };
 }
 
 function readPrefix(reader: ByteReader): SnapshotPrefix {

@@ -163,7 +163,8 @@ describe("in-flight writes that overwrite entries (A→B→A)", () => {
         const after =
           replica.status.commitIndex + pick(model.length - replica.status.commitIndex + 1);
         if (pick(8) === 0 && model.length > 0) {
-          const index = 1 + pick(model.length + 3);
+          const { commitIndex } = replica.status;
+          const index = commitIndex + 1 + pick(model.length - commitIndex + 3);
           const metadata = createSnapshot(index, term);
           replica.disk.snapshots.push({ metadata, state: [] });
           const { compactedIndex } = replica.status;

@@ -49,9 +49,7 @@ describe("Raft §7, log compaction", () => {
     replica.takeSnapshot(3);
     replica.restart();
     expect(replica.status).toMatchObject({ compactedIndex: 3, lastIndex: 3, appliedIndex: 3 });
-    expect(replica.receiveAndSync(append({ ...route, term: 3 }, [3, 1], [3]))).toMatchObject([
-      { rejected: true },
-    ]);
+    expect(replica.receiveAndSync(append({ ...route, term: 3 }, [3, 1], [3]))).toEqual([]);
     expect(replica.receiveAndSync(append({ ...route, term: 3 }, [3, 2], [3]))).toMatchObject([
       { rejected: false, index: 4 },
     ]);

@@ -168,3 +168,73 @@ describe("a follower that lost acknowledged entries", () => {
     expect(commitIndex).toBe(lastIndex);
   });
 });
+
+describe("detecting lost entries", () => {
+  it("notices a rollback to a longer log before committing its overwritten entries", () => {
+    const cluster = new TestCluster(3, { checkQuorum: false, preVote: false });
+    cluster.elect(2);
+    cluster.filter = () => false;
+    cluster.run(2, { proposals: ["w", "x", "y", "z"].map((text) => bytes(text)) });
+    const { disk } = cluster.at(2);
+    const backup = { entries: [...disk.entries], hardState: disk.hardState };
+    cluster.filter = ({ from, to }) => from !== 2 && to !== 2;
+    cluster.elect(1);
+    cluster.heal();
+    cluster.run(1, { proposals: [bytes("a")] });
+    cluster.tick(3);
+    expect(cluster.at(2).status).toMatchObject({ lastIndex: 3, commitIndex: 3 });
+
+    cluster.at(2).disk.entries.splice(0, Infinity, ...backup.entries);
+    cluster.at(2).disk.hardState = backup.hardState;
+    cluster.restart(2);
+    cluster.filter = ({ type }) => type === "Heartbeat";
+    cluster.tick(1);
+    expect(cluster.at(2).status).toMatchObject({ isRecovering: true, lastIndex: 5 });
+    expect(cluster.at(2).status.commitIndex).toBeLessThanOrEqual(1);
+    cluster.heal();
+    cluster.tick(5);
+    expect(cluster.at(2).status.isRecovering).toBe(false);
+    expect(cluster.at(2).disk.entries).toEqual(cluster.at(1).disk.entries);
+  });
+
+  it("notices the loss of entries that are not committed yet, after rejecting an append", () => {
+    const cluster = new TestCluster(5);
+    cluster.elect(1);
+    for (const id of [3, 4, 5]) cluster.stop(id);
+    cluster.run(1, { proposals: [bytes("a")] });
+    loseTail(cluster, 2, 1);
+    cluster.run(1, { proposals: [bytes("b")] });
+    cluster.tick(1);
+    expect(cluster.at(2).status.isRecovering).toBe(true);
+    cluster.restart(3);
+    cluster.tick(3);
+    expect(cluster.at(1).status.commitIndex).toBe(1);
+  });
+
+  it("raises no alarm when all messages arrive again in reverse order", () => {
+    const cluster = new TestCluster(3);
+    const messages: Message[] = [];
+    cluster.filter = (message) => messages.push(message) > 0;
+    for (const leader of [1, 2]) {
+      cluster.elect(leader);
+      for (const text of ["a", "b"]) {
+        cluster.run(leader, { proposals: [bytes(text)] });
+        cluster.tick(1);
+      }
+    }
+    cluster.heal();
+    cluster.restart(3);
+    cluster.drain(messages.reverse());
+    for (const id of [1, 2, 3])
+      expect(cluster.at(id).status).toMatchObject({ isRecovering: false, isDiverged: false });
+  });
+
+  it("does not commit an overwritten entry when the group becomes quiescent", () => {
+    const cluster = new TestCluster(3, { quiesceTicks: 100, preVote: true });
+    cluster.elect(2);
+    cluster.filter = () => false;
+    cluster.run(2, { proposals: [bytes("x")] });
+    cluster.at(2).receive({ type: "Quiesce", group: 0, from: 1, to: 2, term: 2, commitIndex: 2 });
+    expect(cluster.at(2).status).toMatchObject({ leaderId: 1, commitIndex: 1 });
+  });
+});

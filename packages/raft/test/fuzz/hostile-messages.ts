@@ -149,7 +149,8 @@ function generateConflictingAppend(target: FuzzTarget, from: number): Message {
     prevLogIndex,
     prevLogTerm,
     entries: generateEntries(target, prevLogIndex, term),
-    leaderCommit: pickIndex(target),
+    // A committed contradiction would not be harmless: the node would stop as diverged.
+    leaderCommit: 0,
   };
 }
 

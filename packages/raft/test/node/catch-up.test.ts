@@ -54,6 +54,7 @@ function createStatus(
       transferTarget: 0,
       isQuiescent: false,
       isRecovering: false,
+      isDiverged: false,
     },
     ...indexes,
     configuration: withVoters(1, 2, 3),

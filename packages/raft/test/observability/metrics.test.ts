@@ -230,6 +230,7 @@ describe("raft metrics", () => {
         transferTarget: 0,
         isQuiescent: false,
         isRecovering: false,
+        isDiverged: false,
         ...indexes,
       },
       progress: [

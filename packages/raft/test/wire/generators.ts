@@ -174,6 +174,8 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     ...envelope,
     term: positive,
     commitIndex: count,
+    acknowledgedIndex: count,
+    acknowledgedTerm: count,
     readRound: count,
   }),
   HeartbeatResponse: fc.record(
