@@ -30,18 +30,25 @@ export interface ChangeOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+type ReadOptions = Pick<ChangeOptions, "timeoutMs" | "signal"> &
+  Partial<Pick<RetryOptions, "attemptTimeoutMs">>;
+
 /**
  * Runs a read-only request, retrying until the timeout.
  * @throws `OCTOPII_CLI_NO_QUORUM` if the cluster did not respond in time.
  */
 export async function runRead<Value>(
   call: (timeoutMs: number) => Promise<Value>,
-  { timeoutMs = defaultTimeoutMs, signal }: Pick<ChangeOptions, "timeoutMs" | "signal"> = {},
+  {
+    timeoutMs = defaultTimeoutMs,
+    signal,
+    attemptTimeoutMs = firstAttemptTimeoutMs,
+  }: ReadOptions = {},
 ): Promise<Value> {
   try {
     return await retry(call, {
       timeoutMs,
-      attemptTimeoutMs: firstAttemptTimeoutMs,
+      attemptTimeoutMs,
       effect: "none",
       ...(signal && { signal }),
     });

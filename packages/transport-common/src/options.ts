@@ -25,8 +25,8 @@ export const sharedDefaults: Defaults<SharedConfig> = {
   handshakeTimeoutMs: 5_000,
   // Outlasts a garbage collection pause or a brief overload, but detects a dead peer quickly.
   idleTimeoutMs: 10_000,
-  // A cluster has tens of nodes; the rest is for clients. An idle connection uses about 100 KiB.
-  maxConnections: 1_024,
+  // A node's default maxClients plus its reserve. An idle connection uses about 100 KiB.
+  maxConnections: 3_072,
   // Enough for a whole cluster that restarts at once. In QUIC, only validated addresses count.
   maxPendingHandshakes: 128,
   // Several times the number of calls in flight on a busy RPC connection.

@@ -76,7 +76,9 @@ async function put(key: string, value: Uint8Array, call: ClusterCall): Promise<v
 
 async function get(key: string, { client, timeoutMs, json, io }: ClusterCall): Promise<void> {
   const kv = keyValueClient(client);
-  const value = await runRead((limit) => kv.get(key, { timeoutMs: limit }), { timeoutMs });
+  // The client fails over from a silent member. A short attempt would restart a large download.
+  const limits = { timeoutMs, attemptTimeoutMs: Number.POSITIVE_INFINITY };
+  const value = await runRead((limit) => kv.get(key, { timeoutMs: limit }), limits);
   if (json)
     io.stdout.write(
       `${JSON.stringify({ key, value: value === null ? null : Buffer.from(value).toString("base64") })}\n`,

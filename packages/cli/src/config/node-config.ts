@@ -23,6 +23,8 @@ const plainOptions: Record<
   transport: true,
   logSegmentBytes: true,
   shippingLane: true,
+  maxRpcMemoryBytes: true,
+  maxClients: true,
   reconnectMinMs: true,
   reconnectMaxMs: true,
   tickMs: true,

@@ -1,18 +1,10 @@
 import { noopLogger } from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
-import {
-  createRpc,
-  isRpcError,
-  type Method,
-  type Rpc,
-  type RpcClient,
-  type RpcError,
-} from "@octopii/rpc";
+import { createRpc, type Method, type Rpc, type RpcClient } from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { type AdminRequest, adminMethod, validateAdminRequest } from "../protocol/admin-request.js";
 import { AdminBase, type ClusterAdmin } from "../protocol/cluster-admin.js";
 import { encodePlain } from "../protocol/envelope.js";
-import { toCallerError } from "../protocol/error-mapping.js";
 import {
   proposeMethod,
   queryMethod,
@@ -25,20 +17,20 @@ import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import { isAddress } from "../types/address.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
-import {
-  CoreError,
-  type CoreErrorCode,
-  configurationError,
-  isCoreError,
-  validateBytes,
-  validateCommand,
-} from "../types/errors.js";
-import { isRejection } from "../types/state-machine.js";
+import { CoreError, configurationError, validateCommand } from "../types/errors.js";
 import type { NodeStatus } from "../types/status.js";
+import {
+  findClientLimitError,
+  findHaltedError,
+  findSlowQueryError,
+  isCausedByRequest,
+  toUnavailable,
+} from "./call-errors.js";
 import { AllAttemptsFailedError, type AttemptResult, happyEyeballs } from "./happy-eyeballs.js";
 import { LeaderSearch } from "./leader-search.js";
 import { MemberConnections } from "./member-connections.js";
 import { unreachableError } from "./unreachable-error.js";
+import { watchSilence } from "./watch-silence.js";
 import { withHedging } from "./with-hedging.js";
 
 /** Settings of a {@link Client}. */
@@ -53,7 +45,7 @@ export interface ClientOptions {
   /**
    * The timeout for dialing one member; the next member is dialed in parallel well before that.
    * When a call has had no response for this long, later calls go to the next member, and a query
-   * is also sent there. Default: 2,000, about the duration of an election.
+   * with the `hedge` option is also sent there. Default: 2,000, about the duration of an election.
    */
   readonly connectTimeoutMs?: number;
   /**
@@ -86,7 +78,10 @@ export interface Client extends ClusterAdmin {
    * @throws {CoreError} as {@link Client.propose}.
    */
   openSession(options?: CallOptions): Promise<Session>;
-  /** Like `Node.query`, served by any reachable member. */
+  /**
+   * Like `Node.query`, served by any reachable member. Without the `hedge` option, a query that has
+   * run for `connectTimeoutMs` is not repeated on another member.
+   */
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
   /** Returns the status of the member at `address`. */
   status(address: string, options?: CallOptions): Promise<NodeStatus>;
@@ -195,10 +190,11 @@ class ClusterClient extends AdminBase implements Client {
   }
 
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    const invalid = validateBytes("The query", request);
+    const invalid = this.#validateQuery(request);
     if (invalid !== null) return Promise.reject(invalid);
     const method = options.consistency === "stale" ? staleQueryMethod : queryMethod;
     const attempts = this.#createRetryContext(options);
+    if (options.hedge !== true) return this.#callAny(method, request, attempts, true);
     return withHedging((onHedgeDelay) =>
       this.#callAny(method, request, attempts, true, onHedgeDelay),
     );
@@ -209,7 +205,7 @@ class ClusterClient extends AdminBase implements Client {
   }
 
   queryAt(address: string, request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    const invalid = validateBytes("The query", request);
+    const invalid = this.#validateQuery(request);
     if (invalid !== null) return Promise.reject(invalid);
     const method = options.consistency === "stale" ? staleQueryMethod : queryMethod;
     return this.#callOne(address, method, request, options);
@@ -239,6 +235,14 @@ class ClusterClient extends AdminBase implements Client {
     return this.close();
   }
 
+  #validateQuery(request: Uint8Array): Error | null {
+    return validateCommand(
+      request,
+      this.#options.maxEntryBytes ?? defaultMaxEntryBytes,
+      "The query",
+    );
+  }
+
   #callOne<Request, Response>(
     address: string,
     method: Method<Request, Response>,
@@ -248,7 +252,11 @@ class ClusterClient extends AdminBase implements Client {
     const attempts = this.#createRetryContext(options);
     return attempts.once(async () => {
       const { value } = this.#getConnected(address) ?? (await this.#connect([address], attempts));
-      return value.call(method, request, attempts.options);
+      try {
+        return await value.call(method, request, attempts.options);
+      } catch (error) {
+        throw (await findClientLimitError(error, value.connection, this.#scheduler)) ?? error;
+      }
     });
   }
 
@@ -259,7 +267,7 @@ class ClusterClient extends AdminBase implements Client {
     idempotent = false,
     onHedgeDelay?: () => void,
   ): Promise<Response> {
-    let halted = 0;
+    let refusals = 0;
     return attempts.run(async () => {
       const { addresses, connectTimeoutMs = defaultConnectTimeoutMs } = this.#options;
       const first = this.#preferred;
@@ -270,7 +278,9 @@ class ClusterClient extends AdminBase implements Client {
       this.#preferred = chosen;
       // A machine that loses power closes no connections, and the transport may take a whole call's
       // deadline to notice.
-      const hedgeTimer = this.#scheduler.setTimer(connectTimeoutMs, () => {
+      const { connection } = reached.value;
+      const sentAt = this.#clock.now();
+      const hedgeTimer = watchSilence(this.#scheduler, connection, connectTimeoutMs, () => {
         this.#failOverFrom(chosen);
         if (addresses.length > 1) onHedgeDelay?.();
       });
@@ -281,16 +291,19 @@ class ClusterClient extends AdminBase implements Client {
           void this.#switchToLeader(chosen);
         return response;
       } catch (error) {
-        // A rejection or denial is a result, so the member is healthy.
-        const result = toCallerError(error);
-        if (isRejection(result) || isCoreError(result, "OCTOPII_CORE_PERMISSION_DENIED"))
-          throw error;
+        if (isCausedByRequest(error)) throw error;
         this.#search.avoid(addresses[chosen] as string);
         // After any other error, the next attempt goes to another member.
         this.#failOverFrom(chosen);
-        halted = isHalted(error) ? halted + 1 : 0;
-        // Every member has halted. Retrying cannot help until an operator intervenes.
-        if (halted >= addresses.length) throw toHaltedError(error as RpcError);
+        const refusal =
+          findHaltedError(error) ??
+          (await findClientLimitError(error, connection, this.#scheduler));
+        refusals = refusal === null ? 0 : refusals + 1;
+        // Stop once every member has halted or is full.
+        if (refusal !== null) throw refusals < addresses.length ? toUnavailable(refusal) : refusal;
+        const isSlow = this.#clock.now() - sentAt >= connectTimeoutMs;
+        if (idempotent && isSlow && onHedgeDelay === undefined)
+          throw findSlowQueryError(error) ?? error;
         throw error;
       } finally {
         hedgeTimer.cancel();
@@ -377,13 +390,3 @@ class ClusterClient extends AdminBase implements Client {
 }
 
 const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The client is closed.");
-
-const isHalted = (error: unknown): boolean =>
-  isRpcError(error) && error.details?.code === ("OCTOPII_CORE_HALTED" satisfies CoreErrorCode);
-
-function toHaltedError(error: RpcError): CoreError {
-  return new CoreError("OCTOPII_CORE_HALTED", error.message, {
-    outcome: error.outcome,
-    cause: error,
-  });
-}

@@ -63,7 +63,9 @@ export function counterClient<Options extends CallOptions = CallOptions>(
       return Number(decoder.decode(await target.propose(encoder.encode(String(amount)), options)));
     },
     async value(options) {
-      return Number(decoder.decode(await target.query(new Uint8Array(0), options)));
+      return Number(
+        decoder.decode(await target.query(new Uint8Array(0), { hedge: true, ...options })),
+      );
     },
   };
 }

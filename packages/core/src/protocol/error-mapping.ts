@@ -1,5 +1,5 @@
 import { isRaftError, type RaftErrorCode } from "@octopii/raft";
-import { isRpcError, RpcError, type RpcStatus } from "@octopii/rpc";
+import { isRpcError, RpcError, type RpcStatus, rpcStreamCodes } from "@octopii/rpc";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
 import { isRejection, Rejection } from "../types/state-machine.js";
 
@@ -16,6 +16,7 @@ const statuses: Record<CoreErrorCode, RpcStatus> = {
   OCTOPII_CORE_NOT_MEMBER: "UNAVAILABLE",
   OCTOPII_CORE_UNAVAILABLE: "UNAVAILABLE",
   OCTOPII_CORE_BUSY: "RESOURCE_EXHAUSTED",
+  OCTOPII_CORE_TOO_MANY_CLIENTS: "RESOURCE_EXHAUSTED",
   OCTOPII_CORE_TIMEOUT: "DEADLINE_EXCEEDED",
   OCTOPII_CORE_TOO_LARGE: "INVALID_ARGUMENT",
   OCTOPII_CORE_RESPONSE_TOO_LARGE: "FAILED_PRECONDITION",
@@ -104,6 +105,10 @@ export function toRpcError(error: unknown): unknown {
 }
 
 function fromRpcError(error: RpcError): Error {
+  if (error.details?.streamCode === rpcStreamCodes.frameTooLarge && error.outcome === "unknown") {
+    const message = `A request or response on this connection exceeded the receiver's size limit. Set the same maxEntryBytes on every node and client.`;
+    return new CoreError("OCTOPII_CORE_TOO_LARGE", message, { outcome: "unknown", cause: error });
+  }
   const code = error.details?.code;
   if (code === rejectionCode) return new Rejection(error.message);
   const known = typeof code === "string" && code in statuses ? (code as CoreErrorCode) : undefined;

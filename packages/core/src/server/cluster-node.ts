@@ -1,5 +1,5 @@
 import type { NodeId, TlsCredentials } from "@octopii/interfaces";
-import type { Method, NotifyOptions, OneWayMethod, RpcMetadata } from "@octopii/rpc";
+import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
@@ -29,6 +29,7 @@ import { getPeerProgress, getStatus } from "./node-status.js";
 import { Permissions } from "./permissions/permissions.js";
 import { resolveNodeOptions } from "./resolve-options.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
+import { QueryRunner } from "./rpc/query-runner.js";
 import { openNode } from "./start.js";
 
 /**
@@ -51,6 +52,7 @@ class ClusterNode extends AdminBase implements Node {
   readonly shippingLane: NodeLane;
   readonly #context: NodeContext;
   readonly #retryTimers: RetryTimers;
+  readonly #queries: QueryRunner;
   #running: RunningNode | null = null;
   #starting: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -59,6 +61,7 @@ class ClusterNode extends AdminBase implements Node {
     super();
     const dependencies = resolveDependencies(provided, config, () => this.close());
     this.#retryTimers = new RetryTimers(dependencies.scheduler);
+    this.#queries = new QueryRunner(dependencies.clock, dependencies.scheduler);
     const lane = createShippingLane(
       { ...dependencies, random: dependencies.random.fork("shipping-lane") },
       config.shippingLane,
@@ -123,7 +126,12 @@ class ClusterNode extends AdminBase implements Node {
     return this.#query(request, options);
   }
 
-  async #query(request: Uint8Array, options: QueryOptions & RetryOptions): Promise<Uint8Array> {
+  /** @param remote - The call, if the query came from another process. */
+  async #query(
+    request: Uint8Array,
+    options: QueryOptions & RetryOptions,
+    remote?: RpcContext,
+  ): Promise<Uint8Array> {
     const { consistency, retryMs } = options;
     const invalid = validateBytes("The query", request);
     if (invalid !== null) throw invalid;
@@ -135,7 +143,8 @@ class ClusterNode extends AdminBase implements Node {
       if (consistency !== "stale")
         await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
       else if (raft.status().isRecovering) throw createRecoveringError(this.id);
-      return stateMachine.query(request);
+      if (remote === undefined) return stateMachine.query(request);
+      return this.#queries.run(() => stateMachine.query(request), remote);
     });
   }
 
@@ -235,7 +244,7 @@ class ClusterNode extends AdminBase implements Node {
         if (rejection !== null) throw rejection;
         return this.#proposeEntry(data, { ...options, retryMs });
       },
-      query: (request, options) => this.#query(request, { ...options, retryMs }),
+      query: (request, options, context) => this.#query(request, { ...options, retryMs }, context),
       operate: (message, options, sender) => {
         const caller = this.#context.permissions.getCaller(sender, message);
         return this.#operate({ ...message, caller }, { ...options, retryMs });

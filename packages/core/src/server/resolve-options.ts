@@ -7,6 +7,7 @@ import {
   resolveRaftCoreOptions,
   resolveRaftNodeOptions,
 } from "@octopii/raft";
+import { rpcDefaults } from "@octopii/rpc";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { findNonTextFields, pemTextReason } from "../network/tls/validate-credentials.js";
@@ -32,6 +33,8 @@ const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true
   transport: true,
   logSegmentBytes: true,
   shippingLane: true,
+  maxRpcMemoryBytes: true,
+  maxClients: true,
   reconnectMinMs: true,
   reconnectMaxMs: true,
 };
@@ -51,6 +54,8 @@ const rules: Partial<Rules<NodeOptions>> = {
     ),
   ),
   directory: text("a path"),
+  maxRpcMemoryBytes: optional(integer(2 ** 20, 2 ** 40)),
+  maxClients: optional(integer(1, 500_000)),
   transport: optional(oneOf("quic", "tcp")),
   listenAddress: optional(rule("host:port", (value) => isAddress(value, 0))),
 };
@@ -83,6 +88,8 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     clientRetryMs: 2 * raft.electionTicks * tickMs,
     logSegmentBytes: options.logSegmentBytes ?? walrusDefaults.segmentBytes,
     shippingLane: resolveShippingLaneOptions(options.shippingLane),
+    maxRpcMemoryBytes: options.maxRpcMemoryBytes ?? rpcDefaults.maxMemoryBytes,
+    maxClients: options.maxClients ?? 2_048,
     reconnectMinMs: options.reconnectMinMs ?? 100,
     reconnectMaxMs: options.reconnectMaxMs ?? 2_000,
     maxEntryBytes: raft.maxEntryBytes,

@@ -7,7 +7,9 @@ import { Peers } from "../network/peers/peers.js";
 import { FaultyNetwork } from "../network/raft/network-faults.js";
 import { tapNetwork } from "../network/raft/tap-network.js";
 import { TransportPeerNetwork } from "../network/raft/transport-peer-network.js";
+import { adminMethod } from "../protocol/admin-request.js";
 import { MemberCalls } from "../protocol/member-calls.js";
+import { snapshotMethod, statusMethod } from "../protocol/methods.js";
 import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory } from "../storage/directory/data-directory.js";
@@ -17,6 +19,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 import { createDataDirectory, createSnapshotStorage, openLog } from "./open-storage.js";
 import { guardNetwork } from "./permissions/guard-network.js";
 import { createNodeRouter } from "./rpc/node-router.js";
+import { ConnectionLimit } from "./transport/connection-limit.js";
 import { ManagedTransport } from "./transport/managed-transport.js";
 
 /** Extra space for the headers around a command in an RPC context or a Raft message. */
@@ -39,7 +42,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     closers.push(() => rpc.close({ timeoutMs: 0 }));
     const { peers, network } = openPeers(context, transport, rpc);
     closers.push(() => peers.close());
-    const listener = await listen(transport, config.listenAddress, peers);
+    const listener = await listen(context, transport, peers);
     await directory.claim();
     closers.push(() => directory.drain());
     const wal = await openLog(context, directory);
@@ -176,9 +179,11 @@ function openRpc({
     maxFrameBytes,
     maxQueuedBytes,
     maxInboundBytes: maxQueuedBytes,
+    maxMemoryBytes: config.maxRpcMemoryBytes,
     maxTimeoutMs: maxCallTimeoutMs,
   };
-  return createRpc({ clock, scheduler, logger, router }, limits);
+  const priorityMethods = [statusMethod.name, adminMethod.name, snapshotMethod.name];
+  return createRpc({ clock, scheduler, logger, router, priorityMethods }, limits);
 }
 
 function openPeers(
@@ -236,11 +241,19 @@ async function closeAll(closers: readonly (() => unknown)[]): Promise<void> {
   if (failures.length > 0) throw failures[0];
 }
 
-async function listen(transport: Transport, address: string, peers: Peers): Promise<Listener> {
+async function listen(
+  { config, dependencies }: NodeContext,
+  transport: Transport,
+  peers: Peers,
+): Promise<Listener> {
+  const address = config.listenAddress;
+  const limit = new ConnectionLimit(config, dependencies.logger);
   try {
     return await transport.listen({
       address,
-      onConnection: (connection) => peers.accept(connection),
+      onConnection: (connection) => {
+        if (limit.admit(connection)) peers.accept(connection);
+      },
     });
   } catch (error) {
     if (!isAddressInUse(error)) throw error;

@@ -23,4 +23,10 @@ export type Consistency = "linearizable" | "lease" | "stale";
 export interface QueryOptions extends CallOptions {
   /** Default: `linearizable`. */
   readonly consistency?: Consistency;
+  /**
+   * Lets a client also send the query to another member if the first is silent for
+   * `connectTimeoutMs`. Set it only for cheap queries: a member that is running an expensive one is
+   * silent too. Default: false; true in `keyValueClient` and `counterClient`.
+   */
+  readonly hedge?: boolean;
 }

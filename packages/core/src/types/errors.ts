@@ -26,9 +26,12 @@ import type {
  * - `NOT_RUNNING`: the node is not started, is closed, or has stopped on the error in `cause`.
  * - `NOT_MEMBER`: this node was removed from the cluster. Use a member, or add the node again.
  * - `UNAVAILABLE`: no leader or quorum could be reached before the deadline.
- * - `BUSY`: a queue is full. Retry later.
+ * - `BUSY`: a queue or the node's memory budget is full. Retry later. If `outcome` is `unknown`,
+ *   the command may have been applied and its response discarded.
+ * - `TOO_MANY_CLIENTS`: the members have reached `maxClients` and refused the connection.
  * - `TIMEOUT`: the deadline passed before the outcome was known.
- * - `TOO_LARGE`: the command exceeds `maxEntryBytes`.
+ * - `TOO_LARGE`: the command or query exceeds `maxEntryBytes`, or the client and the node have
+ *   different limits and a message exceeded the lower one.
  * - `RESPONSE_TOO_LARGE`: the response is too large to send to a client. For a command, `outcome`
  *   is `unknown` although it was applied, and a retry fails the same way.
  * - `CHANGE_REJECTED`: the membership change is invalid or not possible now. Nothing was changed.
@@ -57,6 +60,7 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_NOT_MEMBER"
   | "OCTOPII_CORE_UNAVAILABLE"
   | "OCTOPII_CORE_BUSY"
+  | "OCTOPII_CORE_TOO_MANY_CLIENTS"
   | "OCTOPII_CORE_TIMEOUT"
   | "OCTOPII_CORE_TOO_LARGE"
   | "OCTOPII_CORE_RESPONSE_TOO_LARGE"
@@ -114,9 +118,13 @@ export function validateBytes(what: string, value: unknown): TypeError | null {
  * Returns an error if a command is invalid, otherwise null. Checked before sending, so that every
  * node and client reports the same error.
  */
-export function validateCommand(command: Uint8Array, maxEntryBytes: number): Error | null {
-  const invalid = validateBytes("The command", command);
+export function validateCommand(
+  command: Uint8Array,
+  maxEntryBytes: number,
+  what = "The command",
+): Error | null {
+  const invalid = validateBytes(what, command);
   if (invalid !== null || command.length <= maxEntryBytes) return invalid;
-  const message = `The command is ${command.length} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Split it, or raise the limit on every node.`;
+  const message = `${what} is ${command.length} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Split it, or raise the limit on every node.`;
   return new CoreError("OCTOPII_CORE_TOO_LARGE", message);
 }

@@ -63,6 +63,17 @@ export interface NodeOptions
   readonly logSegmentBytes?: number;
   /** Limits for incoming and outgoing bulk transfers. Default: `shippingLaneDefaults`. */
   readonly shippingLane?: ShippingLaneOptions;
+  /**
+   * The memory budget for the requests and responses of all connections. One connection may use a
+   * quarter of it. Beyond it, queries and large commands fail with `BUSY`. Default: 256 MiB.
+   */
+  readonly maxRpcMemoryBytes?: number;
+  /**
+   * The limit on client connections. Further clients get `TOO_MANY_CLIENTS`; members and 64 more
+   * administrators can still connect. A transport that is passed in must allow 1,024 more
+   * connections than this. Default: 2,048.
+   */
+  readonly maxClients?: number;
   /** The initial backoff after a failed dial. Default: 100. */
   readonly reconnectMinMs?: number;
   /**
@@ -92,6 +103,8 @@ export interface NodeConfig {
   readonly removedDelayMs: number;
   readonly logSegmentBytes: number;
   readonly shippingLane: ShippingLaneConfig;
+  readonly maxRpcMemoryBytes: number;
+  readonly maxClients: number;
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
   readonly maxEntryBytes: number;

@@ -86,7 +86,9 @@ describe("a client whose leader stops responding", () => {
 
   it("sends a pending query to another member", async () => {
     const { world, followers, client } = await setUpIsolatedLeader();
-    const [id] = await world.runUntilSettled(client.query(bytes(""), { timeoutMs: 3_000 }));
+    const [id] = await world.runUntilSettled(
+      client.query(bytes(""), { timeoutMs: 3_000, hedge: true }),
+    );
     expect(id).toBe(followers[0].id);
   });
 

@@ -24,7 +24,7 @@ export interface MemoryTransportLimits {
   readonly maxStreams?: number;
   /** The maximum number of local streams waiting for credit from the peer. Default: 16,384. */
   readonly maxWaitingStreams?: number;
-  /** The maximum number of concurrent connections. Default: 1,024. */
+  /** The maximum number of concurrent connections. Default: 3,072. */
   readonly maxConnections?: number;
 }
 
@@ -58,7 +58,7 @@ export const memoryTransportDefaults: MemoryTransportConfig = {
   sendBufferBytes: 256 * 1024,
   maxStreams: 1_024,
   maxWaitingStreams: 16_384,
-  maxConnections: 1_024,
+  maxConnections: 3_072,
 };
 
 const rules: Rules<MemoryTransportConfig> = {

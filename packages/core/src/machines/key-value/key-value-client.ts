@@ -47,7 +47,7 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
   const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
     const { after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
     const request = encodeKeyValueRequest({ operation: "keys", key: prefix, after, limit });
-    return decodeKeyPage(await target.query(request, rest));
+    return decodeKeyPage(await target.query(request, { hedge: true, ...rest }));
   };
   return {
     async put(key, value, options) {
@@ -57,7 +57,10 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
     },
     async get(key, options) {
       return decodeFound(
-        await target.query(encodeKeyValueRequest({ operation: "get", key }), options),
+        await target.query(encodeKeyValueRequest({ operation: "get", key }), {
+          hedge: true,
+          ...options,
+        }),
       );
     },
     async delete(key, options) {

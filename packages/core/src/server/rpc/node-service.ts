@@ -16,7 +16,7 @@ import type { NodeStatus } from "../../types/status.js";
 /** The operations that a node exposes over RPC. */
 export interface ServedNode {
   propose(command: Uint8Array, options: CallOptions): Promise<Uint8Array>;
-  query(request: Uint8Array, options: QueryOptions): Promise<Uint8Array>;
+  query(request: Uint8Array, options: QueryOptions, context: RpcContext): Promise<Uint8Array>;
   operate(message: AdminMessage, options: CallOptions, sender: PeerIdentity): Promise<void>;
   snapshot(options: CallOptions): Promise<number>;
   status(): NodeStatus;
@@ -43,14 +43,14 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
   );
   router.handle(
     queryMethod,
-    wrapHandler((request: Uint8Array, options) =>
-      checked(node.query(request.slice(), options), "failed"),
+    wrapHandler((request: Uint8Array, options, context) =>
+      checked(node.query(request.slice(), options, context), "failed"),
     ),
   );
   router.handle(
     staleQueryMethod,
-    wrapHandler((request: Uint8Array, options) =>
-      checked(node.query(request.slice(), { ...options, consistency: "stale" }), "failed"),
+    wrapHandler((request: Uint8Array, options, context) =>
+      checked(node.query(request.slice(), { ...options, consistency: "stale" }, context), "failed"),
     ),
   );
   router.handle(

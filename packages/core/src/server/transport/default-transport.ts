@@ -11,6 +11,7 @@ import type {
 import { validateCredentials } from "../../network/tls/validate-credentials.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
+import { reservedConnections } from "./connection-limit.js";
 
 /** What a node provides to the transport it creates. */
 export type TransportDependencies = {
@@ -22,6 +23,7 @@ export type TransportDependencies = {
 interface Options {
   readonly credentials: TlsCredentials;
   readonly identify: Identify;
+  readonly maxConnections: number;
 }
 type Factory = (options: Options, dependencies: TransportDependencies) => RotatingTransport;
 
@@ -43,7 +45,11 @@ export async function loadDefaultTransport(
   if (problems.length > 0) throw configurationError(problems);
   const create = await loadFactory(config.transport);
   return create(
-    { credentials, identify: identifyForCluster({ cluster }) },
+    {
+      credentials,
+      identify: identifyForCluster({ cluster }),
+      maxConnections: config.maxClients + reservedConnections,
+    },
     { clock, scheduler, random, logger },
   );
 }
