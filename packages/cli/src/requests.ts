@@ -99,7 +99,8 @@ export async function runChange<Value>(
   }
 }
 
-function isTimeoutOrUnavailable(error: unknown): boolean {
+/** Whether the error means that the cluster did not respond. */
+export function isTimeoutOrUnavailable(error: unknown): boolean {
   return (
     isCoreError(error, "OCTOPII_CORE_TIMEOUT") || isCoreError(error, "OCTOPII_CORE_UNAVAILABLE")
   );

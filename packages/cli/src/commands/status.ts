@@ -10,13 +10,15 @@ import {
 } from "../config/client-config.js";
 import { type NodeRow, renderAlarms, renderTable } from "../dev/table.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
+import { isTimeoutOrUnavailable } from "../requests.js";
 import { findUnreachable, toStatusJson } from "../status-json.js";
 
 const help = `
 "lag" is the number of entries that the leader has committed and the node has
 not applied. A "rejected" node is running, but it rejects this client's
 certificate or this client rejects its certificate. A "non-member" node is
-running, but was removed or has not been added yet. The cause of each failed
+running, but was removed or has not been added yet.
+A "full" node has reached maxClients; use an admin certificate to query it. The cause of each failed
 connection, from this client or between nodes, follows the table.
 
 Example:
@@ -26,6 +28,7 @@ Exit codes: 0 a leader was found; 1 no leader was found, or a node is halted, is
 recovering or has an alarm; 2 authentication failed with every reachable node,
 or invalid input.`;
 
+/** The timeout of each of the two attempts per node. */
 const responseTimeoutMs = 2_000;
 const maxLineChars = 1_000;
 
@@ -66,13 +69,17 @@ export function isHealthy(rows: readonly NodeRow[]): boolean {
 interface NodeResponse {
   readonly address: string;
   readonly status: NodeStatus | null;
+  /** Whether the node refused the connection because of `maxClients`. */
+  readonly isFull?: boolean;
   readonly error: string | null;
   /** Set if either side rejected the other's certificate. */
   readonly authError: CoreError | null;
 }
 
 async function queryAllNodes(config: ClientConfig): Promise<NodeResponse[]> {
-  const client = connect(config);
+  // There is no other member to fail over to, so a slow handshake may span both attempts.
+  const connectTimeoutMs = Math.max(config.connectTimeoutMs ?? 0, 2 * responseTimeoutMs);
+  const client = connect({ ...config, connectTimeoutMs });
   try {
     const responses = await Promise.all(
       config.addresses.map((address) => queryNode(client, address)),
@@ -110,7 +117,7 @@ async function queryNode(client: Client, address: string): Promise<NodeResponse>
   try {
     return {
       address,
-      status: await client.status(address, { timeoutMs: responseTimeoutMs }),
+      status: await fetchStatus(client, address),
       error: null,
       authError: null,
     };
@@ -118,6 +125,7 @@ async function queryNode(client: Client, address: string): Promise<NodeResponse>
     return {
       address,
       status: null,
+      isFull: isCoreError(error, "OCTOPII_CORE_TOO_MANY_CLIENTS"),
       error: getErrorMessage(error),
       authError:
         isCoreError(error, "OCTOPII_CORE_IDENTITY_REJECTED") ||
@@ -128,11 +136,28 @@ async function queryNode(client: Client, address: string): Promise<NodeResponse>
   }
 }
 
+async function fetchStatus(client: Client, address: string): Promise<NodeStatus> {
+  const options = { timeoutMs: responseTimeoutMs };
+  try {
+    return await client.status(address, options);
+  } catch (error) {
+    if (!isTimeoutOrUnavailable(error)) throw error;
+    return client.status(address, options);
+  }
+}
+
 function toRows(responses: readonly NodeResponse[]): NodeRow[] {
   const members = getLatestMembers(responses);
-  return responses.map(({ address, status, error, authError }) => {
+  return responses.map(({ address, status, error, authError, isFull }) => {
     const id = status?.id ?? members.find((member) => member.address === address)?.id ?? null;
-    return { id, address, pid: null, status, error, state: getState(status, authError, members) };
+    return {
+      id,
+      address,
+      pid: null,
+      status,
+      error,
+      state: isFull ? "full" : getState(status, authError, members),
+    };
   });
 }
 

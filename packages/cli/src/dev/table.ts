@@ -5,9 +5,9 @@ import { measureWidth, type Paint, type Tone, truncate } from "./text.js";
 export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {
   /**
    * `rejected` also covers a running node with which authentication failed. `non-member` is a
-   * running node that is not in the cluster's membership.
+   * running node that is not in the cluster's membership. A `full` node has reached `maxClients`.
    */
-  readonly state: NodeReport["state"] | "non-member";
+  readonly state: NodeReport["state"] | "non-member" | "full";
   /** Null if the node did not respond and no member has its address. */
   readonly id: number | null;
   /** Why this client could not query the node. */
