@@ -133,7 +133,7 @@ export interface Heartbeat extends Envelope {
    * has lost data. Default: 0.
    */
   readonly acknowledgedIndex?: Index;
-  /** The term of the entry at `acknowledgedIndex`. Default: 0. */
+  /** The term of the entry at `acknowledgedIndex`; 0 if the leader had already compacted it. */
   readonly acknowledgedTerm?: Term;
   /**
    * The leader's read round. Echoing it confirms that the sender was still leader when the round

@@ -118,7 +118,7 @@ function reject(raft: RaftState, message: AppendEntries): void {
 
 export function handleHeartbeat(raft: RaftState, message: Heartbeat): void {
   const { acknowledgedIndex: index = 0, acknowledgedTerm = 0 } = message;
-  if (contradictsCommitted(raft, index, acknowledgedTerm))
+  if (acknowledgedTerm !== 0 && contradictsCommitted(raft, index, acknowledgedTerm))
     return handleContradiction(raft, message, index, message.commitIndex);
   if (!raft.isRecovering && hasLostEntries(raft, message)) beginRecovery(raft, message);
   if (raft.isRecovering) return requestRecovery(raft, message);

@@ -212,11 +212,11 @@ export class Progress {
     return true;
   }
 
-  /** @param term - -1 if the leader has compacted the entry, which was committed without it. */
+  /** @param term - -1 if the leader has already compacted the entry. */
   recordAcknowledged(index: Index, term: Term): void {
-    if (index <= this.acknowledgedIndex || term < 0) return;
+    if (index <= this.acknowledgedIndex) return;
     this.acknowledgedIndex = index;
-    this.acknowledgedTerm = term;
+    this.acknowledgedTerm = Math.max(term, 0);
   }
 
   /**

@@ -28,10 +28,9 @@ export function hasLostEntries(
   { log }: RaftState,
   { commitIndex, acknowledgedIndex = 0, acknowledgedTerm = 0 }: Heartbeat,
 ): boolean {
-  if (commitIndex > log.lastIndex) return true;
-  return (
-    acknowledgedIndex > log.committedIndex && !log.matches(acknowledgedIndex, acknowledgedTerm)
-  );
+  if (Math.max(commitIndex, acknowledgedIndex) > log.lastIndex) return true;
+  if (acknowledgedTerm === 0 || acknowledgedIndex <= log.committedIndex) return false;
+  return !log.matches(acknowledgedIndex, acknowledgedTerm);
 }
 
 /** Enters the recovering state, because the leader holds an acknowledgement for missing entries. */

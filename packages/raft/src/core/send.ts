@@ -167,8 +167,9 @@ export function broadcastHeartbeat(raft: RaftState): void {
 
 function sendHeartbeat(raft: RaftState, progress: Progress): void {
   const { acknowledgedIndex, acknowledgedTerm } = progress;
-  // Never exceed the acknowledged entry: the follower's tail may still be from another leader.
-  const commitIndex = Math.min(acknowledgedIndex, raft.log.committedIndex);
+  // Never exceed an entry that the follower can verify: its tail may be from another leader.
+  const commitIndex =
+    acknowledgedTerm === 0 ? 0 : Math.min(acknowledgedIndex, raft.log.committedIndex);
   const { group, id: from, currentTerm: term } = raft;
   raft.send({
     type: "Heartbeat",

@@ -211,6 +211,16 @@ describe("detecting lost entries", () => {
     expect(cluster.at(1).status.commitIndex).toBe(1);
   });
 
+  it("checks only the length of the log if the leader had compacted the entry", () => {
+    const follower = loseCommittedEntries().at(2);
+    const heartbeat = { type: "Heartbeat", group: 0, from: 1, to: 2, term: 1 } as const;
+    const unverified = { ...heartbeat, commitIndex: 0, readRound: 0, acknowledgedTerm: 0 };
+    follower.receive({ ...unverified, acknowledgedIndex: 1 });
+    expect(follower.status).toMatchObject({ isRecovering: false, isDiverged: false });
+    follower.receive({ ...unverified, acknowledgedIndex: 2 });
+    expect(follower.status.isRecovering).toBe(true);
+  });
+
   it("raises no alarm when all messages arrive again in reverse order", () => {
     const cluster = new TestCluster(3);
     const messages: Message[] = [];
