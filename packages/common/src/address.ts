@@ -9,11 +9,10 @@ export interface HostPort {
 export interface AddressRules {
   /** The lowest valid port: 0 for a listen address (any free port), otherwise 1. */
   readonly minPort: 0 | 1;
-  /** A pattern that the host must match as written, brackets included. Default: any host. */
-  readonly hostPattern?: RegExp;
 }
 
-const addressPattern = /^(\[[^\s[\]]+\]|[^\s:[\]]+):(\d{1,5})$/;
+/** The host is an IPv6 address with an optional zone, or a name that is not part of a URL. */
+const addressPattern = /^(\[[0-9A-Fa-f:.]+(?:%[\w.-]+)?\]|[^\s:[\]/@]+):(\d{1,5})$/;
 
 /**
  * Parses `host:port`. A host that contains a colon (IPv6) must be in brackets.
@@ -23,11 +22,15 @@ export function parseAddress(address: string, rules: AddressRules): HostPort | n
   const [, host, digits] = addressPattern.exec(address) ?? [];
   const port = Number(digits);
   if (host === undefined || port < rules.minPort || port > 65_535) return null;
-  if (rules.hostPattern?.test(host) === false) return null;
   return { host: host.startsWith("[") ? host.slice(1, -1) : host, port };
 }
 
 /** The inverse of {@link parseAddress}. */
 export function formatAddress(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** Whether `host` is an IP address that is reachable only from the same machine. */
+export function isLoopback(host: string): boolean {
+  return host === "::1" || /^127\.[\d.]+$/.test(host);
 }

@@ -1,5 +1,5 @@
 export { addAbortListener, onAbort, removeAbortListener } from "./abort.js";
-export { formatAddress, type HostPort, parseAddress } from "./address.js";
+export { formatAddress, type HostPort, isLoopback, parseAddress } from "./address.js";
 export { concatBytes, readU32, readU64, toDataView, toHex, writeU32, writeU64 } from "./bytes.js";
 export {
   defineError,

@@ -24,9 +24,10 @@ describe("parseAddress", () => {
     expect(parseAddress("host:0", { minPort: 1 })).toBeNull();
   });
 
-  it("matches hostPattern against the host with its brackets", () => {
-    const rules = { minPort: 1, hostPattern: /^\[/ } as const;
-    expect(parseAddress("[::1]:5", rules)).toEqual({ host: "::1", port: 5 });
-    expect(parseAddress("host:5", rules)).toBeNull();
-  });
+  it.each(["[host]:5", "[fe80::1%]:5", "a/b:5", "user@host:5"])(
+    "rejects the host in '%s'",
+    (address) => {
+      expect(parseAddress(address, { minPort: 1 })).toBeNull();
+    },
+  );
 });

@@ -35,4 +35,9 @@ export type {
   TlsCredentials,
   Transport,
 } from "./transport.js";
-export type { TlsTransportOptions, TransportDependencies } from "./transport-options.js";
+export type {
+  ResolvedHost,
+  ResolveHost,
+  TlsTransportOptions,
+  TransportDependencies,
+} from "./transport-options.js";

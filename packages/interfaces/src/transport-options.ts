@@ -70,6 +70,18 @@ export interface TlsTransportOptions {
   readonly insecureKeyLogFile?: string;
 }
 
+/** An IP address and its family. */
+export interface ResolvedHost {
+  readonly host: string;
+  readonly family: 4 | 6;
+}
+
+/**
+ * Resolves a host name or IP address to at least one address, in order of preference. Rejects with
+ * the system error, such as `ENOTFOUND`.
+ */
+export type ResolveHost = (host: string) => Promise<readonly [ResolvedHost, ...ResolvedHost[]]>;
+
 /** The dependencies that the QUIC and TCP transports share. Tests and simulations replace them. */
 export interface TransportDependencies {
   /** Default: the system clock. */
@@ -81,6 +93,8 @@ export interface TransportDependencies {
    * peers. Default: the system's secure generator.
    */
   readonly random?: Random;
+  /** Called for each `listen()` and `connect()`. Default: the system's name resolver. */
+  readonly resolveHost?: ResolveHost;
   /** Default: discards all messages. */
   readonly logger?: Logger;
 }

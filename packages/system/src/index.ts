@@ -1,4 +1,5 @@
 export { systemClock } from "./clock.js";
 export { blockingFileSystem, nodeFileSystem } from "./file-system.js";
 export { systemRandom } from "./random.js";
+export { systemResolveHost } from "./resolve-host.js";
 export { systemScheduler } from "./scheduler.js";

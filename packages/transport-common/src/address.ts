@@ -1,9 +1,6 @@
 import { type HostPort, parseAddress } from "@octopii/common";
 import type { CreateError } from "./context.js";
 
-/** An IPv6 address with an optional zone, or a name that does not look like part of a URL. */
-const hostPattern = /^(?:\[[0-9A-Fa-f:.]+(?:%[\w.-]+)?\]|[^[/@]+)$/;
-
 /**
  * Parses an address to listen on (`minPort` 0) or to dial (`minPort` 1).
  * @throws `INVALID_ADDRESS`.
@@ -13,7 +10,7 @@ export function parseSocketAddress(
   minPort: 0 | 1,
   createError: CreateError,
 ): HostPort {
-  const parsed = parseAddress(address, { minPort, hostPattern });
+  const parsed = parseAddress(address, { minPort });
   if (parsed !== null) return parsed;
   const message = `Invalid address '${address.slice(0, 300)}'. Use host:port with a port from ${minPort} to 65535, and put an IPv6 host in brackets.`;
   throw createError("INVALID_ADDRESS", message);

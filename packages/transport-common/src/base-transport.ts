@@ -1,12 +1,20 @@
-import { noopLogger } from "@octopii/common";
+import {
+  describeCause,
+  formatAddress,
+  getErrorCode,
+  isLoopback,
+  noopLogger,
+} from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
+  ResolvedHost,
+  ResolveHost,
   TlsCredentials,
   TransportDependencies,
 } from "@octopii/interfaces";
-import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { isWildcard } from "./address.js";
+import { systemClock, systemRandom, systemResolveHost, systemScheduler } from "@octopii/system";
+import { isWildcard, parseSocketAddress } from "./address.js";
 import type { BaseConnection } from "./base-connection.js";
 import type { SharedConfig, TransportContext } from "./context.js";
 import { validateCredentials } from "./credentials.js";
@@ -16,12 +24,16 @@ import { Dial } from "./dial.js";
 export abstract class BaseTransport<Config extends SharedConfig, C extends BaseConnection> {
   readonly context: TransportContext<Config>;
   readonly #dials = new Set<Dial<C>>();
+  readonly #resolveHost: ResolveHost;
+  /** A system lookup cannot be cancelled, so retries share it instead of queueing behind it. */
+  readonly #lookups = new Map<string, ReturnType<ResolveHost>>();
   #closing: Promise<void> | null = null;
 
   constructor(
     settings: Pick<TransportContext<Config>, "network" | "createError" | "config">,
     dependencies: TransportDependencies,
   ) {
+    this.#resolveHost = dependencies.resolveHost ?? systemResolveHost;
     this.context = {
       ...settings,
       clock: dependencies.clock ?? systemClock,
@@ -31,8 +43,10 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
     };
   }
 
-  /** Starts the connection attempts of `dial`. An exception fails the dial. */
-  protected abstract startDial(dial: Dial<C>): void;
+  /** Loads the TLS library and the credentials, unless they are loaded. */
+  protected abstract prepare(): Promise<unknown>;
+  /** Connects to one IP address and adds the connection to `dial`, unless it has settled. */
+  protected abstract startAttempt(dial: Dial<C>, remote: ResolvedHost, port: number): Promise<void>;
   /** Closes every listener and connection. Called once. */
   protected abstract closeSockets(): Promise<void>;
 
@@ -48,12 +62,59 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
       this.#dials.delete(dial),
     );
     this.#dials.add(dial);
-    try {
-      this.startDial(dial);
-    } catch (error) {
-      dial.fail(error);
-    }
+    this.#dial(dial).catch((error: unknown) => dial.fail(error));
     return dial.result;
+  }
+
+  async #dial(dial: Dial<C>): Promise<void> {
+    const { host, port } = parseSocketAddress(dial.address, 1, this.context.createError);
+    await this.prepare();
+    dial.isResolving = true;
+    const remotes = await this.#resolve(host);
+    dial.isResolving = false;
+    dial.tryEach(remotes, async (remote) => {
+      this.#checkDialable(dial.address, remote.host);
+      await this.startAttempt(dial, remote, port);
+    });
+  }
+
+  /**
+   * Calls `open` with the first IP address of `address` that belongs to this machine. Loopback
+   * addresses come last, because peers on other machines cannot reach them.
+   * @param open - rejects with the result of {@link createBindError}.
+   */
+  protected async bind<T>(
+    address: string,
+    open: (local: ResolvedHost, port: number) => Promise<T>,
+  ): Promise<T> {
+    this.checkOpen();
+    const { host, port } = parseSocketAddress(address, 0, this.context.createError);
+    await this.prepare();
+    const rank = (one: ResolvedHost): number => Number(isLoopback(one.host));
+    let failure: unknown;
+    for (const local of [...(await this.#resolve(host))].sort((a, b) => rank(a) - rank(b))) {
+      this.checkOpen();
+      try {
+        return await open(local, port);
+      } catch (error) {
+        if (!String(getErrorCode(error)).endsWith("_ADDRESS_UNUSABLE")) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+
+  async #resolve(host: string): ReturnType<ResolveHost> {
+    try {
+      const lookup = this.#lookups.get(host) ?? this.#resolveHost(host);
+      this.#lookups.set(host, lookup);
+      return await lookup;
+    } catch (cause) {
+      const message = `Cannot resolve the host name '${host}': ${describeCause(cause)}. Check its spelling and the DNS configuration.`;
+      throw this.context.createError("UNRESOLVED_ADDRESS", message, { cause, details: { host } });
+    } finally {
+      this.#lookups.delete(host);
+    }
   }
 
   close(): Promise<void> {
@@ -77,7 +138,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
   }
 
   /** @throws `INVALID_ADDRESS` if `host`, the host of `address`, is a wildcard. */
-  protected checkDialable(address: string, host: string): void {
+  #checkDialable(address: string, host: string): void {
     if (!isWildcard(host)) return;
     const message = `Cannot connect to the wildcard address '${address}'. Use the address of a specific interface.`;
     throw this.context.createError("INVALID_ADDRESS", message);
@@ -111,8 +172,9 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
     );
   }
 
-  /** Wraps the system error from binding a socket to `address`. */
-  protected createBindError(address: string, cause: unknown): Error {
+  /** Wraps the system error from binding a socket. */
+  protected createBindError(host: string, port: number, cause: unknown): Error {
+    const address = formatAddress(host, port);
     const { code } = cause as NodeJS.ErrnoException;
     const options = { cause, details: { address } };
     if (code === "EADDRINUSE") {

@@ -6,6 +6,7 @@ import type { Clock, Logger, Random, Scheduler, TlsTransportOptions } from "@oct
 type SharedErrorCode =
   | "INVALID_CREDENTIALS"
   | "INVALID_ADDRESS"
+  | "UNRESOLVED_ADDRESS"
   | "ADDRESS_IN_USE"
   | "ADDRESS_UNUSABLE"
   | "CONNECT_TIMEOUT"

@@ -1,9 +1,15 @@
-import type { Connection, ConnectionClose, IdentityRejection, Timer } from "@octopii/interfaces";
+import type {
+  Connection,
+  ConnectionClose,
+  IdentityRejection,
+  ResolvedHost,
+  Timer,
+} from "@octopii/interfaces";
 import type { BaseConnection } from "./base-connection.js";
 import { closes, sharedCodes } from "./close.js";
 import type { CreateError, ErrorDetails, TransportContext } from "./context.js";
 
-/** How long to wait for a response before also trying a host's next address (RFC 8305 §5). */
+/** How long to wait for a connection before also trying a host's next address (RFC 8305 §5). */
 const connectionAttemptDelayMs = 250;
 
 /**
@@ -14,6 +20,8 @@ export class Dial<C extends BaseConnection> {
   readonly address: string;
   readonly result: Promise<Connection>;
   isSettled = false;
+  /** The host name is being looked up. */
+  isResolving = false;
   readonly #context: TransportContext;
   readonly #timer: Timer;
   readonly #signal: AbortSignal | undefined;
@@ -22,7 +30,10 @@ export class Dial<C extends BaseConnection> {
   #reject: (error: unknown) => void = () => undefined;
   /** One connection for each IP address tried. */
   readonly #attempts: C[] = [];
-  #closedAttempts = 0;
+  #remotes: readonly ResolvedHost[] = [];
+  #started = 0;
+  #failed = 0;
+  #start: (remote: ResolvedHost) => Promise<void> = () => Promise.resolve();
   #attemptTimer: Timer | null = null;
 
   constructor(
@@ -39,36 +50,22 @@ export class Dial<C extends BaseConnection> {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    this.#timer = context.scheduler.setTimer(timeoutMs, () => {
-      const message = `Connecting to ${address} timed out after ${timeoutMs} ms. Check that an Octopii node is listening there and that ${context.network} traffic can reach it.`;
-      this.fail(
-        context.createError("CONNECT_TIMEOUT", message, { details: { address, timeoutMs } }),
-      );
-    });
+    this.#timer = context.scheduler.setTimer(timeoutMs, () => this.#onTimeout(timeoutMs));
     signal?.addEventListener("abort", this.#onAbort);
   }
 
-  /** Whether any attempt can still succeed. */
-  get hasPendingAttempt(): boolean {
-    return this.#closedAttempts < this.#attempts.length;
+  /**
+   * Calls `start` for each address until a connection opens. The next attempt starts when one fails
+   * or after a delay, and the earlier ones continue.
+   */
+  tryEach(remotes: readonly ResolvedHost[], start: (remote: ResolvedHost) => Promise<void>): void {
+    this.#remotes = remotes;
+    this.#start = start;
+    this.#startNext();
   }
 
   addAttempt(connection: C): void {
     this.#attempts.push(connection);
-  }
-
-  /**
-   * Resolves when it is time to try the next address. Never resolves if an attempt has received a
-   * response by then, or if the dial has settled.
-   */
-  waitForNextAttempt(hasResponse: (attempt: C) => boolean): Promise<void> {
-    return new Promise((resolve) => {
-      if (this.isSettled) return;
-      this.#attemptTimer = this.#context.scheduler.setTimer(connectionAttemptDelayMs, () => {
-        this.#attemptTimer = null;
-        if (!this.#attempts.some(hasResponse)) resolve();
-      });
-    });
   }
 
   /** Resolves the dial with `connection` and aborts the other attempts. */
@@ -83,16 +80,53 @@ export class Dial<C extends BaseConnection> {
     close: ConnectionClose,
     toError: (address: string, close: ConnectionClose) => Error,
   ): void {
-    this.#closedAttempts += 1;
-    // After a timeout another address may still work. Any other failure is final.
-    if (close.by === "timeout" && (this.hasPendingAttempt || this.#attemptTimer !== null)) return;
-    if (!this.isSettled) this.fail(toError(this.address, close));
+    if (this.isSettled) return;
+    const error = toError(this.address, close);
+    // Waiting for a silent address would hide the rejection behind a timeout.
+    if (close.code === sharedCodes.identityRejected) this.fail(error);
+    else this.#onAttemptFailed(error);
   }
 
   fail(error: unknown): void {
     if (this.isSettled) return;
     this.#settle(null);
     this.#reject(error);
+  }
+
+  #startNext(): void {
+    this.#attemptTimer?.cancel();
+    const remote = this.#remotes[this.#started];
+    if (this.isSettled || remote === undefined) return;
+    this.#started += 1;
+    if (this.#started < this.#remotes.length)
+      this.#attemptTimer = this.#context.scheduler.setTimer(connectionAttemptDelayMs, () =>
+        this.#startNext(),
+      );
+    this.#start(remote).catch((error: unknown) => this.#onAttemptFailed(error));
+  }
+
+  #onAttemptFailed(error: unknown): void {
+    this.#failed += 1;
+    if (this.#failed === this.#remotes.length) this.fail(error);
+    else this.#startNext();
+  }
+
+  #onTimeout(timeoutMs: number): void {
+    const { address } = this;
+    const { createError, network } = this.#context;
+    const options = { details: { address, timeoutMs } };
+    if (this.isResolving) {
+      const message = `Cannot resolve the host name in '${address}': the lookup timed out after ${timeoutMs} ms. Check the DNS configuration.`;
+      return this.fail(createError("UNRESOLVED_ADDRESS", message, options));
+    }
+    // Sorted, so that the message does not change when DNS rotates the addresses.
+    const hosts = this.#remotes
+      .map(({ host }) => host)
+      .sort()
+      .join(", ");
+    const target = address.includes(hosts) ? address : `${address} (${hosts})`;
+    const message = `Connecting to ${target} timed out after ${timeoutMs} ms. Check that an Octopii node is listening there and that ${network} traffic can reach it.`;
+    this.fail(createError("CONNECT_TIMEOUT", message, options));
   }
 
   readonly #onAbort = (): void => {

@@ -115,12 +115,6 @@ export interface QuicEngine {
   createContext(settings: EngineSettings): EngineContext;
 }
 
-/** An IP address and its family. */
-export interface ResolvedHost {
-  readonly host: string;
-  readonly family: 4 | 6;
-}
-
 /** Options of {@link UdpSockets.open}. */
 export interface UdpSocketOptions {
   readonly host: string;
@@ -154,13 +148,8 @@ export interface UdpSocket {
   close(): Promise<void>;
 }
 
-/** Opens sockets and resolves names. */
+/** Opens sockets. */
 export interface UdpSockets {
   /** Binds a socket. Rejects with the system error. */
   open(options: UdpSocketOptions): Promise<UdpSocket>;
-  /**
-   * Resolves a host name or IP address to at least one address, in order of preference. Rejects
-   * with the system error.
-   */
-  resolve(host: string): Promise<readonly [ResolvedHost, ...ResolvedHost[]]>;
 }

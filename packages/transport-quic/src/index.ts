@@ -12,7 +12,6 @@ export type {
   EngineSettings,
   EngineStats,
   QuicEngine,
-  ResolvedHost,
   UdpSocket,
   UdpSocketOptions,
   UdpSockets,

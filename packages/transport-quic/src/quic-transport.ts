@@ -1,21 +1,16 @@
-import { formatAddress } from "@octopii/common";
 import type {
   Listener,
   ListenOptions,
+  ResolvedHost,
   RotatingTransport,
   Timer,
   TlsCredentials,
   TransportDependencies,
 } from "@octopii/interfaces";
-import {
-  BaseTransport,
-  type Dial,
-  parseSocketAddress,
-  validateCredentials,
-} from "@octopii/transport-common";
+import { BaseTransport, type Dial, validateCredentials } from "@octopii/transport-common";
 import { loadNativeEngine } from "./adapters/engine.js";
 import { nodeUdpSockets } from "./adapters/udp-socket.js";
-import type { EngineContext, QuicEngine, ResolvedHost, UdpSockets } from "./dependencies.js";
+import type { EngineContext, QuicEngine, UdpSockets } from "./dependencies.js";
 import { QuicTransportError } from "./errors.js";
 import {
   type QuicTransportConfig,
@@ -31,7 +26,7 @@ export const applicationProtocol: string = "octopii/1";
 
 /** Replaceable dependencies of the QUIC transport, for tests and simulations. */
 export interface QuicTransportDependencies extends TransportDependencies {
-  /** Default: `node:dgram` and the system's name resolver. */
+  /** Default: `node:dgram`. */
   readonly sockets?: UdpSockets;
   /** Loads the engine on first use. Default: the native binding of @matrixai/quic. */
   readonly loadEngine?: () => Promise<QuicEngine>;
@@ -85,15 +80,13 @@ class QuicTransport
   }
 
   async listen(options: ListenOptions): Promise<Listener> {
-    this.checkOpen();
-    const { host, port } = parseSocketAddress(options.address, 0, createError);
-    await this.#loadEngine();
-    const [resolved] = await this.#resolve(host);
-    // Connections that outlived an earlier listener keep its socket open, so reuse that socket.
-    const kept = [...this.#endpoints].find(
-      (one) => one.isBoundTo(resolved.host, port) && !one.isListening,
-    );
-    const endpoint = kept ?? (await this.#openEndpoint(resolved, port));
+    const endpoint = await this.bind(options.address, async (local, port) => {
+      // Connections that outlived an earlier listener keep its socket open, so reuse that socket.
+      const kept = [...this.#endpoints].find(
+        (one) => one.isBoundTo(local.host, port) && !one.isListening,
+      );
+      return kept ?? this.#openEndpoint(local, port);
+    });
     this.checkOpen();
     endpoint.listen(options.onConnection);
     let closed: Promise<void> | null = null;
@@ -141,32 +134,11 @@ class QuicTransport
     this.#endpoints.clear();
   }
 
-  protected startDial(dial: Dial<QuicConnection>): void {
-    this.#dial(dial).catch((error: unknown) => dial.fail(error));
-  }
-
-  async #dial(dial: Dial<QuicConnection>): Promise<void> {
-    const { host, port } = parseSocketAddress(dial.address, 1, createError);
-    await this.#loadEngine();
-    const remotes = await this.#resolve(host);
-    for (const [i, remote] of remotes.entries()) {
-      const isLast = i === remotes.length - 1;
-      try {
-        await this.#startAttempt(dial, remote, port);
-        // A name such as localhost can have IPv4 and IPv6 addresses while the peer listens on one.
-        if (!isLast) await dial.waitForNextAttempt(({ hasResponse }) => hasResponse);
-      } catch (error) {
-        if (isLast && !dial.hasPendingAttempt) throw error;
-      }
-    }
-  }
-
-  async #startAttempt(
+  protected async startAttempt(
     dial: Dial<QuicConnection>,
     remote: ResolvedHost,
     port: number,
   ): Promise<void> {
-    this.checkDialable(dial.address, remote.host);
     let endpoint: Endpoint;
     do {
       if (dial.isSettled) return;
@@ -181,7 +153,7 @@ class QuicTransport
     throw new QuicTransportError("OCTOPII_QUIC_CONNECTION_LIMIT", message);
   }
 
-  #loadEngine(): Promise<EngineContext> {
+  protected prepare(): Promise<EngineContext> {
     if (this.#engine !== null) return this.#engine;
     const loading: Promise<EngineContext> = this.#createContext(this.#credentials).then(
       (context) => {
@@ -221,15 +193,6 @@ class QuicTransport
     );
   }
 
-  async #resolve(host: string): Promise<readonly [ResolvedHost, ...ResolvedHost[]]> {
-    try {
-      return await this.#sockets.resolve(host);
-    } catch (cause) {
-      const message = `Cannot resolve the host name '${host}'. Check its spelling and the DNS configuration.`;
-      throw new QuicTransportError("OCTOPII_QUIC_UNRESOLVED_ADDRESS", message, { cause });
-    }
-  }
-
   /**
    * Returns a socket that can reach `remote`. Prefers a listening one, so that peers see a single
    * address for this node.
@@ -266,7 +229,7 @@ class QuicTransport
     try {
       await endpoint.open(this.#sockets, host, port);
     } catch (cause) {
-      throw this.createBindError(formatAddress(host, port), cause);
+      throw this.createBindError(host, port, cause);
     }
     if (this.isClosed) {
       await endpoint.close();

@@ -17,7 +17,6 @@ describe("closing a QUIC transport while a socket is being opened", () => {
       let opened: (socket: UdpSocket) => void = () => undefined;
       let closedSockets = 0;
       const sockets: UdpSockets = {
-        resolve: async (host) => [{ host, family: 4 }],
         open: () =>
           new Promise((resolve) => {
             opened = resolve;

@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import type { ResolveHost } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { UdpSockets } from "../src/dependencies.js";
@@ -132,14 +133,11 @@ describe("connecting", () => {
   });
 
   it("tries every address of a host name", async () => {
-    const twofold: UdpSockets = {
-      ...nodeUdpSockets,
-      resolve: async () => [
-        { host: "::1", family: 6 },
-        { host: "127.0.0.1", family: 4 },
-      ],
-    };
-    const transport = await nodes.node(2, { connectTimeoutMs: 3_000 }, { sockets: twofold });
+    const resolveHost: ResolveHost = async () => [
+      { host: "::1", family: 6 },
+      { host: "127.0.0.1", family: 4 },
+    ];
+    const transport = await nodes.node(2, { connectTimeoutMs: 3_000 }, { resolveHost });
     for (const address of ["127.0.0.1:0", "[::1]:0"]) {
       const { listener, accepted } = await nodes.listening({}, address);
       const connection = await transport.connect(`both:${getPort(listener.address)}`);
@@ -147,14 +145,13 @@ describe("connecting", () => {
       await until(() => accepted.length === 1);
     }
     const withoutIpv6: UdpSockets = {
-      ...twofold,
       open: (options) =>
         options.family === 6
           ? Promise.reject(new Error("no such family"))
           : nodeUdpSockets.open(options),
     };
     const { listener } = await nodes.listening();
-    await (await nodes.node(3, {}, { sockets: withoutIpv6 })).connect(
+    await (await nodes.node(3, {}, { sockets: withoutIpv6, resolveHost })).connect(
       `both:${getPort(listener.address)}`,
     );
     const blackhole = await plainSocket();

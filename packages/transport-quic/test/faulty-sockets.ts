@@ -51,7 +51,6 @@ export function faultySockets(faults: Faults): UdpSockets {
     };
   };
   return {
-    resolve: nodeUdpSockets.resolve,
     open: async (options) => wrap(await nodeUdpSockets.open(options)),
   };
 }

@@ -234,3 +234,20 @@ describe("closing the transport", () => {
     await until(() => handles() <= before);
   });
 });
+
+it("accepts a stateless reset from the source address of a wildcard listener", async (context) => {
+  context.skip(process.platform !== "linux", "Only Linux routes 127.0.0.2 by default.");
+  const network = { seed: 1, loss: 0 };
+  const crashing = await nodes.node(1, {}, { sockets: faultySockets(network) });
+  const { address } = await crashing.listen({
+    address: "0.0.0.0:0",
+    onConnection: () => undefined,
+  });
+  const transport = await nodes.node(2, { idleTimeoutMs: 60_000 });
+  const dialer = await transport.connect(`127.0.0.2:${getPort(address)}`);
+  network.loss = 1;
+  await crashing.close();
+  await (await nodes.node(1)).listen({ address, onConnection: () => undefined });
+  dialer.openStream("p").write(text("hello?"));
+  expect(await dialer.closed).toMatchObject({ by: "error", code: quicCodes.statelessReset });
+});

@@ -191,7 +191,6 @@ describe("an authenticated peer that violates the protocol", () => {
 
   it("cannot exceed maxHandshakeBytes before it is authenticated", async () => {
     const sockets = {
-      resolve: nodeUdpSockets.resolve,
       open: async (options: UdpSocketOptions): Promise<UdpSocket> => {
         const socket = await nodeUdpSockets.open(options);
         const send = (buffer: Uint8Array, length: number, host: string, port: number) => {

@@ -55,7 +55,6 @@ function createFixture() {
   };
   const sockets: UdpSockets = {
     open: async () => socket,
-    resolve: async (host) => [{ host, family: 4 }],
   };
   if (first === undefined) throw new Error("there is no certificate");
   const transport = createQuicTransport(first, {

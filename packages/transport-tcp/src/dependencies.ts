@@ -81,7 +81,7 @@ export interface TlsSocket {
 
 /** Options of {@link TlsSockets.connect}. */
 export interface TlsDial {
-  /** An IP address, or a host name to resolve. */
+  /** An IP address. */
   readonly host: string;
   readonly port: number;
   readonly context: TlsContext;

@@ -1,19 +1,14 @@
-import { formatAddress, getErrorCode } from "@octopii/common";
+import { formatAddress } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
   Listener,
   ListenOptions,
+  ResolvedHost,
   RotatingTransport,
   TlsCredentials,
 } from "@octopii/interfaces";
-import {
-  BaseTransport,
-  closes,
-  Dial,
-  parseSocketAddress,
-  RejectionLog,
-} from "@octopii/transport-common";
+import { BaseTransport, closes, Dial, RejectionLog } from "@octopii/transport-common";
 import { createNodeTlsSockets } from "./adapters/tls-sockets.js";
 import { tcpCodes } from "./codes.js";
 import type {
@@ -84,12 +79,10 @@ class TcpTransport
   }
 
   async listen(options: ListenOptions): Promise<Listener> {
-    this.checkOpen();
-    const { host, port } = parseSocketAddress(options.address, 0, createError);
-    // Fail before binding if the credentials are invalid.
-    this.#getTlsContext();
     const listener: ListenerState = { connections: new Set(), onConnection: options.onConnection };
-    const server = await this.#register(this.#bind(host, port, listener));
+    const server = await this.bind(options.address, ({ host }, port) =>
+      this.#register(this.#openServer(host, port, listener)),
+    );
     return {
       address: formatAddress(server.host, server.port),
       close: () => {
@@ -139,9 +132,15 @@ class TcpTransport
     });
   }
 
-  protected startDial(dial: Dial<TcpConnection>): void {
-    const { host, port } = parseSocketAddress(dial.address, 1, createError);
-    this.checkDialable(dial.address, host);
+  protected async prepare(): Promise<void> {
+    this.#getTlsContext();
+  }
+
+  protected async startAttempt(
+    dial: Dial<TcpConnection>,
+    { host }: ResolvedHost,
+    port: number,
+  ): Promise<void> {
     const { maxConnections } = this.context.config;
     if (this.#outgoingCount >= maxConnections) {
       const message = `Cannot connect: the transport already has ${maxConnections} outgoing connections. Close some or raise maxConnections.`;
@@ -154,20 +153,13 @@ class TcpTransport
     dial.addAttempt(connection);
   }
 
-  async #bind(host: string, port: number, listener: ListenerState): Promise<TlsServer> {
+  async #openServer(host: string, port: number, listener: ListenerState): Promise<TlsServer> {
     const onSocket = (socket: TlsSocket): void => this.#accept(socket, listener);
     const context = (): TlsContext => this.#getTlsContext();
     try {
       return await this.#sockets.listen({ host, port, context, onSocket });
     } catch (cause) {
-      const address = formatAddress(host, port);
-      const code = getErrorCode(cause);
-      if (code !== "ENOTFOUND" && code !== "EAI_AGAIN") throw this.createBindError(address, cause);
-      const message = `Cannot resolve the host name in '${address}'. Check its spelling and the DNS configuration.`;
-      throw new TcpTransportError("OCTOPII_TCP_UNRESOLVED_ADDRESS", message, {
-        cause,
-        details: { address },
-      });
+      throw this.createBindError(host, port, cause);
     }
   }
 

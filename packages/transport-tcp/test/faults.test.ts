@@ -54,6 +54,7 @@ describe("an internal error", () => {
       { ...time, random: createRandom(1), sockets, logger },
     );
     const dialed = transport.connect("10.0.0.2:7001");
+    await microtasks();
     socket.onSecure?.(null);
     socket.onData?.(
       encodeHello({
@@ -94,6 +95,7 @@ describe("closing a transport while a listener is being opened", () => {
     const listening = transport
       .listen({ address: "127.0.0.1:0", onConnection: () => undefined })
       .catch((error: unknown) => error);
+    await microtasks();
     let isClosed = false;
     const closed = transport.close().then(() => {
       isClosed = true;

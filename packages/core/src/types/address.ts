@@ -1,12 +1,9 @@
 import { parseAddress } from "@octopii/common";
 
-/** A name, or an IPv6 address with an optional zone in brackets. */
-const hostPattern = /^(?:\[[0-9a-zA-F:.%]+\]|[^[]+)$/;
-
 /**
  * Whether `address` is a string of the form `host:port`.
  * @param minPort - 0 to accept port 0, which picks any free port.
  */
 export function isAddress(address: unknown, minPort: 0 | 1): boolean {
-  return typeof address === "string" && parseAddress(address, { minPort, hostPattern }) !== null;
+  return typeof address === "string" && parseAddress(address, { minPort }) !== null;
 }

@@ -1,5 +1,5 @@
-import { formatAddress } from "@octopii/common";
-import type { ConnectionClose, Timer } from "@octopii/interfaces";
+import { formatAddress, isLoopback } from "@octopii/common";
+import type { ConnectionClose, ResolvedHost, Timer } from "@octopii/interfaces";
 import {
   closes,
   type Dial,
@@ -7,7 +7,7 @@ import {
   RejectionLog,
   type TransportContext,
 } from "@octopii/transport-common";
-import type { EngineContext, ResolvedHost, UdpSocket, UdpSockets } from "../dependencies.js";
+import type { EngineContext, UdpSocket, UdpSockets } from "../dependencies.js";
 import type { QuicTransportConfig } from "../options.js";
 import {
   connectionIdBytes,
@@ -281,9 +281,12 @@ export class Endpoint implements ConnectionHost {
     const key = destinationKey(datagram);
     const connection = this.#connections.get(key);
     if (connection !== undefined) {
-      // Connections do not migrate, so datagrams from any other address are dropped.
-      const { route } = connection;
-      if (route.port === port && route.host === host) connection.receiveDatagram(datagram);
+      // A wildcard listener responds from the address that its kernel selects, which may not be the
+      // dialed one. Clients do not migrate, so their datagrams from other addresses are dropped.
+      const { route, accepted } = connection;
+      if (accepted && (route.port !== port || route.host !== host)) return;
+      if (connection.isHandshaking) connection.sourceHost = host;
+      connection.receiveDatagram(datagram);
       return;
     }
     if (isLongHeader(datagram)) this.#receiveLong(datagram, host, port);
@@ -375,7 +378,7 @@ export class Endpoint implements ConnectionHost {
     if (this.#respondAsClosed(key, host, port)) return;
     for (const connection of this.#dials.keys()) {
       // A stateless reset has no valid connection ID. The engine recognizes it by its token.
-      if (connection.route.port === port && connection.route.host === host)
+      if (connection.route.port === port && connection.sourceHost === host)
         connection.receiveDatagram(Uint8Array.from(datagram));
     }
     if (this.#onConnection === null || !this.#mayReset()) return;
@@ -420,10 +423,6 @@ export class Endpoint implements ConnectionHost {
       if (!this.#connections.has(key) && !this.#closedConnections.has(key)) return id;
     }
   }
-}
-
-function isLoopback(host: string): boolean {
-  return host === "::1" || host.startsWith("127.");
 }
 
 function processConnection(connection: QuicConnection): void {

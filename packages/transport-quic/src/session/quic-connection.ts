@@ -48,8 +48,8 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
   readonly route: ConnectionRoute;
   /** The endpoint will process the connection in this turn or the next. */
   isQueued = false;
-  /** At least one datagram has arrived from the peer. */
-  hasResponse = false;
+  /** The source of the peer's handshake packets. Packets are always sent to {@link route}. */
+  sourceHost: string | null = null;
   /** Both sides accepted each other at some point. */
   wasOpen = false;
   readonly #engine: EngineConnection;
@@ -138,7 +138,6 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
         return;
       }
     }
-    this.hasResponse = true;
     this.#timers.recordActivity();
     if (!this.#engine.receive(datagram)) this.#hasFatalError = true;
     this.wake();

@@ -38,6 +38,7 @@ function suite(world: World, waitMs: number) {
         clock,
         scheduler,
         random,
+        resolveHost: async (host) => [{ host, family: 4 }],
         sockets: simulatedSockets(process.datagrams),
         loadEngine: () => Promise.resolve(fakeEngine(clock)),
       },

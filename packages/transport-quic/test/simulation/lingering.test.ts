@@ -15,7 +15,6 @@ it("closes a dial-only socket three seconds after its last connection", async ()
     const { clock, scheduler, random, datagrams } = world.process(name);
     const system = simulatedSockets(datagrams);
     const counting: UdpSockets = {
-      resolve: (host) => system.resolve(host),
       open: async (how) => {
         const socket = await system.open(how);
         const close = socket.close.bind(socket);
@@ -35,6 +34,7 @@ it("closes a dial-only socket three seconds after its last connection", async ()
       scheduler,
       random,
       sockets,
+      resolveHost: async (host) => [{ host, family: 4 }],
       loadEngine: () => Promise.resolve(fakeEngine(clock)),
     });
   };

@@ -16,7 +16,6 @@ export function simulatedSockets(datagrams: DatagramSocket): UdpSockets {
     open.get(view.getUint16(0))?.(bytes.subarray(prefixBytes), from, view.getUint16(2));
   };
   return {
-    resolve: (host) => Promise.resolve([{ host, family: 4 }]),
     open: async ({ port: wanted, datagramBytes, onDatagram }): Promise<UdpSocket> => {
       const port = wanted === 0 ? nextPort++ : wanted;
       if (open.has(port))

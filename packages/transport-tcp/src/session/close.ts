@@ -26,7 +26,6 @@ export function toDialError(
   );
 }
 
-const unresolved = ["ENOTFOUND", "EAI_AGAIN", "EAI_NODATA", "EAI_NONAME"];
 const unreachable = [
   "ECONNREFUSED",
   "EHOSTUNREACH",
@@ -45,14 +44,8 @@ function toSocketError(
 ): TcpTransportError {
   const make = (code: TcpTransportErrorCode, message: string): TcpTransportError =>
     new TcpTransportError(code, message, { cause: failure.cause, details });
-  if (unresolved.includes(failure.code)) {
-    return make(
-      "OCTOPII_TCP_UNRESOLVED_ADDRESS",
-      `Cannot resolve the host name in '${address}'. Check its spelling and the DNS configuration.`,
-    );
-  }
   if (unreachable.includes(failure.code)) {
-    const message = `Cannot connect to ${address}: ${failure.code}. Check that an Octopii node is listening there and that the host is reachable.`;
+    const message = `Cannot connect to ${address}: ${failure.message}. Check that an Octopii node is listening there and that the host is reachable.`;
     return make("OCTOPII_TCP_CONNECT_REFUSED", message);
   }
   if (failure.code === "ETIMEDOUT")

@@ -31,7 +31,7 @@ function suite(world: World, network: Conditions, waitMs: number) {
     const sockets = tls.at({ clock, scheduler }, name);
     return createTcpTransport(
       { ...common, ...limits, ...own },
-      { clock, scheduler, random, sockets },
+      { clock, scheduler, random, sockets, resolveHost: async (host) => [{ host, family: 4 }] },
     );
   };
   const idleOptions = (idleTimeoutMs: number | null) =>

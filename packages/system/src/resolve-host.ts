@@ -1,0 +1,41 @@
+import { lookup } from "node:dns";
+import { isIP } from "node:net";
+import type { ResolvedHost } from "@octopii/interfaces";
+
+/**
+ * Normalizes an IPv6 address to the form that sockets report.
+ * A zone, as in fe80::1%eth0, is kept.
+ */
+function canonicalIpv6(host: string): string {
+  const [address = host, ...zone] = host.split("%");
+  return [new URL(`http://[${address}]`).hostname.slice(1, -1), ...zone].join("%");
+}
+
+/** Converts an IPv4-mapped IPv6 address, as Node.js reports for dual-stack sockets, to IPv4. */
+function resolveIpv6(address: string): ResolvedHost {
+  const host = canonicalIpv6(address);
+  const words = /^::ffff:([0-9a-f]+):([0-9a-f]+)$/.exec(host)?.slice(1);
+  if (words === undefined) return { host, family: 6 };
+  const bytes = words
+    .map((word) => Number.parseInt(word, 16))
+    .flatMap((word) => [word >>> 8, word & 0xff]);
+  return { host: bytes.join("."), family: 4 };
+}
+
+/** Resolves a host with the system's name resolver, which also reads the hosts file. */
+export function systemResolveHost(
+  host: string,
+): Promise<readonly [ResolvedHost, ...ResolvedHost[]]> {
+  const family = isIP(host);
+  if (family === 4) return Promise.resolve([{ host, family }]);
+  if (family === 6) return Promise.resolve([resolveIpv6(host)]);
+  return new Promise((settle, reject) => {
+    lookup(host, { all: true }, (error, found) => {
+      const [first, ...others] = (found ?? []).map(
+        (one): ResolvedHost => ({ host: one.address, family: one.family === 6 ? 6 : 4 }),
+      );
+      if (first === undefined) reject(error ?? new Error(`${host} has no address`));
+      else settle([first, ...others]);
+    });
+  });
+}
