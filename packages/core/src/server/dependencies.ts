@@ -5,12 +5,19 @@ import type {
   Logger,
   NodeId,
   Random,
+  ResolveHost,
   Scheduler,
   Transport,
 } from "@octopii/interfaces";
 import type { RpcRouter } from "@octopii/rpc";
 import type { OfferHandler } from "@octopii/shipping-lane";
-import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import {
+  nodeFileSystem,
+  systemClock,
+  systemRandom,
+  systemResolveHost,
+  systemScheduler,
+} from "@octopii/system";
 import type { NetworkFaults } from "../network/raft/network-faults.js";
 import type { MessageTap } from "../network/raft/tap-network.js";
 import type { Runtime } from "../runtime/runtime.js";
@@ -32,6 +39,8 @@ export interface NodeDependencies {
   readonly clock?: Clock;
   readonly scheduler?: Scheduler;
   readonly random?: Random;
+  /** Resolves host names, also in the default transport. Default: the system's name resolver. */
+  readonly resolveHost?: ResolveHost;
   /** Default: discards all messages. */
   readonly logger?: Logger;
   /** Called synchronously for every internal event. Must not throw. */
@@ -79,6 +88,7 @@ export interface ResolvedDependencies {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
+  readonly resolveHost: ResolveHost;
   readonly logger: Logger;
   readonly onEvent: ((event: NodeEvent) => void) | null;
   readonly onMessage: MessageTap | null;
@@ -96,6 +106,7 @@ const dependencyNames: Record<keyof NodeDependencies, true> = {
   clock: true,
   scheduler: true,
   random: true,
+  resolveHost: true,
   logger: true,
   onEvent: true,
   onMessage: true,
@@ -152,6 +163,7 @@ export function resolveDependencies(
     clock,
     scheduler: background.tasks.scheduler,
     random: provided.random ?? systemRandom,
+    resolveHost: provided.resolveHost ?? systemResolveHost,
     logger,
     onEvent: provided.onEvent ?? null,
     onMessage: provided.onMessage ?? null,

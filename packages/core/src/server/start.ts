@@ -1,4 +1,4 @@
-import type { Connection, Listener, NodeId, Transport } from "@octopii/interfaces";
+import type { Connection, NodeId, Transport } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
 import { createRpc, type Rpc } from "@octopii/rpc";
 import type { Walrus } from "@octopii/walrus";
@@ -13,13 +13,13 @@ import { snapshotMethod, statusMethod } from "../protocol/methods.js";
 import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory } from "../storage/directory/data-directory.js";
-import { CoreError } from "../types/errors.js";
 import { exchangeHashes } from "./exchange-hashes.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import { createDataDirectory, createSnapshotStorage, openLog } from "./open-storage.js";
 import { guardNetwork } from "./permissions/guard-network.js";
 import { createNodeRouter } from "./rpc/node-router.js";
 import { ConnectionLimit } from "./transport/connection-limit.js";
+import { listen } from "./transport/listen.js";
 import { ManagedTransport } from "./transport/managed-transport.js";
 
 /** Extra space for the headers around a command in an RPC context or a Raft message. */
@@ -42,7 +42,10 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     closers.push(() => rpc.close({ timeoutMs: 0 }));
     const { peers, network } = openPeers(context, transport, rpc);
     closers.push(() => peers.close());
-    const listener = await listen(context, transport, peers);
+    const limit = new ConnectionLimit(config, dependencies.logger);
+    const listener = await listen(context, transport, (connection) => {
+      if (limit.admit(connection)) peers.accept(connection);
+    });
     await directory.claim();
     closers.push(() => directory.drain());
     const wal = await openLog(context, directory);
@@ -239,35 +242,4 @@ async function closeAll(closers: readonly (() => unknown)[]): Promise<void> {
     }
   }
   if (failures.length > 0) throw failures[0];
-}
-
-async function listen(
-  { config, dependencies }: NodeContext,
-  transport: Transport,
-  peers: Peers,
-): Promise<Listener> {
-  const address = config.listenAddress;
-  const limit = new ConnectionLimit(config, dependencies.logger);
-  try {
-    return await transport.listen({
-      address,
-      onConnection: (connection) => {
-        if (limit.admit(connection)) peers.accept(connection);
-      },
-    });
-  } catch (error) {
-    if (!isAddressInUse(error)) throw error;
-    const message = `Address ${address} is already in use. Stop the program that listens there, or give this node another address.`;
-    throw new CoreError("OCTOPII_CORE_ADDRESS_IN_USE", message, {
-      cause: error,
-      details: { address },
-    });
-  }
-}
-
-function isAddressInUse(error: unknown): boolean {
-  for (let cause = error; cause instanceof Error; cause = cause.cause) {
-    if ((cause as { code?: unknown }).code === "EADDRINUSE") return true;
-  }
-  return false;
 }

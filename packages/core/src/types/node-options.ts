@@ -46,7 +46,11 @@ export interface NodeOptions
    * or was removed. With `true`, it waits for an operator to call `addLearner`. Default: false.
    */
   readonly join?: boolean | string;
-  /** The address to listen on. Default: this node's address in `members`. */
+  /**
+   * The address to listen on, such as `0.0.0.0:7001` for all interfaces. Default: this node's
+   * address in `members`. If its host name resolves only to a loopback address, the node warns and
+   * listens on all interfaces, unless the other members are on this machine too.
+   */
   readonly listenAddress?: string;
   /**
    * This node's certificate and private key, and the certificate authorities it trusts. Required

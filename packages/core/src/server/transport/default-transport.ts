@@ -4,6 +4,7 @@ import type {
   Identify,
   Logger,
   Random,
+  ResolveHost,
   RotatingTransport,
   Scheduler,
   TlsCredentials,
@@ -19,6 +20,7 @@ export type TransportDependencies = {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
+  readonly resolveHost: ResolveHost;
 };
 interface Options {
   readonly credentials: TlsCredentials;
@@ -40,7 +42,7 @@ export async function loadDefaultTransport(
 ): Promise<RotatingTransport> {
   const { credentials, cluster, id } = config;
   if (credentials === null) throw configurationError(["credentials are missing"]);
-  const { clock, scheduler, random, logger } = dependencies;
+  const { clock, scheduler, random, logger, resolveHost } = dependencies;
   const problems = validateCredentials(credentials, cluster, id, clock);
   if (problems.length > 0) throw configurationError(problems);
   const create = await loadFactory(config.transport);
@@ -50,7 +52,7 @@ export async function loadDefaultTransport(
       identify: identifyForCluster({ cluster }),
       maxConnections: config.maxClients + reservedConnections,
     },
-    { clock, scheduler, random, logger },
+    { clock, scheduler, random, logger, resolveHost },
   );
 }
 

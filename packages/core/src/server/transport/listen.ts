@@ -1,0 +1,73 @@
+import { formatAddress, getErrorCode, isLoopback, parseAddress } from "@octopii/common";
+import type { Connection, Listener, ResolvedHost, Transport } from "@octopii/interfaces";
+import { CoreError } from "../../types/errors.js";
+import type { NodeContext } from "../node-context.js";
+
+/** An IP address, or a name that is meant to be local. */
+const literalHostPattern = /^[\d.]+$|:|localhost|loopback/i;
+
+/**
+ * Listens on the node's address. Debian and others map a machine's own name to a loopback address,
+ * which no other machine can reach, so in that case the node listens on all interfaces.
+ * @throws {CoreError} `ADDRESS_IN_USE`; or the transport's error.
+ */
+export async function listen(
+  context: NodeContext,
+  transport: Transport,
+  onConnection: (connection: Connection) => void,
+): Promise<Listener> {
+  const { address, listenAddress } = context.config;
+  const listener = await bind(transport, listenAddress, onConnection);
+  const bound = parseAddress(listener.address, { minPort: 1 });
+  if (bound === null || !isLoopback(bound.host)) return listener;
+  if (listenAddress !== address || literalHostPattern.test(getHost(address))) return listener;
+  const others = await resolveOthers(context);
+  const remotes = others.filter((hosts) => hosts.some(({ host }) => !isLoopback(host)));
+  // The whole cluster runs on this machine.
+  if (others.length > 0 && remotes.length === 0) return listener;
+  await listener.close();
+  const hasIpv6 = remotes.some((hosts) => hosts.every(({ family }) => family === 6));
+  const wildcard = formatAddress(hasIpv6 ? "::" : "0.0.0.0", bound.port);
+  context.dependencies.logger.warn(
+    { address, resolved: bound.host, listenAddress: wildcard },
+    "This node's host name resolves to a loopback address, so it listens on all interfaces. Set listenAddress to choose one",
+  );
+  return bind(transport, wildcard, onConnection);
+}
+
+const getHost = (address: string): string => parseAddress(address, { minPort: 1 })?.host ?? "";
+
+/** Returns the IP addresses of each other member that resolves. Dials report those that do not. */
+async function resolveOthers({
+  config: { id, members, seedAddress },
+  dependencies: { resolveHost },
+}: NodeContext): Promise<(readonly ResolvedHost[])[]> {
+  const addresses = members.filter((one) => one.id !== id).map((one) => one.address);
+  if (seedAddress !== null) addresses.push(seedAddress);
+  const results = await Promise.allSettled(addresses.map((one) => resolveHost(getHost(one))));
+  return results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+}
+
+async function bind(
+  transport: Transport,
+  address: string,
+  onConnection: (connection: Connection) => void,
+): Promise<Listener> {
+  try {
+    return await transport.listen({ address, onConnection });
+  } catch (error) {
+    if (!isAddressInUse(error)) throw error;
+    const message = `Address ${address} is already in use. Stop the program that listens there, or give this node another address.`;
+    throw new CoreError("OCTOPII_CORE_ADDRESS_IN_USE", message, {
+      cause: error,
+      details: { address },
+    });
+  }
+}
+
+function isAddressInUse(error: unknown): boolean {
+  for (let cause = error; cause instanceof Error; cause = cause.cause) {
+    if (getErrorCode(cause) === "EADDRINUSE") return true;
+  }
+  return false;
+}

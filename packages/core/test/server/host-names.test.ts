@@ -1,0 +1,106 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
+import type { ResolveHost } from "@octopii/interfaces";
+import { createSimulation } from "@octopii/testing";
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { createNode, keyValueStore, type NodeOptions } from "../../src/index.js";
+import { createIdentity, createRecordingLogger, createTestNode } from "../support/cluster.js";
+
+beforeAll(() => prepareWalrus());
+const authority = await createAuthority({ cluster: "reef" });
+
+const createResolver =
+  (hosts: Record<string, string>): ResolveHost =>
+  async (name) => {
+    const host = hosts[name];
+    if (host === undefined) throw new Error(`getaddrinfo ENOTFOUND ${name}`);
+    return [{ host, family: host.includes(":") ? 6 : 4 }];
+  };
+
+describe("a node whose own name resolves to loopback", () => {
+  const alone = (address: string) => ({ members: [{ id: 1, address }] });
+  const remote = { n2: "10.0.0.2", n3: "10.0.0.3" };
+  const local = { n2: "127.0.0.2", n3: "127.0.0.3" };
+
+  it.each<[string, string, Record<string, string>, Partial<NodeOptions>]>([
+    ["0.0.0.0:7000", "the others are remote", remote, {}],
+    ["0.0.0.0:7000", "one other is remote", { ...local, n3: remote.n3 }, {}],
+    ["0.0.0.0:7000", "the others do not resolve yet", {}, {}],
+    ["0.0.0.0:7000", "it is alone", {}, alone("n1:7000")],
+    ["[::]:7000", "another has only IPv6", { ...remote, n3: "fd00::3" }, {}],
+    ["n1:7000", "the others are local", local, {}],
+    ["n1:7000", "its seed is local", local, { ...alone("n1:7000"), join: "n2:7000" }],
+    ["localhost:7000", "that is its address", {}, alone("localhost:7000")],
+    ["127.0.0.1:7000", "that is its address", {}, alone("127.0.0.1:7000")],
+    ["proxy:7000", "that is its listenAddress", remote, { listenAddress: "proxy:7000" }],
+  ])("listens on %s if %s", async (expected, _condition, hosts, overrides) => {
+    const world = createSimulation({ seed: 1 });
+    const process = world.process("n1", createIdentity(1));
+    const { warnings, logger } = createRecordingLogger();
+    const open = new Set<string>();
+    const node = createTestNode(process, 1, keyValueStore(), [], overrides, {
+      logger,
+      resolveHost: createResolver(hosts),
+      transport: {
+        connect: () => new Promise(() => undefined),
+        close: () => Promise.resolve(),
+        listen: async ({ address }) => {
+          open.add(address);
+          return { address: "127.0.1.1:7000", close: async () => void open.delete(address) };
+        },
+      },
+    });
+    await world.runUntilSettled(node.start());
+    expect([...open]).toEqual([expected]);
+    expect(warnings.some((one) => one.includes("loopback"))).toBe(/^[0[]/.test(expected));
+  });
+});
+
+function findFreePort(): Promise<number> {
+  return new Promise((resolve) => {
+    const server = createServer().listen(0, "127.0.0.1", () => {
+      const { port } = server.address() as AddressInfo;
+      server.close(() => resolve(port));
+    });
+  });
+}
+
+describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
+  async function create(id: number, hosts: Record<string, string>, more: Partial<NodeOptions>) {
+    const cluster = "reef";
+    const own = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `db${id}` });
+    const credentials = { ...own, authorities: authority.certificate };
+    const directory = mkdtempSync(join(tmpdir(), "octopii-names-"));
+    const node = createNode(
+      { id, cluster, directory, members: [], credentials, transport, tickMs: 20, ...more },
+      { stateMachine: keyValueStore(), resolveHost: createResolver(hosts) },
+    );
+    onTestFinished(() => node.close().finally(() => rmSync(directory, { recursive: true })));
+    return node;
+  }
+  const createMembers = async () => [
+    { id: 1, address: `db1:${await findFreePort()}` },
+    { id: 2, address: `db2:${await findFreePort()}` },
+  ];
+
+  it("forms a cluster although its own name resolves to 127.0.1.1", async () => {
+    const members = await createMembers();
+    // Node 1 cannot dial, so node 2 must reach it at another address than 127.0.1.1.
+    const first = await create(1, { db1: "127.0.1.1" }, { members });
+    const second = await create(2, { db1: "127.0.0.1", db2: "127.0.0.1" }, { members });
+    await Promise.all([first.start(), second.start()]);
+    await vi.waitFor(() => expect(first.leader).not.toBeNull(), 25_000);
+  });
+
+  it("names a mistyped host in its status and in the caller's error", async () => {
+    const node = await create(1, { db1: "127.0.0.1" }, { members: await createMembers() });
+    await node.start();
+    const cause = /Cannot resolve the host name 'db2': getaddrinfo ENOTFOUND/;
+    await vi.waitFor(() => expect(node.membership()[1]?.connectionError).toMatch(cause), 25_000);
+    await expect(node.propose(Uint8Array.of(1), { timeoutMs: 100 })).rejects.toThrow(cause);
+  });
+});
