@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { readClientConfig } from "../src/config/client-config.js";
+import { connect, readClientConfig } from "../src/config/client-config.js";
 import { readNodeConfig } from "../src/config/node-config.js";
 import type { CliError } from "../src/errors.js";
 import { temporaryDirectory } from "./support/directories.js";
@@ -168,5 +168,35 @@ describe("readClientConfig", () => {
       "connectTimeoutMs must be a positive integer, but it is 0",
       "privateKey must be a path, but it is missing",
     ]);
+  });
+});
+
+describe("transportOptions", () => {
+  const { cluster, certificate, privateKey, authorities } = good;
+  const client = { cluster, certificate, privateKey, authorities, addresses: ["10.0.0.1:7001"] };
+
+  it("is read from node and client configurations", () => {
+    const fields = { transportOptions: { udpPayloadBytes: 1_200 } };
+    expect(readNodeConfig(write({ ...good, ...fields }))).toMatchObject(fields);
+    expect(readClientConfig(write({ ...client, ...fields }))).toMatchObject(fields);
+  });
+
+  it.each([
+    [{ udpPayloadBytes: 1_200 }, "transportOptions.udpPayloadBytes is not an option"],
+    [{ credentials: {} }, "transportOptions.credentials is not an option"],
+    [{ idleTimeoutMs: 1 }, "transportOptions.idleTimeoutMs must be an integer from 100"],
+    [null, "transportOptions must be an object"],
+  ])("is rejected in a TCP client configuration if it is %j", (transportOptions, problem) => {
+    const path = write({ ...client, transport: "tcp", transportOptions });
+    expect(collectProblems(() => readClientConfig(path))).toEqual([
+      expect.stringContaining(problem),
+    ]);
+  });
+
+  it("is applied to the client's transport", () => {
+    const config = readClientConfig(write(client));
+    expect(() => connect({ ...config, transportOptions: { idleTimeoutMs: 1 } })).toThrow(
+      /idleTimeoutMs/,
+    );
   });
 });

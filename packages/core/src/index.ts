@@ -72,7 +72,7 @@ export {
 } from "./types/errors.js";
 export type { AlarmChanged, NodeEvent, ReplicaHalted } from "./types/events.js";
 export type { Halt } from "./types/halt.js";
-export type { Member, NodeOptions } from "./types/node-options.js";
+export type { Member, NodeOptions, TransportOptions } from "./types/node-options.js";
 export type { Authorize, Operation } from "./types/operation.js";
 export type { Replicated } from "./types/replicated.js";
 export type { Restorable } from "./types/state-machine.js";

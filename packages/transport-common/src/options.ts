@@ -46,7 +46,7 @@ export const sharedDefaults: Defaults<SharedConfig> = {
 /**
  * Applies the defaults and validates the options.
  * @param rules - the rules for the transport's own options and for `connectionWindowBytes`.
- * @throws RangeError that lists every invalid option.
+ * @throws RangeError that lists every unknown or invalid option.
  */
 export function resolveTransportOptions<Config extends SharedConfig>(
   name: string,
@@ -54,11 +54,18 @@ export function resolveTransportOptions<Config extends SharedConfig>(
   defaults: Defaults<Config>,
   rules: Partial<Rules<Config>>,
 ): Config {
+  const subject = `${name} transport`;
+  const validator = new OptionValidator().rejectUnknown(options, {
+    ...defaults,
+    credentials: true,
+    identify: true,
+  });
+  if (typeof options !== "object" || options === null) validator.throwIfInvalid(subject);
   const { credentials, identify } = options;
   const config = { ...withDefaults<object>(defaults, options), credentials, identify } as Config;
   const count = integer(1, 1_000_000);
   const pem = text("PEM text");
-  const validator = new OptionValidator()
+  validator
     .check<SharedConfig>(config, {
       identify: rule("a function", (value) => typeof value === "function"),
       serverName: text("a DNS name"),
@@ -84,6 +91,6 @@ export function resolveTransportOptions<Config extends SharedConfig>(
     validator.add("maxSendBufferBytes", "must be at least sendBufferBytes");
   if (config.connectionWindowBytes < config.streamWindowBytes)
     validator.add("connectionWindowBytes", "must be at least streamWindowBytes");
-  validator.throwIfInvalid(`${name} transport`);
+  validator.throwIfInvalid(subject);
   return { ...config, credentials: { ...credentials } };
 }

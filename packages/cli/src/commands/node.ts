@@ -16,8 +16,8 @@ The node runs until SIGTERM or Ctrl-C.
 The configuration requires "cluster", "id", "directory", "members" (a list of
 { "id", "address" }), and the paths "certificate", "privateKey" and
 "authorities", relative to the file. It may also set "listenAddress",
-"transport" ("quic" or "tcp") and any other node option. When the certificate
-files change, the node loads them without a restart.
+"transport" ("quic" or "tcp"), "transportOptions" and any other node option.
+When the certificate files change, the node loads them without a restart.
 
 To join a running cluster, list only the new node in "members" and set "join" to
 the HOST:PORT of any member.

@@ -1,19 +1,14 @@
 import { identifyForCluster } from "@octopii/certificates";
 import { type Client, createClient } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { createQuicTransport } from "@octopii/transport-quic";
-import { createTcpTransport } from "@octopii/transport-tcp";
 import { ConfigFile, formatValue } from "./config-file.js";
-
-type ClientTransport = "quic" | "tcp";
+import { createTransport, readTransportConfig, type TransportConfig } from "./transport-config.js";
 
 /** The settings that a client needs to connect to a cluster. */
-export interface ClientConfig {
+export interface ClientConfig extends TransportConfig {
   readonly cluster: string;
   readonly addresses: readonly string[];
   readonly credentials: TlsCredentials;
-  /** The transport that the nodes use. Default: `quic`. */
-  readonly transport?: ClientTransport;
   /**
    * How long to wait for one member before trying the next. Default: the client's default, which
    * allows for packet loss.
@@ -32,7 +27,7 @@ const idleTimeoutMs = 2_000;
 
 /**
  * Reads a client configuration: `cluster`, `addresses`, the paths `certificate`, `privateKey` and
- * `authorities`, and optionally `transport` and `connectTimeoutMs`.
+ * `authorities`, and optionally `transport`, `transportOptions` and `connectTimeoutMs`.
  * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
  */
 export function readClientConfig(path: string): ClientConfig {
@@ -40,6 +35,7 @@ export function readClientConfig(path: string): ClientConfig {
     "cluster",
     "addresses",
     "transport",
+    "transportOptions",
     "connectTimeoutMs",
     "certificate",
     "privateKey",
@@ -63,9 +59,7 @@ export function readClientConfig(path: string): ClientConfig {
     file.problems.push(
       `addresses must be a list of host:port, but it is ${formatValue(addresses)}`,
     );
-  const transport = file.get("transport") ?? "quic";
-  if (transport !== "quic" && transport !== "tcp")
-    file.problems.push(`transport must be "quic" or "tcp", but it is ${formatValue(transport)}`);
+  const transport = readTransportConfig(file);
   const connectTimeoutMs = file.get("connectTimeoutMs");
   if (
     connectTimeoutMs !== undefined &&
@@ -85,7 +79,7 @@ export function readClientConfig(path: string): ClientConfig {
     cluster: cluster as string,
     addresses: addresses as string[],
     credentials,
-    transport: transport as ClientTransport,
+    ...transport,
   };
   return connectTimeoutMs === undefined
     ? config
@@ -95,8 +89,7 @@ export function readClientConfig(path: string): ClientConfig {
 /** Creates a client for a cluster. The caller must close it. */
 export function connect(config: ClientConfig): Client {
   const { cluster, addresses, credentials, connectTimeoutMs } = config;
-  const create = config.transport === "tcp" ? createTcpTransport : createQuicTransport;
-  const transport = create({
+  const transport = createTransport(config, {
     credentials,
     identify: identifyForCluster({ cluster }),
     idleTimeoutMs,

@@ -21,6 +21,7 @@ const plainOptions: Record<
   join: true,
   listenAddress: true,
   transport: true,
+  transportOptions: true,
   logSegmentBytes: true,
   shippingLane: true,
   maxRpcMemoryBytes: true,

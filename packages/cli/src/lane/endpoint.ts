@@ -1,15 +1,15 @@
 import { identifyForCluster, readCertificate } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
 import type { Connection, Listener, Transport } from "@octopii/interfaces";
-import { createQuicTransport } from "@octopii/transport-quic";
-import { createTcpTransport } from "@octopii/transport-tcp";
 import { ConfigFile, formatValue, type Remedies } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
+import { createTransport, readTransportConfig } from "../config/transport-config.js";
 import { CliError } from "../errors.js";
 
 /**
  * Creates a transport from the `cluster`, `certificate`, `privateKey`, `authorities` and optional
- * `transport` fields of a node or client configuration. Ignores the other fields.
+ * `transport` and `transportOptions` fields of a node or client configuration. Ignores the other
+ * fields.
  * @param mustListen - Requires a node certificate, because peers reject a client certificate on a
  *   listener.
  * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
@@ -29,9 +29,7 @@ export function openTransport(
   const cluster = file.get("cluster");
   if (typeof cluster !== "string" || cluster === "")
     file.problems.push(`cluster must be a non-empty string, but it is ${formatValue(cluster)}`);
-  const kind = file.get("transport") ?? "quic";
-  if (kind !== "quic" && kind !== "tcp")
-    file.problems.push(`transport must be "quic" or "tcp", but it is ${formatValue(kind)}`);
+  const transport = readTransportConfig(file);
   const credentials = {
     certificate: file.fileText("certificate"),
     privateKey: file.fileText("privateKey"),
@@ -45,8 +43,10 @@ export function openTransport(
     file.problems.push('certificate must be a node certificate (see "octopii certs issue --node")');
   }
   file.check();
-  const create = kind === "tcp" ? createTcpTransport : createQuicTransport;
-  return create({ credentials, identify: identifyForCluster({ cluster: cluster as string }) });
+  return createTransport(transport, {
+    credentials,
+    identify: identifyForCluster({ cluster: cluster as string }),
+  });
 }
 
 /**

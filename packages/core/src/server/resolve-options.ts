@@ -31,6 +31,7 @@ const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true
   listenAddress: true,
   credentials: true,
   transport: true,
+  transportOptions: true,
   logSegmentBytes: true,
   shippingLane: true,
   maxRpcMemoryBytes: true,
@@ -82,6 +83,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     listenAddress: options.listenAddress ?? address,
     credentials: options.credentials ?? null,
     transport: options.transport ?? "quic",
+    transportOptions: { ...options.transportOptions },
     requestTimeoutMs,
     // An election is usually over by then.
     removedDelayMs: 5 * raft.electionTicks * tickMs,
@@ -107,6 +109,7 @@ function validateNodeOptions(options: NodeOptions, hasTransport: boolean): void 
     })
     .check(options, rules);
   validateMembers(options, validator);
+  validateTransportOptions(options, hasTransport, validator);
   validator
     .include(() => resolveRaftCoreOptions(pickRaftOptions(options)))
     .include(() => resolveRaftNodeOptions(pickRaftOptions(options)))
@@ -136,6 +139,27 @@ function validateNodeOptions(options: NodeOptions, hasTransport: boolean): void 
     "node",
     (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
   );
+}
+
+/** The transport validates the rest when it is loaded. */
+function validateTransportOptions(
+  { transportOptions }: NodeOptions,
+  hasTransport: boolean,
+  validator: OptionValidator,
+): void {
+  if (transportOptions === undefined) return;
+  if (hasTransport)
+    validator.add(
+      "transportOptions",
+      "cannot apply to a transport that is passed in: set them when you create it",
+    );
+  if (transportOptions?.maxConnections !== undefined)
+    validator.add(
+      "transportOptions.maxConnections",
+      "is derived from maxClients: set that instead",
+    );
+  const { credentials, identify, ...allowed } = { ...transportOptions };
+  validator.rejectUnknown(transportOptions, allowed, "transportOptions.");
 }
 
 function validateMembers(options: NodeOptions, validator: OptionValidator): void {

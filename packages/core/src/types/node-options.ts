@@ -1,4 +1,4 @@
-import type { NodeId, TlsCredentials } from "@octopii/interfaces";
+import type { NodeId, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import type { RaftNodeOptions } from "@octopii/raft";
 import type { ShippingLaneConfig, ShippingLaneOptions } from "@octopii/shipping-lane";
 
@@ -7,6 +7,15 @@ export interface Member {
   readonly id: NodeId;
   /** The address that other members dial: `host:port`, with an IPv6 host in brackets. */
   readonly address: string;
+}
+
+/**
+ * The options of `createQuicTransport` or `createTcpTransport`, including those that only one of
+ * them has. The node supplies `credentials` and `identify`, and derives `maxConnections` from
+ * `maxClients`.
+ */
+export interface TransportOptions extends Omit<TlsTransportOptions, "credentials" | "identify"> {
+  readonly [name: string]: unknown;
 }
 
 /** Raft options that only the conformance tests against other implementations change. */
@@ -63,6 +72,11 @@ export interface NodeOptions
    * passed in. Default: `quic`.
    */
   readonly transport?: "quic" | "tcp";
+  /**
+   * Settings for the transport, such as `idleTimeoutMs`. `start()` rejects an unknown or invalid
+   * one with `CONFIGURATION_INVALID`. Not allowed if a transport is passed in.
+   */
+  readonly transportOptions?: TransportOptions;
   /** The size at which a log segment is sealed. Default: 64 MiB, as in `@octopii/walrus`. */
   readonly logSegmentBytes?: number;
   /** Limits for incoming and outgoing bulk transfers. Default: `shippingLaneDefaults`. */
@@ -100,6 +114,7 @@ export interface NodeConfig {
   readonly listenAddress: string;
   readonly credentials: TlsCredentials | null;
   readonly transport: "quic" | "tcp";
+  readonly transportOptions: TransportOptions;
   readonly requestTimeoutMs: number;
   /** How long this node retries a client's call before the client should try another member. */
   readonly clientRetryMs: number;

@@ -46,14 +46,24 @@ export async function loadDefaultTransport(
   const problems = validateCredentials(credentials, cluster, id, clock);
   if (problems.length > 0) throw configurationError(problems);
   const create = await loadFactory(config.transport);
-  return create(
-    {
-      credentials,
-      identify: identifyForCluster({ cluster }),
-      maxConnections: config.maxClients + reservedConnections,
-    },
-    { clock, scheduler, random, logger, resolveHost },
-  );
+  try {
+    return create(
+      {
+        ...config.transportOptions,
+        credentials,
+        identify: identifyForCluster({ cluster }),
+        maxConnections: config.maxClients + reservedConnections,
+      },
+      { clock, scheduler, random, logger, resolveHost },
+    );
+  } catch (error) {
+    const invalid = (error as { details?: { problems?: string[] } }).details?.problems;
+    if (invalid === undefined) throw error;
+    throw configurationError(
+      invalid.map((problem) => `transportOptions.${problem} (transport "${config.transport}")`),
+      error,
+    );
+  }
 }
 
 async function loadFactory(name: NodeConfig["transport"]): Promise<Factory> {

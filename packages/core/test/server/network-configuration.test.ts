@@ -1,5 +1,5 @@
 import { mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, createServer, isIP } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
@@ -16,7 +16,7 @@ const authority = await createAuthority({ cluster: "reef" });
 const createResolver =
   (hosts: Record<string, string>): ResolveHost =>
   async (name) => {
-    const host = hosts[name];
+    const host = isIP(name) === 0 ? hosts[name] : name;
     if (host === undefined) throw new Error(`getaddrinfo ENOTFOUND ${name}`);
     return [{ host, family: host.includes(":") ? 6 : 4 }];
   };
@@ -103,4 +103,45 @@ describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
     await vi.waitFor(() => expect(node.membership()[1]?.connectionError).toMatch(cause), 25_000);
     await expect(node.propose(Uint8Array.of(1), { timeoutMs: 100 })).rejects.toThrow(cause);
   });
+
+  it("passes transportOptions to its transport", async () => {
+    const members = await createMembers();
+    const hosts = { db1: "127.0.0.1", db2: "127.0.0.1" };
+    const transportOptions = { serverName: "other.example" };
+    const first = await create(1, hosts, { members, transportOptions });
+    const second = await create(2, { db2: "127.0.0.1" }, { members });
+    await Promise.all([second.start(), first.start()]);
+    await vi.waitFor(
+      () => expect(first.membership()[1]?.connectionError).toMatch(/rejected the identity/),
+      25_000,
+    );
+  });
+
+  it("lists unknown and invalid transportOptions when it starts", async () => {
+    const foreign = transport === "quic" ? "maxFrameBytes" : "udpPayloadBytes";
+    const transportOptions = { [foreign]: 1_200, idleTimeoutMs: 1 };
+    const node = await create(1, {}, { members: await createMembers(), transportOptions });
+    await expect(node.start()).rejects.toMatchObject({
+      code: "OCTOPII_CORE_CONFIGURATION_INVALID",
+      message: expect.stringMatching(
+        `transportOptions.${foreign} is not an option.*transportOptions.idleTimeoutMs must be`,
+      ),
+    });
+  });
+
+  it.each([
+    [{ identify: () => undefined }, "transportOptions.identify is not an option"],
+    [{ maxConnections: 5 }, "transportOptions.maxConnections is derived from maxClients"],
+    [5, "transportOptions must be an object"],
+  ])("rejects the transportOptions %j", async (given, problem) => {
+    const options = { members: await createMembers(), transportOptions: given as never };
+    await expect(create(1, {}, options)).rejects.toThrow(problem);
+  });
+});
+
+it("rejects transportOptions together with a transport", () => {
+  const process = createSimulation({ seed: 1 }).process("n1");
+  expect(() => createTestNode(process, 1, keyValueStore(), [], { transportOptions: {} })).toThrow(
+    /transportOptions cannot apply to a transport that is passed in/,
+  );
 });

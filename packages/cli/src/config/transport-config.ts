@@ -1,0 +1,56 @@
+import { OptionValidator } from "@octopii/common";
+import type { TransportOptions } from "@octopii/core";
+import type { RotatingTransport, TlsTransportOptions } from "@octopii/interfaces";
+import { createQuicTransport } from "@octopii/transport-quic";
+import { createTcpTransport } from "@octopii/transport-tcp";
+import { type ConfigFile, formatValue } from "./config-file.js";
+
+/** The fields of a configuration that select and tune the transport. */
+export interface TransportConfig {
+  /** The transport that the nodes use. Default: `quic`. */
+  readonly transport?: "quic" | "tcp";
+  readonly transportOptions?: TransportOptions;
+}
+
+/** Lets a transport validate its other options. It parses credentials only on first use. */
+const placeholders: TlsTransportOptions = {
+  credentials: { certificate: "-", privateKey: "-", authorities: "-" },
+  identify: () => ({ accepted: false, reason: "not in use" }),
+};
+
+/** Reads `transport` and `transportOptions`, and records their problems in `file`. */
+export function readTransportConfig(file: ConfigFile): TransportConfig {
+  const transport = file.get("transport") ?? "quic";
+  if (transport !== "quic" && transport !== "tcp") {
+    file.problems.push(`transport must be "quic" or "tcp", but it is ${formatValue(transport)}`);
+    return {};
+  }
+  const transportOptions = file.get("transportOptions") as TransportOptions | undefined;
+  if (transportOptions === undefined) return { transport };
+  const { credentials, identify, ...allowed } = { ...transportOptions };
+  const validator = new OptionValidator().rejectUnknown(
+    transportOptions,
+    allowed,
+    "transportOptions.",
+  );
+  try {
+    if (validator.isValid)
+      validator.include(
+        () => createTransport({ transport, transportOptions }, placeholders),
+        (name) => `transportOptions.${name}`,
+      );
+    validator.throwIfInvalid(transport);
+  } catch (error) {
+    file.problems.push(...(error as { details: { problems: string[] } }).details.problems);
+  }
+  return { transport, transportOptions };
+}
+
+/** Creates the configured transport. Its `transportOptions` override `options`. */
+export function createTransport(
+  { transport, transportOptions }: TransportConfig,
+  options: TlsTransportOptions,
+): RotatingTransport {
+  const create = transport === "tcp" ? createTcpTransport : createQuicTransport;
+  return create({ ...options, ...transportOptions });
+}
