@@ -5,7 +5,13 @@ import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { Reachability } from "../../src/network/peers/reachability.js";
-import { bytes, createIdentity, createTestNode, members } from "../support/cluster.js";
+import {
+  adminIdentity,
+  bytes,
+  createIdentity,
+  createTestNode,
+  members,
+} from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -44,7 +50,7 @@ async function start(fail: (from: number, address: string) => Error | null) {
     return createTestNode(process, id, keyValueStore(), [], {}, dependencies);
   }) as [Node, Node, Node];
   await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
-  const { clock, scheduler, random, transport } = world.process("client");
+  const { clock, scheduler, random, transport } = world.process("client", adminIdentity);
   const client = createClient(
     { addresses: members.map(({ address }) => address) },
     { clock, scheduler, random, transport: wrap(0, transport) },
