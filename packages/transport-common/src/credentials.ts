@@ -49,7 +49,7 @@ export function validateCredentials(
     );
   const chainProblem = findChainProblem(own, rest);
   if (chainProblem !== null) throw invalid(`certificate is not accepted: ${chainProblem}`);
-  const trustProblem = findTrustProblem(chain, authorities);
+  const trustProblem = findTrustProblem(authorities);
   if (trustProblem !== null) throw invalid(`authorities is not accepted: ${trustProblem}`);
   return {
     certificate: chain.join(""),
@@ -66,14 +66,11 @@ function parseCertificates(pem: string): Certificates {
   return [new X509Certificate(first), ...rest.map((block) => new X509Certificate(block))];
 }
 
-function findTrustProblem(chain: Certificates, authorities: Certificates): string | null {
+function findTrustProblem(authorities: Certificates): string | null {
   const weak = authorities.map(findAlgorithmProblem).find(Boolean);
   if (weak) return weak;
   // The QUIC engine accepts only chains that end in a self-signed certificate.
-  const ownAnchors = findIssuers(chain[0], [...chain, ...authorities]).filter((one) =>
-    authorities.includes(one),
-  );
-  const anchors = ownAnchors.length > 0 ? ownAnchors : authorities;
-  if (anchors.some(isSelfSigned)) return null;
-  return `the intermediate CA ${anchors.map(quoteSubject).join(" or ")} cannot be a trust anchor; add its self-signed root certificate`;
+  const orphan = authorities.find((one) => !findIssuers(one, authorities).some(isSelfSigned));
+  if (orphan === undefined) return null;
+  return `${quoteSubject(orphan)} is not a root, so it cannot be a trust anchor; add its self-signed root certificate and any CA between them. That trusts every CA below the root, so use a dedicated root if you need fewer`;
 }

@@ -286,6 +286,11 @@ describe.skipIf(!hasOpenssl)("QUIC and TCP", () => {
     await expectOutcomes(create(), [/_INVALID_CREDENTIALS: .*add its self-signed root/]);
   });
 
+  it("refuse an intermediate without its root even if only peers depend on it", async () => {
+    const create = chained((_own, lower) => createCredentials([getBase().peer], lower));
+    await expectOutcomes(create(), [/_INVALID_CREDENTIALS: .*CN=lower.*add its self-signed root/]);
+  });
+
   it.each(Object.values(transports))("explain that a Buffer is not PEM text", async (create) => {
     const credentials = createCredentials([getBase().peer]);
     const authorities = Buffer.from(credentials.authorities) as never;
