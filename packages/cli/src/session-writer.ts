@@ -5,6 +5,7 @@ import {
   isCoreError,
   type KeyValueClient,
   keyValueClient,
+  keyValueStoreName,
   type Session,
 } from "@octopii/core";
 
@@ -60,10 +61,12 @@ export class SessionWriter {
   }
 
   #open(options: CallOptions): Promise<Session> {
-    this.#session ??= this.#client.openSession(options).catch((error: unknown) => {
-      this.#session = null;
-      throw toDefiniteFailure(error);
-    });
+    this.#session ??= this.#client
+      .openSession({ ...options, stateMachine: keyValueStoreName })
+      .catch((error: unknown) => {
+        this.#session = null;
+        throw toDefiniteFailure(error);
+      });
     return this.#session;
   }
 }

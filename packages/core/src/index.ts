@@ -23,6 +23,7 @@ export {
   keyValueClient,
 } from "./machines/key-value/key-value-client.js";
 export type { KeyPage } from "./machines/key-value/key-value-codec.js";
+export { keyValueStoreName } from "./machines/key-value/key-value-codec.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
 export {
   type WalBacked,

@@ -6,7 +6,13 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import { type Client, createNode, keyValueStore, type Member } from "@octopii/core";
+import {
+  type Client,
+  createNode,
+  keyValueStore,
+  keyValueStoreName,
+  type Member,
+} from "@octopii/core";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { connect, readClientConfig } from "../../src/config/client-config.js";
@@ -43,6 +49,7 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
   let losses = 0;
   let vanishes = false;
   const stateMachine = {
+    name: keyValueStoreName,
     apply: (...args: Parameters<typeof store.apply>) => {
       changes += 1;
       isGone = vanishes;

@@ -1,6 +1,12 @@
 import { noopLogger } from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
-import { createRpc, type Method, type Rpc, type RpcClient } from "@octopii/rpc";
+import {
+  createRpc,
+  type Method,
+  type Rpc,
+  type CallOptions as RpcCallOptions,
+  type RpcClient,
+} from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { type AdminRequest, adminMethod, validateAdminRequest } from "../protocol/admin-request.js";
 import { AdminBase, type ClusterAdmin } from "../protocol/cluster-admin.js";
@@ -253,7 +259,7 @@ class ClusterClient extends AdminBase implements Client {
     return attempts.once(async () => {
       const { value } = this.#getConnected(address) ?? (await this.#connect([address], attempts));
       try {
-        return await value.call(method, request, attempts.options);
+        return await value.call(method, request, toRpcOptions(attempts));
       } catch (error) {
         throw (await findClientLimitError(error, value.connection, this.#scheduler)) ?? error;
       }
@@ -285,7 +291,7 @@ class ClusterClient extends AdminBase implements Client {
         if (addresses.length > 1) onHedgeDelay?.();
       });
       try {
-        const response = await reached.value.call(method, request, attempts.options);
+        const response = await reached.value.call(method, request, toRpcOptions(attempts));
         // Stale reads need no leader and are best spread across the members.
         if (method.name !== staleQueryMethod.name && this.#search.isDue)
           void this.#switchToLeader(chosen);
@@ -390,3 +396,7 @@ class ClusterClient extends AdminBase implements Client {
 }
 
 const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The client is closed.");
+
+function toRpcOptions({ options, stateMachine }: RetryContext): RpcCallOptions {
+  return stateMachine === undefined ? options : { ...options, metadata: { stateMachine } };
+}

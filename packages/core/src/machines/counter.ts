@@ -2,6 +2,7 @@ import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import type { Replicated } from "../types/replicated.js";
 import type { Restorable } from "../types/state-machine.js";
 import { Rejection } from "../types/state-machine.js";
+import { addressTo } from "./address-to.js";
 
 /** A replicated integer. */
 export interface Counter extends Restorable {
@@ -9,16 +10,18 @@ export interface Counter extends Restorable {
   readonly value: number;
 }
 
+const name = "octopii.counter";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * Creates a counter state machine that starts at 0. A command is the amount to add, in decimal. A
- * query is empty and returns the value.
+ * Creates a counter state machine, named `octopii.counter`, that starts at 0. A command is the
+ * amount to add, in decimal. A query is empty and returns the value.
  */
 export function counter(): Counter {
   let value = 0;
   return {
+    name,
     get value() {
       return value;
     },
@@ -58,13 +61,14 @@ export interface CounterClient<Options extends CallOptions = CallOptions> {
 export function counterClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): CounterClient<Options> {
+  const named = addressTo(target, name);
   return {
     async add(amount, options) {
-      return Number(decoder.decode(await target.propose(encoder.encode(String(amount)), options)));
+      return Number(decoder.decode(await named.propose(encoder.encode(String(amount)), options)));
     },
     async value(options) {
       return Number(
-        decoder.decode(await target.query(new Uint8Array(0), { hedge: true, ...options })),
+        decoder.decode(await named.query(new Uint8Array(0), { hedge: true, ...options })),
       );
     },
   };

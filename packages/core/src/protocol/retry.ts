@@ -22,6 +22,8 @@ export interface RetryOptions extends CallOptions {
 
 /** Tracks the deadline and cancellation of one call across its attempts. */
 export class RetryContext {
+  /** The call's `stateMachine` option. */
+  readonly stateMachine: string | undefined;
   readonly #clock: Clock;
   readonly #retryTimers: RetryTimers;
   readonly #deadline: number;
@@ -42,6 +44,7 @@ export class RetryContext {
     this.#clock = clock;
     this.#retryTimers = retryTimers;
     this.#signal = options.signal;
+    this.stateMachine = options.stateMachine;
     const given = options.timeoutMs ?? defaultTimeoutMs;
     this.#invalid = isDuration(given)
       ? null

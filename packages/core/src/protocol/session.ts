@@ -180,6 +180,7 @@ async function sendUntilDone(
 ): Promise<Uint8Array> {
   const { clock, retryTimers, requestTimeoutMs } = host;
   const attempts = new RetryContext(clock, retryTimers, options, requestTimeoutMs);
+  const { stateMachine } = attempts;
   let attemptMs = firstAttemptMs;
   let isOutcomeUnknown = wasOutcomeUnknown;
   for (;;) {
@@ -187,6 +188,7 @@ async function sendUntilDone(
     try {
       return await send({
         ...rest,
+        ...(stateMachine !== undefined && { stateMachine }),
         timeoutMs: Math.min(timeoutMs, attemptMs + bytes() / bytesPerMs),
       });
     } catch (error) {

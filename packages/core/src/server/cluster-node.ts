@@ -13,6 +13,7 @@ import type { TaskContext } from "../runtime/task.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
 import type { NodeConfig, NodeOptions } from "../types/node-options.js";
+import { validateAddressee } from "../types/state-machine-name.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { runOrForward } from "./admin/run-or-forward.js";
 import {
@@ -133,7 +134,7 @@ class ClusterNode extends AdminBase implements Node {
     remote?: RpcContext,
   ): Promise<Uint8Array> {
     const { consistency, retryMs } = options;
-    const invalid = validateBytes("The query", request);
+    const invalid = validateBytes("The query", request) ?? this.#validateAddressee(options);
     if (invalid !== null) throw invalid;
     return this.#createRetryContext(options).run(async (attempt) => {
       const { group } = this.#expectRunning();
@@ -271,9 +272,15 @@ class ClusterNode extends AdminBase implements Node {
 
   /** @param data - The entry's bytes, already encoded as an envelope. */
   #proposeEntry(data: Uint8Array, options: RetryOptions): Promise<Uint8Array> {
+    const mismatch = this.#validateAddressee(options);
+    if (mismatch !== null) return Promise.reject(mismatch);
     return this.#createRetryContext(options).run((attempt) =>
       this.#expectRunning().group.propose(data, attempt),
     );
+  }
+
+  #validateAddressee(options: CallOptions | null): CoreError | null {
+    return validateAddressee(options?.stateMachine, this.#context.dependencies.stateMachine.name);
   }
 
   #operate(message: AdminMessage, options: RetryOptions): Promise<void> {

@@ -25,6 +25,7 @@ import { configurationError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
 import type { Authorize } from "../types/operation.js";
 import type { StateMachine } from "../types/state-machine.js";
+import { isStateMachineName } from "../types/state-machine-name.js";
 import { Background } from "./background.js";
 
 /** The objects and callbacks that a node uses. Only `stateMachine` is required. */
@@ -126,6 +127,8 @@ export function validateDependencies(dependencies: NodeDependencies): void {
       "the second argument must have a stateMachine with apply() and query() methods",
     ]);
   }
+  const problems = validateStateMachine(machine);
+  if (problems.length > 0) throw configurationError(problems);
   if (dependencies.services !== undefined && typeof dependencies.services?.find !== "function") {
     throw configurationError([
       "services must be a router created by createRouter() of @octopii/rpc",
@@ -138,6 +141,20 @@ export function validateDependencies(dependencies: NodeDependencies): void {
       `the second argument does not accept ${unknown.join(", ")} (its keys are ${known})`,
     ]);
   }
+}
+
+function validateStateMachine(machine: Partial<StateMachine>): string[] {
+  const problems = (["digest", "snapshot", "restore", "compact", "reset", "backPressure"] as const)
+    .filter((method) => machine[method] !== undefined && typeof machine[method] !== "function")
+    .map((method) => `stateMachine.${method} must be a function, got ${typeof machine[method]}`);
+  if ((machine.snapshot === undefined) !== (machine.restore === undefined))
+    problems.push("stateMachine must have both snapshot() and restore(), or neither");
+  if (machine.name !== undefined && !isStateMachineName(machine.name)) {
+    problems.push(
+      `stateMachine.name must be 1 to 64 letters, digits and ._-/@: characters, got "${String(machine.name)}"`,
+    );
+  }
+  return problems;
 }
 
 /**

@@ -7,6 +7,12 @@ export interface CallOptions {
    * the call rejects with a `RangeError`. Default: `requestTimeoutMs` of the node or client.
    */
   readonly timeoutMs?: number;
+  /**
+   * For `propose`, `query` and `openSession`: the name of the state machine that the call is meant
+   * for. If the node runs another one, or one without a name, the call fails with
+   * `STATE_MACHINE_MISMATCH` and nothing enters the log. Default: any state machine.
+   */
+  readonly stateMachine?: string;
 }
 
 /**

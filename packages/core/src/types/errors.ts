@@ -44,6 +44,8 @@ import type {
  *   unknown.
  * - `HALTED`: the state machine halted at entry `details.index`. Every replica will halt there
  *   until the state machine is fixed or the entry is skipped with `skipEntry`.
+ * - `STATE_MACHINE_MISMATCH`: the call, the data directory or the cluster is meant for a state
+ *   machine with another name than the node's. Nothing was changed.
  * - `SNAPSHOT_FAILED`: a snapshot could not be taken. No data is lost.
  * - `INTERNAL`: the member failed unexpectedly, for example in the state machine's `query`. See its
  *   log. Retrying does not help.
@@ -70,6 +72,7 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED"
   | "OCTOPII_CORE_RESULT_EVICTED"
   | "OCTOPII_CORE_HALTED"
+  | "OCTOPII_CORE_STATE_MACHINE_MISMATCH"
   | "OCTOPII_CORE_SNAPSHOT_FAILED"
   | "OCTOPII_CORE_INTERNAL";
 

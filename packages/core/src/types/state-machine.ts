@@ -13,6 +13,12 @@ export interface ApplyContext {
  */
 export interface StateMachine {
   /**
+   * Identifies the command format, in 1 to 64 letters, digits and `._-/@:`. Callers pass it as the
+   * `stateMachine` option. It must be the same on every member, and cannot be changed or removed
+   * later, so leave the version out. Names that start with `octopii.` are reserved.
+   */
+  readonly name?: string;
+  /**
    * Applies a command to the state and returns the result for the caller of `propose`.
    *
    * Throwing anything but a {@link Rejection} is treated as a bug. The replica halts at the command

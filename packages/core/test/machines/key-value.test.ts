@@ -185,3 +185,26 @@ describe("key listing", () => {
     await expect(kv.keyPage("", { after: 1 as never })).rejects.toThrow(/after option must be/);
   });
 });
+
+it("has a digest that depends only on the contents", async () => {
+  const build = async (...writes: [key: string, value: string | null][]) => {
+    const store = keyValueStore();
+    const kv = keyValueClient({
+      propose: async (command) => store.apply(command, { index: 1, term: 1 }),
+      query: async (request) => store.query(request),
+    });
+    for (const [key, value] of writes)
+      await (value === null ? kv.delete(key) : kv.put(key, new TextEncoder().encode(value)));
+    return store;
+  };
+  const store = await build(["a", "1"], ["b", "2"]);
+  const same = await build(["b", "0"], ["c", "3"], ["a", "1"], ["c", null], ["b", "2"]);
+  expect(same.digest?.()).toBe(store.digest?.());
+  const swapped = await build(["a", "2"], ["b", "1"]);
+  expect(swapped.digest?.()).not.toBe(store.digest?.());
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    yield* store.snapshot();
+  }
+  await swapped.restore(chunks());
+  expect(swapped.digest?.()).toBe(store.digest?.());
+});

@@ -30,6 +30,7 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
   ] as const;
   return {
     ...Object.fromEntries(methods.map((name) => [name, machine[name]?.bind(machine)])),
+    name: machine.name,
     apply,
   } as StateMachine;
 }
@@ -45,6 +46,7 @@ export function guardStateMachine(machine: StateMachine, observer: MachineObserv
     apply: (command, context) =>
       guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
     query: (request) => guard.call("query", () => asBytes(machine.query(request))),
+    ...(machine.name !== undefined && { name: machine.name }),
     ...(digest && { digest: () => guard.call("digest", () => digest.call(machine)) }),
     ...(snapshot && { snapshot: () => guard.snapshot(() => snapshot.call(machine)) }),
     ...(restore && {

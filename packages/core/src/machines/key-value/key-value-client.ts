@@ -1,10 +1,12 @@
 import type { CallOptions, QueryOptions } from "../../types/call-options.js";
 import type { Replicated } from "../../types/replicated.js";
+import { addressTo } from "../address-to.js";
 import {
   decodeFound,
   decodeKeyPage,
   encodeKeyValueRequest,
   type KeyPage,
+  keyValueStoreName,
 } from "./key-value-codec.js";
 
 /** Options of {@link KeyValueClient.keyPage}. */
@@ -44,20 +46,21 @@ export interface KeyValueClient<Options extends CallOptions = CallOptions> {
 export function keyValueClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): KeyValueClient<Options> {
+  const named = addressTo(target, keyValueStoreName);
   const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
     const { after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
     const request = encodeKeyValueRequest({ operation: "keys", key: prefix, after, limit });
-    return decodeKeyPage(await target.query(request, { hedge: true, ...rest }));
+    return decodeKeyPage(await named.query(request, { hedge: true, ...rest }));
   };
   return {
     async put(key, value, options) {
       return flag(
-        await target.propose(encodeKeyValueRequest({ operation: "put", key, value }), options),
+        await named.propose(encodeKeyValueRequest({ operation: "put", key, value }), options),
       );
     },
     async get(key, options) {
       return decodeFound(
-        await target.query(encodeKeyValueRequest({ operation: "get", key }), {
+        await named.query(encodeKeyValueRequest({ operation: "get", key }), {
           hedge: true,
           ...options,
         }),
@@ -65,7 +68,7 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
     },
     async delete(key, options) {
       return flag(
-        await target.propose(encodeKeyValueRequest({ operation: "delete", key }), options),
+        await named.propose(encodeKeyValueRequest({ operation: "delete", key }), options),
       );
     },
     keyPage,

@@ -28,6 +28,9 @@ export interface KeyPage {
   readonly next: string | null;
 }
 
+/** The name of the state machine that `keyValueStore()` creates. */
+export const keyValueStoreName = "octopii.kv";
+
 const formatVersion = 1;
 const headerBytes = 6;
 const rangeHeaderBytes = 5;

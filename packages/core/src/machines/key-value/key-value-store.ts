@@ -1,5 +1,6 @@
 // The package's main entry has only a CommonJS default export, which loaders treat differently.
 import { BTreeEx } from "sorted-btree/extended/index.js";
+import { hashBytes, hashText } from "../../replication/divergence/hash.js";
 import type { Restorable } from "../../types/state-machine.js";
 import { Rejection } from "../../types/state-machine.js";
 import {
@@ -8,6 +9,7 @@ import {
   encodeKeyPage,
   type KeysRequest,
   type KeyValueRequest,
+  keyValueStoreName,
 } from "./key-value-codec.js";
 import { readSnapshot, snapshotChunks } from "./key-value-snapshot.js";
 
@@ -26,7 +28,19 @@ export function keyValueStore(): KeyValueStore {
   const values = new BTreeEx<string, Uint8Array>(undefined, (a, b) =>
     a < b ? -1 : a === b ? 0 : 1,
   );
+  /** The sum of the hashes of all pairs, which does not depend on the order of the writes. */
+  let checksum = 0;
+  /** Sets a key, or deletes it if `value` is undefined. Returns whether it existed. */
+  const update = (key: string, value: Uint8Array | undefined): boolean => {
+    const old = values.get(key);
+    if (value === undefined) values.delete(key);
+    else values.set(key, value);
+    checksum = (checksum + hashPair(key, value) - hashPair(key, old)) | 0;
+    return old !== undefined;
+  };
   return {
+    name: keyValueStoreName,
+    digest: () => String(checksum),
     get size() {
       return values.size;
     },
@@ -35,11 +49,10 @@ export function keyValueStore(): KeyValueStore {
       const request = decode(command);
       if (request.operation === "put") {
         // Copy the value, so that it does not retain the whole message it arrived in.
-        const isNew = values.set(request.key, request.value.slice());
-        return new Uint8Array([isNew ? 0 : 1]);
+        return new Uint8Array([update(request.key, request.value.slice()) ? 1 : 0]);
       }
       if (request.operation === "delete")
-        return new Uint8Array([values.delete(request.key) ? 1 : 0]);
+        return new Uint8Array([update(request.key, undefined) ? 1 : 0]);
       throw new Rejection(`A ${request.operation} request is read-only. Send it as a query.`);
     },
     query(bytes) {
@@ -55,10 +68,17 @@ export function keyValueStore(): KeyValueStore {
     snapshot: () => snapshotChunks(values.clone().entries()),
     async restore(chunks) {
       values.clear();
-      for await (const [key, value] of readSnapshot(chunks)) values.set(key, value);
+      checksum = 0;
+      for await (const [key, value] of readSnapshot(chunks)) update(key, value);
     },
   };
 }
+
+/** Bounds the cost of a write. The digest covers only the length of the rest of a value. */
+const maxHashedBytes = 256;
+
+const hashPair = (key: string, value: Uint8Array | undefined): number =>
+  value === undefined ? 0 : hashBytes(hashText(0, key), value, maxHashedBytes);
 
 /** Yields the matching keys in order. They are adjacent in the tree, so no other key is visited. */
 function* scanKeys(

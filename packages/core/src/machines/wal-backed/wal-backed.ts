@@ -79,6 +79,7 @@ export async function walBacked(
 }
 
 class WalBackedStateMachine implements WalBacked {
+  readonly name?: string;
   readonly digest?: NonNullable<StateMachine["digest"]>;
   readonly #inner: Restorable;
   readonly #wal: Walrus;
@@ -97,6 +98,7 @@ class WalBackedStateMachine implements WalBacked {
   #writing: Promise<void> | null = null;
 
   constructor(inner: Restorable, wal: Walrus, topic: string, resetInner: () => Promise<void>) {
+    if (inner.name !== undefined) this.name = inner.name;
     if (inner.digest !== undefined) this.digest = inner.digest.bind(inner);
     this.#inner = inner;
     this.#wal = wal;

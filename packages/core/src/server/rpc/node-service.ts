@@ -75,7 +75,11 @@ function wrapHandler<Request, Response>(
   return async (request: Request, context: RpcContext): Promise<Response> => {
     try {
       const timeoutMs = shortenTimeout(context.remainingMs());
-      return await handler(request, { timeoutMs, signal: context.signal }, context);
+      const { signal, metadata } = context;
+      const { stateMachine } = metadata;
+      const options =
+        stateMachine === undefined ? { timeoutMs, signal } : { timeoutMs, signal, stateMachine };
+      return await handler(request, options, context);
     } catch (error) {
       throw toRpcError(error);
     }

@@ -1,0 +1,31 @@
+import { join } from "node:path";
+import { createNode } from "@octopii/core";
+import { expect, it } from "vitest";
+import { readNodeConfig } from "../src/config/node-config.js";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii } from "./support/in-process.js";
+import { writeClient } from "./support/lossy-node.js";
+import { createSingleNode } from "./support/single-node.js";
+
+const directory = temporaryDirectory();
+
+function crash(): never {
+  throw new TypeError("cannot parse the request");
+}
+
+it("changes and halts nothing in a cluster with another state machine", async () => {
+  const files = await createSingleNode(join(directory, "node"));
+  const options = readNodeConfig(files.configure("node", {}));
+  const config = await writeClient(directory, "lone", files.authority, options.members);
+  await using node = createNode(options, { stateMachine: { apply: crash, query: crash } });
+  await node.start();
+  await expect.poll(() => node.status().appliedIndex, { timeout: 20_000 }).toBeGreaterThan(0);
+  const { lastIndex } = node.status();
+  for (const args of [["put", "a", "b"], ["del", "a"], ["get", "a"], ["keys"]]) {
+    expect(await octopii("kv", ...args, "--config", config)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('meant for the state machine "octopii.kv"'),
+    });
+  }
+  expect(node.status()).toMatchObject({ lastIndex, halted: null });
+});
