@@ -13,6 +13,7 @@ import { DigestSamples } from "./divergence/digest-samples.js";
 import type { ReplicaHashes } from "./divergence/divergence-detector.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
 import type { History } from "./history.js";
+import { restoreMachine } from "./restore-machine.js";
 import { type CachedResult, SessionTable } from "./session-table.js";
 import { SkippedEntries } from "./skipped-entries.js";
 
@@ -351,7 +352,7 @@ export class ReplicatedStateMachine {
       await this.#sessions.restore(reader);
       await this.#results.restore(reader);
       this.#digests.restart(this.#results.count);
-      await this.#machine.restore?.(reader.remaining());
+      await restoreMachine(this.#machine, reader.remaining());
     } finally {
       // The state machine may stop reading early, which would leave the snapshot file open.
       await reader.end();

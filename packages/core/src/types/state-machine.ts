@@ -64,7 +64,8 @@ export interface StateMachine {
   snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /**
    * Replaces the state with the output of {@link StateMachine.snapshot}. Chunk boundaries are not
-   * preserved.
+   * preserved. The promise must resolve only after the state is complete. If it rejects, or if a
+   * chunk cannot be read, the node stops or fails to start.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**

@@ -1,7 +1,8 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import type { StateMachine } from "../../src/index.js";
-import { bytes, startCluster } from "../support/cluster.js";
+import type { Node, StateMachine } from "../../src/index.js";
+import { restoreMachine } from "../../src/replication/restore-machine.js";
+import { bytes, createTestNode, startCluster } from "../support/cluster.js";
 import { getOutcome } from "../support/promises.js";
 
 beforeAll(() => prepareWalrus());
@@ -26,6 +27,14 @@ describe.each<[string, () => unknown, RegExp]>([
   ["a rejected promise", () => Promise.reject(new Error("late")), /returned a Promise/],
   ["an object", () => ({ count: 1 }), /not iterable/],
   ["an invalid later chunk", () => [bytes("a"), "b"], /Each chunk of snapshot\(\) .* got string/],
+  [
+    "an async iterable that throws midway",
+    async function* () {
+      yield bytes("a");
+      throw new Error("cursor closed");
+    },
+    /cursor closed/,
+  ],
 ])("a snapshot() that returns %s", (_what, snapshot, message) => {
   it("fails the start", async () => {
     await expect(startCluster(1, () => createMachine(snapshot, 0))).rejects.toThrow(message);
@@ -57,5 +66,66 @@ it.each<[string, unknown]>([
   }));
   expect(await world.runUntilSettled(getOutcome(leader().query(bytes("x"))))).toMatchObject({
     message: expect.stringContaining(`query() must be a Uint8Array, got ${type}`),
+  });
+});
+
+it.each<[string, () => unknown, string]>([
+  ["returns nothing", () => undefined, "got undefined"],
+  ["returns a rejected promise", () => Promise.reject(new Error("late")), "got a Promise"],
+  [
+    "throws an object that has no string form",
+    () => {
+      throw Object.create(null);
+    },
+    "unknown error",
+  ],
+])("halts and takes no snapshot if apply() %s", async (_what, apply, reason) => {
+  const { world, leader } = await startCluster(1, () => ({
+    ...createMachine(() => [], 0),
+    apply: apply as StateMachine["apply"],
+  }));
+  await world.runUntilSettled(getOutcome(leader().propose(bytes("x"))));
+  await world.runUntilSettled(getOutcome(leader().snapshot()));
+  expect(leader().status()).toMatchObject({
+    halted: { reason: expect.stringContaining(reason) },
+    snapshotIndex: 0,
+  });
+});
+
+describe("restore()", () => {
+  async function* readChunks(failure: Error): AsyncGenerator<Uint8Array> {
+    yield bytes("a");
+    throw failure;
+  }
+  async function drain(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    for await (const _chunk of chunks);
+  }
+
+  it.each<[string, (chunks: AsyncIterable<Uint8Array>) => unknown]>([
+    ["does not return its promise", (chunks) => void drain(chunks)],
+    ["is synchronous", () => undefined],
+    [
+      "is a generator",
+      async function* (chunks) {
+        yield* chunks;
+      },
+    ],
+  ])("fails the start if it %s", async (_what, restore) => {
+    const machine = createMachine(() => [bytes("state")], 0);
+    const { world, nodes } = await startCluster(1, () => machine);
+    await world.runFor(100);
+    await world.runUntilSettled((nodes[0] as Node).snapshot());
+    world.process("n1").crash();
+    const broken = { ...machine, restore } as StateMachine;
+    const node = createTestNode(world.process("n1").restart(), 1, broken);
+    await expect(world.runUntilSettled(node.start())).rejects.toThrow(
+      "restore() must return a Promise",
+    );
+  });
+
+  it("fails if it ignores an error from reading the snapshot", async () => {
+    const failure = new Error("corrupt chunk");
+    const restore: StateMachine["restore"] = (chunks) => drain(chunks).catch(() => undefined);
+    await expect(restoreMachine({ restore }, readChunks(failure))).rejects.toBe(failure);
   });
 });

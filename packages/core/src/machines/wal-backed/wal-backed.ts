@@ -1,6 +1,7 @@
 import { describeCause } from "@octopii/common";
 import type { Walrus } from "@octopii/walrus";
 import { captureInitialState } from "../../replication/capture-initial-state.js";
+import { restoreMachine } from "../../replication/restore-machine.js";
 import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
 import { concatChunks } from "../../storage/snapshots/concat-chunks.js";
 import { configurationError } from "../../types/errors.js";
@@ -170,10 +171,10 @@ class WalBackedStateMachine implements WalBacked {
       );
     const view = new DataView(head.buffer, head.byteOffset);
     const index = view.getUint32(5, true) * twoTo32 + view.getUint32(1, true);
-    if (index <= this.#loggedIndex) await this.#inner.restore(reader.remaining());
+    if (index <= this.#loggedIndex) await restoreMachine(this.#inner, reader.remaining());
     else {
       await this.#writing?.catch(() => undefined);
-      await this.#write(index, reader.remaining(), (copied) => this.#inner.restore(copied));
+      await this.#write(index, reader.remaining(), (copied) => restoreMachine(this.#inner, copied));
       this.#loggedIndex = index;
     }
     this.#appliedIndex = index;
@@ -204,7 +205,7 @@ class WalBackedStateMachine implements WalBacked {
   async replay(): Promise<void> {
     const snapshot = await this.#lastSnapshot();
     if (snapshot !== null) {
-      await this.#inner.restore(this.#chunks(snapshot.from, snapshot.to));
+      await restoreMachine(this.#inner, this.#chunks(snapshot.from, snapshot.to));
       this.#appliedIndex = snapshot.index;
     }
     for await (const { payload } of this.#wal.entries(
