@@ -35,6 +35,7 @@ function status(
     snapshotIndex: 0,
     halted: null,
     isRecovering: false,
+    waitingFor: [],
     alarms: [],
     members: [],
   };
@@ -162,6 +163,7 @@ describe("the status as JSON", () => {
           lag: null,
           halted: null,
           isRecovering: false,
+          waitingFor: [],
           alarms: [],
           error: null,
           unreachable: [],

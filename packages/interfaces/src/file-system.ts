@@ -79,7 +79,10 @@ export interface FileSystem {
   open(path: string, options: OpenOptions): Promise<File>;
   /** Lists the names in a directory, sorted by UTF-16 code unit. */
   readDirectory(path: string): Promise<string[]>;
-  /** Renames a file, atomically replacing `to`. Durable after `syncDirectory()` on the parent. */
+  /**
+   * Renames a file, atomically replacing `to`, or a directory if `to` does not exist. Durable after
+   * `syncDirectory()` on the parents.
+   */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. Durable after `syncDirectory` on the parent. */
   remove(path: string): Promise<void>;

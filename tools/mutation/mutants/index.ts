@@ -1,5 +1,6 @@
 import type { Mutant } from "../mutant.js";
 import { coreMutants } from "./core.js";
+import { coreRecoveryMutants } from "./core-recovery.js";
 import { raftElectionsMutants } from "./raft-elections.js";
 import { raftExtensionsMutants } from "./raft-extensions.js";
 import { raftLogMutants } from "./raft-log.js";
@@ -22,6 +23,7 @@ export const mutants: readonly Mutant[] = [
   ...raftExtensionsMutants,
   ...walrusMutants,
   ...coreMutants,
+  ...coreRecoveryMutants,
   ...rpcMutants,
   ...shippingLaneMutants,
 ];

@@ -1,4 +1,4 @@
-import type { Clock, Logger, NodeId, PeerIdentity, Random, Scheduler } from "@octopii/interfaces";
+import type { Clock, Logger, PeerIdentity, Random, Scheduler } from "@octopii/interfaces";
 import {
   type GroupId,
   type LogStorage,
@@ -102,7 +102,8 @@ export class RaftGroup {
     const skips = new LoggedSkips();
     const storage = new WalrusLogStorage(host.wal, {
       onEntry: (entry) => skips.read(entry),
-      onLoaded: ({ hardState }) => {
+      onLoaded: async ({ hardState, lastIndex }) => {
+        await verifySnapshot(host.snapshots, lastIndex);
         for (const index of skips.committedBy(hardState?.commitIndex ?? 0))
           replicated.expectSkipped(index);
         return host.recordLog();
@@ -121,15 +122,18 @@ export class RaftGroup {
     const replicated = new ReplicatedStateMachine(machine, addressBook, history, events);
     await replicated.initialize();
     const stateMachine = replicated.forRaft();
+    let onEvent = (event: NodeEvent): void => {
+      observer.onEvent(event);
+      if (event.type === "logDiverged") checkDivergence(raft, alarms);
+    };
     raft = await openRaftNode(
-      { id: config.id, configuration: createInitialConfiguration(config) },
+      { id: config.id, configuration: createInitialConfiguration(config), recoverIfEmpty: true },
       { storage, snapshots, network, stateMachine, clock, scheduler, random, logger },
       config.raft,
-      background.trackReplica((event) => {
-        observer.onEvent(event);
-        if (event.type === "logDiverged") checkDivergence(raft, alarms);
-      }),
+      (event) => onEvent(event),
     );
+    // Only now, because a failed attempt to open must leave no task behind.
+    onEvent = background.trackReplica(onEvent);
     checkDivergence(raft, alarms);
     return new RaftGroup(raft, replicated, addressBook, alarms, storage);
   }
@@ -163,18 +167,6 @@ export class RaftGroup {
     return readCommittedEntries(this.raft, this.#log, from, options);
   }
 
-  /**
-   * Whether the group relies on a member's persisted state, because it is a voter or has
-   * acknowledged entries. Null unless this node is the leader, since a follower's view may be
-   * stale.
-   */
-  reliesOn(id: NodeId): boolean | null {
-    const { role, configuration, progress } = this.raft.status();
-    if (role !== "leader" || this.raft.stoppedBy !== null) return null;
-    const isVoter = configuration.voters.includes(id) || configuration.votersOutgoing.includes(id);
-    return isVoter || progress.some((peer) => peer.id === id && peer.matchIndex > 0);
-  }
-
   close(): Promise<void> {
     return this.raft.close();
   }
@@ -186,6 +178,15 @@ function checkDivergence(raft: RaftNode<ApplyResult> | null, alarms: Alarms): vo
   const { id, commitIndex: index } = status;
   const message = `The committed log of node ${id} contradicts the leader's at or before entry ${index}, so the node has stopped serving. The other members lost data or were forcibly recovered without it. Stop the node and keep its data directory, which may hold the only copy of acknowledged writes. Then replace the node.`;
   alarms.raise({ type: "logDiverged", index, message });
+}
+
+/**
+ * Reads the snapshot that Raft will restore. Corruption must be found before the state machine has
+ * received a part of it.
+ */
+async function verifySnapshot(snapshots: SnapshotStorage, lastIndex: number): Promise<void> {
+  const newest = (await snapshots.list(groupId)).findLast(({ index }) => index <= lastIndex);
+  if (newest !== undefined) for await (const _ of snapshots.read(groupId, newest.index));
 }
 
 function createInitialConfiguration({ members, join }: RaftGroupConfig) {

@@ -16,6 +16,7 @@ import type { NodeConfig, NodeOptions } from "../types/node-options.js";
 import { validateAddressee } from "../types/state-machine-name.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { runOrForward } from "./admin/run-or-forward.js";
+import type { Admission } from "./admission.js";
 import {
   type NodeDependencies,
   resolveDependencies,
@@ -137,13 +138,13 @@ class ClusterNode extends AdminBase implements Node {
     const invalid = validateBytes("The query", request) ?? this.#validateAddressee(options);
     if (invalid !== null) throw invalid;
     return this.#createRetryContext(options).run(async (attempt) => {
-      const { group } = this.#expectRunning();
+      const { group, admission } = this.#expectRunning();
       const { raft, stateMachine } = group;
+      if (raft.isRecovering && raft.stoppedBy === null) throw createWaitingError(admission);
       group.expectConsistentLog();
       const limits = { lease: consistency === "lease", ...attempt };
       if (consistency !== "stale")
         await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
-      else if (raft.status().isRecovering) throw createRecoveringError(this.id);
       if (remote === undefined) return stateMachine.query(request);
       return this.#queries.run(() => stateMachine.query(request), remote);
     });
@@ -275,7 +276,7 @@ class ClusterNode extends AdminBase implements Node {
     const mismatch = this.#validateAddressee(options);
     if (mismatch !== null) return Promise.reject(mismatch);
     return this.#createRetryContext(options).run((attempt) =>
-      this.#expectRunning().group.propose(data, attempt),
+      this.#expectReady().group.propose(data, attempt),
     );
   }
 
@@ -284,7 +285,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   #operate(message: AdminMessage, options: RetryOptions): Promise<void> {
-    const expectRunning = (): RunningNode => this.#expectRunning();
+    const expectRunning = (): RunningNode => this.#expectReady();
     const attempts = (one: RetryOptions): RetryContext => this.#createRetryContext(one);
     const { permissions } = this.#context;
     return runOrForward({ id: this.id, permissions, expectRunning, attempts }, message, options);
@@ -297,6 +298,15 @@ class ClusterNode extends AdminBase implements Node {
     const { lane, dependencies } = this.#context;
     await lane.close();
     await (this.#running ?? dependencies.background).close();
+  }
+
+  /** A node that may not vote yet still forwards requests, if it knows a leader. */
+  #expectReady(): RunningNode {
+    const running = this.#expectRunning();
+    const { raft } = running.group;
+    if (raft.isRecovering && raft.leaderId === 0 && raft.stoppedBy === null)
+      throw createWaitingError(running.admission);
+    return running;
   }
 
   #expectRunning(): RunningNode {
@@ -323,12 +333,8 @@ class ClusterNode extends AdminBase implements Node {
   readonly #describeUnreachable = (): string[] => this.#running?.links.describeUnreachable() ?? [];
 }
 
-const createRecoveringError = (id: NodeId): CoreError =>
-  new CoreError(
-    "OCTOPII_CORE_UNAVAILABLE",
-    `Node ${id} is recovering from data loss and serves no reads. Query another member. If the other voters cannot form a quorum, see "octopii recover".`,
-    { outcome: "failed" },
-  );
+const createWaitingError = (admission: Admission): CoreError =>
+  new CoreError("OCTOPII_CORE_UNAVAILABLE", admission.describeWait());
 
 const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node is closed.");
 

@@ -5,6 +5,7 @@ import type { Peers } from "../network/peers/peers.js";
 import type { MemberCalls } from "../protocol/member-calls.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { NodeConfig } from "../types/node-options.js";
+import type { Admission } from "./admission.js";
 import type { ResolvedDependencies } from "./dependencies.js";
 import type { NodeEventEmitter } from "./node-event-emitter.js";
 import type { ConnectedPeers } from "./node-lane.js";
@@ -30,6 +31,7 @@ export interface RunningNode {
   readonly rpc: Rpc;
   readonly memberCalls: MemberCalls;
   readonly group: RaftGroup;
+  readonly admission: Admission;
   /** Closes every component, even if some fail to close. */
   close(): Promise<void>;
 }

@@ -29,7 +29,8 @@ export function getStatus(
     compactedIndex: raft?.compactedIndex ?? 0,
     snapshotIndex: raft?.snapshotIndex ?? 0,
     halted,
-    isRecovering: raft?.isRecovering ?? false,
+    isRecovering: running?.admission.isRecovering ?? false,
+    waitingFor: running?.admission.waitingFor ?? [],
     alarms: group?.alarms.list() ?? [],
     members: running === null || raft === undefined ? [] : toMemberStatuses(raft, running),
   };

@@ -1,5 +1,6 @@
+import { getErrorCode } from "@octopii/common";
+import { isRaftError } from "@octopii/raft";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
-import { computeClusterId } from "../network/peers/known-peers.js";
 import { getAuthorityFingerprints } from "../network/tls/authorities.js";
 import { DataDirectory } from "../storage/directory/data-directory.js";
 import { getLogLimits } from "../storage/log/log-limits.js";
@@ -18,23 +19,33 @@ export interface StorageContext {
 
 /** Creates the node's {@link DataDirectory}. Performs no I/O. */
 export function createDataDirectory({ config, dependencies }: StorageContext): DataDirectory {
-  const { cluster, id, directory, credentials, join, members } = config;
+  const { cluster, id, directory, credentials } = config;
   const { clock, random, fileSystem } = dependencies;
   const authorities =
     credentials === null ? null : getAuthorityFingerprints(credentials.authorities);
   // Mix in the time, because a seeded `random` repeats its sequence after every restart.
-  const storageId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0 || 1;
-  const initialIdentity = {
-    storageId,
-    clusterId: join ? 0 : computeClusterId(members.map((member) => member.id)),
-    isInitialMember: !join,
-  };
+  const newStorageId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0 || 1;
   return new DataDirectory(fileSystem, directory, {
     cluster,
     nodeId: id,
     authorities,
-    initialIdentity,
+    newStorageId,
   });
+}
+
+/** The codes of errors that prove that stored data is corrupt or missing. */
+const damageCodes: ReadonlySet<unknown> = new Set([
+  "OCTOPII_WALRUS_CORRUPT",
+  "OCTOPII_CORE_LOG_MISSING",
+  "OCTOPII_CORE_SNAPSHOT_CORRUPT",
+  "OCTOPII_CORE_SNAPSHOT_MISSING",
+]);
+
+/** Whether an error from opening the storage proves damage. A failed I/O operation does not. */
+export function isDamage(error: unknown): boolean {
+  if (isRaftError(error, "OCTOPII_RAFT_STORAGE_INCONSISTENT"))
+    return error.details.missingMethod === undefined;
+  return damageCodes.has(getErrorCode(error));
 }
 
 /** Creates the node's snapshot storage. Performs no I/O. */
@@ -74,7 +85,10 @@ export async function openLog(
   } catch (error) {
     if (!isWalrusError(error, "OCTOPII_WALRUS_WRONG_LOG")) throw error;
     const lostData = error.details?.lostData === true;
-    if (lostData && allowDataLoss) return open(options);
+    // An operator may have copied a quarantined log back.
+    const isRestored =
+      error.details?.found !== null && (await directory.quarantine.listUnrepaired()).length > 0;
+    if (allowDataLoss && (lostData || isRestored)) return open(options);
     throw directory.logMissingError(error, lostData);
   }
 }

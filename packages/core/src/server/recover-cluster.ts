@@ -1,4 +1,4 @@
-import { noopLogger } from "@octopii/common";
+import { getErrorMessage, noopLogger } from "@octopii/common";
 import {
   type GroupRecoveryInfo,
   type GroupStorage,
@@ -12,7 +12,7 @@ import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeOptions } from "../types/node-options.js";
 import type { NodeDependencies } from "./dependencies.js";
-import { createDataDirectory, createSnapshotStorage, openLog } from "./open-storage.js";
+import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from "./open-storage.js";
 import { resolveNodeOptions } from "./resolve-options.js";
 
 /**
@@ -64,7 +64,7 @@ export function inspectNode(
  * The errors below leave the data unchanged. After any other failure, call this function again.
  * @returns The log that was kept.
  * @throws {CoreError} `CONFIGURATION_INVALID`, `DATA_DIRECTORY_MISMATCH`, or `LOG_MISSING` if the
- *   node never had a log.
+ *   node never had a log or its files are quarantined.
  * @throws {RaftError} `STORAGE_INCONSISTENT` if the remaining data is unusable or a snapshot is
  *   corrupt.
  * @throws {WalrusError} if the log is corrupt or locked by a running node.
@@ -103,7 +103,11 @@ async function withSurvivor(
     logger: provided.logger ?? noopLogger,
   };
   const directory = createDataDirectory({ config, dependencies });
-  await directory.check();
+  const damage = await directory.check();
+  if (damage !== null) {
+    const message = `${damage} Start and stop the node once, so that it quarantines its files, then run the recovery again.`;
+    throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
+  }
   if (directory.expectedLogId === null) {
     const message = `${config.directory} contains no log to recover from. Use another surviving node, or bootstrap a new cluster with empty directories.`;
     throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
@@ -122,7 +126,10 @@ async function withSurvivor(
   } catch (error) {
     // Report the original error, not a failure to close.
     await wal.close().catch(() => undefined);
-    throw error;
+    const [folder] = await directory.quarantine.listUnrepaired();
+    if (folder === undefined || !isDamage(error)) throw error;
+    const message = `${getErrorMessage(error)} The damaged files of this node are in ${folder}. If no other node has the data, replace the log and snapshots directories in ${config.directory} with copies of those in that folder, run "octopii wal repair" if the log is corrupt, and run the recovery again.`;
+    throw new CoreError("OCTOPII_CORE_LOG_MISSING", message, { cause: error });
   }
   await wal.close();
   return info;

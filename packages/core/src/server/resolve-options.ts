@@ -87,6 +87,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     requestTimeoutMs,
     // An election is usually over by then.
     removedDelayMs: 5 * raft.electionTicks * tickMs,
+    tickMs,
     clientRetryMs: 2 * raft.electionTicks * tickMs,
     logSegmentBytes: options.logSegmentBytes ?? walrusDefaults.segmentBytes,
     shippingLane: resolveShippingLaneOptions(options.shippingLane),

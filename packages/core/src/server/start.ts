@@ -1,8 +1,8 @@
+import { getErrorMessage } from "@octopii/common";
 import type { Connection, NodeId, Transport } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
 import { createRpc, type Rpc } from "@octopii/rpc";
 import type { Walrus } from "@octopii/walrus";
-import { KnownPeers } from "../network/peers/known-peers.js";
 import { Peers } from "../network/peers/peers.js";
 import { FaultyNetwork } from "../network/raft/network-faults.js";
 import { tapNetwork } from "../network/raft/tap-network.js";
@@ -13,9 +13,10 @@ import { snapshotMethod, statusMethod } from "../protocol/methods.js";
 import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory } from "../storage/directory/data-directory.js";
+import { Admission } from "./admission.js";
 import { exchangeHashes } from "./exchange-hashes.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
-import { createDataDirectory, createSnapshotStorage, openLog } from "./open-storage.js";
+import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from "./open-storage.js";
 import { guardNetwork } from "./permissions/guard-network.js";
 import { createNodeRouter } from "./rpc/node-router.js";
 import { ConnectionLimit } from "./transport/connection-limit.js";
@@ -35,7 +36,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
   const closers: (() => unknown)[] = [() => dependencies.background.close(), () => lane.close()];
   try {
     const directory = createDataDirectory(context);
-    await directory.check();
+    const damage = await directory.check();
     const { managedTransport, transport } = await openTransport(context);
     closers.push(() => (managedTransport ?? transport).close());
     const rpc = openRpc(context);
@@ -46,14 +47,18 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const listener = await listen(context, transport, (connection) => {
       if (limit.admit(connection)) peers.accept(connection);
     });
-    await directory.claim();
     closers.push(() => directory.drain());
-    const wal = await openLog(context, directory);
-    closers.push(() => wal.close());
-    const group = await openGroup(context, { wal, directory, peers, network });
+    let admission: Admission | null = null;
+    const onDataLost = (): void => admission?.watch();
+    const resources = { directory, peers, network, onDataLost };
+    const { wal, group } = await openOrQuarantine(context, resources, damage);
     context.permissions.group = group;
-    if (group.isLogEmpty) await directory.reinitialize();
-    connectToPeers(context, peers, directory, group);
+    admission = new Admission(context, directory, peers, group);
+    closers.push(
+      () => wal.close(),
+      () => group.close(),
+    );
+    admission.start();
     const connectionTo = (member: NodeId): Connection | null => {
       if (member === config.id)
         throw new RangeError(`Node ${member} is this node. Pass the ID of another member.`);
@@ -62,6 +67,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const memberCalls = new MemberCalls(rpc, connectionTo);
     exchangeHashes(context, { rpc, memberCalls, group });
     const closeOrder = [
+      admission,
       listener,
       group,
       { close: () => rpc.close({ timeoutMs: 0 }) },
@@ -79,6 +85,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       rpc,
       memberCalls,
       group,
+      admission,
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };
   } catch (error) {
@@ -90,16 +97,49 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
 }
 
 interface HostResources {
-  readonly wal: Walrus;
   readonly directory: DataDirectory;
   readonly peers: Peers;
   readonly network: PeerNetwork;
+  /** Called when Raft finds that acknowledged entries are missing. */
+  readonly onDataLost: () => void;
+}
+
+/**
+ * Opens the log and the group. If the files are damaged, quarantines them and opens empty storage,
+ * which the leader then repairs.
+ * @param damage - The result of {@link DataDirectory.check}.
+ */
+async function openOrQuarantine(
+  context: NodeContext,
+  resources: HostResources,
+  damage: string | null,
+): Promise<{ wal: Walrus; group: RaftGroup }> {
+  const { directory } = resources;
+  if (damage === null) await directory.claim();
+  else {
+    const quarantine = await directory.quarantineFiles();
+    context.dependencies.logger.error(
+      { damage, quarantine },
+      "Damaged files were quarantined; recovering from the leader",
+    );
+  }
+  let wal: Walrus | null = null;
+  try {
+    wal = await openLog(context, directory);
+    return { wal, group: await openGroup(context, resources, wal) };
+  } catch (error) {
+    // Report the original error, not a failure to close.
+    await wal?.close().catch(() => undefined);
+    if (damage !== null || !isDamage(error)) throw error;
+    return openOrQuarantine(context, resources, getErrorMessage(error));
+  }
 }
 
 /** Opens the node's Raft group on the host's storage and network, and forwards its events. */
 async function openGroup(
   context: NodeContext,
-  { wal, directory, peers, network }: HostResources,
+  { directory, peers, network, onDataLost }: HostResources,
+  wal: Walrus,
 ): Promise<RaftGroup> {
   const { config, dependencies, events } = context;
   const { stateMachine, clock, scheduler, random, logger, background, onEvent } = dependencies;
@@ -118,45 +158,12 @@ async function openGroup(
   };
   return RaftGroup.open(config, stateMachine, host, {
     onEvent: (event) => {
+      if (event.type === "entriesLost") onDataLost();
       events.observe(event);
       onEvent?.(event);
     },
     onResumed: () => events.emit("replica:resumed"),
     onAddressesChanged: (members) => peers.setMembers(members),
-  });
-}
-
-/** Enables handshakes and dials the members. Their current addresses are known only now. */
-function connectToPeers(
-  context: NodeContext,
-  peers: Peers,
-  directory: DataDirectory,
-  group: RaftGroup,
-): void {
-  peers.start(createKnownPeers(context, directory, group));
-  let rejections = 0;
-  peers.onRejected = (by, error) => {
-    // Ignore the first rejection: a newly elected leader may not know yet that this node was
-    // removed and is joining again.
-    if (error === "storageIdMismatch" && group.isLogEmpty && ++rejections > 1)
-      group.raft.fail(directory.storageMismatchError(by));
-  };
-  peers.setMembers(group.addressBook.members());
-}
-
-function createKnownPeers(
-  { dependencies: { logger } }: NodeContext,
-  directory: DataDirectory,
-  group: RaftGroup,
-): KnownPeers {
-  const view = { reliesOn: (id: NodeId) => group.reliesOn(id), isLogEmpty: () => group.isLogEmpty };
-  return new KnownPeers(directory.storageId, directory.persistedPeers, view, (persisted) => {
-    directory.savePeers(persisted).catch((error: unknown) => {
-      logger.warn(
-        { error },
-        "Failed to save known peers to node.json; they will be rediscovered after a restart",
-      );
-    });
   });
 }
 

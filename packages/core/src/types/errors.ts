@@ -15,9 +15,8 @@ import type {
  *   modified.
  * - `DIRECTORY_UNUSABLE`: the data directory cannot be created, read or written. `cause` is the
  *   system error.
- * - `LOG_MISSING`: the node's log is missing, was replaced, or lost data in a repair. The directory
- *   was not modified. A running node also stops with this code if the leader knows it with a
- *   different data directory.
+ * - `LOG_MISSING`: cluster recovery found that the node's log is missing, was replaced or is
+ *   quarantined. The directory was not modified.
  * - `IDENTITY_REJECTED`: authentication between the client and the members failed
  *   (`details.rejections` lists each failure). Retrying does not help.
  * - `PERMISSION_DENIED`: the caller's role (`details.role`) or the member's `authorize` does not

@@ -124,6 +124,7 @@ export interface NodeConfig {
   readonly shippingLane: ShippingLaneConfig;
   readonly maxRpcMemoryBytes: number;
   readonly maxClients: number;
+  readonly tickMs: number;
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
   readonly maxEntryBytes: number;

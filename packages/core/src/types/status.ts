@@ -67,6 +67,8 @@ export interface NodeStatus {
    * not vote or count towards a quorum.
    */
   readonly isRecovering: boolean;
+  /** The initial members that this node is waiting for before the cluster can bootstrap. */
+  readonly waitingFor: readonly NodeId[];
   /** The conditions on this node that need an operator. Empty on a healthy node. */
   readonly alarms: readonly Alarm[];
   /** The membership in effect on this node. Empty while the node waits to be added. */

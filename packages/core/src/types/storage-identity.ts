@@ -1,21 +1,22 @@
-import type { NodeId } from "@octopii/interfaces";
-
 /**
- * Identifies a node's data directory and the cluster it was created for. Sent in handshakes, in
- * addition to the node ID that the certificate proves.
+ * Identifies a node's data directory and its cluster. Sent in handshakes, in addition to the node
+ * ID that the certificate proves.
  */
 export interface StorageIdentity {
-  /** A random ID generated when the data directory was claimed; 0 if unknown. */
+  /** A random ID of the data directory; 0 if unknown. */
   readonly storageId: number;
-  /** A hash of the initial members' IDs; 0 on a joining node until its first handshake. */
+  /** A random ID chosen at bootstrap; 0 until the node has learned it. */
   readonly clusterId: number;
-  /** Whether the directory was created for an initial member rather than a joining node. */
-  readonly isInitialMember: boolean;
-  readonly isLogEmpty: boolean;
+  /** A hash of the configured initial members' IDs; 0 on a joining node. */
+  readonly membersHash: number;
+  /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
+  readonly hasHistory: boolean;
 }
 
-/** What a node stores in `node.json` to recognize its peers after a restart. */
-export interface PersistedPeers extends Pick<StorageIdentity, "clusterId" | "isInitialMember"> {
-  /** The storage ID of each peer, by node ID. */
-  readonly storageIds: ReadonlyMap<NodeId, number>;
+/** What a node reports to one peer in a handshake. */
+export interface StorageReport extends StorageIdentity {
+  /** The first storage ID that the sender recorded for the receiver; 0 for none. */
+  readonly firstStorageId: number;
+  /** The receiver's storage ID when the sender bootstrapped the cluster; otherwise 0. */
+  readonly bootstrapStorageId: number;
 }

@@ -12,75 +12,11 @@ import {
   startCluster,
   text,
 } from "../support/cluster.js";
+import { RestartableCluster } from "../support/restartable-cluster.js";
 
 beforeAll(() => prepareWalrus());
 
 describe("a voter that restarts without its data directory", () => {
-  it.each(["an initial member", "a member that joined later"])(
-    "stops with LOG_MISSING, and no acknowledged write is lost: %s",
-    async (kind) => {
-      const cluster = await startCluster(301);
-      const { world } = cluster;
-      const join = { join: "n1:7000", members: [{ id: 4, address: "n4:7000" }] };
-      if (kind !== "an initial member") {
-        const { node } = createJoiningNode(cluster, 4, join);
-        await world.runUntilSettled(node.start());
-        await world.runUntilSettled(node.promote(4));
-        // Remove a follower to get back to three voters.
-        const gone = cluster.follower().id;
-        await world.runUntilSettled(cluster.leader().remove(gone));
-        world.process(`n${gone}`).crash();
-      }
-      const voters = (): Node[] =>
-        cluster.nodes.filter(({ id }) =>
-          cluster
-            .leader()
-            .membership()
-            .some((member) => member.id === id),
-        );
-      const leader = cluster.leader();
-      const wipedId =
-        kind === "an initial member" ? (voters().find((node) => node !== leader) as Node).id : 4;
-      const laggingId = (voters().find(({ id }) => id !== leader.id && id !== wipedId) as Node).id;
-      world.process(`n${laggingId}`).crash();
-      await world.runUntilSettled(keyValueClient(leader).put("k", bytes("acknowledged")));
-      const process = world.process(`n${wipedId}`);
-      process.crash();
-      process.disk.restore(new Map());
-      const events: NodeEvent[] = [];
-      const rejoined = createTestNode(
-        process.restart(),
-        wipedId,
-        keyValueStore(),
-        events,
-        wipedId === 4 ? join : {},
-      );
-      await world.runUntilSettled(rejoined.start());
-      const restart = async (id: number): Promise<Node> => {
-        const node = createTestNode(world.process(`n${id}`).restart(), id, keyValueStore());
-        await world.runUntilSettled(node.start());
-        return node;
-      };
-      // The lagging node lacks the write. It would win an election if the wiped node could vote.
-      world.process(`n${leader.id}`).crash();
-      const lagging = await restart(laggingId);
-      await world.runFor(5_000);
-      expect([lagging.leader, rejoined.leader]).toEqual([null, null]);
-      await restart(leader.id);
-      expect(text(await world.runUntilSettled(keyValueClient(lagging).get("k")))).toBe(
-        "acknowledged",
-      );
-      await world.runUntil(() => events.some(({ type }) => type === "stopped"));
-      const stopped = events.find(({ type }) => type === "stopped");
-      expect(stopped).toMatchObject({
-        error: {
-          code: "OCTOPII_CORE_LOG_MISSING",
-          message: expect.stringContaining("let it join again"),
-        },
-      });
-    },
-  );
-
   it("rejoins under its old ID after it was removed", async () => {
     const cluster = await startCluster(302);
     const { world, leader, follower } = cluster;
@@ -131,35 +67,20 @@ describe("a removed member that rejoined under its old ID with a new disk", () =
   });
 });
 
-it("rejects members that were wiped and bootstrapped again, and logs a warning", async () => {
-  const observed = createRecordingLogger();
-  const cluster = await startCluster(306, keyValueStore, {}, () => ({ logger: observed.logger }));
-  const { world, nodes } = cluster;
-  await world.runUntilSettled(keyValueClient(cluster.leader()).put("old", bytes("1")));
-  await world.runFor(1_000);
-  for (const { id } of nodes) world.process(`n${id}`).crash();
-  for (const id of [2, 3]) world.process(`n${id}`).disk.restore(new Map());
-  const rejoined = [1, 2, 3].map((id) =>
-    createTestNode(
-      world.process(`n${id}`).restart(),
-      id,
-      keyValueStore(),
-      [],
-      {},
-      { logger: observed.logger },
-    ),
-  );
-  await world.runUntilSettled(Promise.all(rejoined.map((node) => node.start())));
-  const [survivor, ...others] = rejoined as [Node, Node, Node];
-  await world.runUntil(() => others.some((node) => node.isLeader));
-  await world.runUntilSettled(keyValueClient(others[0] as Node).put("new", bytes("2")));
-  await world.runFor(10_000);
-  expect(survivor.leader).toBeNull();
-  expect(
-    await world.runUntilSettled(keyValueClient(survivor).get("new", { consistency: "stale" })),
-  ).toBeNull();
-  expect(await world.runUntilSettled(keyValueClient(others[0] as Node).get("old"))).toBeNull();
-  expect(observed.warnings.join("\n")).toMatch(/some were bootstrapped again/);
+it("rejects an old directory after the cluster was bootstrapped again", async () => {
+  const cluster = new RestartableCluster(306);
+  await cluster.start(1, 2, 3);
+  await cluster.write(1);
+  const old = cluster.image(3);
+  cluster.wipe(1, 2, 3);
+  await cluster.start(1, 2, 3);
+  await cluster.write(1);
+  cluster.crash(3);
+  cluster.world.process("n3").disk.restore(old);
+  await cluster.start(3);
+  await cluster.world.runFor(8_000);
+  expect(cluster.node(3).leader).toBeNull();
+  expect(cluster.logs.join("\n")).toMatch(/some were bootstrapped again/);
 });
 
 describe("a node that was bootstrapped as a separate cluster", () => {
@@ -190,7 +111,7 @@ describe("a node that was bootstrapped as a separate cluster", () => {
   });
 });
 
-it("stops a learner that restarts without its data directory", async () => {
+it("repairs a learner that restarts without its data directory", async () => {
   const cluster = await startCluster(307);
   const { world, leader } = cluster;
   await world.runUntilSettled(createJoiningNode(cluster, 4).node.start());
@@ -210,7 +131,7 @@ it("stops a learner that restarts without its data directory", async () => {
     members: [{ id: 4, address: "n4:7000" }],
   });
   await world.runUntilSettled(rejoined.start());
-  await world.runUntil(() => events.some(({ type }) => type === "stopped"));
+  await world.runUntil(() => events.some(({ type }) => type === "recovered"));
 });
 
 it("accepts an initial member that first started with the wrong members option", async () => {

@@ -63,8 +63,10 @@ const hello = (incarnation: number, helloCount: number): Handshake => ({
   helloCount,
   storageId: 0,
   clusterId: 0,
-  isInitialMember: false,
-  isLogEmpty: false,
+  membersHash: 0,
+  hasHistory: false,
+  firstStorageId: 0,
+  bootstrapStorageId: 0,
 });
 
 describe("the PeerLink handshake", () => {

@@ -243,7 +243,7 @@ describe("node startup", () => {
     expect(process.disk.durableImage().size).toBe(0);
   });
 
-  it("rejects a corrupt log without modifying it", async () => {
+  it("quarantines a corrupt log without modifying it", async () => {
     const { world, nodes, leader } = await startCluster(9);
     for (let i = 0; i < 5; i++)
       await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes("value")));
@@ -255,9 +255,8 @@ describe("node startup", () => {
     process.disk.flipByte(path, 200, 0x10);
     const before = process.disk.durableImage();
     const node = createTestNode(process.restart(), 1, keyValueStore());
-    await expect(world.runUntilSettled(node.start())).rejects.toMatchObject({
-      code: "OCTOPII_WALRUS_CORRUPT",
-    });
-    expect(process.disk.durableImage()).toEqual(before);
+    await world.runUntilSettled(node.start());
+    const kept = process.disk.durableImage().get(path.replace("/data/", "/data/quarantine/1/"));
+    expect(kept).toEqual(before.get(path));
   });
 });

@@ -110,7 +110,8 @@ describe("snapshots", () => {
     const back = createTestNode(process.restart(), away.id, store, [], snapshots);
     await world.runUntilSettled(back.start());
     await world.runUntil(() => store.size === 30);
-    expect(back.status().compactedIndex).toBeGreaterThan(10);
+    await world.runUntil(() => back.status().snapshotIndex > 21);
+    expect(back.status().compactedIndex).toBeGreaterThanOrEqual(10);
     // Restart it, so that it restores from its own snapshot and log.
     await world.runUntilSettled(back.close());
     world.process(`n${away.id}`).kill();

@@ -110,10 +110,6 @@ describe("recovery after a permanent loss of quorum", () => {
     restart();
     process.disk.restore(new Map(files).set(path, log.slice(0, log.length / 2)));
     await world.runUntilSettled(repairWalrus("/data/log", {}, process));
-    const rejected = createTestNode(process, 9, keyValueStore(), [], alone);
-    await expect(world.runUntilSettled(rejected.start())).rejects.toMatchObject({
-      code: "OCTOPII_CORE_LOG_MISSING",
-    });
     restart();
     const { lastIndex } = await world.runUntilSettled(
       recoverCluster({ ...getOptions(9), ...alone }, process),

@@ -214,7 +214,7 @@ describe("unrecoverable data", () => {
   it("rejects a corrupt snapshot until it is deleted", async () => {
     const single = await createCompactedNode(433, 100);
     await single.corruptAndRepair((path, content) =>
-      isSnapshot(path) ? content.fill(0, content.length / 2, content.length / 2 + 1) : content,
+      isSnapshot(path) ? content.fill(0xee, content.length / 2, content.length / 2 + 1) : content,
     );
     await expect(single.recover()).rejects.toThrow(
       /Snapshot \/data\/snapshots\/.+ is corrupt .+ remove that snapshot/,

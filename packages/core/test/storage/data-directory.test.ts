@@ -14,6 +14,7 @@ import {
   type Node,
   type NodeEvent,
 } from "../../src/index.js";
+import { hashText } from "../../src/storage/directory/identity-file.js";
 import { createIdentity, createTestNode } from "../support/cluster.js";
 
 const address = "n1:7000";
@@ -113,6 +114,13 @@ class Harness {
     this.process.kill();
   }
 
+  /** Expects startup to quarantine the files and to wait for a repair. */
+  async expectQuarantine(): Promise<void> {
+    await this.start(a);
+    expect(this.node?.status()).toMatchObject({ isRecovering: true, lastIndex: 0 });
+    expect(this.image.has("/data/quarantine/1/node.json")).toBe(true);
+  }
+
   /** Modifies the files while the node is down, as an operator might. */
   tamper(change: (image: Map<string, Uint8Array>) => void): void {
     const image = new Map(this.image);
@@ -122,7 +130,6 @@ class Harness {
 }
 
 const mismatch = "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH";
-const missing = "OCTOPII_CORE_LOG_MISSING";
 const logFiles = (image: Image): string[] =>
   [...image.keys()].filter((name) => name.startsWith("/data/log/"));
 const fingerprint = expect.stringMatching(/^[0-9a-f]{64}$/);
@@ -185,27 +192,15 @@ describe("the CA recorded in a data directory", () => {
 
   it("stays unchanged when startup fails for another reason", async () => {
     const harness = new Harness();
-    // Corrupt a sealed segment. Only the full log scan detects this, which is the last step before
-    // the node can vote.
     await harness.startWriteAndClose(a, 3);
     const before = harness.image.get("/data/node.json");
-    harness.tamper((image) => {
-      const [path = ""] = logFiles(image).sort();
-      const corrupted = (image.get(path) ?? new Uint8Array(0)).slice();
-      corrupted[2_000] = (corrupted[2_000] ?? 0) ^ 1;
-      image.set(path, corrupted);
-    });
-    const rejected = harness
-      .make(a + b)
-      .start()
-      .catch((error: unknown) => error);
-    expect(await harness.world.runUntilSettled(rejected)).toMatchObject({
-      code: "OCTOPII_WALRUS_CORRUPT",
-    });
+    harness.process.disk.faults.hook = (operation, path) =>
+      operation === "read" && path.endsWith(".wal") ? "EIO" : null;
+    await expect(harness.start(a + b)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
     expect(harness.image.get("/data/node.json")).toEqual(before);
   });
 
-  it("reports node.json as corrupt if a field is invalid", async () => {
+  it("treats node.json as corrupt if a field is invalid", async () => {
     for (const invalidFields of [
       { authorities: "x" },
       { authorities: [1] },
@@ -220,7 +215,7 @@ describe("the CA recorded in a data directory", () => {
           bytes(JSON.stringify({ ...harness.recorded, ...invalidFields })),
         ),
       );
-      await harness.expectStartupError(a, mismatch, /^\/data\/node\.json is corrupt\. Restore it/);
+      await harness.expectQuarantine();
     }
   });
 
@@ -239,38 +234,22 @@ describe("the log recorded in a data directory", () => {
   const isSegment = (name: string): boolean => name.endsWith(".wal");
 
   it.each([
-    [
-      "the whole log is missing",
-      () => true,
-      missing,
-      /^The log of node 1 of cluster dev in \/data\/log is missing.*\. Restore .*a different ID\.$/,
-    ],
+    ["the whole log is missing", () => true],
     [
       "the segments and the clean shutdown marker are missing",
       (name: string) => isSegment(name) || isShutdownMarker(name),
-      missing,
-      /^The log of node 1/,
     ],
-    [
-      "the segments of a cleanly closed log are missing",
-      isSegment,
-      "OCTOPII_WALRUS_CORRUPT",
-      /\/data\/log\/.*missing.*Restore/,
-    ],
-  ] as const)(
-    "fails startup instead of creating a new log if %s",
-    async (_what, isGone, code, pattern) => {
-      const harness = new Harness();
-      await harness.startWriteAndClose(a);
-      harness.tamper((image) => {
-        for (const name of logFiles(image).filter(isGone)) image.delete(name);
-      });
-      await harness.expectStartupError(a, code, pattern);
-      await harness.expectStartupError(null, code, pattern);
-    },
-  );
+    ["the segments of a cleanly closed log are missing", isSegment],
+  ] as const)("waits for a repair if %s", async (_what, isGone) => {
+    const harness = new Harness();
+    await harness.startWriteAndClose(a);
+    harness.tamper((image) => {
+      for (const name of logFiles(image).filter(isGone)) image.delete(name);
+    });
+    await harness.expectQuarantine();
+  });
 
-  it("rejects the log of another node", async () => {
+  it("quarantines the log of another node", async () => {
     const [harness, other] = [new Harness(1), new Harness(2)];
     await harness.startWriteAndClose(a);
     await other.startWriteAndClose(a);
@@ -279,11 +258,11 @@ describe("the log recorded in a data directory", () => {
       for (const name of logFiles(other.image))
         image.set(name, other.image.get(name) ?? new Uint8Array(0));
     });
-    await harness.expectStartupError(a, missing, /^The log of node 1 /);
+    await harness.expectQuarantine();
   });
 
   it.each([
-    ["rejects a log that lost data in a repair", 2_000, true],
+    ["quarantines a log that lost data in a repair", 2_000, true],
     ["accepts a log that was repaired without data loss", -30, false],
   ])("%s", async (_what, at, lostData) => {
     const harness = new Harness();
@@ -302,12 +281,7 @@ describe("the log recorded in a data directory", () => {
     );
     expect(report).toMatchObject({ changed: true, newLogId: lostData ? expect.any(String) : null });
     harness.process.kill();
-    if (lostData)
-      await harness.expectStartupError(
-        a,
-        missing,
-        /^The log of node 1 .* in a repair, .*\. Replace it .*members replace/,
-      );
+    if (lostData) await harness.expectQuarantine();
     else await harness.startWriteAndClose(a);
   });
 
@@ -324,8 +298,9 @@ describe("the log recorded in a data directory", () => {
   it("records a missing log ID at the next start", async () => {
     const harness = new Harness();
     await harness.startWriteAndClose(a);
-    const { log, ...older } = harness.recorded;
-    harness.tamper((image) => image.set("/data/node.json", bytes(JSON.stringify(older))));
+    const { log, checksum: _, ...older } = harness.recorded;
+    const file = JSON.stringify({ ...older, checksum: hashText(JSON.stringify(older)) });
+    harness.tamper((image) => image.set("/data/node.json", bytes(file)));
     await harness.startWriteAndClose(a);
     expect(harness.recorded.log).toBe(log);
   });

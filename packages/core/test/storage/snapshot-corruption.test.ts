@@ -185,7 +185,9 @@ describe("a corrupt snapshot", () => {
 describe("a snapshot with an unknown format version", () => {
   it("is rejected with a remedy, and is not deleted", async () => {
     const harness = await createCorruptHarness(createContent(10), (file, path) => {
+      // Another format has another header checksum.
       new DataView(file.buffer).setUint32(8, 2, true);
+      file.fill(0, 16);
       return new Map([[path, file]]);
     });
     const error = await captureError(harness.list());

@@ -11,7 +11,7 @@ export function encodeHandshakeBytes(
   storageId = 0,
   clusterId = 0,
 ): Uint8Array {
-  const bytes = new Uint8Array(18);
+  const bytes = new Uint8Array(30);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kinds.indexOf(kind));
   for (const [at, word] of [incarnation, helloCount, storageId, clusterId].entries())
@@ -21,12 +21,12 @@ export function encodeHandshakeBytes(
 
 /** Creates an empty {@link KnownPeers} that persists nothing. */
 export const createEmptyKnownPeers = (): KnownPeers =>
-  new KnownPeers(
-    0,
-    { clusterId: 0, isInitialMember: false, storageIds: new Map() },
-    { isLogEmpty: () => false, reliesOn: () => false },
-    () => undefined,
-  );
+  new KnownPeers([], {
+    getIdentity: () => ({ storageId: 0, clusterId: 0, membersHash: 0, hasHistory: false }),
+    getBootstrapStorageId: () => 0,
+    onReport: () => undefined,
+    save: () => undefined,
+  });
 
 /** A stream whose remote end is controlled by the test. */
 export class ScriptedStream implements Stream {

@@ -119,6 +119,8 @@ export interface RaftInput {
    * expire.
    */
   readonly forgetLeader?: boolean | undefined;
+  /** Enter the recovering state, or leave it without the leader's help. */
+  readonly setRecovering?: boolean | undefined;
   /** Transfer leadership to this voter. */
   readonly transferTo?: NodeId | undefined;
   /** Commands to append, in order. Ownership passes to the log. */

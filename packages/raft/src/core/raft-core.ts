@@ -27,6 +27,7 @@ import { propose, proposeChange } from "./proposals.js";
 import { wakeForInput } from "./quiescence.js";
 import { RaftState } from "./raft-state.js";
 import { confirmReadsOfStep, requestRead } from "./read-index.js";
+import { setRecovering } from "./recovery.js";
 import { handleFetched, handleOwnDurability } from "./replication.js";
 import {
   broadcastCommitIndex,
@@ -95,6 +96,7 @@ export class RaftCore {
     const raft = this.#raft;
     raft.now = input.now ?? null;
     raft.ticksToCount = input.ticks ?? 0;
+    if (input.setRecovering !== undefined) setRecovering(raft, input.setRecovering);
     broadcastCommitIndex(raft);
     this.#handleStorageInput(input);
     if (input.messages !== undefined)
@@ -168,6 +170,10 @@ export class RaftCore {
    */
   get isQuiescent(): boolean {
     return this.#raft.isQuiescent;
+  }
+
+  get isRecovering(): boolean {
+    return this.#raft.isRecovering;
   }
 
   get currentTerm(): Term {

@@ -48,6 +48,21 @@ export function beginRecovery(raft: RaftState, message: Heartbeat): void {
   });
 }
 
+/** Enters or leaves the recovering state on evidence from outside Raft. */
+export function setRecovering(raft: RaftState, isRecovering: boolean): void {
+  if (isRecovering === raft.isRecovering) return;
+  raft.nonVotingUntilIndex = isRecovering ? recoveringIndex : 0;
+  raft.recoveryId = 0;
+  raft.recoveryTerm = 0;
+  if (isRecovering) {
+    raft.campaignRequested = false;
+    raft.becomeFollower(raft.currentTerm, 0);
+  } else if (!raft.isOnlyVoter) {
+    // Members that waited for each other would otherwise all campaign in the same tick.
+    raft.resetElectionTimer();
+  }
+}
+
 /**
  * Responds to a heartbeat. The response waits until the recovering state is durable, because the
  * leader then forgets the acknowledgements that revealed the loss.

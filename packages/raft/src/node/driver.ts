@@ -214,6 +214,10 @@ export class Driver<Result> {
     this.wake();
   }
 
+  get isStopped(): boolean {
+    return this.#stopped;
+  }
+
   /** Stops stepping immediately. Writes already submitted to storage continue. */
   stop(): void {
     this.#stopped = true;

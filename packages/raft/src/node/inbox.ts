@@ -25,6 +25,7 @@ export class Inbox {
   campaign = false;
   enableElection: boolean | undefined;
   forgetLeader = false;
+  setRecovering: boolean | undefined;
   wake = false;
   ticks = 0;
   fetched: FetchedEntries[] = [];
@@ -81,6 +82,7 @@ export class Inbox {
       requestCampaign: this.campaign,
       enableElection: this.enableElection,
       forgetLeader: this.forgetLeader,
+      setRecovering: this.setRecovering,
       transferTo: this.transferTo,
       proposals: orNone(proposals),
       change: this.change,
@@ -103,6 +105,7 @@ export class Inbox {
     this.campaign = false;
     this.enableElection = undefined;
     this.forgetLeader = false;
+    this.setRecovering = undefined;
     this.ticks = 0;
     this.wake = false;
     if (this.fetched.length > 0) this.fetched = [];

@@ -2,7 +2,13 @@ import { unknownIndex } from "../core/joining.js";
 import { RaftError } from "../errors.js";
 import type { StoredLog } from "../interfaces.js";
 import type { LogStart } from "../log/raft-log.js";
-import type { GroupId, HardState, SnapshotMetadata, TermRun } from "../types.js";
+import {
+  type GroupId,
+  type HardState,
+  recoveringIndex,
+  type SnapshotMetadata,
+  type TermRun,
+} from "../types.js";
 import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-dependencies.js";
 import { orAborted, untilAborted } from "./or-aborted.js";
 import { validateArguments } from "./validate-arguments.js";
@@ -40,6 +46,7 @@ export async function loadNodeStart<Result>(
   const hardState = stored.hardState ?? {
     ...initialHardState,
     ...(isJoining && { nonVotingUntilIndex: unknownIndex }),
+    ...(identity.recoverIfEmpty === true && { nonVotingUntilIndex: recoveringIndex }),
   };
   const { compactedIndex, lastIndex, terms } = stored;
   if (hardState.commitIndex > lastIndex) {
@@ -61,6 +68,7 @@ export async function loadNodeStart<Result>(
         "Cannot load the stored snapshot: the state machine has no restore() method.",
         {
           index: snapshot.index,
+          missingMethod: "restore",
         },
       );
     await dependencies.stateMachine.restore(

@@ -53,6 +53,11 @@ export interface RaftNodeIdentity {
    * leader failed, it could not help to elect a new one.
    */
   readonly configuration: Configuration;
+  /**
+   * Treat empty storage as possibly wiped. The node then starts in the recovering state, and votes
+   * only after a leader has repaired it or {@link RaftNode.bootstrap} is called. Default: false.
+   */
+  readonly recoverIfEmpty?: boolean;
 }
 
 /** An event passed to `onEvent`, which is called synchronously and must not throw. */

@@ -17,6 +17,7 @@ import {
   notANodeId,
   notBytes,
   notLeader,
+  stoppedError,
   validateTimeout,
 } from "./call-errors.js";
 import { createChange } from "./calls/changes.js";
@@ -285,6 +286,38 @@ export class RaftNode<Result> {
    */
   waitForLeader(options: WaitOptions = {}): Promise<NodeId> {
     return this.#wait<NodeId>(options, (waiter) => this.#context.calls.waitForLeader(waiter));
+  }
+
+  /**
+   * Lets a node that was opened with `recoverIfEmpty` vote. Call it only if its ID has never voted
+   * or acknowledged an entry with other storage. Resolves when the change is durable.
+   * @throws {RaftError} `STOPPED`, or an error from storage.
+   */
+  bootstrap(): Promise<void> {
+    return this.#setRecovering(false);
+  }
+
+  /**
+   * Stops voting until a leader has repaired this node. Call it when the storage is known to be
+   * outdated. Resolves when the change is durable.
+   * @throws {RaftError} `STOPPED`, or an error from storage.
+   */
+  beginRecovery(): Promise<void> {
+    return this.#setRecovering(true);
+  }
+
+  async #setRecovering(isRecovering: boolean): Promise<void> {
+    const { inbox, driver, dependencies } = this.#context;
+    inbox.setRecovering = isRecovering;
+    driver.wake();
+    await new Promise<void>((resolve) => dependencies.scheduler.nextTurn(resolve));
+    if (inbox.setRecovering === undefined) await driver.sync();
+    if (driver.isStopped) throw stoppedError(this.stoppedBy, "unknown");
+  }
+
+  /** Whether this node is excluded from quorums until it is repaired or bootstrapped. */
+  get isRecovering(): boolean {
+    return this.#context.core.isRecovering;
   }
 
   /** The leader known to this node; 0 if unknown. */

@@ -1,5 +1,5 @@
 import type { Connection, Stream } from "@octopii/interfaces";
-import type { StorageIdentity } from "../../types/storage-identity.js";
+import type { StorageReport } from "../../types/storage-identity.js";
 import type { HandshakeError } from "./known-peers.js";
 
 /**
@@ -14,9 +14,11 @@ export const linkProtocol = "octopii/link/1";
  * - `accept`: the receiver uses this connection, has no other, and withdraws its own hellos.
  * - `yield`: another connection exists or is about to, because the receiver's own hello takes
  *   precedence.
- * - A {@link HandshakeError}: the receiver permanently rejects the dialer.
+ * - A {@link HandshakeError}: the receiver rejects the dialer.
+ *
+ * A hello on the established connection only exchanges reports, and its response is `yield`.
  */
-export interface Handshake extends StorageIdentity {
+export interface Handshake extends StorageReport {
   readonly kind: "hello" | "accept" | "yield" | HandshakeError;
   /** A random number chosen at each start, so that hello counts of two runs are not confused. */
   readonly incarnation: number;
@@ -25,30 +27,27 @@ export interface Handshake extends StorageIdentity {
 }
 
 const kinds = ["hello", "accept", "yield", "storageIdMismatch", "clusterIdMismatch"] as const;
-const handshakeBytes = 18;
-const emptyLogFlag = 1;
-const initialMemberFlag = 2;
+/** The u32 fields, which follow one byte for the kind and precede one for `hasHistory`. */
+const fields = [
+  "incarnation",
+  "helloCount",
+  "storageId",
+  "clusterId",
+  "membersHash",
+  "firstStorageId",
+  "bootstrapStorageId",
+] as const;
+const handshakeBytes = 2 + 4 * fields.length;
 /** Stream reset codes: the message is invalid; the handshake was cancelled. */
 const malformed = 1;
 const cancelled = 2;
 
-function encode({
-  kind,
-  incarnation,
-  helloCount,
-  storageId,
-  clusterId,
-  isInitialMember,
-  isLogEmpty,
-}: Handshake): Uint8Array {
+function encode(handshake: Handshake): Uint8Array {
   const bytes = new Uint8Array(handshakeBytes);
   const view = new DataView(bytes.buffer);
-  view.setUint8(0, kinds.indexOf(kind));
-  view.setUint32(1, incarnation);
-  view.setUint32(5, helloCount);
-  view.setUint32(9, storageId);
-  view.setUint32(13, clusterId);
-  view.setUint8(17, (isLogEmpty ? emptyLogFlag : 0) | (isInitialMember ? initialMemberFlag : 0));
+  view.setUint8(0, kinds.indexOf(handshake.kind));
+  for (const [at, field] of fields.entries()) view.setUint32(1 + 4 * at, handshake[field]);
+  view.setUint8(handshakeBytes - 1, handshake.hasHistory ? 1 : 0);
   return bytes;
 }
 
@@ -56,19 +55,10 @@ function decode(bytes: Uint8Array): Handshake | null {
   const view = new DataView(bytes.buffer);
   const kind = kinds[view.getUint8(0)];
   if (kind === undefined) return null;
-  const [incarnation, helloCount, storageId, clusterId] = [1, 5, 9, 13].map((at) =>
-    view.getUint32(at),
-  ) as [number, number, number, number];
-  const flags = view.getUint8(17);
-  return {
-    kind,
-    incarnation,
-    helloCount,
-    storageId,
-    clusterId,
-    isInitialMember: (flags & initialMemberFlag) !== 0,
-    isLogEmpty: (flags & emptyLogFlag) !== 0,
-  };
+  const numbers = Object.fromEntries(
+    fields.map((field, at) => [field, view.getUint32(1 + 4 * at)]),
+  ) as Record<(typeof fields)[number], number>;
+  return { kind, ...numbers, hasHistory: view.getUint8(handshakeBytes - 1) !== 0 };
 }
 
 /**
@@ -97,7 +87,7 @@ function read(stream: Stream, onRead: (handshake: Handshake | null) => void): vo
 }
 
 /**
- * Sends a hello on a connection that this node dialed.
+ * Sends a hello.
  * @param onResponse - Called once, with null if no response can arrive. Not called after
  *   cancellation.
  * @returns A function that cancels the handshake.

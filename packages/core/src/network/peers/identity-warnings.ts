@@ -8,8 +8,8 @@ import type { Reachability } from "./reachability.js";
  */
 const maxWarnings = 10;
 
-/** Warn after this many undecided handshakes. With backoff, that takes several seconds. */
-const maxUndecided = 10;
+/** Warn after this many hellos from a second process. A dead connection is detected sooner. */
+const maxDuplicates = 10;
 
 const certificateRemedy =
   "Check that both certificates are valid, belong to the same cluster, and are signed by a CA that the other side trusts";
@@ -24,9 +24,8 @@ const handshakeErrors: Readonly<
   >
 > = {
   storageIdMismatch: (by) => ({
-    reason: `${by === "local" ? "it" : "this node"} is a member but no longer has its original data directory`,
-    remedy:
-      "Restore that directory, or remove the node from the cluster and let it join again with an empty one",
+    reason: `${by === "local" ? "it" : "this node"} uses a data directory that was replaced by a newer one`,
+    remedy: "The leader will repair it. Check that only one process runs with this node ID",
   }),
   clusterIdMismatch: () => ({
     reason:
@@ -45,7 +44,7 @@ export class IdentityWarnings {
   readonly #peerId: NodeId;
   readonly #reachability: Reachability;
   readonly #logged = new Set<string>();
-  #undecided = 0;
+  #duplicates = 0;
   /** Handshake errors are logged only once, because redialing such a peer changes nothing. */
   readonly #loggedErrors = new Set<string>();
 
@@ -79,24 +78,18 @@ export class IdentityWarnings {
     this.#log(address, { by, reason }, remedy, isRepeated);
   }
 
-  /**
-   * Counts a handshake with a changed storage ID that only a leader can decide. A leader normally
-   * admits a joining node before the warning.
-   */
-  undecided(address: string): void {
-    this.#undecided += 1;
-    if (this.#undecided !== maxUndecided) return;
-    const reason = "it no longer has its original data directory, and no leader has admitted it";
-    this.#log(
-      address,
-      { by: "local", reason },
-      "Restart the other members with their directories, or restore this member's directory",
-    );
+  /** Counts a hello that arrived while the peer was connected with another data directory. */
+  duplicate(address: string): void {
+    this.#duplicates += 1;
+    if (this.#duplicates !== maxDuplicates) return;
+    const reason = "another process with the same node ID is already connected";
+    this.#log(address, { by: "local", reason }, "Stop one of them");
   }
 
   /** Called after a successful connection, so that the next rejection is logged again. */
   clear(): void {
     this.#logged.clear();
+    this.#duplicates = 0;
   }
 
   #log(

@@ -1,118 +1,72 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { PersistedPeers, StorageIdentity } from "../../types/storage-identity.js";
+import type { StorageIdentity, StorageReport } from "../../types/storage-identity.js";
 
 /**
- * Why a handshake is permanently rejected.
- * - `storageIdMismatch`: a member returned with a different, empty data directory. It has lost its
- *   votes and the entries it acknowledged, which the leader still relies on.
+ * Why a handshake is rejected.
+ * - `storageIdMismatch`: the peer uses a data directory that it has since replaced, so it lacks its
+ *   later votes and entries. It must start recovering and take a new storage ID.
  * - `clusterIdMismatch`: the peer belongs to another cluster with the same name, or was
  *   bootstrapped again. Both logs start alike and could be mistaken for the same log.
  */
 export type HandshakeError = "storageIdMismatch" | "clusterIdMismatch";
 
-/** The Raft state that {@link KnownPeers} needs. */
-export interface ClusterView {
-  readonly isLogEmpty: () => boolean;
-  /**
-   * Whether the leader relies on the node's persisted state; null if this node is not the leader.
-   */
-  readonly reliesOn: (id: NodeId) => boolean | null;
+/** A node ID and one of its storage IDs. */
+type PeerRecord = readonly [NodeId, number];
+
+/** What {@link KnownPeers} needs from its node. */
+export interface KnownPeersHost {
+  getIdentity(): StorageIdentity;
+  /** See {@link StorageReport.bootstrapStorageId}. */
+  getBootstrapStorageId(id: NodeId): number;
+  /** Called for each accepted report. */
+  onReport(id: NodeId, report: StorageReport): void;
+  /** Called with all records after each change. */
+  save(records: readonly PeerRecord[]): void;
 }
 
-/**
- * The limit on stored peers; the oldest is dropped first. Far more than any cluster has members.
- */
-const maxKnownPeers = 1_000;
+/** The limit on records; the oldest is dropped first. Far more than any cluster has members. */
+const maxRecords = 1_000;
 
-/**
- * Records the storage ID of each peer, to detect a peer that reconnects with a different data
- * directory.
- */
+/** Records each peer's storage IDs, to detect a peer that returns with a replaced directory. */
 export class KnownPeers {
-  readonly #own: Pick<StorageIdentity, "storageId" | "isInitialMember">;
-  readonly #storageIds: Map<NodeId, number>;
-  readonly #view: ClusterView;
-  readonly #save: (persisted: PersistedPeers) => void;
-  #clusterId: number;
+  readonly #host: KnownPeersHost;
+  #records: readonly PeerRecord[];
 
-  /**
-   * @param save - Called with the full state after each change. If saving fails, the peers are
-   *   learned again after a restart.
-   */
-  constructor(
-    storageId: number,
-    persisted: PersistedPeers,
-    view: ClusterView,
-    save: (persisted: PersistedPeers) => void,
-  ) {
-    this.#own = { storageId, isInitialMember: persisted.isInitialMember };
-    this.#clusterId = persisted.clusterId;
-    this.#storageIds = new Map(persisted.storageIds);
-    this.#view = view;
-    this.#save = save;
+  /** @param records - Oldest first. */
+  constructor(records: readonly PeerRecord[], host: KnownPeersHost) {
+    this.#records = records;
+    this.#host = host;
   }
 
-  /** This node's identity, as sent in handshakes. */
-  get identity(): StorageIdentity {
-    const { storageId, isInitialMember } = this.#own;
+  /** Returns this node's report for a peer. */
+  createReport(id: NodeId): StorageReport {
     return {
-      storageId,
-      isInitialMember,
-      clusterId: this.#clusterId,
-      isLogEmpty: this.#view.isLogEmpty(),
+      ...this.#host.getIdentity(),
+      firstStorageId: this.#getStorageIds(id)[0] ?? 0,
+      bootstrapStorageId: this.#host.getBootstrapStorageId(id),
     };
   }
 
-  /**
-   * Checks a peer's identity against the recorded one. Returns `yield` if this node cannot decide
-   * yet.
-   */
-  verify(
-    id: NodeId,
-    { storageId, clusterId, isInitialMember, isLogEmpty }: StorageIdentity,
-  ): "accept" | "yield" | HandshakeError {
-    if (clusterId !== 0 && this.#clusterId !== 0 && clusterId !== this.#clusterId)
+  /** Checks a peer's identity. A new storage ID is safe, because a new directory does not vote. */
+  verify(id: NodeId, peer: StorageIdentity): "accept" | HandshakeError {
+    const own = this.#host.getIdentity();
+    const field = own.clusterId === 0 && peer.clusterId === 0 ? "membersHash" : "clusterId";
+    if (own[field] !== 0 && peer[field] !== 0 && own[field] !== peer[field])
       return "clusterIdMismatch";
-    const known = this.#storageIds.get(id);
-    if (known === undefined || storageId === 0 || storageId === known) return "accept";
-    // The storage ID changed, but the peer has a log. A joining node got it from a leader, which
-    // verified it. An initial member was bootstrapped again.
-    if (!isLogEmpty) return isInitialMember ? "clusterIdMismatch" : "accept";
-    const isReliedOn = this.#view.reliesOn(id);
-    if (isReliedOn === null) return "yield";
-    if (isReliedOn) return "storageIdMismatch";
-    return isInitialMember ? "clusterIdMismatch" : "accept";
+    const replaced = this.#getStorageIds(id).slice(0, -1);
+    return replaced.includes(peer.storageId) ? "storageIdMismatch" : "accept";
   }
 
-  /** Records a peer's identity after a successful handshake. */
-  record(id: NodeId, { storageId, clusterId }: StorageIdentity): void {
-    const isNew =
-      (storageId !== 0 && storageId !== this.#storageIds.get(id)) ||
-      (this.#clusterId === 0 && clusterId !== 0);
-    if (!isNew) return;
-    if (storageId !== 0) this.#storePeer(id, storageId);
-    if (this.#clusterId === 0) this.#clusterId = clusterId;
-    this.#save({
-      clusterId: this.#clusterId,
-      isInitialMember: this.#own.isInitialMember,
-      storageIds: this.#storageIds,
-    });
+  /** Records a report that {@link verify} accepted. */
+  record(id: NodeId, report: StorageReport): void {
+    if (report.storageId !== 0 && !this.#getStorageIds(id).includes(report.storageId)) {
+      this.#records = [...this.#records, [id, report.storageId] as const].slice(-maxRecords);
+      this.#host.save(this.#records);
+    }
+    this.#host.onReport(id, report);
   }
 
-  #storePeer(id: NodeId, storageId: number): void {
-    this.#storageIds.delete(id);
-    this.#storageIds.set(id, storageId);
-    const [oldest] = this.#storageIds.keys();
-    if (this.#storageIds.size > maxKnownPeers && oldest !== undefined)
-      this.#storageIds.delete(oldest);
+  #getStorageIds(id: NodeId): number[] {
+    return this.#records.filter(([peer]) => peer === id).map(([, storageId]) => storageId);
   }
-}
-
-/** Hashes the initial members' IDs, regardless of order. Never returns 0. */
-export function computeClusterId(memberIds: readonly NodeId[]): number {
-  // FNV-1a is enough: certificates authenticate peers, so a forged collision gains nothing.
-  let hash = 0x811c9dc5;
-  for (const character of [...memberIds].sort((a, b) => a - b).join(" "))
-    hash = Math.imul(hash ^ character.charCodeAt(0), 0x01000193);
-  return hash >>> 0 || 1;
 }

@@ -43,7 +43,7 @@ export interface LinkObserver {
   disconnected(): void;
   /** Whether `address` is the known address of member `id`. */
   isAddressOf(id: NodeId | null, address: string): boolean;
-  /** The peer permanently rejected this node's handshake. */
+  /** The peer rejected this node's handshake. */
   rejected(handshakeError: HandshakeError): void;
 }
 
@@ -55,7 +55,6 @@ const closeCodes = {
   noResponse: 3,
   storageIdMismatch: 4,
   clusterIdMismatch: 5,
-  undecided: 6,
 };
 
 /** The handshake timeout. A peer that completed TLS but stalls for longer is treated as down. */
@@ -95,6 +94,8 @@ export class PeerLink {
   #helloCount = 0;
   /** The peer's handshake message that established the current connection. */
   #establishedBy: Handshake | null = null;
+  /** The deadline of a {@link refresh} in progress. */
+  #refreshTimer: Timer | null = null;
   #closed = false;
 
   /** @param address - Null if it is not known yet. The peer can still dial this node. */
@@ -183,9 +184,15 @@ export class PeerLink {
    * @returns The response.
    */
   acceptHello(connection: Connection, hello: Handshake): Handshake {
+    if (this.#isDuplicate(hello)) {
+      // The first process keeps the connection for as long as it responds.
+      this.refresh();
+      this.#warnings.duplicate(connection.remoteAddress);
+      return this.#createHandshake("yield");
+    }
     const verdict = this.#self.knownPeers.verify(this.peerId, hello);
     if (verdict !== "accept") {
-      this.#warnRejected(connection.remoteAddress, verdict);
+      this.#warnings.handshakeRejected(connection.remoteAddress, "local", verdict);
       return this.#createHandshake(verdict);
     }
     if (!this.#shouldAccept(connection, hello)) return this.#createHandshake("yield");
@@ -202,7 +209,46 @@ export class PeerLink {
     return this.#createHandshake("accept");
   }
 
+  /**
+   * Requests the peer's current report, and closes the connection if the peer does not respond.
+   * Dials if there is no connection.
+   */
+  refresh(): void {
+    const { connection } = this;
+    if (connection === null || this.#refreshTimer !== null || this.#closed) return;
+    const onResponse = (response: Handshake | null): void => {
+      if (connection !== this.#connection) return;
+      this.#endRefresh();
+      const { knownPeers } = this.#self;
+      if (response === null) connection.close(closeCodes.noResponse, "no handshake response");
+      else if (knownPeers.verify(this.peerId, response) === "accept")
+        knownPeers.record(this.peerId, response);
+    };
+    const noResponse = (): void => onResponse(null);
+    this.#refreshTimer = this.#dependencies.scheduler.setTimer(handshakeTimeoutMs, noResponse);
+    try {
+      sendHandshake(connection, this.#createHandshake("hello"), onResponse);
+    } catch {
+      // The connection has just closed.
+      noResponse();
+    }
+  }
+
+  #endRefresh(): void {
+    this.#refreshTimer?.cancel();
+    this.#refreshTimer = null;
+  }
+
+  /** Whether the hello is from another process and directory than the current connection. */
+  #isDuplicate({ incarnation, storageId }: Handshake): boolean {
+    const current = this.#establishedBy;
+    return (
+      current !== null && current.incarnation !== incarnation && current.storageId !== storageId
+    );
+  }
+
   close(): void {
+    this.#endRefresh();
     this.#closed = true;
     this.#backoff.end();
     this.#cancelAttempt(closeCodes.gone, "node is closing");
@@ -266,7 +312,7 @@ export class PeerLink {
     if (response?.kind === "accept") {
       const verdict = this.#self.knownPeers.verify(this.peerId, response);
       if (verdict !== "accept") {
-        this.#warnRejected(attempt.address, verdict);
+        this.#warnings.handshakeRejected(attempt.address, "local", verdict);
         return this.#rejectAttempt(verdict);
       }
       attempt.handshake?.timer.cancel();
@@ -287,28 +333,18 @@ export class PeerLink {
     this.#backoff.pause();
   }
 
-  #warnRejected(address: string, verdict: HandshakeError | "yield"): void {
-    if (verdict === "yield") this.#warnings.undecided(address);
-    else this.#warnings.handshakeRejected(address, "local", verdict);
-  }
-
   #onRejected(address: string, handshakeError: HandshakeError): void {
     this.#warnings.handshakeRejected(address, "remote", handshakeError);
     this.#observer.rejected(handshakeError);
   }
 
-  #rejectAttempt(verdict: HandshakeError | "yield"): void {
-    const code = verdict === "yield" ? closeCodes.undecided : closeCodes[verdict];
-    this.#cancelAttempt(
-      code,
-      verdict === "yield"
-        ? "cannot verify the storage ID without a leader"
-        : "storage ID or cluster ID mismatch",
-    );
+  #rejectAttempt(verdict: HandshakeError): void {
+    this.#cancelAttempt(closeCodes[verdict], "storage ID or cluster ID mismatch");
     this.#onUnreachable();
   }
 
   #establish(connection: Connection, isDialed: boolean, message: Handshake): void {
+    this.#endRefresh();
     this.#connection = connection;
     this.#isDialed = isDialed;
     this.#establishedBy = message;
@@ -331,6 +367,7 @@ export class PeerLink {
   }
 
   #forget(): void {
+    this.#endRefresh();
     this.#connection = null;
     this.#isDialed = false;
     this.#establishedBy = null;
@@ -367,7 +404,7 @@ export class PeerLink {
       kind,
       incarnation: this.#self.incarnation,
       helloCount: this.#helloCount,
-      ...this.#self.knownPeers.identity,
+      ...this.#self.knownPeers.createReport(this.peerId),
     };
   }
 }

@@ -103,7 +103,12 @@ export class Peers {
       );
   }
 
-  /** Handles an incoming connection. */
+  /** Requests a member's current handshake report. */
+  refresh(id: NodeId): void {
+    this.#links.get(id)?.refresh();
+  }
+
+  /** Routes the streams that the peer opens on a connection. */
   accept(connection: Connection): void {
     connection.onStream = (stream) => {
       if (stream.protocol === linkProtocol) this.#onHandshake(stream, connection);
@@ -155,9 +160,7 @@ export class Peers {
     const known = this.#links.get(id);
     if (known !== undefined) return known;
     const link = new PeerLink(id, null, self, this.#dependencies, this.#backoff, {
-      dialed: (connection) => {
-        connection.onStream = (stream) => this.#routeStream(stream, connection);
-      },
+      dialed: (connection) => this.accept(connection),
       disconnected: () => {
         this.#scheduleRedial();
         this.#network?.disconnected(id);
@@ -200,8 +203,10 @@ const createYield = (incarnation: number): Handshake => ({
   helloCount: 0,
   storageId: 0,
   clusterId: 0,
-  isInitialMember: false,
-  isLogEmpty: false,
+  membersHash: 0,
+  hasHistory: false,
+  firstStorageId: 0,
+  bootstrapStorageId: 0,
 });
 
 function rejectStream(stream: Stream, code: number): void {

@@ -1,15 +1,14 @@
 import { getErrorMessage } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../../types/errors.js";
-import type { PersistedPeers, StorageIdentity } from "../../types/storage-identity.js";
 import {
   type DirectoryIdentity,
   identityFile,
-  ifMissing,
   mismatchError,
   readIdentity,
   writeIdentity,
 } from "./identity-file.js";
+import { Quarantine } from "./quarantine.js";
 
 /** The node that opens a data directory. */
 export interface DirectoryOwner {
@@ -17,15 +16,22 @@ export interface DirectoryOwner {
   readonly nodeId: NodeId;
   /** Sorted fingerprints of the authorities it trusts; null if it has no credentials. */
   readonly authorities: readonly string[] | null;
-  /** The identity to write if the directory is unclaimed. */
-  readonly initialIdentity: Pick<StorageIdentity, "storageId" | "clusterId" | "isInitialMember">;
+  /** The storage ID of a directory that is claimed or quarantined. */
+  readonly newStorageId: number;
 }
 
+/** The fields of `node.json` that describe the node's place in its cluster. */
+export type DirectoryState = Pick<
+  DirectoryIdentity,
+  "storageId" | "clusterId" | "hasHistory" | "peers" | "bootstrapStorageIds"
+>;
+
 /**
- * A node's data directory. Records which node owns it and which log it contains. Rejecting a wrong
- * directory or a missing log keeps a node from losing its votes and acknowledged entries unnoticed.
+ * A node's data directory. Records which node owns it and which log it contains. The records reveal
+ * a wrong directory or a missing log.
  */
 export class DataDirectory {
+  readonly quarantine: Quarantine;
   readonly #fileSystem: FileSystem;
   readonly #path: string;
   readonly #owner: DirectoryOwner;
@@ -37,6 +43,7 @@ export class DataDirectory {
     this.#fileSystem = fileSystem;
     this.#path = path;
     this.#owner = user;
+    this.quarantine = new Quarantine(fileSystem, path);
   }
 
   /** The directory of the WAL. */
@@ -49,31 +56,62 @@ export class DataDirectory {
     return this.#identity?.log ?? null;
   }
 
-  /** The random ID of this directory. Valid after {@link claim}. */
-  get storageId(): number {
-    return this.#identity?.storageId ?? 0;
-  }
-
-  /** The recorded peers. Valid after {@link claim}. */
-  get persistedPeers(): PersistedPeers {
-    const { clusterId = 0, isInitialMember = false, peers } = this.#identity ?? {};
-    return { clusterId, isInitialMember, storageIds: new Map(peers) };
+  /** The durable state. Valid after {@link check}. */
+  get state(): DirectoryState {
+    const storageId = this.#owner.newStorageId;
+    return (
+      this.#identity ?? {
+        storageId,
+        clusterId: 0,
+        hasHistory: false,
+        peers: [],
+        bootstrapStorageIds: [],
+      }
+    );
   }
 
   /**
    * Checks that the directory belongs to this node or is unclaimed. Writes nothing.
+   * @returns A description of the damage, if the files must be quarantined; otherwise null.
    * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` or `DIRECTORY_UNUSABLE`.
    */
-  async check(): Promise<void> {
-    this.#identity = await readIdentity(this.#fileSystem, this.#path).catch((error: unknown) =>
-      this.#unusable(error),
-    );
-    if (this.#identity !== null) return this.#checkOwner(this.#identity);
-    const names = await this.#fileSystem.readDirectory(this.logPath).catch(ifMissing<string[]>([]));
-    if (names.length === 0) return;
-    throw mismatchError(
-      `${this.#path} contains a log but no ${identityFile}, so its owner is unknown. Restore that file, or use another directory.`,
-    );
+  check(): Promise<string | null> {
+    return this.#check().catch((error: unknown) => this.#unusable(error));
+  }
+
+  async #check(): Promise<string | null> {
+    const identity = await readIdentity(this.#fileSystem, this.#path);
+    if (identity === "corrupt") return `${this.#path}/${identityFile} is corrupt.`;
+    this.#identity = identity;
+    if (identity !== null) this.#checkOwner(identity);
+    if (await this.quarantine.isInterrupted())
+      return `Moving the damaged files of ${this.#path} was interrupted.`;
+    if (identity !== null || !(await this.quarantine.hasFiles())) return null;
+    return `${this.#path} contains data but no ${identityFile}.`;
+  }
+
+  /**
+   * Moves all data into the quarantine and durably records the loss. The log must be closed.
+   * @returns The folder that holds the files.
+   * @throws {CoreError} `DIRECTORY_UNUSABLE`, also if another process has locked the log.
+   */
+  async quarantineFiles(): Promise<string> {
+    try {
+      await this.#fileSystem.makeDirectory(this.logPath);
+      const lock = await this.#fileSystem.lock(this.logPath);
+      try {
+        await lock.confirm();
+        return await this.quarantine.moveFiles(() => {
+          const { clusterId, peers } = this.state;
+          this.#identity = null;
+          return this.update({ clusterId, peers, hasHistory: true });
+        });
+      } finally {
+        await lock.release();
+      }
+    } catch (error) {
+      return this.#unusable(error);
+    }
   }
 
   /** Durably records this node as the owner, if the directory is unclaimed. */
@@ -97,33 +135,15 @@ export class DataDirectory {
     if (log !== logId || !isSame) await this.#write({ log: logId });
   }
 
-  /**
-   * Updates the bootstrap identity from the current options, which an operator may have corrected.
-   * Call it only while the log is empty.
-   */
-  async reinitialize(): Promise<void> {
-    const { clusterId, isInitialMember } = this.#owner.initialIdentity;
-    if (
-      this.#identity?.clusterId !== clusterId ||
-      this.#identity.isInitialMember !== isInitialMember
-    )
-      await this.#write({ clusterId, isInitialMember });
+  /** Makes this node the only member of a new cluster that is unrelated to the old members. */
+  startNewCluster(): Promise<void> {
+    const clusterId = this.#owner.newStorageId;
+    return this.update({ clusterId, hasHistory: true, peers: [], bootstrapStorageIds: [] });
   }
 
-  /** Makes this node the initial member of a new cluster that is unrelated to the old members. */
-  async startNewCluster(): Promise<void> {
-    const { storageId, clusterId } = this.#owner.initialIdentity;
-    // Derive a fresh cluster ID from the random ID that a new directory would get.
-    await this.#write({
-      clusterId: (storageId ^ clusterId) >>> 0 || 1,
-      isInitialMember: true,
-      peers: [],
-    });
-  }
-
-  /** Durably records the known peers. */
-  savePeers({ clusterId, storageIds }: PersistedPeers): Promise<void> {
-    return this.#write({ clusterId, peers: [...storageIds] });
+  /** Durably changes the state. */
+  update(changes: Partial<DirectoryState>): Promise<void> {
+    return this.#write(changes);
   }
 
   /**
@@ -132,18 +152,9 @@ export class DataDirectory {
    */
   logMissingError(cause: unknown, lostData: boolean): CoreError {
     const { cluster, nodeId } = this.#owner;
-    const log = `The log of node ${nodeId} of cluster ${cluster} in ${this.logPath}`;
-    const message = lostData
-      ? `${log} lost data in a repair, so the node may have lost votes and acknowledged entries. Replace it with a node that has a new ID and an empty directory: run "octopii members replace" or call replaceMember().`
-      : `${log} is missing or is a different log, so the node has lost its votes and acknowledged entries. Restore the log as it was when the node last ran, or remove the node from the cluster and add a new one with a different ID.`;
+    const problem = lostData ? "lost data in a repair" : "is missing or is a different log";
+    const message = `The log of node ${nodeId} of cluster ${cluster} in ${this.logPath} ${problem}. Restore it, or start the node so that the leader repairs it.`;
     return new CoreError("OCTOPII_CORE_LOG_MISSING", message, { cause });
-  }
-
-  /** Builds the error for a member that has recorded a different storage ID for this node. */
-  storageMismatchError(member: NodeId): CoreError {
-    const { cluster, nodeId } = this.#owner;
-    const message = `Node ${nodeId} of cluster ${cluster} has lost its votes and acknowledged entries: node ${member} knows it with a different data directory than ${this.#path}. Restore the directory as it was when the node last ran, or remove the node from the cluster and let it join again with an empty directory.`;
-    return new CoreError("OCTOPII_CORE_LOG_MISSING", message, { details: { member } });
   }
 
   /** Resolves when all pending writes have finished. */
@@ -179,14 +190,12 @@ export class DataDirectory {
     );
   }
 
-  #write(
-    changes: Partial<Pick<DirectoryIdentity, "log" | "clusterId" | "isInitialMember" | "peers">>,
-  ): Promise<void> {
-    const { cluster, nodeId, authorities: trusted, initialIdentity } = this.#owner;
+  #write(changes: Partial<DirectoryState & Pick<DirectoryIdentity, "log">>): Promise<void> {
+    const { cluster, nodeId, authorities: trusted } = this.#owner;
     const authorities = trusted ?? this.#identity?.authorities;
     const owner = { cluster, nodeId, ...(authorities !== undefined && { authorities }) };
     const write = async (): Promise<void> => {
-      const identity = { ...initialIdentity, peers: [], ...this.#identity, ...owner, ...changes };
+      const identity = { ...this.state, ...owner, ...changes };
       await writeIdentity(this.#fileSystem, this.#path, identity);
       this.#identity = identity;
     };

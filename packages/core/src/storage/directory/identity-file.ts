@@ -4,7 +4,7 @@ import { CoreError } from "../../types/errors.js";
 /** The file that records the owner of a data directory. */
 export const identityFile = "node.json";
 const formatVersion = 1;
-/** Enough for any valid file, even with the maximum number of authorities. */
+/** Enough for any valid file, even with the maximum number of authorities and peers. */
 const maxIdentityBytes = 64 * 1024;
 
 /** The contents of `node.json`. */
@@ -20,40 +20,47 @@ export interface DirectoryIdentity {
   readonly log?: string;
   /** A random ID generated with this file. Peers use it to detect a replaced directory. */
   readonly storageId: number;
-  /** A hash of the initial members' IDs; 0 until a joining node has learned it. */
+  /** A random ID chosen at bootstrap; 0 until the node has learned it. */
   readonly clusterId: number;
-  /** Whether the node was one of the initial members. */
-  readonly isInitialMember: boolean;
-  /** The storage ID of each known peer, as `[nodeId, storageId]`. */
+  /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
+  readonly hasHistory: boolean;
+  /** The storage IDs of known peers, as `[nodeId, storageId]`, oldest first. */
   readonly peers: readonly (readonly [NodeId, number])[];
+  /** On the node that bootstrapped the cluster, the initial members' storage IDs at that time. */
+  readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
 }
 
 /**
  * Reads `node.json`. Returns null if it does not exist.
- * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if it is invalid.
+ * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if another release wrote it.
  */
 export async function readIdentity(
   fileSystem: FileSystem,
   directory: string,
-): Promise<DirectoryIdentity | null> {
+): Promise<DirectoryIdentity | "corrupt" | null> {
   const path = `${directory}/${identityFile}`;
   const text = await readText(fileSystem, path);
   if (text === null) return null;
-  const parsed = parse(text);
-  // Files written by older versions lack these fields.
-  const value: Record<string, unknown> | null =
-    parsed === null
-      ? null
-      : { storageId: 0, clusterId: 0, isInitialMember: false, peers: [], ...parsed };
-  if (typeof value?.format === "number" && value.format !== formatVersion) {
+  const { checksum, ...value } = parse(text) ?? {};
+  // Verify the checksum first, so that a flipped bit is not mistaken for another owner or format.
+  // A later format must keep this checksum or omit the field.
+  const isIntact = checksum === hashText(JSON.stringify(value));
+  const isOtherFormat = typeof value.format === "number" && value.format !== formatVersion;
+  if (isOtherFormat && (isIntact || checksum === undefined)) {
     throw mismatchError(
       `${path} has format ${value.format}, but this release reads format ${formatVersion}. Run the release that wrote it, or a newer one.`,
     );
   }
-  if (value === null || !isIdentity(value))
-    throw mismatchError(`${path} is corrupt. Restore it from a backup, or use another directory.`);
+  if (!isIntact) return "corrupt";
   const { format: _, ...identity } = value;
-  return identity;
+  return identity as unknown as DirectoryIdentity;
+}
+
+/** Returns the 32-bit FNV-1a hash of a string. Never returns 0. */
+export function hashText(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return hash >>> 0 || 1;
 }
 
 /** Replaces `node.json` atomically and durably. */
@@ -66,10 +73,9 @@ export async function writeIdentity(
   await fileSystem.remove(temporary).catch(ifMissing(undefined));
   const file = await fileSystem.open(temporary, { mode: "create" });
   try {
-    await file.write(
-      [new TextEncoder().encode(`${JSON.stringify({ format: formatVersion, ...identity })}\n`)],
-      0,
-    );
+    const value = { format: formatVersion, ...identity };
+    const text = JSON.stringify({ ...value, checksum: hashText(JSON.stringify(value)) });
+    await file.write([new TextEncoder().encode(`${text}\n`)], 0);
     await file.sync();
   } finally {
     await file.close();
@@ -99,46 +105,6 @@ function parse(text: string): Record<string, unknown> | null {
     return null;
   }
 }
-
-function isIdentity(
-  value: Record<string, unknown>,
-): value is Record<string, unknown> & DirectoryIdentity {
-  const {
-    format,
-    cluster,
-    nodeId,
-    authorities,
-    log,
-    storageId,
-    clusterId,
-    isInitialMember,
-    peers,
-  } = value;
-  if (format !== formatVersion || typeof cluster !== "string" || !Number.isSafeInteger(nodeId))
-    return false;
-  if (
-    authorities !== undefined &&
-    !(Array.isArray(authorities) && authorities.every((one) => isHex(one, 64)))
-  )
-    return false;
-  if (
-    !Number.isSafeInteger(storageId) ||
-    !Number.isSafeInteger(clusterId) ||
-    typeof isInitialMember !== "boolean"
-  )
-    return false;
-  if (
-    !Array.isArray(peers) ||
-    !peers.every(
-      (peer) => Array.isArray(peer) && peer.length === 2 && peer.every(Number.isSafeInteger),
-    )
-  )
-    return false;
-  return log === undefined || isHex(log, 32);
-}
-
-const isHex = (value: unknown, digits: number): boolean =>
-  typeof value === "string" && value.length === digits && /^[0-9a-f]+$/.test(value);
 
 async function readText(fileSystem: FileSystem, path: string): Promise<string | null> {
   const file = await fileSystem.open(path, { mode: "read" }).catch(ifMissing(null));

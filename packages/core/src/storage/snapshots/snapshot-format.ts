@@ -120,10 +120,15 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
     throw corruptionError(path, 0, "the magic number is wrong");
   const view = toDataView(bytes);
   const version = view.getUint32(versionOffset, true);
-  if (version !== snapshotFormatVersion)
-    throw unknownVersionError(path, version, snapshotFormatVersion);
   const configurationLength = view.getUint32(configurationLengthOffset, true);
   const end = configurationOffset + configurationLength;
+  if (version !== snapshotFormatVersion) {
+    // If the checksum fits this release's version, the field itself is corrupt.
+    const header = bytes.slice(0, end);
+    toDataView(header).setUint32(versionOffset, snapshotFormatVersion, true);
+    if (!bytesEqual(bytes.subarray(end, end + checksumBytes), computeChecksum(header)))
+      throw unknownVersionError(path, version, snapshotFormatVersion);
+  }
   if (configurationLength > maxConfigurationBytes)
     throw corruptionError(path, configurationLengthOffset, "the header length is out of range");
   if (bytes.length < end + checksumBytes)

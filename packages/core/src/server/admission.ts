@@ -1,0 +1,262 @@
+import type { NodeId, Timer } from "@octopii/interfaces";
+import type { RaftNode } from "@octopii/raft";
+import { KnownPeers } from "../network/peers/known-peers.js";
+import type { Peers } from "../network/peers/peers.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import type { DataDirectory, DirectoryState } from "../storage/directory/data-directory.js";
+import { hashText } from "../storage/directory/identity-file.js";
+import type { NodeConfig } from "../types/node-options.js";
+import type { StorageIdentity, StorageReport } from "../types/storage-identity.js";
+import type { ResolvedDependencies } from "./dependencies.js";
+
+/** What {@link Admission} needs from its node. */
+interface AdmissionContext {
+  readonly config: NodeConfig;
+  readonly dependencies: Pick<ResolvedDependencies, "clock" | "scheduler" | "logger">;
+}
+
+/** The delay before the first warning of a waiting node, and the interval between warnings. */
+const warningDelayMs = { first: 5_000, next: 30_000 };
+
+/**
+ * Decides when a node with an empty data directory may vote. Such a directory may be new or wiped,
+ * so Raft opens it in the recovering state. The node leaves that state when a leader has repaired
+ * it, or when the cluster bootstraps:
+ *
+ * 1. The coordinator, which is the initial member with the lowest ID, waits until every other
+ *    initial member has reported in a handshake that it has no history.
+ * 2. It durably records their storage IDs and a new cluster ID.
+ * 3. Each initial member bootstraps once the coordinator reports its storage ID as one of those.
+ *
+ * Only one member counts the reports, because a report could otherwise be outdated by another
+ * member's bootstrap.
+ */
+export class Admission {
+  readonly #context: AdmissionContext;
+  readonly #directory: DataDirectory;
+  readonly #peers: Peers;
+  readonly #group: RaftGroup;
+  readonly #raft: RaftNode<unknown>;
+  /** Ascending; empty on a joining node. */
+  readonly #initialIds: readonly NodeId[];
+  /** The initial members' latest reports. */
+  readonly #reports = new Map<NodeId, StorageReport>();
+  #identity: StorageIdentity;
+  /** The time before which a single initial member does not bootstrap. */
+  readonly #listenUntil: number;
+  #warnAt = 0;
+  /** A bootstrap or a change of the storage ID is in progress. */
+  #isBusy = false;
+  #isClosed = false;
+  #timer: Timer | null = null;
+
+  constructor(context: AdmissionContext, directory: DataDirectory, peers: Peers, group: RaftGroup) {
+    const { join, members, clientRetryMs: twoElectionTimeoutsMs } = context.config;
+    this.#context = context;
+    this.#directory = directory;
+    this.#peers = peers;
+    this.#group = group;
+    this.#raft = group.raft;
+    this.#initialIds = join ? [] : members.map(({ id }) => id).sort((a, b) => a - b);
+    const { storageId, clusterId, hasHistory } = directory.state;
+    const membersHash = join ? 0 : hashText(this.#initialIds.join(" "));
+    // A joining node forgets its cluster until it has entries, so that its seed can be corrected.
+    const isUnbound = join && !hasHistory && group.isLogEmpty;
+    this.#identity = { storageId, clusterId: isUnbound ? 0 : clusterId, membersHash, hasHistory };
+    // A single initial member has no reports to wait for. Members added since will dial it.
+    const listenMs = this.#initialIds.length === 1 ? twoElectionTimeoutsMs : 0;
+    this.#listenUntil = context.dependencies.clock.now() + listenMs;
+  }
+
+  /** Enables handshakes and dials the members. */
+  start(): void {
+    const directory = this.#directory;
+    this.#peers.start(
+      new KnownPeers(directory.state.peers, {
+        getIdentity: () => this.#identity,
+        getBootstrapStorageId: (id) => this.#getBootstrapStorageId(id),
+        onReport: (id, report) => this.#onReport(id, report),
+        save: (peers) => this.#save(directory.update({ peers })),
+      }),
+    );
+    this.#peers.onRejected = (_, error) => {
+      if (error === "storageIdMismatch") this.#run(() => this.#replaceStorageId());
+    };
+    this.#peers.setMembers(this.#group.addressBook.members());
+    if (this.#isNew && this.#initialIds.length > 1)
+      this.#context.dependencies.logger.info(
+        { waitingFor: this.waitingFor },
+        "Waiting for the other initial members",
+      );
+    this.watch();
+  }
+
+  /** Polls until the node may vote, and warns meanwhile. Call it when a recovery begins. */
+  watch(): void {
+    this.#warnAt = this.#context.dependencies.clock.now() + warningDelayMs.first;
+    this.#timer?.cancel();
+    this.#poll();
+  }
+
+  /** Whether the node has lost data and has not been repaired yet. */
+  get isRecovering(): boolean {
+    return this.#raft.isRecovering && this.#identity.hasHistory;
+  }
+
+  /** The initial members that this node needs before it can bootstrap. */
+  get waitingFor(): NodeId[] {
+    if (!this.#isNew) return [];
+    const { id: ownId } = this.#context.config;
+    const [coordinator] = this.#initialIds;
+    const missing = this.#initialIds.filter((id) => id !== ownId && !this.#reports.has(id));
+    return missing.length > 0 || coordinator === undefined || coordinator === ownId
+      ? missing
+      : [coordinator];
+  }
+
+  /** Explains why the node does not vote yet, with the remedy. */
+  describeWait(): string {
+    const { id, directory } = this.#context.config;
+    if (this.isRecovering)
+      return `Node ${id} is recovering from data loss and needs a leader to repair it. If the other voters cannot form a quorum without it, see "octopii recover". Any damaged files are in ${directory}/quarantine.`;
+    if (this.#initialIds.length === 0)
+      return `Node ${id} has not joined the cluster yet. Wait, or add it with "octopii members add".`;
+    const { waitingFor } = this;
+    if (waitingFor.length === 0) return `Node ${id} is bootstrapping the cluster. Retry shortly.`;
+    return `Node ${id} is waiting for node ${waitingFor.join(" and node ")} to bootstrap the cluster. Start every initial member with the same members option. If the cluster existed before and has lost its quorum, see "octopii recover".`;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /** Whether the node has never been admitted, as far as it knows. */
+  get #isNew(): boolean {
+    return this.#raft.isRecovering && !this.#identity.hasHistory;
+  }
+
+  #poll(): void {
+    if (this.#isClosed || this.#raft.stoppedBy !== null) return;
+    const { config, dependencies } = this.#context;
+    const { clock, scheduler, logger } = dependencies;
+    if (!this.#raft.isRecovering && !this.#isBusy) {
+      this.#record({ hasHistory: true });
+      return this.#save(this.#directory.quarantine.markRepaired());
+    }
+    // A recovering node sends no Raft messages on its own, so nothing else redials.
+    for (const { id } of this.#group.addressBook.members()) this.#peers.connectionTo(id);
+    const [coordinator] = this.#initialIds;
+    if (this.#isNew && coordinator !== undefined) this.#peers.refresh(coordinator);
+    this.#bootstrapIfAllowed();
+    // The join task reports the problems of a new joining node.
+    const isJoining = this.#isNew && coordinator === undefined;
+    if (!isJoining && clock.now() >= this.#warnAt && this.#raft.leaderId === 0) {
+      this.#warnAt = clock.now() + warningDelayMs.next;
+      logger.warn({ waitingFor: this.waitingFor }, this.describeWait());
+    }
+    this.#timer = scheduler.setTimer(config.tickMs, () => this.#poll());
+  }
+
+  #onReport(id: NodeId, report: StorageReport): void {
+    if (this.#initialIds.includes(id)) this.#reports.set(id, report);
+    const { storageId, clusterId } = this.#identity;
+    if (clusterId === 0 && report.clusterId !== 0) this.#record({ clusterId: report.clusterId });
+    this.#bootstrapIfAllowed();
+    if (!this.#isNew || this.#isBusy || report.clusterId === 0) return;
+    // The cluster exists. If it knew another directory of this node, the node has lost its data.
+    const wasReplaced = report.firstStorageId !== 0 && report.firstStorageId !== storageId;
+    if (!wasReplaced && id !== this.#initialIds[0]) return;
+    this.#record({ hasHistory: true });
+    this.#context.dependencies.logger.error(
+      { peer: id, directory: this.#context.config.directory },
+      "The data directory is empty, but this node was a member before; recovering from the leader",
+    );
+  }
+
+  #bootstrapIfAllowed(): void {
+    const [coordinator] = this.#initialIds;
+    if (!this.#isNew || coordinator === undefined) return;
+    const { id } = this.#context.config;
+    const bootstrapStorageId =
+      coordinator === id
+        ? this.#getBootstrapStorageId(id)
+        : this.#reports.get(coordinator)?.bootstrapStorageId;
+    if (bootstrapStorageId === this.#identity.storageId) this.#run(() => this.#bootstrap());
+    else if (coordinator === id && this.#isClusterNew()) this.#run(() => this.#createCluster());
+  }
+
+  /** Whether every initial member has reported that it has no history. */
+  #isClusterNew(): boolean {
+    const { config, dependencies } = this.#context;
+    const { clusterId, membersHash } = this.#identity;
+    if (clusterId !== 0 || dependencies.clock.now() < this.#listenUntil) return false;
+    return this.#initialIds.every((id) => {
+      const report = id === config.id ? this.#identity : this.#reports.get(id);
+      return report?.membersHash === membersHash && !report.hasHistory;
+    });
+  }
+
+  async #createCluster(): Promise<void> {
+    const { storageId } = this.#identity;
+    const bootstrapStorageIds = this.#initialIds.map(
+      (id) => [id, this.#reports.get(id)?.storageId ?? storageId] as const,
+    );
+    const clusterId = hashText(bootstrapStorageIds.join(" "));
+    await this.#directory.update({ clusterId, bootstrapStorageIds });
+    this.#identity = { ...this.#identity, clusterId };
+    await this.#bootstrap();
+  }
+
+  async #bootstrap(): Promise<void> {
+    // The cluster ID must be durable before the node votes.
+    await this.#directory.update({ clusterId: this.#identity.clusterId });
+    await this.#raft.bootstrap();
+    // From now on the coordinator's report must not admit this node again, even if its log is lost.
+    this.#record({ hasHistory: true });
+    this.#context.dependencies.logger.info({}, "Cluster bootstrapped");
+  }
+
+  /** Handles a peer that has seen this node with a newer directory. */
+  async #replaceStorageId(): Promise<void> {
+    await this.#raft.beginRecovery();
+    const storageId = hashText(
+      `${this.#identity.storageId} ${this.#context.dependencies.clock.wallTime()}`,
+    );
+    await this.#directory.update({ storageId });
+    this.#identity = { ...this.#identity, storageId };
+    this.watch();
+  }
+
+  #getBootstrapStorageId(id: NodeId): number {
+    if (this.#identity.clusterId === 0) return 0;
+    return this.#directory.state.bootstrapStorageIds.find(([member]) => member === id)?.[1] ?? 0;
+  }
+
+  /** Runs one transition at a time. A failure stops the node. */
+  #run(transition: () => Promise<void>): void {
+    if (this.#isBusy || this.#isClosed) return;
+    this.#isBusy = true;
+    transition().then(
+      () => {
+        this.#isBusy = false;
+      },
+      (error: unknown) => this.#raft.fail(error),
+    );
+  }
+
+  /** Changes the identity now, and persists it in the background. */
+  #record(changes: Partial<Pick<DirectoryState, "clusterId" | "hasHistory">>): void {
+    const { clusterId, hasHistory } = this.#identity;
+    const changed = { clusterId, hasHistory, ...changes };
+    if (changed.clusterId === clusterId && changed.hasHistory === hasHistory) return;
+    this.#identity = { ...this.#identity, ...changes };
+    if (!this.#isClosed) this.#save(this.#directory.update(changed));
+  }
+
+  #save(saving: Promise<void>): void {
+    saving.catch((error: unknown) =>
+      this.#context.dependencies.logger.warn({ error }, "Failed to update the data directory"),
+    );
+  }
+}

@@ -1,0 +1,130 @@
+import type { FileSystem } from "@octopii/interfaces";
+import { identityFile, ifMissing } from "./identity-file.js";
+
+/** The number of folders that are kept. */
+const maxFolders = 3;
+/** Exists while files are being moved into the newest folder. */
+const movingMarker = "moving";
+/** Exists in a folder once the node has been repaired, so that its files are not the last copy. */
+const repairedMarker = "repaired";
+/** The subdirectories whose files are moved. The log's lock files stay in place. */
+const subdirectories = ["log", "snapshots"];
+const isDataFile = (name: string): boolean => /\.(wal|mark|snapshot)$/.test(name);
+
+/**
+ * Keeps a node's damaged files in `quarantine/1`, `quarantine/2` and so on, each laid out like a
+ * data directory. A durable marker exists while files are being moved, so that a start after a
+ * crash completes the move instead of using the remaining files.
+ */
+export class Quarantine {
+  readonly #fileSystem: FileSystem;
+  readonly #directory: string;
+  readonly #root: string;
+
+  /** @param directory - The data directory. */
+  constructor(fileSystem: FileSystem, directory: string) {
+    this.#fileSystem = fileSystem;
+    this.#directory = directory;
+    this.#root = `${directory}/quarantine`;
+  }
+
+  /** Whether a crash or an error interrupted {@link moveFiles}. */
+  async isInterrupted(): Promise<boolean> {
+    return (await this.#list(this.#root)).includes(movingMarker);
+  }
+
+  /** Whether the data directory contains a log, a snapshot or an earlier quarantine. */
+  async hasFiles(): Promise<boolean> {
+    for (const name of subdirectories)
+      if ((await this.#list(`${this.#directory}/${name}`)).some(isDataFile)) return true;
+    return (await this.#listNumbers()).length > 0;
+  }
+
+  /** Returns the folders created since the node was last healthy, oldest first. */
+  async listUnrepaired(): Promise<string[]> {
+    const folders: string[] = [];
+    for (const number of await this.#listNumbers()) {
+      const folder = `${this.#root}/${number}`;
+      if (!(await this.#list(folder)).includes(repairedMarker)) folders.push(folder);
+    }
+    return folders;
+  }
+
+  /** Allows the existing folders to be reused. */
+  async markRepaired(): Promise<void> {
+    for (const folder of await this.listUnrepaired()) await this.#mark(folder, repairedMarker);
+  }
+
+  /**
+   * Moves the log, the snapshots and `node.json` into a new folder. The caller must hold the log's
+   * lock.
+   * @param writeIdentity - Durably writes a `node.json` that records the data loss.
+   * @returns The folder.
+   */
+  async moveFiles(writeIdentity: () => Promise<void>): Promise<string> {
+    const fileSystem = this.#fileSystem;
+    if (!(await this.isInterrupted())) {
+      await this.#createFolder();
+      await this.#mark(this.#root, movingMarker);
+    }
+    // The marker of a process that was killed may not be durable yet.
+    await fileSystem.syncDirectory(this.#root);
+    const folder = `${this.#root}/${(await this.#listNumbers()).at(-1) ?? 1}`;
+    for (const name of subdirectories)
+      await this.#move(`${this.#directory}/${name}`, `${folder}/${name}`, isDataFile);
+    // After a crash, the data directory may already contain the new node.json.
+    if (!(await this.#list(folder)).includes(identityFile))
+      await this.#move(this.#directory, folder, (name) => name === identityFile);
+    await writeIdentity();
+    await fileSystem.remove(`${this.#root}/${movingMarker}`);
+    await fileSystem.syncDirectory(this.#root);
+    return folder;
+  }
+
+  /** Durably creates an empty folder with the highest number. At the limit, reuses an old one. */
+  async #createFolder(): Promise<void> {
+    const fileSystem = this.#fileSystem;
+    const numbers = await this.#listNumbers();
+    const folder = `${this.#root}/${(numbers.at(-1) ?? 0) + 1}`;
+    if (numbers.length >= maxFolders) {
+      // The oldest unrepaired folder may hold the last copy of the data. Newer ones hold only what
+      // an unfinished repair had received.
+      const unrepaired = await this.listUnrepaired();
+      const all = numbers.map((number) => `${this.#root}/${number}`);
+      const reused = all.find((one) => !unrepaired.includes(one)) ?? (all.at(-1) as string);
+      for (const name of subdirectories) await this.#remove(`${reused}/${name}`, isDataFile);
+      await this.#remove(reused, (name) => name === identityFile || name === repairedMarker);
+      await fileSystem.rename(reused, folder);
+    }
+    for (const name of subdirectories) await fileSystem.makeDirectory(`${folder}/${name}`);
+    for (const path of [folder, this.#root, this.#directory]) await fileSystem.syncDirectory(path);
+  }
+
+  async #move(from: string, to: string, matches: (name: string) => boolean): Promise<void> {
+    for (const path of [from, to]) await this.#fileSystem.makeDirectory(path);
+    for (const name of (await this.#list(from)).filter(matches))
+      await this.#fileSystem.rename(`${from}/${name}`, `${to}/${name}`);
+    for (const path of [to, from]) await this.#fileSystem.syncDirectory(path);
+  }
+
+  async #remove(path: string, matches: (name: string) => boolean): Promise<void> {
+    const names = (await this.#list(path)).filter(matches);
+    for (const name of names) await this.#fileSystem.remove(`${path}/${name}`);
+    if (names.length > 0) await this.#fileSystem.syncDirectory(path);
+  }
+
+  async #mark(path: string, name: string): Promise<void> {
+    const file = await this.#fileSystem.open(`${path}/${name}`, { mode: "create" });
+    await file.close();
+    await this.#fileSystem.syncDirectory(path);
+  }
+
+  async #listNumbers(): Promise<number[]> {
+    const names = (await this.#list(this.#root)).filter((name) => /^[1-9]\d*$/.test(name));
+    return names.map(Number).sort((a, b) => a - b);
+  }
+
+  #list(path: string): Promise<string[]> {
+    return this.#fileSystem.readDirectory(path).catch(ifMissing<string[]>([]));
+  }
+}

@@ -1,0 +1,68 @@
+import type { Mutant } from "../mutant.js";
+
+/** Mutants of @octopii/core: the bootstrap rule and the repair of damaged directories. */
+export const coreRecoveryMutants: readonly Mutant[] = [
+  {
+    name: "vote with an empty directory",
+    file: "packages/core/src/replication/raft-group.ts",
+    patches: [{ find: "recoverIfEmpty: true", replace: "recoverIfEmpty: false" }],
+    tests: ["server/bootstrap"],
+  },
+  {
+    name: "bootstrap without a report from every initial member",
+    file: "packages/core/src/server/admission.ts",
+    patches: [
+      {
+        find: "return report?.membersHash === membersHash && !report.hasHistory;",
+        replace:
+          "return report === undefined || (report.membersHash === membersHash && !report.hasHistory);",
+      },
+    ],
+    tests: ["server/bootstrap"],
+  },
+  {
+    name: "bootstrap although an initial member has history",
+    file: "packages/core/src/server/admission.ts",
+    patches: [{ find: "=== membersHash && !report.hasHistory;", replace: "=== membersHash;" }],
+    tests: ["server/bootstrap"],
+  },
+  {
+    name: "bootstrap with another directory than the coordinator counted",
+    file: "packages/core/src/server/admission.ts",
+    patches: [
+      {
+        find: "if (bootstrapStorageId === this.#identity.storageId)",
+        replace: "if ((bootstrapStorageId ?? 0) !== 0)",
+      },
+    ],
+    tests: ["server/bootstrap"],
+  },
+  {
+    name: "bootstrap a single initial member without listening",
+    file: "packages/core/src/server/admission.ts",
+    patches: [
+      {
+        find: "dependencies.clock.now() < this.#listenUntil",
+        replace: "dependencies.clock.now() < -this.#listenUntil",
+      },
+    ],
+    tests: ["server/bootstrap"],
+  },
+  {
+    name: "accept a directory that was replaced",
+    file: "packages/core/src/network/peers/known-peers.ts",
+    patches: [{ find: ".slice(0, -1);", replace: ".slice(0, 0);" }],
+    tests: ["storage/quarantine"],
+  },
+  {
+    name: "forget the data loss after a quarantine",
+    file: "packages/core/src/storage/directory/data-directory.ts",
+    patches: [
+      {
+        find: "{ clusterId, peers, hasHistory: true }",
+        replace: "{ clusterId, peers, hasHistory: false }",
+      },
+    ],
+    tests: ["storage/quarantine"],
+  },
+];
