@@ -7,6 +7,7 @@ export const raftRecoveryMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/recovery.ts",
     patches: [{ find: "raft.nonVotingUntilIndex = recoveringIndex;", replace: "" }],
     tests: ["core/recovery"],
+    profile: "data-loss",
   },
   {
     name: "count a recovering follower towards a quorum",
@@ -15,6 +16,7 @@ export const raftRecoveryMutants: readonly Mutant[] = [
       { find: "progress?.isRecovering === true ? undefined : progress", replace: "progress" },
     ],
     tests: ["core/recovery"],
+    profile: "data-loss",
   },
   {
     name: "end recovering before the barrier is committed",
@@ -26,6 +28,7 @@ export const raftRecoveryMutants: readonly Mutant[] = [
       },
     ],
     tests: ["core/recovery"],
+    profile: "data-loss",
   },
   {
     name: "acknowledge entries while recovering, before the leader's reset",
@@ -45,5 +48,67 @@ export const raftRecoveryMutants: readonly Mutant[] = [
       { find: 'raft.sendAfterAppend({ type: "Recover",', replace: 'raft.send({ type: "Recover",' },
     ],
     tests: ["core/recovery"],
+  },
+  {
+    name: "miss a lost tail instead of recovering",
+    file: "packages/raft/src/core/follower.ts",
+    patches: [
+      {
+        find: "if (!raft.isRecovering && hasLostEntries(raft, message)) beginRecovery(raft, message);",
+        replace:
+          "if (!raft.isRecovering && hasLostEntries(raft, message)) message = { ...message, commitIndex: 0 };",
+      },
+    ],
+    tests: ["core/recovery"],
+    profile: "data-loss",
+  },
+  {
+    name: "commit overwritten entries instead of recovering from a rollback",
+    file: "packages/raft/src/core/recovery.ts",
+    patches: [
+      {
+        find: "return !log.matches(acknowledgedIndex, acknowledgedTerm);",
+        replace: "return false;",
+      },
+    ],
+    tests: ["core/recovery"],
+  },
+  {
+    name: "start recovering after a delayed heartbeat",
+    file: "packages/raft/src/core/recovery.ts",
+    patches: [
+      {
+        find: "acknowledgedIndex) > log.lastIndex",
+        replace: "acknowledgedIndex) !== log.lastIndex",
+      },
+    ],
+    tests: ["core/recovery"],
+    profile: "data-loss",
+  },
+  {
+    name: "grant votes while recovering",
+    file: "packages/raft/src/core/joining.ts",
+    patches: [
+      {
+        find: "candidateCommit) < nonVotingUntilIndex;",
+        replace:
+          "candidateCommit) < nonVotingUntilIndex && nonVotingUntilIndex !== unknownIndex - 1;",
+      },
+    ],
+    tests: ["core/recovery"],
+    profile: "data-loss",
+  },
+  {
+    name: "never finish recovering",
+    file: "packages/raft/src/core/replication.ts",
+    patches: [{ find: "progress.isRecovering = false;", replace: "" }],
+    tests: ["core/recovery"],
+    profile: "data-loss",
+  },
+  {
+    name: "keep participating with a diverged log",
+    file: "packages/raft/src/core/divergence.ts",
+    patches: [{ find: "raft.nonVotingUntilIndex = divergedIndex;", replace: "" }],
+    tests: ["core/divergence"],
   },
 ];

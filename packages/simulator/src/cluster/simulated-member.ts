@@ -81,12 +81,16 @@ export class SimulatedMember {
   hasFailed = false;
   /** A node has started on this disk, so its log must exist from now on. */
   hasEverStarted = false;
+  /** It has lost data that it must repair, so it may not be part of any quorum. */
+  wasDamaged = false;
   /** Number of disk faults injected or armed. */
   diskFaultCount = 0;
   /** Active disk overrides, oldest first. */
   readonly diskConditions: Set<DiskOptions> = new Set();
   /** Called when the process dies. */
   readonly exitListeners: Set<() => void> = new Set();
+  /** Called with each event of the member's node, and each Raft message that it sends. */
+  readonly listeners: Set<(eventOrMessage: NodeEvent | Message) => void> = new Set();
   readonly #world: World;
   readonly #setup: MemberSetup;
   readonly #observer: MemberObserver;
@@ -229,10 +233,15 @@ export class SimulatedMember {
     this.hasFailed = false;
     this.#stateMachine = this.#newStateMachine();
     const stateMachine = this.#observeApply(this.#observer.guarded(this.id, this.#stateMachine));
-    const onEvent = (event: NodeEvent): void => this.#observer.event(this.id, event);
+    const onEvent = (event: NodeEvent): void => {
+      this.#observer.event(this.id, event);
+      for (const listener of this.listeners) listener(event);
+    };
     const onMessage: MessageTap = (direction, message) => {
       this.#observer.onMessage?.(direction, message);
-      if (direction === "sent" && process.state !== "dead") this.#observer.sent(message);
+      if (direction !== "sent" || process.state === "dead") return;
+      this.#observer.sent(message);
+      for (const listener of this.listeners) listener(message);
     };
     const node = this.#make(process, { stateMachine, onEvent, onMessage });
     this.#node = node;

@@ -5,6 +5,7 @@ import type { FaultAction } from "./fault.js";
 import { networkFaults } from "./network-faults.js";
 import { operatorFaults } from "./operator-faults.js";
 import { processFaults } from "./process-faults.js";
+import { repairableFaults } from "./repairable-faults.js";
 import { targetedFaults } from "./targeted-faults.js";
 
 /** The implementation of each kind of fault. */
@@ -14,6 +15,7 @@ export const catalogue: Readonly<Record<FaultKind, FaultAction>> = {
   ...clockFaults,
   ...diskFaults,
   ...dataLossFaults,
+  ...repairableFaults,
   ...operatorFaults,
   ...targetedFaults,
 };

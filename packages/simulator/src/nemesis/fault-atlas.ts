@@ -7,6 +7,9 @@ import type { SimulatedMember } from "../cluster/simulated-member.js";
 export class FaultAtlas {
   readonly #initialSize: number;
   readonly #lost = new Set<number>();
+  readonly #damaged = new Set<number>();
+  /** Members that a repairable fault is using. Other faults must leave their disks alone. */
+  readonly reserved: Set<SimulatedMember> = new Set();
 
   /** @param initialSize - the number of initial members, whose IDs start at 1. */
   constructor(initialSize: number) {
@@ -31,8 +34,18 @@ export class FaultAtlas {
       member.id <= this.#initialSize &&
       member.outOfService === null &&
       !this.has(member) &&
-      this.#lost.size < most
+      !this.reserved.has(member) &&
+      new Set([...this.#lost, ...this.#damaged, member.id]).size <= most
     );
+  }
+
+  /**
+   * Records a repairable loss. The member counts towards the minority for the rest of the run,
+   * because a crash can return it to the recovering state.
+   */
+  markDamaged(member: SimulatedMember): void {
+    this.#damaged.add(member.id);
+    member.wasDamaged = true;
   }
 
   /**

@@ -2,6 +2,7 @@ import type { NodeEvent } from "@octopii/core";
 import type { NetworkFault, SeededRandom, World } from "@octopii/testing";
 import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
+import type { RaftOracle } from "../oracles/raft-oracle.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import type { BadDiskChecks } from "./bad-disk-checks.js";
 import type { FaultAtlas } from "./fault-atlas.js";
@@ -20,6 +21,7 @@ export interface FaultContext {
   readonly world: World;
   readonly fleet: Fleet;
   readonly plan: ClusterPlan;
+  readonly oracle: Pick<RaftOracle, "loseData">;
   readonly atlas: FaultAtlas;
   readonly badDiskChecks: BadDiskChecks;
   /** Heals a network fault after `durationMs`. */

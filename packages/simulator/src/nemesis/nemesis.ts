@@ -52,6 +52,7 @@ export class Nemesis {
     world: World,
     fleet: Fleet,
     plan: ClusterPlan,
+    oracle: FaultContext["oracle"],
     violate: (oracle: string, message: string) => void,
     mark: (name: string) => void,
   ) {
@@ -65,7 +66,7 @@ export class Nemesis {
     this.#violate = violate;
     this.atlas = new FaultAtlas(plan.nodes);
     this.badDiskChecks = new BadDiskChecks(() => this.#context, mark);
-    this.#context = this.#makeContext();
+    this.#context = this.#makeContext(oracle);
   }
 
   start(): void {
@@ -184,11 +185,12 @@ export class Nemesis {
     return leader?.member ?? random.pick(this.#fleet.members);
   }
 
-  #makeContext(): FaultContext {
+  #makeContext(oracle: FaultContext["oracle"]): FaultContext {
     const context: FaultContext = {
       world: this.#world,
       fleet: this.#fleet,
       plan: this.#plan,
+      oracle,
       atlas: this.atlas,
       badDiskChecks: this.badDiskChecks,
       impose: (fault, durationMs) => {

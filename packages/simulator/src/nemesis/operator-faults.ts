@@ -171,8 +171,8 @@ function expectStartFailure(
 }
 
 /** Powers off a member and returns its disk image. Returns null if it is out of service. */
-function removeDisk(_context: FaultContext, member: SimulatedMember): DiskImage | null {
-  if (member.outOfService !== null) return null;
+function removeDisk({ atlas }: FaultContext, member: SimulatedMember): DiskImage | null {
+  if (member.outOfService !== null || atlas.reserved.has(member)) return null;
   member.crash();
   member.outOfService = "held";
   return member.process.disk.durableImage();

@@ -3,7 +3,7 @@ import type { HardState, Index, TermRun, TraceEvent } from "@octopii/raft";
 import type { Elections } from "./elections.js";
 import type { GroupHistory } from "./group-history.js";
 import { ObservedLog } from "./observed-log.js";
-import type { ObservedReplica } from "./observed-replica.js";
+import { hasStored, type ObservedReplica } from "./observed-replica.js";
 import { isQuorum } from "./quorum.js";
 import { OracleViolation } from "./violation.js";
 
@@ -21,13 +21,18 @@ export function checkRestart(
 ): ObservedReplica {
   const log = readLog(id, lastIndex, terms, history);
   const before = replicas.get(id);
-  if (before !== undefined) elections.restarted(before, hardState.currentTerm, hardState.votedFor);
-  checkKept(id, log, replicas, history);
+  const lostLog = before?.lostLog;
+  if (lostLog === undefined) {
+    if (before !== undefined)
+      elections.restarted(before, hardState.currentTerm, hardState.votedFor);
+    checkKept(id, log, replicas, history);
+  }
   checkCommitIndex(id, hardState, log, history);
   const { initial } = history.configurations;
   return {
     id,
     log,
+    lostLog,
     role: "follower",
     currentTerm: hardState.currentTerm,
     votedFor: hardState.votedFor,
@@ -91,7 +96,7 @@ function checkKept(
   const { index, configuration } = commit;
   const hash = history.committedHash(index) as number;
   const holds = (voter: NodeId): boolean =>
-    (voter === id ? log : replicas.get(voter)?.log)?.holds(index, hash) ?? false;
+    voter === id ? log.holds(index, hash) : hasStored(replicas.get(voter), index, hash);
   if (holds(id) || isQuorum(configuration, holds)) return;
   throw new OracleViolation(
     "durability",

@@ -47,8 +47,9 @@ export class DurabilityChecker {
     if (entry === undefined) return;
     const record = entryRecord(entry);
     const holds = (voter: NodeId): boolean => {
-      const held = this.#replicas.get(voter)?.log;
+      const { log: held, lostLog } = this.#replicas.get(voter) ?? {};
       if (held === undefined) return false;
+      if (lostLog !== undefined) return true;
       // Skip the disk search for nodes that never appended the entry.
       return (
         held.base >= index ||

@@ -103,7 +103,9 @@ export class Elections {
       );
     voter.currentTerm = term;
     voter.votedFor = candidate;
-    this.#getElection(term).votes.set(voter.id, candidate);
+    const { votes, leader } = this.#getElection(term);
+    // Until it notices a data loss, a node may campaign in a term that has already been decided.
+    if (voter.lostLog === undefined || leader === 0) votes.set(voter.id, candidate);
   }
 
   /** Election safety and leader completeness. Source: Raft figure 3, §5.4. */

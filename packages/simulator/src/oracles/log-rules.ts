@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Entry, Index } from "@octopii/raft";
 import type { Elections } from "./elections.js";
 import type { GroupHistory } from "./group-history.js";
-import type { ObservedReplica } from "./observed-replica.js";
+import { hasStored, type ObservedReplica } from "./observed-replica.js";
 import { isQuorum } from "./quorum.js";
 import { OracleViolation } from "./violation.js";
 
@@ -105,8 +105,7 @@ export class LogRules {
       currentTerm,
       (at) => log.hashAt(at) as number,
     );
-    const holds = (voter: NodeId): boolean =>
-      this.#replicas.get(voter)?.log.holds(index, hash) ?? false;
+    const holds = (voter: NodeId): boolean => hasStored(this.#replicas.get(voter), index, hash);
     if (!isQuorum(active.configuration, holds))
       throw new OracleViolation(
         "commit quorum",

@@ -7,6 +7,8 @@ import type { ObservedLog } from "./observed-log.js";
 export interface ObservedReplica {
   readonly id: NodeId;
   readonly log: ObservedLog;
+  /** Its log before its latest injected data loss. A leader may still count these entries. */
+  lostLog?: ObservedLog | undefined;
   role: Role;
   currentTerm: Term;
   votedFor: NodeId;
@@ -16,4 +18,13 @@ export interface ObservedReplica {
   snapshotIndex: Index;
   /** The configuration that it last reported as active. */
   active: ActiveConfiguration;
+}
+
+/** Whether a replica holds an entry, or held it until an injected data loss. */
+export function hasStored(
+  replica: ObservedReplica | undefined,
+  index: Index,
+  hash: number,
+): boolean {
+  return replica?.log.holds(index, hash) === true || replica?.lostLog?.holds(index, hash) === true;
 }

@@ -9,6 +9,7 @@ import { Elections } from "./elections.js";
 import { GroupHistory } from "./group-history.js";
 import { LogRules } from "./log-rules.js";
 import type { ObservedReplica } from "./observed-replica.js";
+import { RecoveryRules } from "./recovery-rules.js";
 import { SentMessageChecker } from "./sent-message-checker.js";
 import { SnapshotRules } from "./snapshot-rules.js";
 import { checkStoredLog, type StoredEntries } from "./stored-log-rules.js";
@@ -38,6 +39,7 @@ export class RaftOracle {
   readonly #elections: Elections;
   readonly #log: LogRules;
   readonly #snapshots: SnapshotRules;
+  readonly #recovery: RecoveryRules;
   readonly #replicas = new Map<NodeId, ObservedReplica>();
 
   readonly #durability: DurabilityChecker | null;
@@ -53,6 +55,7 @@ export class RaftOracle {
     this.#elections = new Elections(this.#history);
     this.#log = new LogRules(this.#history, this.#elections, this.#replicas);
     this.#snapshots = new SnapshotRules(this.#history);
+    this.#recovery = new RecoveryRules(this.#history, this.#replicas);
     this.#durability = inspector === null ? null : new DurabilityChecker(inspector, this.#replicas);
     this.#sent = inspector === null ? null : new SentMessageChecker(inspector);
   }
@@ -106,13 +109,27 @@ export class RaftOracle {
     return this.#elections.latestTermLedBy(node);
   }
 
+  /**
+   * Records that a stopped node's disk was damaged, so that it may restart without data that it
+   * had acknowledged.
+   * @param acknowledgedIndex - its match index on the leader of `term`.
+   */
+  loseData(node: NodeId, term: Term, acknowledgedIndex: Index): void {
+    const replica = this.#replicas.get(node);
+    if (replica === undefined) return;
+    replica.lostLog = replica.log;
+    this.#recovery.loseData(node, term, acknowledgedIndex);
+  }
+
   observe(node: NodeId, event: NodeEvent): void {
+    this.#recovery.observe(node, event);
     if (event.type === "restore") {
       this.#replicas.set(
         node,
         checkRestart(node, event, this.#replicas, this.#history, this.#elections),
       );
-      this.#sent?.restarted(node, event.hardState);
+      if (this.#replicas.get(node)?.lostLog === undefined)
+        this.#sent?.restarted(node, event.hardState);
       return;
     }
     const replica = this.#replicas.get(node);
@@ -124,7 +141,9 @@ export class RaftOracle {
   /** Checks a message that a node passes to the network. */
   sent(message: Message): void {
     const replica = this.#replicas.get(message.from);
-    if (replica !== undefined) this.#sent?.sent(replica, message);
+    if (replica === undefined) return;
+    this.#sent?.sent(replica, message);
+    this.#recovery.sent(replica, message);
   }
 
   /**

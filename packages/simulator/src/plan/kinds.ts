@@ -48,6 +48,9 @@ export const diskFaults = [
 /** Disk faults that permanently destroy a member's log. `FaultAtlas` limits them to a minority. */
 export const dataLossFaults = ["rotAtRest", "misdirectedWrite", "wipedDisk"] as const;
 
+/** Data loss that a member must detect and repair. `FaultAtlas` limits it to a minority too. */
+export const repairableFaults = ["rollback"] as const;
+
 /** Operator mistakes. */
 export const operatorFaults = [
   "staleBackup",
@@ -66,6 +69,7 @@ export type FaultKind =
   | (typeof clockFaults)[number]
   | (typeof diskFaults)[number]
   | (typeof dataLossFaults)[number]
+  | (typeof repairableFaults)[number]
   | (typeof operatorFaults)[number]
   | (typeof targetedFaults)[number];
 
@@ -76,6 +80,7 @@ export const faultKinds: readonly FaultKind[] = [
   ...clockFaults,
   ...diskFaults,
   ...dataLossFaults,
+  ...repairableFaults,
   ...operatorFaults,
   ...targetedFaults,
 ];
@@ -103,7 +108,7 @@ export const changeKinds: readonly ChangeKind[] = [
 
 /** Whether a fault destroys a member's log. Such faults rule out membership changes. */
 export const causesDataLoss = (kind: FaultKind): boolean =>
-  (dataLossFaults as readonly string[]).includes(kind) || kind === "staleBackup";
+  [...dataLossFaults, ...repairableFaults, "staleBackup"].includes(kind);
 
 /** Whether a request changes the membership. */
 export const isMembershipChange = (kind: ChangeKind): boolean =>

@@ -6,6 +6,7 @@ import {
   faultKinds,
   nonMembershipChanges,
   operatorFaults,
+  repairableFaults,
   targetedFaults,
 } from "./kinds.js";
 import { type ClusterPlan, type NodeTuning, noBackgroundFaults } from "./plan.js";
@@ -60,14 +61,14 @@ export const profiles: Readonly<Record<string, Profile>> = {
     ...everything,
     name: "steady",
     summary: "fixed membership: crashes, partitions, clocks",
-    faults: without(...dataLossFaults, ...operatorFaults),
+    faults: without(...dataLossFaults, ...repairableFaults, ...operatorFaults),
     changes: nonMembershipChanges,
   },
   membership: {
     ...everything,
     name: "membership",
     summary: "membership changes during crashes and partitions",
-    faults: without(...dataLossFaults, ...operatorFaults, "staleBackup"),
+    faults: without(...dataLossFaults, ...repairableFaults, ...operatorFaults),
   },
   disks: {
     ...everything,
@@ -92,6 +93,18 @@ export const profiles: Readonly<Record<string, Profile>> = {
     ],
     changes: nonMembershipChanges,
     alwaysAllowDataLoss: true,
+  },
+  "data-loss": {
+    ...everything,
+    name: "data-loss",
+    summary: "members that lose data and are repaired during elections",
+    sizes: [3, 3, 3, 5],
+    changes: nonMembershipChanges,
+    operations: [200, 300],
+    fixed: {
+      faults: [...repairableFaults, "power", "isolate", "dropInbound", "lateLeader"],
+      meanMsBetweenFaults: 100,
+    },
   },
   leaders: {
     ...everything,

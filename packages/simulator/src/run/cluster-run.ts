@@ -143,7 +143,9 @@ class ClusterRun<Input, Output> {
     const stateMachine = (): StateMachine => service.stateMachine();
     const fleet = new Fleet({ world, plan, stateMachine, observer: this.#createObserver() });
     this.#fleet = fleet;
-    this.#nemesis = new Nemesis(world, fleet, plan, violate, (name) => this.#marks.sometimes(name));
+    this.#nemesis = new Nemesis(world, fleet, plan, oracle, violate, (name) =>
+      this.#marks.sometimes(name),
+    );
     if (tracer !== null)
       this.#nemesis.onInject = (kind, host, durationMs) =>
         tracer.emit(host, `inject:${kind}`, durationMs);
@@ -253,7 +255,7 @@ class ClusterRun<Input, Output> {
 
   /** Disks that have lost data, or that a fault is using, are exempt from checks. */
   #isDiskExempt(member: SimulatedMember): boolean {
-    return member.outOfService !== null || this.#nemesis.atlas.has(member);
+    return member.outOfService !== null || member.wasDamaged || this.#nemesis.atlas.has(member);
   }
 
   #createRecoveryPhase(): RecoveryPhase {

@@ -38,7 +38,7 @@ export function hasConverged(
     const status = member.isUp ? member.node?.status() : undefined;
     if (status === undefined || status.appliedIndex < committed || status.lastIndex > committed)
       return false;
-    if (!isIn(status, configuration)) return false;
+    if (status.isRecovering || !isIn(status, configuration)) return false;
   }
   return leaders.some(
     ({ node, isUp, process }) =>

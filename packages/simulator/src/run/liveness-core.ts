@@ -38,7 +38,7 @@ export function drawCore(
   const sound = (ids: readonly number[]): SimulatedMember[] =>
     ids
       .flatMap((id) => fleet.find(id) ?? [])
-      .filter(({ outOfService }) => outOfService !== "dataLost");
+      .filter(({ outOfService, wasDamaged }) => outOfService !== "dataLost" && !wasDamaged);
   const quorum = Math.floor(voters.length / 2) + 1;
   const candidates = random.shuffle(sound(voters));
   if (votersOutgoing.length > 0 || candidates.length < quorum) return null;

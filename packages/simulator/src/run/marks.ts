@@ -52,6 +52,8 @@ const situations: readonly string[] = [
   "node rejected corrupt disk",
   "node started despite corruption",
   "node ran on stale backup",
+  "lost entries detected",
+  "recovered from data loss",
   "single node",
   "seven nodes",
   "remote clients",
@@ -120,6 +122,10 @@ export class Marks {
         return this.sometimes(`campaigns skipped: ${event.obstacle}`);
       case "inLease":
         return this.sometimes("votes ignored in lease");
+      case "entriesLost":
+        return this.sometimes("lost entries detected");
+      case "recovered":
+        return this.sometimes("recovered from data loss");
       case "quorumLost":
         return this.sometimes("quorums lost");
       default:

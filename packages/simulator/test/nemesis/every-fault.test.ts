@@ -141,3 +141,16 @@ it.each([
     expect(count).toBeGreaterThan(0);
   },
 );
+
+it.each(["rollback"] as const)("repairs a member after %s", { timeout: 120_000 }, async (kind) => {
+  let count = 0;
+  for (let seed = 1; seed <= 10 && count === 0; seed++) {
+    const { reached, faults, failure } = await runCluster({
+      seed,
+      plan: { ...quiet, operations: 90, faults: [kind], meanMsBetweenFaults: 50, repairs: false },
+    });
+    expect(failure).toBeNull();
+    count = faults[kind] === undefined ? 0 : (reached["recovered from data loss"] ?? 0);
+  }
+  expect(count).toBeGreaterThan(0);
+});
