@@ -114,8 +114,8 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/send.ts",
     patches: [
       {
-        find: "const commitIndex = Math.min(acknowledgedIndex, raft.log.committedIndex);",
-        replace: "const commitIndex = raft.log.committedIndex;",
+        find: "acknowledgedTerm === 0 ? 0 : Math.min(acknowledgedIndex, raft.log.committedIndex);",
+        replace: "raft.log.committedIndex;",
       },
     ],
     tests: ["core/replication", "property/log"],

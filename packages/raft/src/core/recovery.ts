@@ -50,7 +50,7 @@ export function beginRecovery(raft: RaftState, message: Heartbeat): void {
 
 /** Enters or leaves the recovering state on evidence from outside Raft. */
 export function setRecovering(raft: RaftState, isRecovering: boolean): void {
-  if (isRecovering === raft.isRecovering) return;
+  if (isRecovering === raft.isRecovering || raft.isDiverged) return;
   raft.nonVotingUntilIndex = isRecovering ? recoveringIndex : 0;
   raft.recoveryId = 0;
   raft.recoveryTerm = 0;

@@ -45,6 +45,7 @@ describe("a node whose committed log contradicts the leader's", () => {
   it("sends no vote, acknowledgement or read request, also after a restart", () => {
     const cluster = diverge(6);
     cluster.restart(3);
+    cluster.run(3, { setRecovering: true });
     const sent: Message[] = [];
     cluster.filter = (message) => message.from !== 3 || sent.push(message) > 0;
     cluster.tick(5);
