@@ -1,5 +1,25 @@
 export { addAbortListener, onAbort, removeAbortListener } from "./abort.js";
 export { formatAddress, type HostPort, isLoopback, parseAddress } from "./address.js";
+export {
+  aClock,
+  aConnection,
+  aFunction,
+  aNumber,
+  anObject,
+  anything,
+  aPath,
+  arrayOf,
+  aSignal,
+  aStream,
+  aString,
+  aUint8Array,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  systemRules,
+  validateOptions,
+  withMethods,
+} from "./arguments.js";
 export { concatBytes, readU32, readU64, toDataView, toHex, writeU32, writeU64 } from "./bytes.js";
 export {
   defineError,

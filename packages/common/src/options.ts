@@ -13,6 +13,9 @@ export type Rules<Config> = { readonly [Name in keyof Config]-?: Rule };
 /** The longest delay of a Node.js timer. A longer one fires immediately. */
 export const maxTimerMs: number = 2 ** 31 - 1;
 
+/** Shorter than any PEM private key. */
+const maxShownChars = 100;
+
 /** Creates a custom rule. */
 export function rule(expected: string, accepts: (value: unknown) => boolean): Rule {
   return { expected, accepts };
@@ -27,7 +30,7 @@ export function integer(min: number, max: number = Number.MAX_SAFE_INTEGER): Rul
   );
 }
 
-/** Accepts a value that compares as a number from `min` to `max`, inclusive. */
+/** Accepts a number from `min` to `max`, inclusive. */
 export function between(min: number, max: number): Rule {
   return rule(`a number from ${min} to ${max}`, (value) => isInRange(value, min, max));
 }
@@ -166,12 +169,15 @@ function createRangeError(message: string, details: InvalidOptionsDetails): Rang
 }
 
 function isInRange(value: unknown, min: number, max: number): boolean {
-  return (value as number) >= min && (value as number) <= max;
+  return typeof value === "number" && value >= min && value <= max;
 }
 
-/** Omits the contents of objects, because they may hold a private key. */
-function format(value: unknown): string {
-  if (typeof value === "string") return JSON.stringify(value);
+/** Omits the contents of objects and long strings, because they may hold a private key. */
+export function format(value: unknown): string {
+  if (typeof value === "string")
+    return value.length > maxShownChars ? "a long string" : JSON.stringify(value);
+  if (typeof value === "bigint") return `${value}n`;
+  if (value instanceof Promise) return "a Promise (is an await missing?)";
   if (typeof value === "function") return "a function";
   if (typeof value !== "object" || value === null) return String(value);
   return Array.isArray(value) ? "an array" : "an object";

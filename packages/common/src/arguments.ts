@@ -1,0 +1,130 @@
+import { types } from "node:util";
+import { format, type Rule, rule } from "./options.js";
+
+type RuleTable = Readonly<Record<string, Rule>>;
+
+function createArgumentError(call: string, problem: string): TypeError {
+  const error = new TypeError(`${call}: ${problem}.`);
+  return Object.assign(error, { code: "OCTOPII_INVALID_ARGUMENT", outcome: "failed" });
+}
+
+/**
+ * Checks one argument of a public function.
+ * @param call - The function as the caller knows it, such as `sendFile()`.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`
+ */
+export function checkArgument(call: string, name: string, value: unknown, expects: Rule): void {
+  if (expects.accepts(value)) return;
+  throw createArgumentError(call, `${name} must be ${expects.expected}, not ${format(value)}`);
+}
+
+/**
+ * Returns the error that {@link checkOptions} would throw, or null. Allocates nothing for valid
+ * options, so that it can run on every request.
+ */
+export function validateOptions(
+  call: string,
+  options: unknown,
+  rules: RuleTable,
+  name = "options",
+): TypeError | null {
+  if (options === undefined) return null;
+  if (!anObject.accepts(options))
+    return createArgumentError(call, `${name} must be an object, not ${format(options)}`);
+  if (options instanceof AbortSignal)
+    return createArgumentError(call, `${name} must be an object such as { signal }, not a signal`);
+  for (const key in options as object) {
+    const value = (options as Record<string, unknown>)[key];
+    if (value === undefined) continue;
+    const expects = Object.hasOwn(rules, key) ? rules[key] : undefined;
+    if (expects?.accepts(value)) continue;
+    const problem =
+      expects === undefined
+        ? `is unknown; the known keys are ${Object.keys(rules).join(", ")}`
+        : `must be ${expects.expected}, not ${format(value)}`;
+    return createArgumentError(call, `${name}.${key} ${problem}`);
+  }
+  return null;
+}
+
+/**
+ * Checks that `options` is undefined or an object, and that each value in it satisfies the rule of
+ * its key. A missing or undefined value is accepted: check required ones with
+ * {@link checkArgument}.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`
+ */
+export function checkOptions(
+  call: string,
+  options: unknown,
+  rules: RuleTable,
+  name = "options",
+): void {
+  const error = validateOptions(call, options, rules, name);
+  if (error !== null) throw error;
+}
+
+/**
+ * Checks injected dependencies like {@link checkOptions}. Every function accepts all of the
+ * {@link systemRules}, so that one object can be passed to several of them. For the same reason,
+ * an object that also has methods, such as a simulated process, may have other keys.
+ */
+export function checkDependencies(call: string, dependencies: unknown, own: RuleTable = {}): void {
+  const rules = { ...systemRules, ...own };
+  const given = dependencies as Record<string, unknown>;
+  const isHost =
+    aClock.accepts(given?.clock) &&
+    (Object.getPrototypeOf(given) !== Object.prototype || aFunction.accepts(given.advance));
+  const known = isHost ? Object.fromEntries(Object.keys(rules).map((k) => [k, given[k]])) : given;
+  checkOptions(call, known, rules, "dependencies");
+}
+
+/** Accepts an object that has all of the given methods. */
+export function withMethods(kind: string, ...methods: readonly string[]): Rule {
+  return rule(`${kind} with ${methods.map((method) => `${method}()`).join(", ")}`, (value) => {
+    for (const method of methods)
+      if (typeof (value as Record<string, unknown> | null)?.[method] !== "function") return false;
+    return true;
+  });
+}
+
+/** Accepts an array whose items all satisfy `item`. */
+export function arrayOf(item: Rule): Rule {
+  return rule(
+    `an array in which each item is ${item.expected}`,
+    (value) => Array.isArray(value) && value.every((one) => item.accepts(one)),
+  );
+}
+
+/** Accepts a value that is checked elsewhere. */
+export const anything: Rule = rule("any value", () => true);
+export const aString: Rule = rule("a string", (value) => typeof value === "string");
+export const aPath: Rule = rule("a path", (value) => typeof value === "string" && value !== "");
+export const aNumber: Rule = rule("a number", (value) => typeof value === "number");
+export const aFunction: Rule = rule("a function", (value) => typeof value === "function");
+export const aUint8Array: Rule = rule("a Uint8Array", types.isUint8Array);
+export const aSignal: Rule = rule(
+  "an AbortSignal",
+  (value) => typeof (value as AbortSignal | null)?.throwIfAborted === "function",
+);
+/** Accepts an object that can hold named values. */
+export const anObject: Rule = rule(
+  "an object",
+  (value) =>
+    typeof value === "object" &&
+    value !== null &&
+    !(Symbol.iterator in value || value instanceof Promise),
+);
+export const aConnection: Rule = withMethods("a connection", "openStream");
+export const aStream: Rule = withMethods("a transport stream", "read", "write", "reset", "stop");
+export const aClock: Rule = withMethods("a clock", "now", "wallTime");
+
+/** The dependencies that all packages share. */
+export const systemRules: Readonly<
+  Record<"clock" | "scheduler" | "random" | "logger" | "fileSystem", Rule>
+> = {
+  clock: aClock,
+  scheduler: withMethods("a scheduler", "setTimer", "nextTurn"),
+  random: withMethods("a source of randomness", "bytes", "uint32"),
+  logger: withMethods("a logger", "trace", "debug", "info", "warn", "error"),
+  fileSystem: withMethods("a file system", "open", "readDirectory"),
+};
