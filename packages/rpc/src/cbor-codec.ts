@@ -1,3 +1,12 @@
+import {
+  aFunction,
+  aNumber,
+  aUint8Array,
+  checkArgument,
+  checkOptions,
+  describeCause,
+  integer,
+} from "@octopii/common";
 import { Encoder } from "cbor-x/encode";
 import { checkEncodable } from "./cbor-encodable.js";
 import { validateCbor } from "./cbor-validator.js";
@@ -13,19 +22,26 @@ export interface CborCodecOptions<T> {
   readonly check?: (value: unknown) => T;
   /** The nesting limit for arrays, maps and tags: 1 to 512. Default: 64. */
   readonly maxDepth?: number;
+  /**
+   * The limit on the values in one message, counting keys, containers and tags. It bounds memory:
+   * one byte of input can decode to an object of about 200 bytes. Default: 250,000.
+   */
+  readonly maxItems?: number;
 }
 
 /** The default of {@link CborCodecOptions.maxDepth}. */
 export const defaultCborDepth = 64;
+const defaultMaxItems = 250_000;
 
-// Produces standard CBOR: no record extension, shortest map headers and untagged bytes. Decoded
-// bytes are copied, so that a small value does not retain a large buffer. The instance is shared,
-// because it keeps no state between calls.
+// Produces standard CBOR: no record extension and shortest map headers. A Buffer is a byte string
+// and a Uint8Array has tag 64 (RFC 8746), so each keeps its type. Decoded bytes are copied, so that
+// a small value does not retain a large buffer. The instance is shared, because it keeps no state
+// between calls.
 const cbor = new Encoder({
   useRecords: false,
   mapsAsObjects: true,
   variableMapSize: true,
-  tagUint8Array: false,
+  tagUint8Array: true,
   copyBuffers: true,
 });
 
@@ -33,9 +49,16 @@ const cbor = new Encoder({
  * Encodes a value as CBOR.
  * @throws {TypeError} if the value would not be decoded unchanged.
  */
-export function encodeCbor(value: unknown, maxDepth: number): Uint8Array {
+export function encodeCbor(
+  value: unknown,
+  maxDepth: number,
+  maxItems: number = defaultMaxItems,
+): Uint8Array {
   checkEncodable(value, maxDepth);
   const encoded = cbor.encode(value);
+  // Each item takes at least one byte, so a shorter message cannot exceed the limit.
+  const problem = encoded.length > maxItems ? validateCbor(encoded, maxDepth, maxItems) : null;
+  if (problem !== null) throw new TypeError(problem);
   return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
 
@@ -45,22 +68,30 @@ export function encodeCbor(value: unknown, maxDepth: number): Uint8Array {
  *   The outcome is `unknown`: a handler may decode something after a side effect, and `failed`
  *   would let its caller retry.
  */
-export function decodeCbor(bytes: Uint8Array, maxDepth: number): unknown {
-  const problem = validateCbor(bytes, maxDepth);
+export function decodeCbor(
+  bytes: Uint8Array,
+  maxDepth: number,
+  maxItems: number = defaultMaxItems,
+): unknown {
+  const problem = validateCbor(bytes, maxDepth, maxItems);
   if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem);
   try {
-    // Pass a new view: the decoder adds a property to its input, and must not be given a Buffer.
-    return cbor.decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+    // Pass a new view: the decoder adds a property to its input, and slices it for byte strings.
+    return cbor.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   } catch (cause) {
-    throw new RpcError("INVALID_ARGUMENT", "Failed to decode the CBOR item.", { cause });
+    throw new RpcError(
+      "INVALID_ARGUMENT",
+      `Failed to decode the CBOR item: ${describeCause(cause)}.`,
+      { cause },
+    );
   }
 }
 
 /**
  * Creates a CBOR (RFC 8949) codec that is safe on untrusted input. It supports numbers, strings,
  * booleans, null, undefined, arrays, plain objects, bigints up to 8,192 bits, dates, sets,
- * maps and typed arrays. `encode` throws a `TypeError` for any value that would not arrive
- * unchanged, such as a class instance, a `Buffer` or negative zero.
+ * maps, buffers and typed arrays. `encode` throws a `TypeError` for any value that would not arrive
+ * unchanged, such as a class instance or negative zero.
  *
  * Integers above 2^32 are encoded as 64-bit floats, which are exact up to 2^53. 64-bit integers
  * from other encoders are decoded as bigints.
@@ -68,14 +99,20 @@ export function decodeCbor(bytes: Uint8Array, maxDepth: number): unknown {
  * @throws {RangeError} if `maxDepth` is out of range.
  */
 export function cborCodec<T>(options: CborCodecOptions<T> = {}): Codec<T> {
-  const { check, maxDepth = defaultCborDepth } = options;
+  checkOptions("cborCodec()", options, {
+    check: aFunction,
+    maxDepth: aNumber,
+    maxItems: integer(1),
+  });
+  const { check, maxDepth = defaultCborDepth, maxItems } = options;
   if (!Number.isInteger(maxDepth) || maxDepth < 1 || maxDepth > 512) {
     throw new RangeError(`maxDepth must be an integer from 1 to 512, not ${String(maxDepth)}.`);
   }
   return Object.freeze({
-    encode: (value: T) => encodeCbor(value, maxDepth),
+    encode: (value: T) => encodeCbor(value, maxDepth, maxItems),
     decode: (bytes: Uint8Array) => {
-      const value = decodeCbor(bytes, maxDepth);
+      checkArgument("decode()", "bytes", bytes, aUint8Array);
+      const value = decodeCbor(bytes, maxDepth, maxItems);
       return check === undefined ? (value as T) : check(value);
     },
   });

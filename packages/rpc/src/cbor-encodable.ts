@@ -9,6 +9,7 @@ const taggedBigInteger = 1n << 64n;
 
 const typedArrayPrototypes = new Set<unknown>(
   [
+    Buffer,
     Uint8Array,
     Uint8ClampedArray,
     Int8Array,
@@ -88,7 +89,7 @@ class EncodableChecker {
         this.#checkProperty(value, index, depth + 1);
       if (Reflect.ownKeys(value).length > value.length + 1) this.#rejectExtraProperties();
     } else if (typedArrayPrototypes.has(prototype) && types.isTypedArray(value)) {
-      if (prototype !== Uint8Array.prototype) this.#checkDepth(depth + 1);
+      if (prototype !== Buffer.prototype) this.#checkDepth(depth + 1);
       // Unlike Reflect.ownKeys(), this comparison does not create a string for each element.
       if (!isDeepStrictEqual(value, value.subarray())) this.#rejectExtraProperties();
     } else {
@@ -117,7 +118,7 @@ class EncodableChecker {
       }
     } else if (types.isUint8Array(value)) {
       this.#reject(
-        "a Buffer, or a Uint8Array of a subclass or another realm",
+        "a Uint8Array of a subclass or another realm",
         "Convert it with new Uint8Array(bytes).",
       );
     } else {

@@ -21,13 +21,15 @@ const mapTag = 259;
  * Returns null if `bytes` is exactly one supported item, and an error message otherwise.
  * @param maxDepth - The nesting limit for arrays, maps and tags.
  */
-export function validateCbor(bytes: Uint8Array, maxDepth: number): string | null {
-  return new CborValidator(bytes, maxDepth).run();
+export function validateCbor(bytes: Uint8Array, maxDepth: number, maxItems: number): string | null {
+  return new CborValidator(bytes, maxDepth, maxItems).run();
 }
 
 class CborValidator {
   readonly #bytes: Uint8Array;
   readonly #maxDepth: number;
+  readonly #maxItems: number;
+  #items = 0;
   /**
    * The items remaining in each open array, map or tag, innermost last. Infinity for an
    * indefinite-length array.
@@ -41,9 +43,10 @@ class CborValidator {
   #info = 0;
   #argument = 0;
 
-  constructor(bytes: Uint8Array, maxDepth: number) {
+  constructor(bytes: Uint8Array, maxDepth: number, maxItems: number) {
     this.#bytes = bytes;
     this.#maxDepth = maxDepth;
+    this.#maxItems = maxItems;
   }
 
   run(): string | null {
@@ -60,6 +63,8 @@ class CborValidator {
   }
 
   #readItem(): string | null {
+    if (++this.#items > this.#maxItems)
+      return `The CBOR message has more than ${this.#maxItems} items. Split it or raise maxItems.`;
     if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
     switch (this.#major) {
       case majorTypes.bytes:

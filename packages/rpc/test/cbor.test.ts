@@ -66,9 +66,9 @@ describe("cborCodec", () => {
   });
 
   it("writes plain standard CBOR", () => {
-    expect(
-      Buffer.from(codec.encode({ a: 1, b: [true, new Uint8Array([7])] })).toString("hex"),
-    ).toBe("a2616101616282f54107");
+    expect(Buffer.from(codec.encode({ a: 1, b: [true, Buffer.from([7])] })).toString("hex")).toBe(
+      "a2616101616282f54107",
+    );
     expect(codec.encode([]).constructor).toBe(Uint8Array);
   });
 
@@ -81,6 +81,27 @@ describe("cborCodec", () => {
     expect(Object.keys(encoded)).toHaveLength(encoded.length);
     const fromBuffer = codec.decode(Buffer.from(codec.encode(new Uint8Array([5])))) as Uint8Array;
     expect(fromBuffer.constructor).toBe(Uint8Array);
+  });
+
+  it("keeps a Buffer and a Uint8Array distinct, and copies both out of the input", () => {
+    const value = { buffer: Buffer.from("abc"), array: new Uint8Array([1]), none: Buffer.alloc(0) };
+    const encoded = codec.encode(value);
+    const decoded = codec.decode(encoded) as typeof value;
+    encoded.fill(0);
+    expect(decoded).toStrictEqual(value);
+    expect(decoded.buffer.buffer.byteLength).toBe(3);
+  });
+
+  it("rejects a small message that would decode to too many objects", () => {
+    const emptyBuffers = Buffer.concat([hex("9a 000f4240"), Buffer.alloc(1_000_000, 0x40)]);
+    expect(() => codec.decode(emptyBuffers)).toThrow("more than 250000 items");
+  });
+
+  it("applies the same maxItems to encoding and decoding", () => {
+    const small = cborCodec({ maxItems: 3 });
+    expect(small.decode(small.encode(["abc", 2]))).toEqual(["abc", 2]);
+    expect(() => small.encode([1, 2, 3])).toThrow("raise maxItems");
+    expect(() => small.decode(codec.encode([1, 2, 3]))).toThrow("raise maxItems");
   });
 
   it("prevents prototype pollution", () => {
@@ -231,7 +252,6 @@ describe("cborCodec", () => {
         (value) => Object.assign(value, { extra: 1 }),
       ),
     ],
-    ["buffers", [Buffer.from("abc")]],
     ["proxies", [new Proxy({}, {})]],
     ["accessors", [Object.defineProperty({}, "a", { get: () => 1, enumerable: true })]],
     ["negative zero", [-0, new Map([[1, -0]])]],
