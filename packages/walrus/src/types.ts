@@ -277,8 +277,8 @@ export interface Walrus {
   topics(): string[];
   /**
    * Opens a cursor at its stored position, or at the topic's first entry. Repeated calls return the
-   * same object and ignore `options`. A new cursor is not persistent until its position is first
-   * stored.
+   * same object, and throw `OCTOPII_WALRUS_INVALID_OPTIONS` if `options` differ from the first
+   * call. A new cursor is not persistent until its position is first stored.
    * @throws {WalrusError} `OCTOPII_WALRUS_TOO_MANY_CURSORS`, `_TOO_LARGE`, `_POISONED`, `_CLOSED`
    */
   cursor(topic: string, name: string, options?: CursorOptions): Cursor;

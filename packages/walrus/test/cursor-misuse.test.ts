@@ -277,3 +277,13 @@ describe("a dropped cursor", () => {
     await log.close();
   });
 });
+
+test("rejects reopening an open cursor with another delivery mode", async () => {
+  const log = await open();
+  const cursor = log.cursor("a", "worker", { mode: "at-most-once" });
+  expect(log.cursor("a", "worker", { mode: "at-most-once" })).toBe(cursor);
+  expect(() => log.cursor("a", "worker")).toThrow("open as at-most-once, not at-least-once");
+  log.cursor("a", "other");
+  expect(() => log.cursor("a", "other", { persistEvery: 1 })).toThrow("1000, not at-least-once");
+  await log.close();
+});

@@ -68,19 +68,15 @@ export class CursorRegistry {
       );
     const key = toCursorKey(topic, name);
     const known = this.#open.get(key);
-    if (known !== undefined) return known;
+    const interval = mode === "at-most-once" ? 0 : persistEvery;
+    if (known?.persistEvery === interval) return known;
+    if (known !== undefined) throw createMismatchError(known, interval);
     const index = this.#context.state.topic(topic);
     if (index === undefined) checkTopicName(topic);
     this.#checkLimit(key);
     const stored = this.#dropping.has(key) ? undefined : index?.cursors.get(name);
     const position = stored ?? index?.first ?? 1;
-    const cursor = new LogCursor(
-      this.#host,
-      topic,
-      name,
-      position,
-      mode === "at-most-once" ? 0 : persistEvery,
-    );
+    const cursor = new LogCursor(this.#host, topic, name, position, interval);
     this.#open.set(key, cursor);
     for (const location of [cursor, cursor.handled]) this.#context.state.watch(topic, location);
     return cursor;
@@ -252,6 +248,16 @@ export class CursorRegistry {
     this.#release(admission.dropFront([{ topic: name, index: passed }], false));
     wakeWriter();
   }
+}
+
+function createMismatchError(
+  { topic, name, persistEvery }: LogCursor,
+  wanted: number,
+): WalrusError {
+  const describe = (interval: number): string =>
+    interval === 0 ? "at-most-once" : `at-least-once with persistEvery ${interval}`;
+  const message = `Cursor ${name} of topic ${topic} is already open as ${describe(persistEvery)}, not ${describe(wanted)}. Pass the same options, or reopen the log to change them.`;
+  return new WalrusError("OCTOPII_WALRUS_INVALID_OPTIONS", message, { outcome: "failed" });
 }
 
 function toCursorKey(topic: string, name: string): string {

@@ -39,7 +39,7 @@ export class LogCursor implements Cursor, LiveCursor {
   /**
    * How many entries may be delivered before the position is stored. 0 stores it before delivery.
    */
-  readonly #persistEvery: number;
+  readonly persistEvery: number;
   /**
    * The position before the last delivered batch, which the consumer may still be processing.
    * Truncations adjust it like `position`.
@@ -62,7 +62,7 @@ export class LogCursor implements Cursor, LiveCursor {
     this.name = name;
     this.position = position;
     this.handled = { position };
-    this.#persistEvery = persistEvery;
+    this.persistEvery = persistEvery;
   }
 
   /** Whether entries have been processed since the position was last stored. */
@@ -79,7 +79,7 @@ export class LogCursor implements Cursor, LiveCursor {
       // Calling `consume()` again acknowledges the previous batch, but not the one returned now.
       this.handled.position = this.position;
       this.#unhandled = 0;
-      if (this.isAhead && (this.#unstored >= this.#persistEvery || this.#host.isSpaceNeeded()))
+      if (this.isAhead && (this.#unstored >= this.persistEvery || this.#host.isSpaceNeeded()))
         await this.#store();
       return this.#host.read(this, options, (entries) => this.#advance(entries));
     });
@@ -124,7 +124,7 @@ export class LogCursor implements Cursor, LiveCursor {
     const next = last.index + 1;
     const before = this.position;
     this.position = this.#host.clamp(this.topic, next);
-    if (this.#persistEvery > 0) {
+    if (this.persistEvery > 0) {
       this.#unstored += entries.length;
       this.#unhandled = entries.length;
       return;
