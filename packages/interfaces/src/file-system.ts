@@ -58,11 +58,12 @@ export interface FileLock {
   /**
    * Checks that a confirmed lock, and the open file that its owner appends to, are still in place.
    * A file system that other programs cannot modify may omit this method.
-   * @throws an error with code `ESTALE` if the lock file or the file at `path` is missing, if
-   *   either was replaced, or if the file is shorter than `minBytes`. The first of consecutive
-   *   calls with one `path` records the file's identity.
+   * @param listRequired - Returns the names of other files that the directory must contain.
+   * @throws an error with code `ESTALE` if one of those, the lock file or the file at `path` is
+   *   missing, if one of the last two was replaced, or if the file is shorter than `minBytes`. The
+   *   first of consecutive calls with one `path` records the file's identity.
    */
-  verify?(path: string, minBytes: number): void;
+  verify?(path: string, minBytes: number, listRequired?: () => Iterable<string>): void;
   /**
    * Releases the lock. Releasing a provisional lock restores the files that {@link FileSystem.lock}
    * found. Releasing a confirmed lock removes the lock file. Idempotent.

@@ -1,4 +1,4 @@
-import { copyFile, mkdtemp, readdir, rename, rm, truncate } from "node:fs/promises";
+import { copyFile, mkdtemp, readdir, rename, rm, truncate, utimes } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { nodeFileSystem } from "@octopii/system";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -95,4 +95,31 @@ test("removes no segment after its lock is removed", async () => {
   await expect.poll(() => log.status().state, { timeout: 10_000 }).toBe("poisoned");
   await log.close();
   expect(await readdir(directory)).toContain("0000000000000001.wal");
+});
+
+test.each([
+  ["has just changed", () => Promise.resolve()],
+  ["has long been unchanged", () => utimes(directory, 1, 1)],
+])("rejects appends after a sealed segment is removed from a directory that %s", async (_, age) => {
+  const log = await openWalrus({ directory, segmentBytes: 4096 });
+  for (const text of ["1", "2", "3"]) await log.append("a", payload(text, 3000));
+  await age();
+  await log.append("a", payload("4"));
+  await rm(`${directory}/0000000000000002.wal`);
+  await expect(log.append("a", payload("5"))).rejects.toMatchObject({
+    ...lost,
+    message: expect.stringContaining("0000000000000002.wal was removed"),
+  });
+  await log.close();
+});
+
+test("unlocks a moved directory when it closes", async ({ skip }) => {
+  skip(process.platform !== "linux", "Finding a moved file requires /proc");
+  const log = await openWalrus({ directory });
+  await log.append("a", payload("1"));
+  await rename(directory, `${root}/moved`);
+  await expect(log.close()).rejects.toMatchObject(lost);
+  const moved = await openWalrus({ directory: `${root}/moved` });
+  expect(moved.count("a")).toBe(1);
+  await moved.close();
 });

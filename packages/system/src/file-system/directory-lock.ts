@@ -65,13 +65,21 @@ function describeOwner({ pid, host, pidScope }: Owner): string {
     : `process ${pid} on ${host}`;
 }
 
-async function readClaimChain(directory: string): Promise<ClaimChain> {
+async function readClaimChain(directory: string, retries = maxAttempts): Promise<ClaimChain> {
   const staleClaims: StaleClaim[] = [];
   let path = `${directory}/lock`;
   while (staleClaims.length <= maxChainLength) {
     const owner = await readOwner(directory, path);
     if (owner === null) return { staleClaims, path };
     const state = await getOwnerState(directory, owner);
+    // A release or takeover since the read removes the socket, which makes the state unknown. The
+    // error would then ask the operator to remove a lock that belongs to a running process.
+    if (
+      state === "unknown" &&
+      retries > 0 &&
+      !(await isUnchanged(directory, [{ path, nonce: owner.nonce }]))
+    )
+      return readClaimChain(directory, retries - 1);
     if (state === "unknown")
       throw createLockedError(
         directory,
@@ -212,12 +220,13 @@ class DirectoryLock implements FileLock {
     return this.#confirmed;
   }
 
-  verify(path: string, minBytes: number): void {
+  verify(path: string, minBytes: number, listRequired?: () => Iterable<string>): void {
     if (this.#check === null) {
       const message = `EBADF: the lock of ${this.#directory} is provisional or was released`;
       throw Object.assign(new Error(message), { code: "EBADF" });
     }
     this.#check.verify(this.#path, path, minBytes);
+    if (listRequired !== undefined) this.#check.verifyNames(this.#directory, listRequired);
   }
 
   release(): Promise<void> {
@@ -257,6 +266,8 @@ class DirectoryLock implements FileLock {
   async #release(): Promise<void> {
     await this.#confirmed?.catch(() => undefined);
     try {
+      // A claim left in a moved directory would lock it for as long as this process runs.
+      this.#path = this.#check?.findLockPath() ?? this.#path;
       this.#check?.close();
       this.#check = null;
       if (await this.#isOurs()) await unlink(this.#path);

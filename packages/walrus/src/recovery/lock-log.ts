@@ -20,7 +20,7 @@ export async function lockLog(
       throw ioError("lock the directory", directory, error);
     throw new WalrusError(
       "OCTOPII_WALRUS_LOCKED",
-      `The log cannot be opened: ${error.message.replace(/^ELOCKED: /, "")}.`,
+      `The log cannot be opened: ${error.message.replace(/^ELOCKED: |\.$/g, "")}.`,
       {
         cause: error,
       },

@@ -1,7 +1,7 @@
 import { getErrorMessage } from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
 import { ioError, WalrusError } from "../errors.js";
-import { FrameKind } from "../format/format.js";
+import { FrameKind, segmentName } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
@@ -156,15 +156,21 @@ export class LogWriter {
     }
   }
 
-  /** Returns an error if the lock or the active segment no longer belongs to this log. */
+  /** Returns an error if the lock or a segment no longer belongs to this log. */
   checkOwnership(outcome: "failed" | "unknown"): WalrusError | null {
     try {
-      this.#context.lock.verify?.(this.#active.path, this.#active.end);
+      this.#context.lock.verify?.(this.#active.path, this.#active.end, this.#listLiveSegments);
       return null;
     } catch (error) {
       return ioError("keep ownership of", this.#context.directory, error, outcome);
     }
   }
+
+  /** Omits the leading segments without live entries, which the reclaimer may be removing. */
+  readonly #listLiveSegments = (): string[] => {
+    const { deadTo, last } = this.#context.state.segments;
+    return Array.from({ length: last - deadTo }, (_, i) => segmentName(deadTo + 1 + i));
+  };
 
   /** Writes one group and settles its callers. Never rejects. */
   async #write(group: Group): Promise<void> {
