@@ -1,4 +1,13 @@
 import { createPrivateKey } from "node:crypto";
+import {
+  anObject,
+  anything,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  type Rules,
+  rule,
+} from "@octopii/common";
 import type { Clock, Random } from "@octopii/interfaces";
 import { systemClock, systemRandom } from "@octopii/system";
 import {
@@ -14,9 +23,27 @@ import {
   type AuthorityOptions,
   type ClientCertificateOptions,
   certificateDefaults,
-  checkOptions,
+  checkValues,
   type NodeCertificateOptions,
 } from "./options.js";
+
+const anAuthority = rule("an object with the PEM strings certificate and privateKey", (value) => {
+  const { certificate, privateKey } = Object(value) as Partial<IssuedCertificate>;
+  return typeof certificate === "string" && typeof privateKey === "string";
+});
+
+// These tables reject unknown keys. `checkValues` reports all invalid values at once.
+const authorityKeys: Rules<AuthorityOptions> = { cluster: anything, validityDays: anything };
+const nodeKeys: Rules<NodeCertificateOptions> = {
+  ...authorityKeys,
+  name: anything,
+  nodeId: anything,
+};
+const clientKeys: Rules<ClientCertificateOptions> = {
+  ...authorityKeys,
+  name: anything,
+  role: anything,
+};
 
 /**
  * Injectable dependencies for issuing certificates. Keys always come from the system's
@@ -55,8 +82,11 @@ export async function createAuthority(
   options: AuthorityOptions,
   dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
+  checkArgument("createAuthority()", "options", options, anObject);
+  checkOptions("createAuthority()", options, authorityKeys);
+  checkDependencies("createAuthority()", dependencies);
   const { cluster, validityDays = certificateDefaults.authorityValidityDays } = options;
-  checkOptions("authority", { cluster, validityDays });
+  checkValues("authority", { cluster, validityDays });
   return issueSelfSigned({
     commonName: `${cluster} authority`.slice(0, 64),
     uri: formatSubject({ kind: "authority", cluster }),
@@ -80,8 +110,12 @@ export async function issueNodeCertificate(
   options: NodeCertificateOptions,
   dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
+  checkArgument("issueNodeCertificate()", "authority", authority, anAuthority);
+  checkArgument("issueNodeCertificate()", "options", options, anObject);
+  checkOptions("issueNodeCertificate()", options, nodeKeys);
+  checkDependencies("issueNodeCertificate()", dependencies);
   const { cluster, nodeId, name, validityDays = certificateDefaults.nodeValidityDays } = options;
-  checkOptions("node certificate", { cluster, nodeId, name, validityDays });
+  checkValues("node certificate", { cluster, nodeId, name, validityDays });
   const period = checkAuthority(
     authority,
     cluster,
@@ -114,13 +148,17 @@ export async function issueClientCertificate(
   options: ClientCertificateOptions,
   dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
+  checkArgument("issueClientCertificate()", "authority", authority, anAuthority);
+  checkArgument("issueClientCertificate()", "options", options, anObject);
+  checkOptions("issueClientCertificate()", options, clientKeys);
+  checkDependencies("issueClientCertificate()", dependencies);
   const {
     cluster,
     name,
     role = "read-write",
     validityDays = certificateDefaults.clientValidityDays,
   } = options;
-  checkOptions("client certificate", { cluster, name, role, validityDays });
+  checkValues("client certificate", { cluster, name, role, validityDays });
   const period = checkAuthority(
     authority,
     cluster,

@@ -1,3 +1,4 @@
+import { arrayOf, aString, checkOptions } from "@octopii/common";
 import type { Identify } from "@octopii/interfaces";
 import { type CertificateInfo, readCertificate } from "./certificate-info.js";
 
@@ -21,6 +22,7 @@ export interface IdentifyByNameOptions {
  * @throws RangeError if `names` is empty.
  */
 export function identifyByName(options: IdentifyByNameOptions = {}): Identify {
+  checkOptions("identifyByName()", options, { names: arrayOf(aString) });
   const names = options.names === undefined ? null : new Set(options.names);
   if (names?.size === 0)
     throw new RangeError(

@@ -1,3 +1,4 @@
+import { anObject, arrayOf, aString, checkArgument, checkOptions, oneOf } from "@octopii/common";
 import type { Identification, Identify, PeerIdentity } from "@octopii/interfaces";
 import { type CertificateInfo, readCertificate } from "./certificate-info.js";
 import { isClusterName } from "./names.js";
@@ -20,6 +21,11 @@ export interface IdentifyOptions {
  * @throws RangeError if `cluster` is not a valid cluster name.
  */
 export function identifyForCluster(options: IdentifyOptions): Identify {
+  checkArgument("identifyForCluster()", "options", options, anObject);
+  checkOptions("identifyForCluster()", options, {
+    cluster: aString,
+    accept: arrayOf(oneOf("node", "client")),
+  });
   const { cluster, accept = ["node", "client"] } = options;
   if (!isClusterName(cluster))
     throw new RangeError(

@@ -64,7 +64,7 @@ interface CertificateOptions {
 }
 
 /** @throws {RangeError} listing every invalid option. */
-export function checkOptions(subject: string, options: CertificateOptions): void {
+export function checkValues(subject: string, options: CertificateOptions): void {
   const ends = "with a letter or digit at both ends";
   new OptionValidator()
     .check(options, {

@@ -1,7 +1,16 @@
+import { aClock, between, checkArgument, checkOptions, rule } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { type CertificateInfo, readCertificate } from "./certificate-info.js";
 import { certificateDefaults } from "./options.js";
+
+const aCertificate = rule(
+  "PEM text, DER bytes or the result of readCertificate()",
+  (value) =>
+    typeof value === "string" ||
+    value instanceof Uint8Array ||
+    typeof (value as CertificateInfo | null)?.notAfterMs === "number",
+);
 
 /** The result of {@link checkValidity}. */
 export interface ValidityReport {
@@ -31,6 +40,11 @@ export function checkValidity(
   certificate: CertificateInfo | string | Uint8Array,
   options: ValidityOptions = {},
 ): ValidityReport {
+  checkArgument("checkValidity()", "certificate", certificate, aCertificate);
+  checkOptions("checkValidity()", options, {
+    warnBeforeDays: between(0, Number.POSITIVE_INFINITY),
+    clock: aClock,
+  });
   const { warnBeforeDays = certificateDefaults.warnBeforeDays, clock = systemClock } = options;
   const info =
     typeof certificate === "string" || certificate instanceof Uint8Array

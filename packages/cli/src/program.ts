@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { arrayOf, aString, checkArgument, withMethods } from "@octopii/common";
 import { Command, CommanderError } from "commander";
 import { type CommandContext, type Io, usageError } from "./command.js";
 import { addCertsCommand } from "./commands/certs.js";
@@ -47,11 +48,14 @@ Data goes to stdout; logs and errors go to stderr. NO_COLOR disables colours.
 Exit codes: 0 success; 1 failure; 2 invalid input.`;
 
 /**
- * Runs the `octopii` command. Never rejects: an expected error is printed to stderr as one line,
- * and any other error with its stack trace.
+ * Runs the `octopii` command. Rejects only if its own arguments have the wrong types. An expected
+ * error is printed to stderr as one line, and any other error with its stack trace.
  * @returns The exit code: 0 for success, 1 for a failure, 2 for invalid input.
  */
 export async function run(args: readonly string[], io: Io): Promise<number> {
+  checkArgument("run()", "args", args, arrayOf(aString));
+  for (const name of ["stdout", "stderr"] as const)
+    checkArgument("run()", `io.${name}`, io?.[name], withMethods("a stream", "write", "on"));
   const getWriteError = watchOutput(io.stdout);
   watchOutput(io.stderr);
   try {

@@ -1,3 +1,4 @@
+import { aFunction, aNumber, aSignal, checkArgument, checkOptions, oneOf } from "@octopii/common";
 import { CoreError, isCoreError } from "@octopii/core";
 
 /** Options of {@link retry}. */
@@ -49,6 +50,16 @@ export async function retry<Value>(
   call: (timeoutMs: number) => Promise<Value>,
   options: RetryOptions,
 ): Promise<Value> {
+  checkArgument("retry()", "call", call, aFunction);
+  checkOptions("retry()", options, {
+    timeoutMs: aNumber,
+    attemptTimeoutMs: aNumber,
+    effect: oneOf("none", "idempotent", "once"),
+    signal: aSignal,
+    onUnknown: aFunction,
+  });
+  for (const name of ["timeoutMs", "attemptTimeoutMs"] as const)
+    checkArgument("retry()", `options.${name}`, options?.[name], aNumber);
   const { effect = "once", signal, onUnknown } = options;
   const deadline = performance.now() + options.timeoutMs;
   let attemptTimeoutMs = options.attemptTimeoutMs;

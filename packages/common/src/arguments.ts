@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { format, type Rule, rule } from "./options.js";
+import { anObject, formatValue, type Rule, rule } from "./options.js";
 
 type RuleTable = Readonly<Record<string, Rule>>;
 
@@ -15,7 +15,7 @@ function createArgumentError(call: string, problem: string): TypeError {
  */
 export function checkArgument(call: string, name: string, value: unknown, expects: Rule): void {
   if (expects.accepts(value)) return;
-  throw createArgumentError(call, `${name} must be ${expects.expected}, not ${format(value)}`);
+  throw createArgumentError(call, `${name} must be ${expects.expected}, not ${formatValue(value)}`);
 }
 
 /**
@@ -30,7 +30,7 @@ export function validateOptions(
 ): TypeError | null {
   if (options === undefined) return null;
   if (!anObject.accepts(options))
-    return createArgumentError(call, `${name} must be an object, not ${format(options)}`);
+    return createArgumentError(call, `${name} must be an object, not ${formatValue(options)}`);
   if (options instanceof AbortSignal)
     return createArgumentError(call, `${name} must be an object such as { signal }, not a signal`);
   for (const key in options as object) {
@@ -41,7 +41,7 @@ export function validateOptions(
     const problem =
       expects === undefined
         ? `is unknown; the known keys are ${Object.keys(rules).join(", ")}`
-        : `must be ${expects.expected}, not ${format(value)}`;
+        : `must be ${expects.expected}, not ${formatValue(value)}`;
     return createArgumentError(call, `${name}.${key} ${problem}`);
   }
   return null;
@@ -66,14 +66,12 @@ export function checkOptions(
 /**
  * Checks injected dependencies like {@link checkOptions}. Every function accepts all of the
  * {@link systemRules}, so that one object can be passed to several of them. For the same reason,
- * an object that also has methods, such as a simulated process, may have other keys.
+ * a class instance with a clock, such as a simulated process, may have other keys.
  */
 export function checkDependencies(call: string, dependencies: unknown, own: RuleTable = {}): void {
   const rules = { ...systemRules, ...own };
   const given = dependencies as Record<string, unknown>;
-  const isHost =
-    aClock.accepts(given?.clock) &&
-    (Object.getPrototypeOf(given) !== Object.prototype || aFunction.accepts(given.advance));
+  const isHost = aClock.accepts(given?.clock) && Object.getPrototypeOf(given) !== Object.prototype;
   const known = isHost ? Object.fromEntries(Object.keys(rules).map((k) => [k, given[k]])) : given;
   checkOptions(call, known, rules, "dependencies");
 }
@@ -105,14 +103,6 @@ export const aUint8Array: Rule = rule("a Uint8Array", types.isUint8Array);
 export const aSignal: Rule = rule(
   "an AbortSignal",
   (value) => typeof (value as AbortSignal | null)?.throwIfAborted === "function",
-);
-/** Accepts an object that can hold named values. */
-export const anObject: Rule = rule(
-  "an object",
-  (value) =>
-    typeof value === "object" &&
-    value !== null &&
-    !(Symbol.iterator in value || value instanceof Promise),
 );
 export const aConnection: Rule = withMethods("a connection", "openStream");
 export const aStream: Rule = withMethods("a transport stream", "read", "write", "reset", "stop");

@@ -5,7 +5,6 @@ export {
   aConnection,
   aFunction,
   aNumber,
-  anObject,
   anything,
   aPath,
   arrayOf,
@@ -31,8 +30,10 @@ export {
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { noopLogger } from "./logger.js";
 export {
+  anObject,
   between,
   boolean,
+  formatValue,
   integer,
   maxTimerMs,
   nullable,

@@ -62,6 +62,15 @@ export const boolean: Rule = {
   accepts: (value) => typeof value === "boolean",
 };
 
+/** Accepts an object that can hold named values. */
+export const anObject: Rule = rule(
+  "an object",
+  (value) =>
+    typeof value === "object" &&
+    value !== null &&
+    !(Symbol.iterator in value || value instanceof Promise),
+);
+
 /** Accepts `null` in addition to the values of another rule. */
 export function nullable({ expected, accepts }: Rule): Rule {
   return rule(expected, (value) => value === null || accepts(value));
@@ -83,7 +92,8 @@ export function withDefaults<Config extends object>(
 ): Config {
   const config = { ...defaults };
   for (const name of Object.keys(defaults) as (keyof Config)[]) {
-    const value = options[name];
+    // `rejectUnknown` reports options that are not an object.
+    const value = options?.[name];
     if (value === undefined || (value === null && nullIsDefault)) continue;
     config[name] = value as Config[keyof Config];
   }
@@ -116,16 +126,17 @@ export class OptionValidator {
   check<Values extends object>(values: Values, rules: Partial<Rules<Values>>, prefix = ""): this {
     for (const [name, { expected, accepts }] of Object.entries(rules as Record<string, Rule>)) {
       const value = values[name as keyof Values];
-      if (!accepts(value)) this.add(prefix + name, `must be ${expected}, not ${format(value)}`);
+      if (!accepts(value))
+        this.add(prefix + name, `must be ${expected}, not ${formatValue(value)}`);
     }
     return this;
   }
 
   /** Records a problem if `options` is not an object, or for each key that `known` lacks. */
   rejectUnknown(options: object, known: object, prefix = ""): this {
-    if (typeof options !== "object" || options === null || Array.isArray(options)) {
+    if (!anObject.accepts(options)) {
       // Do not print a string, because it may be a misplaced private key.
-      const given = typeof options === "string" ? "a string" : format(options);
+      const given = typeof options === "string" ? "a string" : formatValue(options);
       return this.add(prefix.slice(0, -1) || "options", `must be an object, not ${given}`);
     }
     for (const name of Object.keys(options))
@@ -173,11 +184,12 @@ function isInRange(value: unknown, min: number, max: number): boolean {
 }
 
 /** Omits the contents of objects and long strings, because they may hold a private key. */
-export function format(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (typeof value === "string")
     return value.length > maxShownChars ? "a long string" : JSON.stringify(value);
   if (typeof value === "bigint") return `${value}n`;
   if (value instanceof Promise) return "a Promise (is an await missing?)";
+  if (value instanceof Uint8Array) return "a Uint8Array";
   if (typeof value === "function") return "a function";
   if (typeof value !== "object" || value === null) return String(value);
   return Array.isArray(value) ? "an array" : "an object";

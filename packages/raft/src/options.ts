@@ -1,6 +1,8 @@
 import {
+  anObject,
   between,
   boolean,
+  checkArgument,
   integer,
   OptionValidator,
   type Rules,
@@ -191,6 +193,7 @@ const rules: Rules<RaftCoreConfig> = {
  * @throws {RangeError} listing every invalid option.
  */
 export function resolveRaftCoreOptions(options: RaftCoreOptions): RaftCoreConfig {
+  checkArgument("resolveRaftCoreOptions()", "options", options, anObject);
   const config = withDefaults(raftCoreDefaults, options);
   const { electionTicks, heartbeatTicks, quiesceTicks, maxEntryBytes, maxUncommittedBytes } =
     config;

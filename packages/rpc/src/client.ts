@@ -1,8 +1,17 @@
+import {
+  aNumber,
+  anObject,
+  aSignal,
+  checkArgument,
+  checkOptions,
+  describeCause,
+  type Rules,
+} from "@octopii/common";
 import type { Connection, ConnectionClose, PeerIdentity } from "@octopii/interfaces";
 import { ClientStream } from "./client-stream.js";
 import { Drain } from "./drain.js";
 import type { Endpoint } from "./endpoint.js";
-import { isRpcError, RpcError } from "./errors.js";
+import { RpcError } from "./errors.js";
 import { PlainFrame } from "./frame-encoder.js";
 import {
   frameTypes,
@@ -12,9 +21,18 @@ import {
   timeoutFieldBytes,
 } from "./frame-format.js";
 import { encodeMetadata, type RpcMetadata } from "./metadata.js";
-import { encodeMethodName, type Method, type OneWayMethod } from "./method.js";
+import {
+  aMethod,
+  aOneWayMethod,
+  encodeMethodName,
+  type Method,
+  type OneWayMethod,
+} from "./method.js";
 import { OutboundCall } from "./outbound-call.js";
 import type { RpcStatus } from "./status.js";
+
+const notifyRules: Rules<NotifyOptions> = { metadata: anObject };
+const callRules: Rules<CallOptions> = { ...notifyRules, signal: aSignal, timeoutMs: aNumber };
 
 /** Options of {@link RpcClient.call}. */
 export interface CallOptions {
@@ -134,6 +152,8 @@ export class ConnectionClient implements RpcClient {
     options: CallOptions = {},
   ): Promise<Uint8Array | Response> {
     try {
+      checkArgument("call()", "method", method, aMethod);
+      checkOptions("call()", options, callRules);
       if (typeof method === "string")
         return this.#start(method, request as Uint8Array, options).response;
       const payload = encodeArgument(() => method.request.encode(request as Request), method.name);
@@ -156,6 +176,8 @@ export class ConnectionClient implements RpcClient {
     message: Uint8Array | Message,
     options: NotifyOptions = {},
   ): boolean {
+    checkArgument("notify()", "method", method, aOneWayMethod);
+    checkOptions("notify()", options, notifyRules);
     const name = typeof method === "string" ? method : method.name;
     const payload =
       typeof method === "string"
@@ -292,7 +314,7 @@ export class ConnectionClient implements RpcClient {
       );
       return this.#stream;
     } catch (cause) {
-      return new Error("Failed to open a stream. Reconnect and retry.", { cause });
+      return new Error(`Failed to open a stream: ${describeCause(cause)}.`, { cause });
     }
   }
 
@@ -335,6 +357,7 @@ export class ConnectionClient implements RpcClient {
  * @throws {RangeError} if the timeout is out of range.
  */
 export function getCloseDeadline(endpoint: Endpoint, options: CloseOptions): number {
+  checkOptions("close()", options, { timeoutMs: aNumber });
   const { timeoutMs = endpoint.config.closeTimeoutMs } = options;
   if (!(timeoutMs >= 0 && timeoutMs <= 2_147_483_647)) {
     throw new RangeError(
@@ -372,7 +395,7 @@ function encodeArgument(encode: () => Uint8Array, method: string): Uint8Array {
     throw createUnsentError(
       method,
       "INVALID_ARGUMENT",
-      `Failed to encode the payload for "${method}".`,
+      `Failed to encode the payload for "${method}": ${describeCause(cause)}.`,
       cause,
     );
   }
@@ -385,10 +408,13 @@ function decodeResponse<Request, Response>(
   try {
     return method.response.decode(response);
   } catch (cause) {
-    const detail = isRpcError(cause) ? ` ${cause.message}` : "";
-    throw new RpcError("INTERNAL", `Failed to decode the response of "${method.name}".${detail}`, {
-      method: method.name,
-      cause,
-    });
+    throw new RpcError(
+      "INTERNAL",
+      `Failed to decode the response of "${method.name}": ${describeCause(cause)}.`,
+      {
+        method: method.name,
+        cause,
+      },
+    );
   }
 }

@@ -1,3 +1,5 @@
+import { aString, checkArgument } from "@octopii/common";
+
 /**
  * Converts values to and from bytes. If either function throws, the call fails with an `RpcError`.
  */
@@ -29,6 +31,7 @@ function checkWellFormed(text: string): void {
 /** Encodes strings as UTF-8. Throws on an unpaired surrogate and on invalid UTF-8. */
 export const textCodec: Codec<string> = Object.freeze({
   encode: (value: string) => {
+    checkArgument("textCodec.encode()", "value", value, aString);
     checkWellFormed(value);
     return encoder.encode(value);
   },

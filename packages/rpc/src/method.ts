@@ -1,4 +1,30 @@
+import {
+  anObject,
+  anything,
+  aString,
+  checkArgument,
+  checkOptions,
+  type Rule,
+  rule,
+  withMethods,
+} from "@octopii/common";
 import type { Codec } from "./codec.js";
+
+const aCodec = withMethods("a codec", "encode", "decode");
+
+/** Accepts what identifies the method of a call. */
+export const aMethod: Rule = rule(
+  "a name or the result of defineMethod()",
+  (value) =>
+    typeof value === "string" || (value as Method<unknown, unknown> | null)?.request !== undefined,
+);
+
+/** Accepts what identifies the method of a one-way message. */
+export const aOneWayMethod: Rule = rule(
+  "a name or the result of defineOneWay()",
+  (value) =>
+    typeof value === "string" || (value as OneWayMethod<unknown> | null)?.message !== undefined,
+);
 
 /** A method's name and codecs, shared by client and server. See {@link defineMethod}. */
 export interface Method<Request, Response> {
@@ -42,6 +68,11 @@ export function defineMethod<Request, Response>(
   name: string,
   codecs: MethodCodecs<Request, Response>,
 ): Method<Request, Response> {
+  checkArgument("defineMethod()", "name", name, aString);
+  checkArgument("defineMethod()", "codecs", codecs, anObject);
+  checkOptions("defineMethod()", codecs, { request: anything, response: anything }, "codecs");
+  checkArgument("defineMethod()", "codecs.request", codecs.request, aCodec);
+  checkArgument("defineMethod()", "codecs.response", codecs.response, aCodec);
   checkMethodName(name);
   return Object.freeze({ name, request: codecs.request, response: codecs.response });
 }
@@ -54,6 +85,8 @@ export function defineOneWay<Message>(
   name: string,
   message: Codec<Message>,
 ): OneWayMethod<Message> {
+  checkArgument("defineOneWay()", "name", name, aString);
+  checkArgument("defineOneWay()", "message", message, aCodec);
   checkMethodName(name);
   return Object.freeze({ name, message });
 }

@@ -1,6 +1,13 @@
+import { aFunction, aString, checkArgument } from "@octopii/common";
 import type { RpcContext } from "./context.js";
 import { isRpcError, RpcError } from "./errors.js";
-import { checkMethodName, type Method, type OneWayMethod } from "./method.js";
+import {
+  aMethod,
+  aOneWayMethod,
+  checkMethodName,
+  type Method,
+  type OneWayMethod,
+} from "./method.js";
 import { isThenable } from "./thenable.js";
 
 /**
@@ -62,6 +69,8 @@ export function createRouter(): RpcRouter {
         | RpcHandler
         | ((request: Request, context: RpcContext) => Response | Promise<Response>),
     ): void {
+      checkArgument("handle()", "method", method, aMethod);
+      checkArgument("handle()", "handler", handler, aFunction);
       if (typeof method === "string") register(handlers, method, handler as RpcHandler);
       else
         register(
@@ -74,6 +83,8 @@ export function createRouter(): RpcRouter {
       method: string | OneWayMethod<Message>,
       handler: OneWayHandler | ((message: Message, context: RpcContext) => void | Promise<void>),
     ): void {
+      checkArgument("onOneWay()", "method", method, aOneWayMethod);
+      checkArgument("onOneWay()", "handler", handler, aFunction);
       if (typeof method === "string") register(oneWayHandlers, method, handler as OneWayHandler);
       else
         register(
@@ -83,6 +94,7 @@ export function createRouter(): RpcRouter {
         );
     },
     remove: (method) => {
+      checkArgument("remove()", "method", method, aString);
       const removed = handlers.delete(method);
       return oneWayHandlers.delete(method) || removed;
     },

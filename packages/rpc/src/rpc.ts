@@ -1,3 +1,10 @@
+import {
+  aConnection,
+  aStream,
+  checkArgument,
+  checkDependencies,
+  withMethods,
+} from "@octopii/common";
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { type CloseOptions, ConnectionClient, getCloseDeadline, type RpcClient } from "./client.js";
@@ -60,6 +67,9 @@ export interface Rpc {
  * @throws {RangeError} listing every invalid option.
  */
 export function createRpc(dependencies: RpcDependencies = {}, options: RpcOptions = {}): Rpc {
+  checkDependencies("createRpc()", dependencies, {
+    router: withMethods("a router", "find", "findOneWay"),
+  });
   const {
     clock = systemClock,
     scheduler = systemScheduler,
@@ -97,16 +107,20 @@ class RpcEndpoint implements Rpc {
   }
 
   acceptStream(stream: Stream, connection: Connection): boolean {
+    checkArgument("acceptStream()", "stream", stream, aStream);
+    checkArgument("acceptStream()", "connection", connection, aConnection);
     return this.#server.accept(stream, connection);
   }
 
   serve(connection: Connection): void {
+    checkArgument("serve()", "connection", connection, aConnection);
     connection.onStream = (stream) => {
       if (!this.acceptStream(stream, connection)) rejectStream(stream, rpcStreamCodes.closed);
     };
   }
 
   client(connection: Connection): RpcClient {
+    checkArgument("client()", "connection", connection, aConnection);
     const client = new ConnectionClient(this.#endpoint, connection, (closed) =>
       this.#clients.delete(closed),
     );

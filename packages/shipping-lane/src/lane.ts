@@ -1,4 +1,21 @@
-import { onAbort, Semaphore } from "@octopii/common";
+import {
+  aConnection,
+  aFunction,
+  aNumber,
+  anObject,
+  aPath,
+  aSignal,
+  aStream,
+  aString,
+  aUint8Array,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  describeCause,
+  onAbort,
+  type Rules,
+  Semaphore,
+} from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
 import {
   type LaneConnection,
@@ -25,6 +42,14 @@ import { MemoryBudget } from "./receiver/target.js";
 import { Sender } from "./sender/sender.js";
 import { createMemorySource, openFileSource, type Source } from "./sender/source.js";
 import type { OfferHandler, OnProgress, SendOptions, TransferResult } from "./transfer.js";
+
+const sendRules: Rules<SendOptions> = {
+  name: aString,
+  metadata: anObject,
+  signal: aSignal,
+  onProgress: aFunction,
+  noProgressTimeoutMs: aNumber,
+};
 
 /** Gauges and counters of a shipping lane. Counters start when the lane is created. */
 export interface ShippingLaneStats {
@@ -109,6 +134,7 @@ export function createShippingLane(
   dependencies: ShippingLaneDependencies = {},
   options: ShippingLaneOptions = {},
 ): ShippingLane {
+  checkDependencies("createShippingLane()", dependencies, { hasher: anObject });
   return new Lane(resolveDependencies(dependencies), resolveShippingLaneOptions(options));
 }
 
@@ -144,11 +170,14 @@ class Lane implements ShippingLane {
     this.#budget = new MemoryBudget(config.maxMemoryTotalBytes);
   }
 
-  sendFile(
+  async sendFile(
     connection: LaneConnection,
     path: string,
     options: SendOptions = {},
   ): Promise<TransferResult> {
+    checkArgument("sendFile()", "connection", connection, aConnection);
+    checkArgument("sendFile()", "path", path, aPath);
+    checkOptions("sendFile()", options, sendRules);
     const { fileSystem, logger } = this.#dependencies;
     return this.#send(
       connection,
@@ -160,11 +189,15 @@ class Lane implements ShippingLane {
     );
   }
 
-  sendBytes(
+  async sendBytes(
     connection: LaneConnection,
     bytes: Uint8Array,
     options: SendOptions & { readonly name: string },
   ): Promise<TransferResult> {
+    checkArgument("sendBytes()", "connection", connection, aConnection);
+    checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
+    checkOptions("sendBytes()", options, sendRules);
+    checkArgument("sendBytes()", "options.name", options?.name, aString);
     return this.#send(
       connection,
       { name: options.name, open: async () => createMemorySource(bytes) },
@@ -173,6 +206,8 @@ class Lane implements ShippingLane {
   }
 
   acceptStream(stream: Stream, connection: LaneConnection): boolean {
+    checkArgument("acceptStream()", "stream", stream, aStream);
+    checkArgument("acceptStream()", "connection", connection, aConnection);
     if (stream.protocol !== laneProtocol) return false;
     const rejection = this.#checkAdmission(connection.peer);
     if (rejection !== null) this.#rejectStream(stream, connection.peer, rejection);
@@ -181,6 +216,7 @@ class Lane implements ShippingLane {
   }
 
   serve(connection: Connection): void {
+    checkArgument("serve()", "connection", connection, aConnection);
     connection.onStream = (stream) => {
       if (this.acceptStream(stream, connection)) return;
       const code = toFailureNumber(new LaneError("OCTOPII_LANE_UNSUPPORTED", ""));
@@ -189,7 +225,8 @@ class Lane implements ShippingLane {
     };
   }
 
-  cleanUp(directory: string): Promise<number> {
+  async cleanUp(directory: string): Promise<number> {
+    checkArgument("cleanUp()", "directory", directory, aPath);
     return this.#partials.clear(directory);
   }
 
@@ -409,7 +446,7 @@ function openStream(connection: LaneConnection, name: string): Stream {
   try {
     return connection.openStream(laneProtocol);
   } catch (error) {
-    const message = `Failed to open a stream to ${connection.peer.name}. Reconnect and retry.`;
+    const message = `Failed to open a stream to ${connection.peer.name}: ${describeCause(error)}.`;
     throw withDetails(new LaneError("OCTOPII_LANE_DISCONNECTED", message, { cause: error }), {
       peer: connection.peer.name,
       name,

@@ -1,4 +1,11 @@
-import { integer, OptionValidator } from "@octopii/common";
+import {
+  aConnection,
+  aNumber,
+  checkArgument,
+  checkOptions,
+  integer,
+  OptionValidator,
+} from "@octopii/common";
 import type { Connection } from "@octopii/interfaces";
 import { type AsyncStream, asyncStream } from "./async-stream.js";
 import { StreamError } from "./errors.js";
@@ -24,6 +31,8 @@ export function acceptStreams(
   connection: Connection,
   options: AcceptStreamsOptions = {},
 ): AsyncIterable<AsyncStream> {
+  checkArgument("acceptStreams()", "connection", connection, aConnection);
+  checkOptions("acceptStreams()", options, { maxWaiting: aNumber, rejectionCode: aNumber });
   const { maxWaiting = 64, rejectionCode = 0 } = options;
   new OptionValidator()
     .check(

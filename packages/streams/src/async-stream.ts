@@ -1,6 +1,9 @@
+import { aSignal, aStream, checkArgument, checkOptions, type Rules } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { StreamError, toStreamError } from "./errors.js";
 import { Waiter } from "./waiter.js";
+
+const waitRules: Rules<WaitOptions> = { signal: aSignal };
 
 /** Options of {@link AsyncStream.read} and {@link AsyncStream.write}. */
 export interface WaitOptions {
@@ -56,6 +59,7 @@ export interface AsyncStream extends AsyncIterable<Uint8Array> {
  * unchanged.
  */
 export function asyncStream(stream: Stream): AsyncStream {
+  checkArgument("asyncStream()", "stream", stream, aStream);
   return new StreamView(stream);
 }
 
@@ -94,6 +98,7 @@ class StreamView implements AsyncStream {
   }
 
   async read(options: WaitOptions = {}): Promise<Uint8Array | null> {
+    checkOptions("read()", options, waitRules);
     options.signal?.throwIfAborted();
     if (this.#reader !== null) {
       throw new StreamError(
@@ -116,6 +121,7 @@ class StreamView implements AsyncStream {
   }
 
   async write(bytes: Uint8Array, options: WaitOptions = {}): Promise<void> {
+    checkOptions("write()", options, waitRules);
     options.signal?.throwIfAborted();
     if (!(bytes instanceof Uint8Array)) throw new TypeError("write() requires a Uint8Array.");
     if (this.#writeFailure !== null) throw this.#writeFailure;

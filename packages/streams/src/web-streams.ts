@@ -3,7 +3,13 @@ import {
   WritableStream,
   type WritableStreamDefaultController,
 } from "node:stream/web";
+import { aNumber, aStream, checkArgument, checkOptions, rule } from "@octopii/common";
 import type { AsyncStream } from "./async-stream.js";
+
+const anAsyncStream = rule(
+  "the result of asyncStream()",
+  (value) => aStream.accepts(value) && Symbol.asyncIterator in (value as object),
+);
 
 /** The two directions of a stream as web streams. Created by {@link webStreams}. */
 export interface WebStreams {
@@ -32,6 +38,8 @@ export interface WebStreamsOptions {
  * read ahead, and a write completes when the transport has queued it. Errors are `StreamError`s.
  */
 export function webStreams(view: AsyncStream, options: WebStreamsOptions = {}): WebStreams {
+  checkArgument("webStreams()", "view", view, anAsyncStream);
+  checkOptions("webStreams()", options, { abortCode: aNumber });
   const { abortCode = 0 } = options;
   if (!(Number.isInteger(abortCode) && abortCode >= 0 && abortCode < 2 ** 32)) {
     throw new RangeError(`abortCode must be an integer from 0 to 2^32-1, not ${abortCode}.`);

@@ -121,6 +121,7 @@ vi.mock("../src/file-system/lock-socket.js", () => ({
 }));
 vi.mock("../src/file-system/ownership-check.js", () => ({
   OwnershipCheck: class {
+    findLockPath = (): null => null;
     close(): void {
       // The simulated directory has no file descriptors.
     }

@@ -1,6 +1,7 @@
 import {
   between,
   boolean,
+  checkDependencies,
   integer,
   nullable,
   OptionValidator,
@@ -274,6 +275,7 @@ export function validateDependencies(dependencies: WalrusDependencies): void {
   new OptionValidator()
     .rejectUnknown(dependencies, dependencyNames, "dependencies.")
     .throwIfInvalid("log", createOptionsError);
+  checkDependencies("openWalrus()", dependencies);
 }
 
 function createOptionsError(message: string, details: Record<string, unknown>): WalrusError {

@@ -1,4 +1,6 @@
+import { aString, checkArgument, checkOptions, describeCause, rule } from "@octopii/common";
 import type { Clock, FileLock, FileSystem, Logger, Scheduler } from "@octopii/interfaces";
+import { appendRules, cursorRules, readRules, tailRules } from "./call-options.js";
 import { CursorRegistry } from "./cursors/cursor-registry.js";
 import { ioError, WalrusError } from "./errors.js";
 import type { Hasher } from "./format/hasher.js";
@@ -56,6 +58,7 @@ export interface WalrusContext {
   readonly recovery: WalrusStatus["recovery"];
 }
 
+const operationList = rule("an array", Array.isArray);
 const unknownTopic: IndexRange = { first: 1, next: 1 };
 
 /** Implements {@link Walrus} by wiring together the writer, reader, cursors and reclaimer. */
@@ -134,6 +137,7 @@ export class WalrusLog implements Walrus {
   append(topic: string, payload: Uint8Array, options?: AppendOptions): Promise<number> {
     try {
       this.#checkOpen();
+      checkOptions("append()", options, appendRules);
       options?.signal?.throwIfAborted();
       const appended = this.#admission.append(
         topic,
@@ -154,6 +158,8 @@ export class WalrusLog implements Walrus {
   ): Promise<readonly IndexRange[]> {
     try {
       this.#checkOpen();
+      checkArgument("appendBatch()", "operations", operations, operationList);
+      checkOptions("appendBatch()", options, appendRules);
       options?.signal?.throwIfAborted();
       const appended = this.#admission.batch(
         operations,
@@ -168,17 +174,18 @@ export class WalrusLog implements Walrus {
   }
 
   truncateBack(topic: string, index: number, options?: AppendOptions): Promise<void> {
-    return this.#truncate({ topic, truncateBack: index }, options);
+    return this.#truncate("truncateBack()", { topic, truncateBack: index }, options);
   }
 
   truncateFront(topic: string, index: number, options?: AppendOptions): Promise<void> {
-    return this.#truncate({ topic, truncateFront: index }, options);
+    return this.#truncate("truncateFront()", { topic, truncateFront: index }, options);
   }
 
   /** Returns the write's own promise. A chained one would resolve after those of later appends. */
-  #truncate(operation: BatchOperation, options?: AppendOptions): Promise<void> {
+  #truncate(call: string, operation: BatchOperation, options?: AppendOptions): Promise<void> {
     try {
       this.#checkOpen();
+      checkOptions(call, options, appendRules);
       options?.signal?.throwIfAborted();
       const truncated = this.#admission.truncate(
         operation,
@@ -192,6 +199,7 @@ export class WalrusLog implements Walrus {
   }
 
   async get(topic: string, index: number): Promise<Entry | null> {
+    checkArgument("get()", "topic", topic, aString);
     this.#checkOpen();
     checkIndex(index);
     const known = this.#context.state.topic(topic);
@@ -201,12 +209,16 @@ export class WalrusLog implements Walrus {
   }
 
   async read(topic: string, from: number, options: ReadOptions = {}): Promise<Entry[]> {
+    checkArgument("read()", "topic", topic, aString);
+    checkOptions("read()", options, readRules);
     this.#checkOpen();
     checkIndex(from);
     return this.#reader.read(topic, from, options);
   }
 
   async readReverse(topic: string, from: number, options: ReadOptions = {}): Promise<Entry[]> {
+    checkArgument("readReverse()", "topic", topic, aString);
+    checkOptions("readReverse()", options, readRules);
     this.#checkOpen();
     checkIndex(from);
     return this.#reader.readReverse(topic, from, options);
@@ -229,11 +241,14 @@ export class WalrusLog implements Walrus {
   }
 
   tail(topic: string, from: number, options: TailOptions = {}): AsyncIterableIterator<Entry> {
+    checkArgument("tail()", "topic", topic, aString);
+    checkOptions("tail()", options, tailRules);
     this.#checkOpen();
     checkIndex(from);
     const { state } = this.#context;
     const source = {
-      read: (next: number, limits: TailOptions) => this.read(topic, next, limits),
+      read: (next: number, { maxEntries, maxBytes }: TailOptions) =>
+        this.read(topic, next, { maxEntries, maxBytes }),
       until: (isDue: () => boolean, signal: AbortSignal) => this.#changes.until(isDue, signal),
       isClosed: () => this.#closing !== null,
       hasFailed: () => this.#writer.failure !== null,
@@ -247,11 +262,13 @@ export class WalrusLog implements Walrus {
   }
 
   bounds(topic: string): IndexRange {
+    checkArgument("bounds()", "topic", topic, aString);
     const bounds = this.#admission.bounds(topic);
     return bounds === undefined ? { ...unknownTopic } : { first: bounds.first, next: bounds.next };
   }
 
   count(topic: string): number {
+    checkArgument("count()", "topic", topic, aString);
     const { first, next } = this.bounds(topic);
     return next - first;
   }
@@ -261,15 +278,18 @@ export class WalrusLog implements Walrus {
   }
 
   cursor(topic: string, name: string, options: CursorOptions = {}): Cursor {
+    checkOptions("cursor()", options, cursorRules);
     this.#checkOpen();
     return this.#cursors.open(topic, name, options);
   }
 
   cursors(topic: string): ReadonlyMap<string, number> {
+    checkArgument("cursors()", "topic", topic, aString);
     return new Map(this.#context.state.topic(topic)?.cursors);
   }
 
   async dropCursor(topic: string, name: string): Promise<void> {
+    checkArgument("dropCursor()", "topic", topic, aString);
     this.#checkOpen();
     await this.#cursors.drop(topic, name);
   }
@@ -347,7 +367,7 @@ export class WalrusLog implements Walrus {
     }
     const failure = this.#writer.failure;
     if (failure === null) return;
-    const message = `The log in ${directory} rejects all calls because a write or fsync failed. Close it, check the disk and open it again.`;
+    const message = `The log in ${directory} rejects all calls because a write or fsync failed (${describeCause(failure.cause ?? failure)}). Close it, check the disk and open it again.`;
     throw new WalrusError("OCTOPII_WALRUS_POISONED", message, {
       outcome: "failed",
       cause: failure,

@@ -55,9 +55,7 @@ describe("a log that fills up while its consumer is idle", () => {
     await consumeOfTwelve(log, 7, 5);
     expect(await appendLong(log)).toBe(13);
     expect([log.bounds("a").first, log.cursors("a").get("worker")]).toEqual([8, 8]);
-    expect(await log.cursor("a", "worker", { mode: "at-most-once" }).consume()).toMatchObject([
-      { index: 13 },
-    ]);
+    expect(await log.cursor("a", "worker").consume()).toMatchObject([{ index: 13 }]);
     await log.close();
   });
 

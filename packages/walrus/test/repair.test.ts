@@ -309,7 +309,7 @@ describe("a repair", () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
     for (let i = 0; i < 9; i++) await log.append("a", new Uint8Array(9));
-    await log.cursor("a", "old", { mode: "at-most-once" }).consume({ maxEntries: 1 });
+    await log.cursor("a", "old").seek(2);
     for (const name of ["old", "new", "last"]) await log.cursor("a", name).peek();
     const positions = [
       log.cursor("a", "old").seek(3),

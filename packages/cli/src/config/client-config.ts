@@ -1,8 +1,27 @@
 import { identifyForCluster } from "@octopii/certificates";
+import {
+  aNumber,
+  anObject,
+  arrayOf,
+  aString,
+  checkArgument,
+  checkOptions,
+  oneOf,
+  type Rules,
+} from "@octopii/common";
 import { type Client, createClient } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { ConfigFile, formatValue } from "./config-file.js";
 import { createTransport, readTransportConfig, type TransportConfig } from "./transport-config.js";
+
+const configRules: Rules<ClientConfig> = {
+  cluster: aString,
+  addresses: arrayOf(aString),
+  credentials: anObject,
+  transport: oneOf("quic", "tcp"),
+  transportOptions: anObject,
+  connectTimeoutMs: aNumber,
+};
 
 /** The settings that a client needs to connect to a cluster. */
 export interface ClientConfig extends TransportConfig {
@@ -88,6 +107,8 @@ export function readClientConfig(path: string): ClientConfig {
 
 /** Creates a client for a cluster. The caller must close it. */
 export function connect(config: ClientConfig): Client {
+  checkArgument("connect()", "config", config, anObject);
+  checkOptions("connect()", config, configRules, "config");
   const { cluster, addresses, credentials, connectTimeoutMs } = config;
   const transport = createTransport(config, {
     credentials,

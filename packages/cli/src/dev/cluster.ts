@@ -1,5 +1,17 @@
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import {
+  aFunction,
+  aNumber,
+  anything,
+  aPath,
+  aSignal,
+  aString,
+  checkArgument,
+  checkOptions,
+  type Rules,
+  rule,
+} from "@octopii/common";
 import type { Client, Member } from "@octopii/core";
 import type { FileLock } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
@@ -10,6 +22,17 @@ import { createLayout } from "./layout.js";
 import { NodeProcess } from "./node-process.js";
 import { type NodeReport, NodeWatch } from "./node-watch.js";
 import { prepareCluster } from "./prepare.js";
+
+const optionRules: Rules<DevClusterOptions> = {
+  directory: anything,
+  nodes: aNumber,
+  basePort: rule("a port or auto", (value) => value === "auto" || typeof value === "number"),
+  cluster: aString,
+  program: aPath,
+  onChange: aFunction,
+  onUpdate: aFunction,
+  signal: aSignal,
+};
 
 /** Options of {@link openDevCluster}. */
 export interface DevClusterOptions {
@@ -94,6 +117,8 @@ const pollMs = 50;
  *   `OCTOPII_CLI_NODE_REJECTED` or `OCTOPII_CLI_NODE_FAILED`.
  */
 export async function openDevCluster(options: DevClusterOptions): Promise<DevCluster> {
+  checkOptions("openDevCluster()", options, optionRules);
+  checkArgument("openDevCluster()", "options.directory", options?.directory, aPath);
   const {
     nodes,
     basePort,

@@ -1,4 +1,17 @@
-import { noopLogger } from "@octopii/common";
+import {
+  anything,
+  arrayOf,
+  aString,
+  between,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  integer,
+  noopLogger,
+  type Rules,
+  rule,
+  withMethods,
+} from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
 import {
   createRpc,
@@ -38,6 +51,15 @@ import { MemberConnections } from "./member-connections.js";
 import { unreachableError } from "./unreachable-error.js";
 import { watchSilence } from "./watch-silence.js";
 import { withHedging } from "./with-hedging.js";
+
+const optionRules: Rules<ClientOptions> = {
+  addresses: anything,
+  requestTimeoutMs: between(0, Number.MAX_SAFE_INTEGER),
+  connectTimeoutMs: between(1, maxCallTimeoutMs),
+  maxEntryBytes: integer(1),
+};
+const aTransport = withMethods("a transport", "connect", "close");
+const anAddress = rule("host:port", (value) => isAddress(value, 1));
 
 /** Settings of a {@link Client}. */
 export interface ClientOptions {
@@ -121,6 +143,10 @@ const envelopeBytes = 64 * 1024;
  * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
  */
 export function createClient(options: ClientOptions, provided: ClientDependencies): Client {
+  checkOptions("createClient()", options, optionRules);
+  checkArgument("createClient()", "options.addresses", options?.addresses, arrayOf(aString));
+  checkDependencies("createClient()", provided, { transport: aTransport });
+  checkArgument("createClient()", "dependencies.transport", provided?.transport, aTransport);
   const problems: string[] = [];
   if (options.addresses.length === 0) problems.push("addresses must name at least one member");
   for (const address of options.addresses)
@@ -198,7 +224,7 @@ class ClusterClient extends AdminBase implements Client {
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
     const invalid = this.#validateQuery(request);
     if (invalid !== null) return Promise.reject(invalid);
-    const method = options.consistency === "stale" ? staleQueryMethod : queryMethod;
+    const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
     const attempts = this.#createRetryContext(options);
     if (options.hedge !== true) return this.#callAny(method, request, attempts, true);
     return withHedging((onHedgeDelay) =>
@@ -213,7 +239,7 @@ class ClusterClient extends AdminBase implements Client {
   queryAt(address: string, request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
     const invalid = this.#validateQuery(request);
     if (invalid !== null) return Promise.reject(invalid);
-    const method = options.consistency === "stale" ? staleQueryMethod : queryMethod;
+    const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
     return this.#callOne(address, method, request, options);
   }
 
@@ -257,6 +283,7 @@ class ClusterClient extends AdminBase implements Client {
   ): Promise<Response> {
     const attempts = this.#createRetryContext(options);
     return attempts.once(async () => {
+      checkArgument("Invalid call", "address", address, anAddress);
       const { value } = this.#getConnected(address) ?? (await this.#connect([address], attempts));
       try {
         return await value.call(method, request, toRpcOptions(attempts));

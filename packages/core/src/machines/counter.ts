@@ -1,3 +1,4 @@
+import { aNumber, checkArgument, withMethods } from "@octopii/common";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import type { Replicated } from "../types/replicated.js";
 import type { Restorable } from "../types/state-machine.js";
@@ -61,9 +62,16 @@ export interface CounterClient<Options extends CallOptions = CallOptions> {
 export function counterClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): CounterClient<Options> {
+  checkArgument(
+    "counterClient()",
+    "target",
+    target,
+    withMethods("a node, client or session", "propose", "query"),
+  );
   const named = addressTo(target, name);
   return {
     async add(amount, options) {
+      checkArgument("add()", "amount", amount, aNumber);
       return Number(decoder.decode(await named.propose(encoder.encode(String(amount)), options)));
     },
     async value(options) {

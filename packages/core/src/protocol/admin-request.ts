@@ -1,4 +1,5 @@
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
+import { formatValue } from "@octopii/common";
 import { cborCodec, defineMethod, type Method, RpcError, voidCodec } from "@octopii/rpc";
 import { isAddress } from "../types/address.js";
 
@@ -52,17 +53,17 @@ export function validateAdminRequest(request: AdminRequest): string | null {
   if (type === "skip")
     return isPositiveInteger(index)
       ? null
-      : `The entry index must be a positive integer, got ${JSON.stringify(index)}.`;
+      : `The entry index must be a positive integer, got ${formatValue(index)}.`;
   if (!withAddress.includes(type) && !withoutAddress.includes(type))
-    return `Unknown admin operation ${JSON.stringify(type)}.`;
+    return `Unknown admin operation ${formatValue(type)}.`;
   for (const one of type === "replace" ? [id, newId] : [id]) {
     if (!isPositiveInteger(one))
-      return `The node ID must be a positive integer, got ${JSON.stringify(one)}.`;
+      return `The node ID must be a positive integer, got ${formatValue(one)}.`;
   }
   if (type === "replace" && id === newId)
     return `Node ${String(id)} cannot replace itself. Give the new node a different ID.`;
   if (!withAddress.includes(type) || isAddress(address, 1)) return null;
-  return `The member address must be host:port, got ${JSON.stringify(address)}.`;
+  return `The member address must be host:port, got ${formatValue(address)}.`;
 }
 
 const isPositiveInteger = (value: unknown): boolean =>

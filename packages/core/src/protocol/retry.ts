@@ -1,9 +1,17 @@
+import { aNumber, aSignal, oneOf, type Rules, validateOptions } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { isRaftError } from "@octopii/raft";
-import type { CallOptions } from "../types/call-options.js";
+import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
 import { isRetryable, toCallerError } from "./error-mapping.js";
 import type { RetryTimers } from "./retry-timers.js";
+
+const callRules: Rules<QueryOptions> = {
+  signal: aSignal,
+  timeoutMs: aNumber,
+  consistency: oneOf("linearizable", "lease", "stale"),
+};
+const retryRules = { ...callRules, retryMs: aNumber };
 
 /** The delay between attempts: short compared with an election, long compared with a call. */
 const retryDelayMs = 50;
@@ -28,7 +36,7 @@ export class RetryContext {
   readonly #retryTimers: RetryTimers;
   readonly #deadline: number;
   readonly #retryUntil: number;
-  readonly #invalid: RangeError | null;
+  readonly #invalid: Error | null;
   readonly #signal: AbortSignal | undefined;
   readonly #describeCauses: (() => readonly string[]) | undefined;
 
@@ -36,18 +44,23 @@ export class RetryContext {
   constructor(
     clock: Clock,
     retryTimers: RetryTimers,
-    options: RetryOptions,
+    provided: RetryOptions,
     defaultTimeoutMs: number,
     describeCauses?: () => readonly string[],
   ) {
     this.#describeCauses = describeCauses;
     this.#clock = clock;
     this.#retryTimers = retryTimers;
+    // The second check leaves the internal option out of the message.
+    const wrong =
+      validateOptions("Invalid call", provided, retryRules) &&
+      validateOptions("Invalid call", provided, callRules);
+    const options = wrong === null ? provided : {};
     this.#signal = options.signal;
     this.stateMachine = options.stateMachine;
     const given = options.timeoutMs ?? defaultTimeoutMs;
     this.#invalid = isDuration(given)
-      ? null
+      ? wrong
       : new RangeError(`timeoutMs must be a finite number of at least 0, got ${String(given)}.`);
     const timeoutMs = Math.min(given, maxCallTimeoutMs);
     this.#deadline = clock.now() + timeoutMs;

@@ -1,3 +1,4 @@
+import { anObject, checkArgument } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
@@ -104,10 +105,9 @@ class OpenSession implements Session {
     this.#commands = new PendingCommands(id);
   }
 
-  async propose(
-    command: Uint8Array,
-    { again, ...options }: SessionCallOptions = {},
-  ): Promise<Uint8Array> {
+  async propose(command: Uint8Array, options: SessionCallOptions = {}): Promise<Uint8Array> {
+    checkArgument("propose()", "options", options, anObject);
+    const { again, ...callOptions } = options;
     const rejection = this.#host.validateCommand(command);
     if (rejection !== null) throw rejection;
     // A rejection is the command's final result.
@@ -118,7 +118,7 @@ class OpenSession implements Session {
     try {
       const send = (limits: CallOptions): Promise<Uint8Array> =>
         this.#send(sequence, command, limits);
-      const result = await sendUntilDone(this.#host, send, options, {
+      const result = await sendUntilDone(this.#host, send, callOptions, {
         wasOutcomeUnknown: !isNew,
         bytes: () => this.#bytesInFlight,
       });

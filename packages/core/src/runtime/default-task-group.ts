@@ -1,8 +1,18 @@
 import { setMaxListeners } from "node:events";
+import {
+  anything,
+  aSignal,
+  aString,
+  checkArgument,
+  checkOptions,
+  type Rules,
+  rule,
+  validateOptions,
+} from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { RuntimeError } from "./errors.js";
 import type { RuntimeConfig } from "./options.js";
-import { errorPolicies } from "./options.js";
+import { closeRules, errorPolicies } from "./options.js";
 import type { RuntimeEvent } from "./runtime-events.js";
 import {
   FunctionTask,
@@ -16,6 +26,18 @@ import type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./t
 import { TaskGroupScheduler } from "./task-group-scheduler.js";
 import type { RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
+
+const spawnRules: Rules<TaskOptions> = {
+  name: aString,
+  signal: aSignal,
+  onError: anything,
+  onClose: anything,
+};
+const runRules: Rules<RunOptions> = { transfer: rule("an array", Array.isArray), signal: aSignal };
+const aWorkerTask = rule(
+  "the result of defineWorkerTask()",
+  (value) => typeof (value as WorkerTask<never, never> | null)?.module === "string",
+);
 
 /** What a group needs from its runtime. */
 export interface GroupHost {
@@ -69,6 +91,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     run: (context: TaskContext) => Value | PromiseLike<Value>,
     options: TaskOptions = {},
   ): Task<Value> {
+    checkOptions("spawn()", options, spawnRules);
     const {
       name = "task",
       signal,
@@ -98,6 +121,8 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     input: Input,
     options: RunOptions = {},
   ): Promise<Output> {
+    checkArgument("run()", "task", task, aWorkerTask);
+    checkOptions("run()", options, runRules);
     if (this.#closing !== null) throw this.#closedError("failed", task.name);
     this.#runs += 1;
     try {
@@ -114,6 +139,8 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   }
 
   close(options: RuntimeCloseOptions = {}): Promise<CloseSummary> {
+    const invalid = validateOptions("close()", options, closeRules);
+    if (invalid !== null) return Promise.reject(invalid);
     this.#closing ??= this.#close(options.deadlineMs ?? this.#host.config.closeDeadlineMs);
     return this.#closing;
   }

@@ -1,4 +1,5 @@
 import {
+  between,
   integer,
   maxTimerMs,
   OptionValidator,
@@ -69,3 +70,6 @@ export function resolveRuntimeOptions(options: RuntimeOptions = {}): RuntimeConf
     );
   return Object.freeze(config);
 }
+
+/** The options of `close()`, for a runtime or a task group. */
+export const closeRules: Rules<{ deadlineMs: number }> = { deadlineMs: between(0, maxTimerMs) };

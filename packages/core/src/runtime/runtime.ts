@@ -1,9 +1,22 @@
-import { noopLogger } from "@octopii/common";
+import {
+  aFunction,
+  aString,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  noopLogger,
+  validateOptions,
+} from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { DefaultTaskGroup, type GroupHost } from "./default-task-group.js";
 import { RuntimeError } from "./errors.js";
-import { type RuntimeConfig, type RuntimeOptions, resolveRuntimeOptions } from "./options.js";
+import {
+  closeRules,
+  type RuntimeConfig,
+  type RuntimeOptions,
+  resolveRuntimeOptions,
+} from "./options.js";
 import { createPiscinaPool } from "./piscina-pool.js";
 import type { RuntimeEvent } from "./runtime-events.js";
 import type { Task, TaskContext, TaskOptions } from "./task.js";
@@ -74,6 +87,10 @@ export function createRuntime(
   options: RuntimeOptions = {},
   dependencies: RuntimeDependencies = {},
 ): Runtime {
+  checkDependencies("createRuntime()", dependencies, {
+    onEvent: aFunction,
+    createWorkerPool: aFunction,
+  });
   return new GroupedRuntime(resolveRuntimeOptions(options), dependencies);
 }
 
@@ -132,7 +149,7 @@ class GroupedRuntime implements Runtime {
     run: (context: TaskContext) => Value | PromiseLike<Value>,
     options: TaskOptions = {},
   ): Task<Value> {
-    this.#expectOpen(options.name ?? "task");
+    this.#expectOpen(options?.name ?? "task");
     return this.#own.spawn(run, options);
   }
 
@@ -141,7 +158,7 @@ class GroupedRuntime implements Runtime {
     input: Input,
     options: RunOptions = {},
   ): Promise<Output> {
-    this.#expectOpen(task.name);
+    this.#expectOpen(task?.name);
     return this.#own.run(task, input, options);
   }
 
@@ -150,6 +167,8 @@ class GroupedRuntime implements Runtime {
   }
 
   group(name: string, options: GroupOptions = {}): TaskGroup {
+    checkArgument("group()", "name", name, aString);
+    checkOptions("group()", options, { beforeClose: aFunction });
     this.#expectOpen(name);
     return this.#add(name, options);
   }
@@ -164,6 +183,8 @@ class GroupedRuntime implements Runtime {
   }
 
   close(options: RuntimeCloseOptions = {}): Promise<CloseSummary> {
+    const invalid = validateOptions("close()", options, closeRules);
+    if (invalid !== null) return Promise.reject(invalid);
     return this.#startClosing(null, options);
   }
 

@@ -1,3 +1,5 @@
+import { checkArgument, rule } from "@octopii/common";
+
 /**
  * A reference to an exported function that a worker thread can call. See {@link defineWorkerTask}.
  */
@@ -53,5 +55,6 @@ export interface Transferred<Value> {
  * Wraps a worker function's result so that the objects in `list` are transferred instead of copied.
  */
 export function transferred<Value>(value: Value, list: readonly object[]): Transferred<Value> {
+  checkArgument("transferred()", "list", list, rule("an array", Array.isArray));
   return { [listSymbol]: list, [valueSymbol]: value };
 }

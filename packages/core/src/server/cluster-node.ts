@@ -1,3 +1,4 @@
+import { aNumber, anObject, checkArgument, checkOptions, integer } from "@octopii/common";
 import type { NodeId, TlsCredentials } from "@octopii/interfaces";
 import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
@@ -64,8 +65,9 @@ class ClusterNode extends AdminBase implements Node {
     const dependencies = resolveDependencies(provided, config, () => this.close());
     this.#retryTimers = new RetryTimers(dependencies.scheduler);
     this.#queries = new QueryRunner(dependencies.clock, dependencies.scheduler);
+    const { clock, scheduler, fileSystem, logger } = dependencies;
     const lane = createShippingLane(
-      { ...dependencies, random: dependencies.random.fork("shipping-lane") },
+      { clock, scheduler, fileSystem, logger, random: dependencies.random.fork("shipping-lane") },
       config.shippingLane,
     );
     const { authorize, logger, onOffer } = dependencies;
@@ -134,7 +136,7 @@ class ClusterNode extends AdminBase implements Node {
     options: QueryOptions & RetryOptions,
     remote?: RpcContext,
   ): Promise<Uint8Array> {
-    const { consistency, retryMs } = options;
+    const { consistency, retryMs } = options ?? {};
     const invalid = validateBytes("The query", request) ?? this.#validateAddressee(options);
     if (invalid !== null) throw invalid;
     return this.#createRetryContext(options).run(async (attempt) => {
@@ -190,6 +192,8 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   async logEntries(from: number, options: LogEntriesOptions = {}): Promise<readonly LogEntry[]> {
+    checkArgument("logEntries()", "from", from, aNumber);
+    checkOptions("logEntries()", options, { to: aNumber, maxBytes: aNumber });
     return this.#expectRunning().group.readEntries(from, options);
   }
 
@@ -197,14 +201,17 @@ class ClusterNode extends AdminBase implements Node {
     member: NodeId,
     method: Method<Request, Response>,
     request: Request,
-    { metadata, ...options }: CallOptions & { readonly metadata?: RpcMetadata } = {},
+    options: CallOptions & { readonly metadata?: RpcMetadata } = {},
   ): Promise<Response> {
+    checkArgument("call()", "member", member, integer(1));
+    checkArgument("call()", "options", options, anObject);
+    const { metadata, ...limits } = options;
     const { memberCalls } = this.#expectRunning();
     return memberCalls.call(
       member,
       method,
       request,
-      this.#createRetryContext(options),
+      this.#createRetryContext(limits),
       metadata === undefined ? {} : { metadata },
     );
   }
@@ -215,6 +222,7 @@ class ClusterNode extends AdminBase implements Node {
     message: Message,
     options: NotifyOptions = {},
   ): boolean {
+    checkArgument("notify()", "member", member, integer(1));
     return this.#expectRunning().memberCalls.notify(member, method, message, options);
   }
 

@@ -1,4 +1,12 @@
-import { noopLogger } from "@octopii/common";
+import {
+  aFunction,
+  boolean,
+  checkArgument,
+  noopLogger,
+  optional,
+  systemRules,
+  withMethods,
+} from "@octopii/common";
 import type {
   Clock,
   FileSystem,
@@ -141,6 +149,24 @@ export function validateDependencies(dependencies: NodeDependencies): void {
       `the second argument does not accept ${unknown.join(", ")} (its keys are ${known})`,
     ]);
   }
+  const rules = {
+    ...systemRules,
+    transport: withMethods("a transport", "connect", "listen", "close"),
+    onEvent: aFunction,
+    onMessage: aFunction,
+    onOffer: aFunction,
+    authorize: aFunction,
+    faults: withMethods("a fault table", "of"),
+    runtime: withMethods("a runtime", "group"),
+    ownsRuntime: boolean,
+  };
+  for (const [name, expects] of Object.entries(rules))
+    checkArgument(
+      "createNode()",
+      `dependencies.${name}`,
+      dependencies[name as keyof typeof rules],
+      optional(expects),
+    );
 }
 
 function validateStateMachine(machine: Partial<StateMachine>): string[] {

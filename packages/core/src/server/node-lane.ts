@@ -1,3 +1,4 @@
+import { anObject, aPath, aUint8Array, checkArgument, integer } from "@octopii/common";
 import type { Connection, NodeId } from "@octopii/interfaces";
 import type {
   SendOptions,
@@ -69,6 +70,9 @@ export class MemberLane implements NodeLane {
     path: string,
     options: NodeSendOptions = {},
   ): Promise<TransferResult> {
+    checkArgument("sendFile()", "member", member, integer(1));
+    checkArgument("sendFile()", "path", path, aPath);
+    checkArgument("sendFile()", "options", options, anObject);
     const { connectTimeoutMs, ...sendOptions } = options;
     return this.#lane.sendFile(await this.#connectionTo(member, options), path, sendOptions);
   }
@@ -78,6 +82,9 @@ export class MemberLane implements NodeLane {
     bytes: Uint8Array,
     options: NodeSendOptions & { readonly name: string },
   ): Promise<TransferResult> {
+    checkArgument("sendBytes()", "member", member, integer(1));
+    checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
+    checkArgument("sendBytes()", "options", options, anObject);
     const { connectTimeoutMs, ...sendOptions } = options;
     return this.#lane.sendBytes(await this.#connectionTo(member, options), bytes, sendOptions);
   }

@@ -1,4 +1,4 @@
-import { getErrorMessage, noopLogger } from "@octopii/common";
+import { checkDependencies, getErrorMessage, noopLogger } from "@octopii/common";
 import {
   type GroupRecoveryInfo,
   type GroupStorage,
@@ -94,6 +94,7 @@ async function withSurvivor(
   provided: StorageDependencies,
   use: (survivor: Survivor) => Promise<void> | undefined,
 ): Promise<RecoveryInfo> {
+  checkDependencies("Recovery", provided);
   const config = resolveNodeOptions(options, true);
   const dependencies = {
     fileSystem: provided.fileSystem ?? nodeFileSystem,

@@ -1,5 +1,7 @@
 import {
+  anObject,
   boolean,
+  checkArgument,
   integer,
   maxTimerMs,
   OptionValidator,
@@ -123,6 +125,7 @@ const rules: Rules<RaftNodeConfig> = {
  * @throws {RangeError} listing every invalid option.
  */
 export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig {
+  checkArgument("resolveRaftNodeOptions()", "options", options, anObject);
   const config = withDefaults(raftNodeDefaults, options);
   new OptionValidator().check(config, rules).throwIfInvalid("Raft node");
   return config;

@@ -1,3 +1,15 @@
+import {
+  aFunction,
+  anObject,
+  anything,
+  aSignal,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  nullable,
+  withMethods,
+} from "@octopii/common";
+import { raftCoreDefaults } from "../options.js";
 import { loadNodeStart } from "./load-node-start.js";
 import {
   type RaftNodeDependencies,
@@ -5,9 +17,17 @@ import {
   type RaftNodeIdentity,
   resolveDependencies,
 } from "./node-dependencies.js";
-import type { RaftNodeOptions } from "./node-options.js";
+import { type RaftNodeOptions, raftNodeDefaults } from "./node-options.js";
 import { RaftNode } from "./raft-node.js";
 import { RaftNodeContext } from "./raft-node-context.js";
+
+// Rejects unknown keys. Values are checked when the options are resolved.
+const optionRules = {
+  ...Object.fromEntries(
+    Object.keys({ ...raftCoreDefaults, ...raftNodeDefaults }).map((name) => [name, anything]),
+  ),
+  signal: aSignal,
+};
 
 /**
  * Loads the group from storage and starts the node.
@@ -22,6 +42,22 @@ export async function openRaftNode<Result>(
   options: RaftNodeOptions & { readonly signal?: AbortSignal } = {},
   onEvent: ((event: RaftNodeEvent) => void) | null = null,
 ): Promise<RaftNode<Result>> {
+  checkArgument("openRaftNode()", "identity", identity, anObject);
+  checkArgument("openRaftNode()", "onEvent", onEvent, nullable(aFunction));
+  checkOptions(
+    "openRaftNode()",
+    identity,
+    { id: anything, group: anything, configuration: anything },
+    "identity",
+  );
+  checkDependencies("openRaftNode()", dependencies, {
+    storage: anything,
+    snapshots: anything,
+    network: anything,
+    stateMachine: anything,
+    metrics: withMethods("a registry", "counter", "gauge", "histogram"),
+  });
+  checkOptions("openRaftNode()", options, optionRules);
   const { signal } = options;
   signal?.throwIfAborted();
   const start = await loadNodeStart(identity, dependencies, signal);

@@ -7,10 +7,10 @@ import { type RaftCoreConfig, resolveRaftCoreOptions } from "../options.js";
 import type { TraceEvent, TraceSink } from "../trace.js";
 import type { GroupId, Index } from "../types.js";
 import { Applier } from "./applier.js";
-import { stoppedError, validateTimeout } from "./call-errors.js";
+import { stoppedError } from "./call-errors.js";
 import { PendingCalls, type PendingCallsHost } from "./calls/pending-calls.js";
 import { newProcessId } from "./calls/request-deduplicator.js";
-import { Waiter, type WaitOptions } from "./calls/waiter.js";
+import { validateCallOptions, Waiter, type WaitOptions } from "./calls/waiter.js";
 import { Driver, type DriverHost } from "./driver.js";
 import { Inbox } from "./inbox.js";
 import type { NodeStart } from "./load-node-start.js";
@@ -118,10 +118,10 @@ export class RaftNodeContext<Result> {
     resolve: (value: Value) => void,
     reject: (error: unknown) => void,
   ): Waiter<Value> | null {
-    if (this.#stopped) reject(stoppedError(this.stoppedBy, "failed"));
+    const invalid = validateCallOptions(options);
+    if (invalid !== null) reject(invalid);
+    else if (this.#stopped) reject(stoppedError(this.stoppedBy, "failed"));
     else if (options.signal?.aborted === true) reject(options.signal.reason);
-    else if (options.timeoutMs !== undefined && validateTimeout(options) !== null)
-      reject(validateTimeout(options));
     else return new Waiter<Value>(this.#getDeadline(options), options.signal, resolve, reject);
     return null;
   }

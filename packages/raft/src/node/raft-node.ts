@@ -1,4 +1,4 @@
-import { maxTimerMs } from "@octopii/common";
+import { boolean, checkArgument, maxTimerMs } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import {
   type Configuration,
@@ -18,7 +18,6 @@ import {
   notBytes,
   notLeader,
   stoppedError,
-  validateTimeout,
 } from "./call-errors.js";
 import { createChange } from "./calls/changes.js";
 import {
@@ -26,6 +25,7 @@ import {
   type LearnerOptions,
   type ReadOptions,
   timeLeft,
+  validateCallOptions,
   type Waiter,
   type WaitOptions,
 } from "./calls/waiter.js";
@@ -128,8 +128,8 @@ export class RaftNode<Result> {
 
   /** Adds a non-voting member. Demotes an existing voter unless `keepVote` is set. */
   async addLearner(id: NodeId, options: LearnerOptions = {}): Promise<Configuration> {
-    return this.#change(createChange("addLearner", id, options.context), options, {
-      mustKeepVotes: options.keepVote === true,
+    return this.#change(createChange("addLearner", id, options?.context), options, {
+      mustKeepVotes: options?.keepVote === true,
     });
   }
 
@@ -267,6 +267,7 @@ export class RaftNode<Result> {
    * the node still votes, and still campaigns on {@link campaign} or a leadership transfer.
    */
   setElectionEnabled(isEnabled: boolean): void {
+    checkArgument("setElectionEnabled()", "isEnabled", isEnabled, boolean);
     this.#context.inbox.enableElection = isEnabled;
     this.#context.driver.wake();
   }
@@ -358,13 +359,11 @@ export class RaftNode<Result> {
    * @throws the reason of `signal`, or RangeError for an invalid timeout. The node is closed in
    *   both cases.
    */
-  async close({
-    signal,
-    timeoutMs = this.#context.config.requestTimeoutMs,
-  }: WaitOptions = {}): Promise<void> {
+  async close(options: WaitOptions = {}): Promise<void> {
     this.#closing ??= this.#context.close();
-    const timeoutProblem = validateTimeout({ timeoutMs });
-    if (timeoutProblem !== null) throw timeoutProblem;
+    const invalid = validateCallOptions(options);
+    if (invalid !== null) throw invalid;
+    const { signal, timeoutMs = this.#context.config.requestTimeoutMs } = options;
     const { logger, scheduler } = this.#context.dependencies;
     const late = (): void =>
       logger?.warn(

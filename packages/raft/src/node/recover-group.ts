@@ -1,10 +1,12 @@
-import { getErrorMessage } from "@octopii/common";
+import { anObject, checkArgument, getErrorMessage, integer, withMethods } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { emptyConfiguration, encodeConfiguration } from "../configuration/index.js";
 import type { SnapshotStorage } from "../interfaces.js";
 import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
 import { findNewestSnapshot, inconsistent } from "./load-node-start.js";
 import type { RaftNodeDependencies } from "./node-dependencies.js";
+
+const aLogStorage = withMethods("a log storage", "load", "append", "install");
 
 /** The log and snapshot storage of a stopped node. */
 export type GroupStorage = Pick<RaftNodeDependencies<unknown>, "storage" | "snapshots">;
@@ -44,9 +46,12 @@ export interface GroupRecoveryInfo {
  *   or an error from storage.
  */
 export async function inspectGroup(
-  { storage, snapshots }: GroupStorage,
+  stores: GroupStorage,
   group: GroupId = 0,
 ): Promise<GroupRecoveryInfo> {
+  checkArgument("inspectGroup()", "storage", stores?.storage, aLogStorage);
+  checkArgument("inspectGroup()", "group", group, integer(0));
+  const { storage, snapshots } = stores;
   const stored = await storage.load(group);
   const { hardState, compactedIndex, lastIndex, terms } = stored;
   const all = snapshots === undefined ? [] : await readable(snapshots.list(group));
@@ -109,10 +114,14 @@ export async function inspectGroup(
  *   from storage.
  */
 export async function recoverGroup(
-  { storage, snapshots }: GroupStorage,
+  stores: GroupStorage,
   survivor: NodeId,
   found: GroupRecoveryInfo,
 ): Promise<Index> {
+  checkArgument("recoverGroup()", "storage", stores?.storage, aLogStorage);
+  checkArgument("recoverGroup()", "survivor", survivor, integer(1));
+  checkArgument("recoverGroup()", "found", found, anObject);
+  const { storage, snapshots } = stores;
   const { group, snapshot, resumesAfter } = found;
   const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
   // This may be the last copy, and a result from other storage could truncate it.

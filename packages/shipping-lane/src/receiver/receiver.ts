@@ -1,4 +1,16 @@
-import { onAbort, toHex } from "@octopii/common";
+import {
+  aFunction,
+  aNumber,
+  aPath,
+  aSignal,
+  aString,
+  boolean,
+  checkArgument,
+  checkOptions,
+  onAbort,
+  type Rules,
+  toHex,
+} from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
 import { createLocalError, withDetails } from "../error-details.js";
@@ -22,6 +34,13 @@ import type {
 } from "../transfer.js";
 import type { Inbox } from "./inbox.js";
 import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
+
+const receiveRules: Rules<ReceiveOptions> = {
+  maxBytes: aNumber,
+  signal: aSignal,
+  onProgress: aFunction,
+};
+const saveRules: Rules<SaveOptions> = { ...receiveRules, replace: boolean };
 
 /** Constructor options of {@link Receiver}. */
 export interface ReceiverOptions {
@@ -132,14 +151,18 @@ export class Receiver {
       metadata: offer.metadata,
       peer,
       signal: this.#controller.signal,
-      saveTo: (path, options: SaveOptions = {}) =>
-        this.#accept(async () => {
+      saveTo: (path, options: SaveOptions = {}) => {
+        checkArgument("saveTo()", "path", path, aPath);
+        checkOptions("saveTo()", options, saveRules);
+        return this.#accept(async () => {
           const open = () => inbox.open(path, options.replace === true, requester);
           const { result } = await this.#receive(offer, options, config.maxFileBytes, open);
           return { ...result, path };
-        }),
-      toMemory: (options: ReceiveOptions = {}) =>
-        this.#accept(async () => {
+        });
+      },
+      toMemory: (options: ReceiveOptions = {}) => {
+        checkOptions("toMemory()", options, receiveRules);
+        return this.#accept(async () => {
           const open = async () => new MemoryTarget(offer.size, budget);
           const { result, target } = await this.#receive(
             offer,
@@ -148,8 +171,10 @@ export class Receiver {
             open,
           );
           return { ...result, data: target.data };
-        }),
+        });
+      },
       reject: (reason) => {
+        checkArgument("reject()", "reason", reason, aString);
         this.#assertUndecided();
         this.#reject(reason);
       },

@@ -1,3 +1,5 @@
+import { aString, checkArgument } from "@octopii/common";
+
 /** Captured at load time, so that a test's fake timers do not replace it. */
 const { setImmediate } = globalThis;
 
@@ -51,5 +53,6 @@ export async function runWithListener<Result>(
  * the run's result. If no seed reaches a mark, that case is untested. Does nothing outside a run.
  */
 export function sometimes(name: string): void {
+  checkArgument("sometimes()", "name", name, aString);
   current?.sometimes(name);
 }

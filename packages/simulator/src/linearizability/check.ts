@@ -1,3 +1,4 @@
+import { checkArgument, rule, withMethods } from "@octopii/common";
 import { explainViolation } from "./explain.js";
 import { type HistoryEvent, toOperations } from "./history.js";
 import type { Model, Operation } from "./model.js";
@@ -53,6 +54,8 @@ export function checkLinearizability<State, Input, Output>(
   history: readonly Operation<Input, Output>[],
   options: LinearizabilityOptions = {},
 ): LinearizabilityResult<State, Input, Output> {
+  checkArgument("checkLinearizability()", "model", model, withMethods("a model", "step"));
+  checkArgument("checkLinearizability()", "history", history, rule("an array", Array.isArray));
   const config = resolveLinearizabilityOptions(options);
   history.forEach(assertSpan);
   // Object.is would never match two states, so the search could take hours.
@@ -86,6 +89,8 @@ export function checkEvents<State, Input, Output>(
   events: readonly HistoryEvent<Input, Output>[],
   options: LinearizabilityOptions = {},
 ): LinearizabilityResult<State, Input, Output> {
+  checkArgument("checkEvents()", "model", model, withMethods("a model", "step"));
+  checkArgument("checkEvents()", "events", events, rule("an array", Array.isArray));
   return checkLinearizability(model, toOperations(events), options);
 }
 

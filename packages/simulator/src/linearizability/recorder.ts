@@ -1,3 +1,4 @@
+import { aNumber, checkArgument, checkOptions, withMethods } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { type HistoryEvent, toOperations } from "./history.js";
 import type { Operation } from "./model.js";
@@ -63,6 +64,13 @@ export function createHistoryRecorder<Input, Output>(
   dependencies: { readonly clock: Pick<Clock, "now"> },
   options: HistoryRecorderOptions = {},
 ): HistoryRecorder<Input, Output> {
+  checkArgument(
+    "createHistoryRecorder()",
+    "dependencies.clock",
+    dependencies?.clock,
+    withMethods("a clock", "now"),
+  );
+  checkOptions("createHistoryRecorder()", options, { maxEvents: aNumber });
   const maxEvents = options.maxEvents ?? historyRecorderDefaults.maxEvents;
   if (!Number.isSafeInteger(maxEvents) || maxEvents < 1) {
     throw new RangeError(

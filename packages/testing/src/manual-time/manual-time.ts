@@ -1,3 +1,4 @@
+import { aNumber, checkOptions } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 
@@ -123,5 +124,6 @@ class ManualTimeSource implements ManualTime {
 
 /** Creates a clock and a scheduler that the test advances manually. */
 export function createManualTime(options: ManualTimeOptions = {}): ManualTime {
+  checkOptions("createManualTime()", options, { startWallTime: aNumber });
   return new ManualTimeSource(options.startWallTime ?? 1_767_225_600_000);
 }

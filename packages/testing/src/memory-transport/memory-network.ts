@@ -1,3 +1,4 @@
+import { aClock, checkArgument, nullable, systemRules } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Endpoint, Wire } from "./endpoint.js";
 import type { HandshakeListener } from "./handshake.js";
@@ -95,6 +96,8 @@ export function createMemoryNetwork(
   scheduler: Scheduler,
   clock: Clock | null = null,
 ): MemoryNetwork {
+  checkArgument("createMemoryNetwork()", "scheduler", scheduler, systemRules.scheduler);
+  checkArgument("createMemoryNetwork()", "clock", clock, nullable(aClock));
   const wire: Wire = {
     send: (_from, _toHost, arrive, abandoned) => {
       scheduler.nextTurn(() => {

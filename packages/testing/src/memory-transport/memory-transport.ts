@@ -1,3 +1,4 @@
+import { anObject, checkArgument, withMethods } from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
@@ -107,6 +108,13 @@ export function createMemoryTransport(
   network: MemoryNetwork,
   options: MemoryTransportOptions,
 ): Transport {
+  checkArgument(
+    "createMemoryTransport()",
+    "network",
+    network,
+    withMethods("a memory network", "endpoint"),
+  );
+  checkArgument("createMemoryTransport()", "options", options, anObject);
   const config = resolveMemoryTransportOptions(options);
   const chain = options.certificateChain ?? [encodeFakeCertificate(options.identity)];
   const endpoint = network.endpoint(options.host ?? "localhost");

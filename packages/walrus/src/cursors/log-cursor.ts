@@ -1,3 +1,5 @@
+import { aNumber, checkArgument, checkOptions } from "@octopii/common";
+import { readRules } from "../call-options.js";
 import type { LiveCursor } from "../state/topic-index.js";
 import type { Cursor, Entry, ReadOptions } from "../types.js";
 
@@ -71,11 +73,15 @@ export class LogCursor implements Cursor, LiveCursor {
   }
 
   peek(options: ReadOptions = {}): Promise<Entry[]> {
-    return this.#enqueue(() => this.#host.read(this, options));
+    return this.#enqueue(() => {
+      checkOptions("peek()", options, readRules);
+      return this.#host.read(this, options);
+    });
   }
 
   consume(options: ReadOptions = {}): Promise<Entry[]> {
     return this.#enqueue(async () => {
+      checkOptions("consume()", options, readRules);
       // Calling `consume()` again acknowledges the previous batch, but not the one returned now.
       this.handled.position = this.position;
       this.#unhandled = 0;
@@ -99,6 +105,7 @@ export class LogCursor implements Cursor, LiveCursor {
   }
 
   async seek(index: number): Promise<void> {
+    checkArgument("seek()", "index", index, aNumber);
     if (!Number.isSafeInteger(index))
       throw new RangeError(`A cursor position must be an integer, not ${String(index)}.`);
     // The cursor stays put until the new position is stored. Meanwhile truncations adjust both.

@@ -1,3 +1,4 @@
+import { aFunction, aPath, checkArgument, checkDependencies, checkOptions } from "@octopii/common";
 import { corruptionError } from "../errors.js";
 import { type DumpedRecord, emitRecords, RecordReceiver, TopicNames } from "./dumped-record.js";
 import {
@@ -37,9 +38,14 @@ export interface DumpReport {
 export async function dumpWalrus(
   directory: string,
   onRecord: (record: DumpedRecord) => void,
-  { onProgress, ready }: DumpOptions = {},
+  options: DumpOptions = {},
   dependencies: ToolDependencies = {},
 ): Promise<DumpReport> {
+  checkArgument("dumpWalrus()", "directory", directory, aPath);
+  checkArgument("dumpWalrus()", "onRecord", onRecord, aFunction);
+  checkOptions("dumpWalrus()", options, { onProgress: aFunction, ready: aFunction });
+  checkDependencies("dumpWalrus()", dependencies);
+  const { onProgress, ready } = options;
   const names = new TopicNames();
   const receiver = new RecordReceiver(onRecord);
   // The last record emitted. If the log has to be reread, the dump resumes after it.

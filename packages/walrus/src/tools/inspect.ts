@@ -1,3 +1,4 @@
+import { aPath, checkArgument, checkDependencies } from "@octopii/common";
 import { formatVersion } from "../format/format.js";
 import { readLogIdentity } from "../recovery/log-identity.js";
 import { recover, withFile } from "../recovery/recovery.js";
@@ -39,6 +40,8 @@ export async function inspectWalrus(
   directory: string,
   dependencies: ToolDependencies = {},
 ): Promise<LogSummary | null> {
+  checkArgument("inspectWalrus()", "directory", directory, aPath);
+  checkDependencies("inspectWalrus()", dependencies);
   return readWithRetry(directory, dependencies, summarizeLog, () => true);
 }
 

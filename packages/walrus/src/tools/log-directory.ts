@@ -1,3 +1,4 @@
+import { aPath, checkArgument, checkDependencies } from "@octopii/common";
 import type { FileSystem, Logger } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
 import { asWalrusError, WalrusError } from "../errors.js";
@@ -35,6 +36,8 @@ export async function containsWalrus(
   directory: string,
   dependencies: ToolDependencies = {},
 ): Promise<boolean> {
+  checkArgument("containsWalrus()", "directory", directory, aPath);
+  checkDependencies("containsWalrus()", dependencies);
   const { contents } = await listLog(directory, dependencies);
   return contents.hasShutdownMarker || contents.segments.length > 0;
 }

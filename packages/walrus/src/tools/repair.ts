@@ -1,4 +1,11 @@
-import { toHex } from "@octopii/common";
+import {
+  aFunction,
+  aPath,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  toHex,
+} from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { systemRandom } from "@octopii/system";
 import { asWalrusError, nullIfCorrupt, unrepairableError, type WalrusError } from "../errors.js";
@@ -69,6 +76,9 @@ export async function repairWalrus(
   options: RepairOptions = {},
   dependencies: RepairDependencies = {},
 ): Promise<RepairReport> {
+  checkArgument("repairWalrus()", "directory", directory, aPath);
+  checkOptions("repairWalrus()", options, { onProgress: aFunction });
+  checkDependencies("repairWalrus()", dependencies);
   const { fileSystem } = await listLog(directory, dependencies);
   const lock = await lockLog(fileSystem, directory, () => Promise.resolve());
   try {

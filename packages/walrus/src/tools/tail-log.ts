@@ -1,3 +1,14 @@
+import {
+  aFunction,
+  aPath,
+  aSignal,
+  between,
+  boolean,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  maxTimerMs,
+} from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { isWalrusError } from "../errors.js";
@@ -45,6 +56,15 @@ export async function tailWalrus(
   options: TailLogOptions = {},
   dependencies: TailLogDependencies = {},
 ): Promise<void> {
+  checkArgument("tailWalrus()", "directory", directory, aPath);
+  checkArgument("tailWalrus()", "onRecord", onRecord, aFunction);
+  checkOptions("tailWalrus()", options, {
+    signal: aSignal,
+    pollIntervalMs: between(0, maxTimerMs),
+    onlyNew: boolean,
+    ready: aFunction,
+  });
+  checkDependencies("tailWalrus()", dependencies);
   const { signal, pollIntervalMs = 200, onlyNew = true } = options;
   const scheduler = dependencies.scheduler ?? systemScheduler;
   const follower = new LogFollower(directory, dependencies, onRecord, options);

@@ -1,3 +1,4 @@
+import { aFunction, aPath, checkArgument, checkDependencies, checkOptions } from "@octopii/common";
 import type { WalrusError } from "../errors.js";
 import type { Corruption } from "../types.js";
 import {
@@ -60,6 +61,9 @@ export async function verifyWalrus(
   options: VerifyOptions = {},
   dependencies: ToolDependencies = {},
 ): Promise<VerifyReport> {
+  checkArgument("verifyWalrus()", "directory", directory, aPath);
+  checkOptions("verifyWalrus()", options, { onProgress: aFunction });
+  checkDependencies("verifyWalrus()", dependencies);
   const { onProgress } = options;
   const verify = async (log: LogDirectory): Promise<VerifyReport> =>
     toReport(log, await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run());

@@ -66,6 +66,8 @@ function isDetached(payload: Uint8Array): boolean {
 
 /** Validates an index passed by the caller. */
 export function checkIndex(index: number): void {
+  if (typeof index !== "number")
+    throw new TypeError(`An index must be a number, not ${typeof index}.`);
   if (!Number.isSafeInteger(index) || index < 1)
     throw new RangeError(`An index must be an integer of at least 1, not ${String(index)}.`);
 }

@@ -1,4 +1,4 @@
-import { describeCause } from "@octopii/common";
+import { aString, checkArgument, checkOptions, describeCause, withMethods } from "@octopii/common";
 import type { Walrus } from "@octopii/walrus";
 import { captureInitialState } from "../../replication/capture-initial-state.js";
 import { restoreMachine } from "../../replication/restore-machine.js";
@@ -61,7 +61,7 @@ const twoTo32 = 2 ** 32;
 export async function walBacked(
   inner: Restorable,
   wal: Walrus,
-  { topic = "state-machine" }: WalBackedOptions = {},
+  options: WalBackedOptions = {},
 ): Promise<WalBacked> {
   // Without them the state could not be reset, and Raft would reapply commands on top of the
   // journal's.
@@ -70,6 +70,9 @@ export async function walBacked(
       "walBacked() requires a state machine with snapshot() and restore() methods",
     ]);
   }
+  checkArgument("walBacked()", "wal", wal, withMethods("an open log", "append", "bounds"));
+  checkOptions("walBacked()", options, { topic: aString });
+  const { topic = "state-machine" } = options;
   const restoreInitial =
     inner.reset === undefined ? await captureInitialState(inner, Number.POSITIVE_INFINITY) : null;
   const machine = new WalBackedStateMachine(inner, wal, topic, async () =>

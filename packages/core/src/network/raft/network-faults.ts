@@ -1,3 +1,4 @@
+import { aNumber, arrayOf, checkArgument, integer, optional } from "@octopii/common";
 import type { NodeId, Random, Scheduler } from "@octopii/interfaces";
 import type { Message, PeerNetwork, PeerReceiver } from "@octopii/raft";
 
@@ -43,12 +44,14 @@ class FaultTable implements NetworkFaults {
   readonly #links = new Map<NodeId, LinkFaults>();
 
   drop(probability: number, members?: readonly NodeId[]): void {
+    checkArgument("drop()", "probability", probability, aNumber);
     if (!(probability >= 0 && probability <= 1))
       throw new RangeError(`probability must be a number from 0 to 1, got ${String(probability)}.`);
     this.#set({ drop: probability }, members);
   }
 
   delay(delayMs: number, members?: readonly NodeId[]): void {
+    checkArgument("delay()", "delayMs", delayMs, aNumber);
     if (!(delayMs >= 0 && Number.isFinite(delayMs)))
       throw new RangeError(
         `delayMs must be a finite number of at least 0, got ${String(delayMs)}.`,
@@ -69,6 +72,7 @@ class FaultTable implements NetworkFaults {
   }
 
   #set(faults: Partial<LinkFaults>, members: readonly NodeId[] | undefined): void {
+    checkArgument("NetworkFaults", "members", members, optional(arrayOf(integer(1))));
     if (members === undefined) {
       this.#others = { ...this.#others, ...faults };
       for (const [member, known] of this.#links) this.#links.set(member, { ...known, ...faults });

@@ -1,7 +1,30 @@
-import { addAbortListener, removeAbortListener } from "@octopii/common";
+import {
+  addAbortListener,
+  anything,
+  aSignal,
+  boolean,
+  type Rules,
+  removeAbortListener,
+  validateOptions,
+} from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { Term } from "../../types.js";
 import { validateTimeout } from "../call-errors.js";
+
+const callRules: Rules<ReadOptions & LearnerOptions> = {
+  signal: aSignal,
+  timeoutMs: anything,
+  lease: boolean,
+  force: boolean,
+  membersOnly: boolean,
+  context: anything,
+  keepVote: boolean,
+};
+
+/** Returns the error for invalid options of a call to a node, or null. */
+export function validateCallOptions(options: WaitOptions): Error | null {
+  return validateOptions("RaftNode", options, callRules) ?? validateTimeout(options);
+}
 
 /** Deadline and cancellation of one call. */
 export interface WaitOptions {
@@ -102,7 +125,7 @@ export function timeLeft<Options extends WaitOptions>(
   options: Options,
   clock: Clock,
 ): () => Options {
-  const problem = validateTimeout(options);
+  const problem = validateCallOptions(options);
   if (problem !== null) throw problem;
   const { timeoutMs } = options;
   if (timeoutMs === undefined) return () => options;
