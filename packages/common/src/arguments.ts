@@ -118,3 +118,5 @@ export const systemRules: Readonly<
   logger: withMethods("a logger", "trace", "debug", "info", "warn", "error"),
   fileSystem: withMethods("a file system", "open", "readDirectory"),
 };
+
+export const anArray: Rule = rule("an array", Array.isArray);

@@ -5,6 +5,7 @@ export {
   aConnection,
   aFunction,
   aNumber,
+  anArray,
   anything,
   aPath,
   arrayOf,

@@ -1,3 +1,4 @@
+import { aNumber, anObject, checkArgument } from "@octopii/common";
 import type { TraceRecord } from "@octopii/testing";
 import type { ClusterRunResult } from "./run/options.js";
 import { shrink } from "./runner/shrink.js";
@@ -26,9 +27,13 @@ export interface Explanation {
  */
 export async function explain<Input, Output>(
   options: SimulateOptions<Input, Output>,
-  { plan, failure }: ClusterRunResult,
+  failed: ClusterRunResult,
   attempts: number = defaultAttempts,
 ): Promise<Explanation> {
+  checkArgument("explain()", "options", options, anObject);
+  checkArgument("explain()", "failed", failed, anObject);
+  checkArgument("explain()", "attempts", attempts, aNumber);
+  const { plan, failure } = failed;
   const { onTrace: _trace, onHistory: _history, ...quiet } = options;
   const limits = { attempts, isOver: () => false };
   const shrunk =

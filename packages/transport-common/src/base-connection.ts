@@ -1,3 +1,4 @@
+import { aString, boolean, checkArgument, checkOptions } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -71,6 +72,7 @@ export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
   }
 
   openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
+    checkOptions("openStream()", options, { unidirectional: boolean });
     if (this.state !== "open") {
       const message = `The connection to ${this.remoteAddress} is closed. Reconnect to open a stream.`;
       throw this.context.createError("CONNECTION_CLOSED", message);
@@ -79,6 +81,7 @@ export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
   }
 
   close(code: number, reason: string): void {
+    checkArgument("close()", "reason", reason, aString);
     validateApplicationCode(code);
     this.closeWith({ by: "local", code, reason: truncateReason(reason) });
   }

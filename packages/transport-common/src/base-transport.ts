@@ -1,15 +1,10 @@
-import {
-  describeCause,
-  formatAddress,
-  getErrorCode,
-  isLoopback,
-  noopLogger,
-} from "@octopii/common";
+import { describeCause, formatAddress, getErrorCode, isLoopback, noopLogger, aFunction, aNumber, anything, aSignal, aString, checkArgument, checkOptions, validateOptions } from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
   ResolvedHost,
   ResolveHost,
+  ListenOptions,
   TlsCredentials,
   TransportDependencies,
 } from "@octopii/interfaces";
@@ -51,6 +46,8 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
   protected abstract closeSockets(): Promise<void>;
 
   connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
+    const invalid = validateOptions("connect()", options, { signal: aSignal, timeoutMs: aNumber });
+    if (invalid !== null) return Promise.reject(invalid);
     const { signal, timeoutMs = this.context.config.connectTimeoutMs } = options;
     if (signal?.aborted) return Promise.reject(signal.reason);
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
@@ -67,6 +64,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
   }
 
   async #dial(dial: Dial<C>): Promise<void> {
+checkArgument("connect()", "address", dial.address, aString);
     const { host, port } = parseSocketAddress(dial.address, 1, this.context.createError);
     await this.prepare();
     dial.isResolving = true;
@@ -133,6 +131,12 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
   }
 
   /** @throws `TRANSPORT_CLOSED` after {@link close}. */
+  protected checkListenOptions(options: ListenOptions): void {
+    checkOptions("listen()", options, { address: anything, onConnection: anything });
+    checkArgument("listen()", "options.address", options?.address, aString);
+    checkArgument("listen()", "options.onConnection", options.onConnection, aFunction);
+  }
+
   protected checkOpen(): void {
     if (this.isClosed) throw this.createClosedError();
   }

@@ -80,6 +80,7 @@ class QuicTransport
   }
 
   async listen(options: ListenOptions): Promise<Listener> {
+    this.checkListenOptions(options);
     const endpoint = await this.bind(options.address, async (local, port) => {
       // Connections that outlived an earlier listener keep its socket open, so reuse that socket.
       const kept = [...this.#endpoints].find(

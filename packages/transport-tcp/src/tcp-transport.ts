@@ -79,6 +79,7 @@ class TcpTransport
   }
 
   async listen(options: ListenOptions): Promise<Listener> {
+    this.checkListenOptions(options);
     const listener: ListenerState = { connections: new Set(), onConnection: options.onConnection };
     const server = await this.bind(options.address, ({ host }, port) =>
       this.#register(this.#openServer(host, port, listener)),

@@ -1,4 +1,4 @@
-import { aString, checkArgument, checkOptions, describeCause, rule } from "@octopii/common";
+import { anArray, aString, checkArgument, checkOptions, describeCause } from "@octopii/common";
 import type { Clock, FileLock, FileSystem, Logger, Scheduler } from "@octopii/interfaces";
 import { appendRules, cursorRules, readRules, tailRules } from "./call-options.js";
 import { CursorRegistry } from "./cursors/cursor-registry.js";
@@ -58,7 +58,6 @@ export interface WalrusContext {
   readonly recovery: WalrusStatus["recovery"];
 }
 
-const operationList = rule("an array", Array.isArray);
 const unknownTopic: IndexRange = { first: 1, next: 1 };
 
 /** Implements {@link Walrus} by wiring together the writer, reader, cursors and reclaimer. */
@@ -158,7 +157,7 @@ export class WalrusLog implements Walrus {
   ): Promise<readonly IndexRange[]> {
     try {
       this.#checkOpen();
-      checkArgument("appendBatch()", "operations", operations, operationList);
+      checkArgument("appendBatch()", "operations", operations, anArray);
       checkOptions("appendBatch()", options, appendRules);
       options?.signal?.throwIfAborted();
       const appended = this.#admission.batch(

@@ -1,5 +1,6 @@
 import { setMaxListeners } from "node:events";
 import {
+  anArray,
   anything,
   aSignal,
   aString,
@@ -33,7 +34,7 @@ const spawnRules: Rules<TaskOptions> = {
   onError: anything,
   onClose: anything,
 };
-const runRules: Rules<RunOptions> = { transfer: rule("an array", Array.isArray), signal: aSignal };
+const runRules: Rules<RunOptions> = { transfer: anArray, signal: aSignal };
 const aWorkerTask = rule(
   "the result of defineWorkerTask()",
   (value) => typeof (value as WorkerTask<never, never> | null)?.module === "string",

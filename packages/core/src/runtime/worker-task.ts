@@ -1,4 +1,4 @@
-import { checkArgument, rule } from "@octopii/common";
+import { anArray, checkArgument } from "@octopii/common";
 
 /**
  * A reference to an exported function that a worker thread can call. See {@link defineWorkerTask}.
@@ -55,6 +55,6 @@ export interface Transferred<Value> {
  * Wraps a worker function's result so that the objects in `list` are transferred instead of copied.
  */
 export function transferred<Value>(value: Value, list: readonly object[]): Transferred<Value> {
-  checkArgument("transferred()", "list", list, rule("an array", Array.isArray));
+  checkArgument("transferred()", "list", list, anArray);
   return { [listSymbol]: list, [valueSymbol]: value };
 }

@@ -1,3 +1,5 @@
+import { aUint8Array, checkArgument } from "@octopii/common";
+import { aChange } from "./argument-rules.js";
 import { ByteReader, ByteWriter, type DecodeOutcome, malformed, unknownVersion } from "./bytes.js";
 import {
   type ConfigurationChange,
@@ -55,6 +57,7 @@ const typesByCode: readonly (MemberChangeType | undefined)[] = [
  *   {@link validateConfigurationChange} first.
  */
 export function encodeConfigurationChange(change: ConfigurationChange): Uint8Array {
+  checkArgument("encodeConfigurationChange()", "change", change, aChange);
   const problem = validateConfigurationChange(change);
   if (problem !== null) throw new RangeError(problem.message);
   let length = headerBytes;
@@ -78,6 +81,7 @@ export function encodeConfigurationChange(change: ConfigurationChange): Uint8Arr
  * afterwards.
  */
 export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<ConfigurationChange> {
+  checkArgument("decodeConfigurationChange()", "bytes", bytes, aUint8Array);
   const reader = new ByteReader(bytes);
   if (reader.remaining < 1) return malformed(recordName, "the record is empty");
   const found = reader.u8();

@@ -1,4 +1,6 @@
+import { anObject, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
+import { aChange } from "./argument-rules.js";
 import { type ConfigChangeError, createChangeError } from "./change-error.js";
 import { isNodeId } from "./validate.js";
 
@@ -60,6 +62,7 @@ export type ChangeRoute =
 
 /** Classifies a change; see {@link Transition}. */
 export function getChangeRoute(change: ConfigurationChange): ChangeRoute {
+  checkArgument("getChangeRoute()", "change", change, aChange);
   if (change.transition !== "auto")
     return { kind: "enterJoint", autoLeave: change.transition === "implicit" };
   if (change.changes.length === 0) return { kind: "leaveJoint" };
@@ -79,6 +82,7 @@ const changeTypes: readonly string[] = [
  * @returns null if it can be encoded, otherwise the first problem.
  */
 export function validateConfigurationChange(change: ConfigurationChange): ConfigChangeError | null {
+  checkArgument("validateConfigurationChange()", "change", change, anObject);
   if (!transitions.includes(change.transition))
     return createChangeError(
       "unknownChange",

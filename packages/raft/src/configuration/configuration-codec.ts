@@ -1,4 +1,6 @@
+import { aUint8Array, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
+import { aConfiguration } from "./argument-rules.js";
 import { ByteReader, ByteWriter, type DecodeOutcome, malformed, unknownVersion } from "./bytes.js";
 import { type Configuration, maxConfigurationMembers } from "./configuration.js";
 import { validateConfiguration } from "./validate.js";
@@ -23,6 +25,7 @@ const recordName = "membership configuration";
  * @throws RangeError if it fails {@link validateConfiguration}.
  */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
+  checkArgument("encodeConfiguration()", "configuration", configuration, aConfiguration);
   const problem = validateConfiguration(configuration);
   if (problem !== null) throw new RangeError(problem.message);
   const lists = [
@@ -42,6 +45,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 
 /** Decodes and validates a configuration. Never throws. The result does not reference `bytes`. */
 export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configuration> {
+  checkArgument("decodeConfiguration()", "bytes", bytes, aUint8Array);
   const reader = new ByteReader(bytes);
   if (reader.remaining < 1) return malformed(recordName, "the record is empty");
   const found = reader.u8();

@@ -1,4 +1,6 @@
+import { checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
+import { aConfiguration } from "./argument-rules.js";
 
 /**
  * The members of a group and their roles, as stored in snapshots. Immutable. Each list is ascending
@@ -44,6 +46,7 @@ export function isJoint(configuration: Configuration): boolean {
 
 /** Returns all members, ascending and without duplicates. */
 export function listMembers(configuration: Configuration): NodeId[] {
+  checkArgument("listMembers()", "configuration", configuration, aConfiguration);
   const { voters, votersOutgoing, learners } = configuration;
   // `learnersNext` are outgoing voters.
   return [...new Set([...voters, ...votersOutgoing, ...learners])].sort(ascending);
@@ -55,12 +58,9 @@ export function ascending(a: NodeId, b: NodeId): number {
 }
 
 /** Formats a configuration for logs and error messages. */
-export function describeConfiguration({
-  voters,
-  votersOutgoing,
-  learners,
-  learnersNext,
-}: Configuration): string {
+export function describeConfiguration(configuration: Configuration): string {
+  checkArgument("describeConfiguration()", "configuration", configuration, aConfiguration);
+  const { voters, votersOutgoing, learners, learnersNext } = configuration;
   const part = (name: string, ids: readonly NodeId[]): string[] =>
     ids.length === 0 ? [] : [`${name} ${ids.join(" ")}`];
   const parts = [

@@ -1,4 +1,6 @@
+import { checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
+import { aConfiguration } from "./argument-rules.js";
 import { type ConfigChangeError, createChangeError } from "./change-error.js";
 import { type Configuration, isJoint, maxConfigurationMembers } from "./configuration.js";
 
@@ -15,6 +17,7 @@ export function isNodeId(id: number): boolean {
  * @returns null if it is valid, as {@link emptyConfiguration} is, otherwise the first problem.
  */
 export function validateConfiguration(configuration: Configuration): ConfigChangeError | null {
+  checkArgument("validateConfiguration()", "configuration", configuration, aConfiguration);
   for (const name of lists) {
     const problem = checkList(configuration, name);
     if (problem !== null) return problem;

@@ -1,3 +1,4 @@
+import { anObject, checkArgument, withMethods } from "@octopii/common";
 import type { MetricLabels, Metrics, NodeId } from "@octopii/interfaces";
 import type { Configuration } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
@@ -28,6 +29,13 @@ export interface RaftMetrics {
  * @param labels - added to every metric, for example the node and the group.
  */
 export function createRaftMetrics(metrics: Metrics, labels: MetricLabels = {}): RaftMetrics {
+  checkArgument(
+    "createRaftMetrics()",
+    "metrics",
+    metrics,
+    withMethods("a registry", "counter", "gauge", "histogram"),
+  );
+  checkArgument("createRaftMetrics()", "labels", labels, anObject);
   const recorder = new Recorder(new Instruments(metrics, labels));
   return {
     observe: (event) => recorder.observe(event),

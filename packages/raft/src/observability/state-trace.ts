@@ -1,3 +1,4 @@
+import { aFunction, aNumber, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { type Configuration, emptyConfiguration } from "../configuration/index.js";
 import type { AppendEntriesResponse, Message } from "../messages.js";
@@ -37,6 +38,8 @@ export function createStateTrace(
   id: NodeId,
   write: (line: string) => void,
 ): (event: RaftNodeEvent) => void {
+  checkArgument("createStateTrace()", "id", id, aNumber);
+  checkArgument("createStateTrace()", "write", write, aFunction);
   const tracer = new StateTracer(id, write);
   return (event) => tracer.take(event);
 }

@@ -1,3 +1,4 @@
+import { anArray, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "../types.js";
 import {
@@ -17,6 +18,7 @@ export function jointCommittedIndex(
   votersOutgoing: readonly NodeId[],
   getMatchIndex: GetMatchIndex,
 ): Index {
+  checkArgument("jointCommittedIndex()", "votersOutgoing", votersOutgoing, anArray);
   const incoming = majorityCommittedIndex(voters, getMatchIndex);
   if (votersOutgoing.length === 0) return incoming;
   const outgoing = majorityCommittedIndex(votersOutgoing, getMatchIndex);
@@ -32,6 +34,7 @@ export function jointVoteResult(
   votersOutgoing: readonly NodeId[],
   getVote: GetVote,
 ): VoteResult {
+  checkArgument("jointVoteResult()", "votersOutgoing", votersOutgoing, anArray);
   const incoming = majorityVoteResult(voters, getVote);
   if (votersOutgoing.length === 0 || incoming === "lost") return incoming;
   const outgoing = majorityVoteResult(votersOutgoing, getVote);

@@ -1,3 +1,4 @@
+import { aFunction, anArray, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "../types.js";
 
@@ -42,6 +43,8 @@ export function majorityCommittedIndex(
   voters: readonly NodeId[],
   getMatchIndex: GetMatchIndex,
 ): Index {
+  checkArgument("majorityCommittedIndex()", "voters", voters, anArray);
+  checkArgument("majorityCommittedIndex()", "getMatchIndex", getMatchIndex, aFunction);
   const count = voters.length;
   if (count === 0) return unboundedIndex;
   for (let held = 0; held < count; held++) {
@@ -60,6 +63,8 @@ export function majorityCommittedIndex(
  * @param voters - each id once, in any order.
  */
 export function majorityVoteResult(voters: readonly NodeId[], getVote: GetVote): VoteResult {
+  checkArgument("majorityVoteResult()", "voters", voters, anArray);
+  checkArgument("majorityVoteResult()", "getVote", getVote, aFunction);
   if (voters.length === 0) return "won";
   let granted = 0;
   let open = 0;

@@ -1,3 +1,4 @@
+import { anArray, aUint8Array, checkArgument } from "@octopii/common";
 import { decodeConfiguration, encodeConfiguration } from "../configuration/index.js";
 import { isWellFormed } from "../core/well-formed.js";
 import {
@@ -58,6 +59,7 @@ const minCommandBytes = 4;
  *   modified.
  */
 export function encodeMessages(messages: readonly Message[]): Uint8Array[] {
+  checkArgument("encodeMessages()", "messages", messages, anArray);
   const writer = new ByteWriter();
   writer.u8(messageFormatVersion);
   writer.u32(messages.length);
@@ -71,6 +73,7 @@ export function encodeMessages(messages: readonly Message[]): Uint8Array[] {
  * @returns the messages, or an error message if the frame is invalid. Never throws.
  */
 export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
+  checkArgument("decodeMessages()", "frame", frame, aUint8Array);
   try {
     const reader = new ByteReader(frame);
     const version = reader.u8();

@@ -1,4 +1,4 @@
-import { checkArgument, rule, withMethods } from "@octopii/common";
+import { anArray, checkArgument, withMethods } from "@octopii/common";
 import { explainViolation } from "./explain.js";
 import { type HistoryEvent, toOperations } from "./history.js";
 import type { Model, Operation } from "./model.js";
@@ -55,7 +55,7 @@ export function checkLinearizability<State, Input, Output>(
   options: LinearizabilityOptions = {},
 ): LinearizabilityResult<State, Input, Output> {
   checkArgument("checkLinearizability()", "model", model, withMethods("a model", "step"));
-  checkArgument("checkLinearizability()", "history", history, rule("an array", Array.isArray));
+  checkArgument("checkLinearizability()", "history", history, anArray);
   const config = resolveLinearizabilityOptions(options);
   history.forEach(assertSpan);
   // Object.is would never match two states, so the search could take hours.
@@ -90,7 +90,7 @@ export function checkEvents<State, Input, Output>(
   options: LinearizabilityOptions = {},
 ): LinearizabilityResult<State, Input, Output> {
   checkArgument("checkEvents()", "model", model, withMethods("a model", "step"));
-  checkArgument("checkEvents()", "events", events, rule("an array", Array.isArray));
+  checkArgument("checkEvents()", "events", events, anArray);
   return checkLinearizability(model, toOperations(events), options);
 }
 

@@ -1,3 +1,4 @@
+import { anArray, checkArgument } from "@octopii/common";
 import type { Operation } from "./model.js";
 
 /** Jepsen's event types. `ok`: took effect. `fail`: did not and never will. `info`: unknown. */
@@ -29,6 +30,7 @@ export interface HistoryEvent<Input, Output> {
 export function toOperations<Input, Output>(
   events: readonly HistoryEvent<Input, Output>[],
 ): Operation<Input, Output>[] {
+  checkArgument("toOperations()", "events", events, anArray);
   const open = new Map<number, number>();
   const operations: (Operation<Input, Output> | undefined)[] = [];
   events.forEach((event, index) => {

@@ -1,3 +1,4 @@
+import { anArray, anObject, checkArgument } from "@octopii/common";
 import type { EventType, HistoryEvent } from "./history.js";
 
 /** A value that can appear in an exported history. */
@@ -39,6 +40,8 @@ export function toJepsen<Input, Output>(
   events: readonly HistoryEvent<Input, Output>[],
   codec: JepsenCodec<Input, Output>,
 ): JepsenEvent[] {
+  checkArgument("toJepsen()", "events", events, anArray);
+  checkArgument("toJepsen()", "codec", codec, anObject);
   return events.map((event, index) => {
     const { f, value } = codec.invoke(event.input);
     const head = { index, time: Math.round(event.time * 1e6), process: event.process };
@@ -59,11 +62,13 @@ export function toJepsen<Input, Output>(
  * :f :read, :value nil}`.
  */
 export function encodeEdn(history: readonly JepsenEvent[]): string {
+  checkArgument("encodeEdn()", "history", history, anArray);
   return history.map((event) => `${ednEvent(event)}\n`).join("");
 }
 
 /** Encodes a history as a JSON array, one event per line, with the same field names as the EDN. */
 export function encodeJson(history: readonly JepsenEvent[]): string {
+  checkArgument("encodeJson()", "history", history, anArray);
   return history.length === 0
     ? "[]\n"
     : `[\n${history.map((event) => JSON.stringify(event)).join(",\n")}\n]\n`;

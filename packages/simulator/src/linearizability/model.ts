@@ -1,3 +1,5 @@
+import { aFunction, anArray, checkArgument } from "@octopii/common";
+
 /** One client operation and the interval in which it must have taken effect. */
 export interface Operation<Input, Output> {
   /** The calling client. Used only in reports. */
@@ -82,6 +84,8 @@ export function partitionBy<Input, Output>(
   history: readonly Operation<Input, Output>[],
   getKey: (input: Input) => string,
 ): ReadonlyMap<string, readonly Operation<Input, Output>[]> {
+  checkArgument("partitionBy()", "history", history, anArray);
+  checkArgument("partitionBy()", "getKey", getKey, aFunction);
   const parts = new Map<string, Operation<Input, Output>[]>();
   for (const operation of history) {
     const key = getKey(operation.input);

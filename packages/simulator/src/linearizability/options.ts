@@ -1,4 +1,4 @@
-import { integer, OptionValidator, withDefaults } from "@octopii/common";
+import { anything, checkOptions, integer, OptionValidator, withDefaults } from "@octopii/common";
 
 /**
  * Limits of a check. They are needed because the problem is NP-complete (Gibbons and Korach 1997).
@@ -34,6 +34,11 @@ export const linearizabilityDefaults: LinearizabilityConfig = {
 export function resolveLinearizabilityOptions(
   options: LinearizabilityOptions = {},
 ): LinearizabilityConfig {
+  checkOptions(
+    "checkLinearizability()",
+    options,
+    Object.fromEntries(Object.keys(linearizabilityDefaults).map((name) => [name, anything])),
+  );
   const config = withDefaults(linearizabilityDefaults, options, { nullIsDefault: true });
   new OptionValidator()
     .check(config, { maxStepsPerPartition: integer(1), maxCacheBytes: integer(0, 2 ** 31) })

@@ -1,4 +1,4 @@
-import { boolean, integer, OptionValidator, type Rules, rule } from "@octopii/common";
+import { anArray, boolean, integer, OptionValidator, type Rules, rule } from "@octopii/common";
 import {
   causesDataLoss,
   changeKinds,
@@ -133,7 +133,7 @@ const amount = rule(
   "a finite number of at least 0",
   (value) => Number.isFinite(value) && (value as number) >= 0,
 );
-const list = rule("an array", Array.isArray);
+const list = anArray;
 const object = rule("an object", (value) => typeof value === "object" && value !== null);
 const numbers = rule(
   "a non-empty array of integers of at least 0",

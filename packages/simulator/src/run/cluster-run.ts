@@ -1,3 +1,11 @@
+import {
+  aFunction,
+  aNumber,
+  anObject,
+  aString,
+  checkArgument,
+  checkOptions,
+} from "@octopii/common";
 import { isCoreError, type StateMachine } from "@octopii/core";
 import type { Configuration } from "@octopii/raft";
 import { createSimulation, isTestingError, type World } from "@octopii/testing";
@@ -52,11 +60,10 @@ const defaultProfile = "swarm";
  * Returns the plan that a seed gives, with overrides applied, without running it.
  * @throws {RangeError} if the profile is unknown or the overrides are invalid.
  */
-export function createPlan({
-  seed,
-  profile = defaultProfile,
-  plan,
-}: ClusterRunOptions): ClusterPlan {
+export function createPlan(options: ClusterRunOptions): ClusterPlan {
+  checkArgument("createPlan()", "options", options, anObject);
+  const { seed, profile = defaultProfile, plan } = options;
+  checkArgument("createPlan()", "seed", seed, aNumber);
   return drawPlan(seed, getProfile(profile), plan);
 }
 
@@ -69,6 +76,14 @@ export function createPlan({
  * @throws {RangeError} if the profile is unknown or the overrides are invalid.
  */
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
+  checkArgument("runCluster()", "options", options, anObject);
+  checkOptions("runCluster()", options, {
+    seed: aNumber,
+    profile: aString,
+    plan: anObject,
+    onTrace: aFunction,
+    onHistory: aFunction,
+  });
   const plan = createPlan(options);
   return runService(options, plan, keyValueService(plan));
 }

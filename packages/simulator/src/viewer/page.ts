@@ -1,3 +1,4 @@
+import { anArray, anObject, checkArgument } from "@octopii/common";
 import { describeSize } from "../run/describe-size.js";
 import type { ClusterRunResult } from "../run/options.js";
 import type { RunRecord } from "../run/tracer.js";
@@ -17,7 +18,10 @@ export interface PageContent {
  * messages, faults and commits, along with the client calls and the violation. Supports zooming,
  * filtering and stepping.
  */
-export function renderPage({ result, records }: PageContent): string {
+export function renderPage(content: PageContent): string {
+  const { result, records } = Object(content) as PageContent;
+  checkArgument("renderPage()", "result", result, anObject);
+  checkArgument("renderPage()", "records", records, anArray);
   const { seed, profile, failure } = result;
   const title = `seed ${seed} of ${profile}: ${describeSize(result)}`;
   const [verdict = "", ...reasons] = (failure?.message ?? "all checks passed").split("\n");

@@ -1,3 +1,4 @@
+import { anObject, arrayOf, aUint8Array, checkArgument } from "@octopii/common";
 import type { ClientRole, Identification, PeerIdentity } from "@octopii/interfaces";
 
 const prefix = "octopii fake certificate 1\n";
@@ -5,6 +6,7 @@ const roles: readonly unknown[] = ["admin", "read-write", "read-only"] satisfies
 
 /** Encodes `identity` as a fake certificate for the in-memory transport. It is not signed. */
 export function encodeFakeCertificate(identity: PeerIdentity): Uint8Array {
+  checkArgument("encodeFakeCertificate()", "identity", identity, anObject);
   const { name, cluster, nodeId, role } = identity;
   return new TextEncoder().encode(prefix + JSON.stringify({ name, cluster, nodeId, role }));
 }
@@ -15,6 +17,7 @@ function reject(reason: string): Identification {
 
 /** An `Identify` function that accepts the identity in any well-formed fake certificate. */
 export function identifyFakeCertificate(chain: readonly Uint8Array[]): Identification {
+  checkArgument("identifyFakeCertificate()", "chain", chain, arrayOf(aUint8Array));
   const leaf = chain[0];
   if (leaf === undefined) return reject("The peer presented no certificate.");
   const text = new TextDecoder().decode(leaf);

@@ -1,3 +1,4 @@
+import { arrayOf, aString, checkArgument, oneOf } from "@octopii/common";
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "../world/event-loop.js";
 import { createEventKind } from "../world/simulated-event.js";
@@ -65,6 +66,8 @@ export class SimulatedNetwork {
 
   /** Changes one direction between two hosts. */
   configureLink(from: string, to: string, options: LinkOptions): void {
+    checkArgument("configureLink()", "from", from, aString);
+    checkArgument("configureLink()", "to", to, aString);
     const link = this.link(from, to);
     link.config = resolveLinkOptions(options, link.config);
   }
@@ -87,6 +90,7 @@ export class SimulatedNetwork {
 
   /** Randomly partitions `hosts` into two halves whose sizes differ by at most one. */
   splitInHalves(hosts: readonly string[], random: SeededRandom): NetworkFault {
+    checkArgument("splitInHalves()", "hosts", hosts, arrayOf(aString));
     const shuffled = random.shuffle([...hosts]);
     const middle = Math.floor(shuffled.length / 2);
     return this.partition(shuffled.slice(0, middle), shuffled.slice(middle));
@@ -96,6 +100,7 @@ export class SimulatedNetwork {
    * Partitions `hosts` into two halves, except for the first host, which stays connected to both.
    */
   bridge(hosts: readonly string[]): NetworkFault {
+    checkArgument("bridge()", "hosts", hosts, arrayOf(aString));
     const [middle, ...others] = hosts;
     const left = new Set(others.slice(0, Math.ceil(others.length / 2)));
     return this.#restrictLinks(
@@ -107,6 +112,7 @@ export class SimulatedNetwork {
 
   /** Leaves each of `hosts` connected only to its predecessor and its successor in the list. */
   chain(hosts: readonly string[]): NetworkFault {
+    checkArgument("chain()", "hosts", hosts, arrayOf(aString));
     const positions = new Map(hosts.map((host, index) => [host, index]));
     const isNext = (from: string, to: string): boolean =>
       Math.abs((positions.get(from) ?? 0) - (positions.get(to) ?? 0)) === 1;
@@ -119,6 +125,7 @@ export class SimulatedNetwork {
    * majorities-ring nemesis.
    */
   majorityRing(hosts: readonly string[]): NetworkFault {
+    checkArgument("majorityRing()", "hosts", hosts, arrayOf(aString));
     const positions = new Map(hosts.map((host, index) => [host, index]));
     const { length } = hosts;
     const reach = Math.ceil(Math.floor(length / 2) / 2);
@@ -134,6 +141,8 @@ export class SimulatedNetwork {
    * Default: `both`.
    */
   isolate(host: string, direction: Direction = "both"): NetworkFault {
+    checkArgument("isolate()", "host", host, aString);
+    checkArgument("isolate()", "direction", direction, oneOf("in", "out", "both"));
     return this.#addFault("cuts", `isolate ${host} ${direction}`, (from, to) => {
       if (from === to) return false;
       return (direction !== "in" && from === host) || (direction !== "out" && to === host);
@@ -142,6 +151,8 @@ export class SimulatedNetwork {
 
   /** Cuts one direction between two hosts. */
   cut(from: string, to: string): NetworkFault {
+    checkArgument("cut()", "from", from, aString);
+    checkArgument("cut()", "to", to, aString);
     return this.#addFault(
       "cuts",
       `cut ${from}>${to}`,
@@ -151,6 +162,8 @@ export class SimulatedNetwork {
 
   /** Holds all messages in one direction, including those in flight, until the fault is healed. */
   clog(from: string, to: string): NetworkFault {
+    checkArgument("clog()", "from", from, aString);
+    checkArgument("clog()", "to", to, aString);
     return this.#addFault(
       "clogs",
       `clog ${from}>${to}`,

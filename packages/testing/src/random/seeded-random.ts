@@ -1,3 +1,4 @@
+import { aNumber, aString, checkArgument, rule } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import { deriveKey, deriveRootKey, type RandomKey, type Seed } from "./seed.js";
 
@@ -36,6 +37,7 @@ export class SeededRandom implements Random {
   }
 
   bytes(length: number): Uint8Array {
+    checkArgument("bytes()", "length", length, aNumber);
     const bytes = new Uint8Array(length);
     let index = 0;
     for (; index + 4 <= length; index += 4) {
@@ -51,6 +53,7 @@ export class SeededRandom implements Random {
   }
 
   fork(name: string): SeededRandom {
+    checkArgument("fork()", "name", name, aString);
     return new SeededRandom(deriveKey(this.#key, name));
   }
 
@@ -105,6 +108,7 @@ export class SeededRandom implements Random {
    * bit-identical on every platform.
    */
   exponential(mean: number): number {
+    checkArgument("exponential()", "mean", mean, aNumber);
     const word = this.uint32() || 1;
     const halvings = Math.clz32(word);
     const fraction = halvings === 31 ? 0 : ((word << (halvings + 1)) >>> 0) / wordRange;
@@ -114,5 +118,13 @@ export class SeededRandom implements Random {
 
 /** Creates the root generator for `seed`. */
 export function createRandom(seed: Seed): SeededRandom {
+  checkArgument(
+    "createRandom()",
+    "seed",
+    seed,
+    rule("a number, bigint or string", (value) =>
+      ["number", "bigint", "string"].includes(typeof value),
+    ),
+  );
   return new SeededRandom(deriveRootKey(seed));
 }

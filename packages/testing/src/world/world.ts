@@ -1,3 +1,13 @@
+import {
+  aNumber,
+  anObject,
+  aString,
+  checkArgument,
+  checkOptions,
+  type Rules,
+  rule,
+  withMethods,
+} from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { SimulatedDisk } from "../disk/simulated-disk.js";
 import { TestingError } from "../errors.js";
@@ -16,6 +26,12 @@ import { Runner } from "./runner.js";
 import { SimulatedEndpoint } from "./simulated-endpoint.js";
 import { SimulatedProcess } from "./simulated-process.js";
 import { Trace } from "./trace.js";
+
+const aGoal = rule(
+  "a time or a function",
+  (value) => typeof value === "number" || typeof value === "function",
+);
+const runRules: Rules<RunOptions> = { maxEvents: aNumber, withinMs: aNumber };
 
 /** The limits of a run. */
 export interface RunOptions {
@@ -125,6 +141,7 @@ export class World {
    * @throws {TestingError} `OCTOPII_TESTING_STATE` if `options` is passed for an existing machine.
    */
   process(name: string, options?: ProcessOptions): SimulatedProcess {
+    checkArgument("process()", "name", name, aString);
     const machine = this.#machines.get(name);
     if (machine?.current) {
       if (options === undefined) return machine.current;
@@ -153,6 +170,7 @@ export class World {
 
   /** Runs for `milliseconds` of virtual time. Throws like {@link World.runUntil}. */
   runFor(milliseconds: number, options: RunOptions = {}): Promise<void> {
+    checkArgument("runFor()", "milliseconds", milliseconds, aNumber);
     return this.runUntil(this.now() + milliseconds, options);
   }
 
@@ -168,6 +186,8 @@ export class World {
    * - `OCTOPII_TESTING_STATE` if another run is in progress.
    */
   async runUntil(goal: number | (() => boolean), options: RunOptions = {}): Promise<void> {
+    checkArgument("runUntil()", "goal", goal, aGoal);
+    checkOptions("runUntil()", options, runRules);
     if (typeof goal === "number") return this.#runToTime(goal, options);
     const { maxEvents = defaultMaxEvents, withinMs = defaultWithinMs } = options;
     const limitUs = this.#loop.now + Math.ceil(withinMs * 1000);
@@ -181,6 +201,7 @@ export class World {
 
   /** Runs until `promise` settles, and returns its result. Throws like {@link World.runUntil}. */
   async runUntilSettled<T>(promise: Promise<T>, options: RunOptions = {}): Promise<T> {
+    checkArgument("runUntilSettled()", "promise", promise, withMethods("a promise", "then"));
     let settled = false;
     const note = (): void => {
       settled = true;
@@ -255,5 +276,6 @@ export class World {
  * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
  */
 export function createSimulation(options: SimulationOptions): World {
+  checkArgument("createSimulation()", "options", options, anObject);
   return new World(options);
 }

@@ -1,4 +1,4 @@
-import { checkArgument, withMethods, anObject } from "@octopii/common";
+import { anObject, checkArgument, withMethods } from "@octopii/common";
 import type { CallOptions, QueryOptions } from "../../types/call-options.js";
 import type { Replicated } from "../../types/replicated.js";
 import { addressTo } from "../address-to.js";
@@ -55,7 +55,7 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
   );
   const named = addressTo(target, keyValueStoreName);
   const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
-checkArgument("keyPage()", "options", options, anObject);
+    checkArgument("keyPage()", "options", options, anObject);
     const { after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
     const request = encodeKeyValueRequest({ operation: "keys", key: prefix, after, limit });
     return decodeKeyPage(await named.query(request, { hedge: true, ...rest }));

@@ -1,0 +1,36 @@
+import { expect, test } from "vitest";
+import {
+  aFunction,
+  aNumber,
+  between,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+} from "../src/index.js";
+
+/** Passes a value that the types forbid. */
+const wrong = (value: unknown): never => value as never;
+
+test.each<[string, () => unknown]>([
+  [
+    'n must be a number from 0 to 1, not "0.2"',
+    () => checkArgument("f()", "n", "0.2", between(0, 1)),
+  ],
+  [
+    "not a Promise (is an await missing?)",
+    () => checkArgument("f()", "g", Promise.resolve(), aFunction),
+  ],
+  ["not a long string", () => checkArgument("f()", "g", "secret".repeat(20), aFunction)],
+  ["options must be an object, not null", () => checkOptions("f()", wrong(null), {})],
+  ["such as { signal }", () => checkOptions("f()", AbortSignal.abort(), {})],
+  [
+    "options.toString is unknown; the known keys are n",
+    () => checkOptions("f()", { toString: 1 }, { n: aNumber }),
+  ],
+  [
+    "dependencies.logger must be a logger",
+    () => checkDependencies("f()", { logger: () => undefined }),
+  ],
+])("rejects a wrong argument with: %s", async (message, call) => {
+  await expect(async () => call()).rejects.toThrow(message);
+});

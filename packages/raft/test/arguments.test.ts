@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import {
+  decodeMessages,
+  emptyConfiguration,
+  inspectGroup,
+  leaveJoint,
+  listMembers,
+  majorityVoteResult,
+  openRaftNode,
+} from "../src/index.js";
+
+const identity = { id: 1, configuration: emptyConfiguration };
+
+/** Passes a value that the types forbid. */
+const wrong = (value: unknown): never => value as never;
+
+test.each<[string, () => unknown]>([
+  ["identity must be an object", () => openRaftNode(wrong(1), wrong({}))],
+  ["dependencies.tickMs is unknown", () => openRaftNode(identity, wrong({ tickMs: 1 }))],
+  [
+    "options.electionTimeout is unknown",
+    () => openRaftNode(identity, wrong({}), wrong({ electionTimeout: 1 })),
+  ],
+  ["storage must be a log storage", () => inspectGroup(wrong(undefined))],
+  ["configuration must be a configuration", () => listMembers(wrong({ voters: [1] }))],
+  ["membership must be a membership", () => leaveJoint(wrong(emptyConfiguration), 1)],
+  ["getVote must be a function", () => majorityVoteResult([1], wrong(new Map()))],
+  ["frame must be a Uint8Array", () => decodeMessages(wrong("frame"))],
+])("rejects a wrong argument with: %s", async (message, call) => {
+  await expect(async () => call()).rejects.toThrow(message);
+});
