@@ -1,4 +1,4 @@
-import { defineError, defineErrorGuard } from "@octopii/common";
+import { defineError, defineErrorGuard, describeCause, getMessageWithCause } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
 
 /**
@@ -107,8 +107,12 @@ export function getExitCode(error: unknown): 1 | 2 {
 /** Formats an error for stderr: one line for an expected error, and the stack trace for a bug. */
 export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (getErrorCode(error) !== null || isSystemError(error)) return oneLine(error.message);
-  return error.stack ?? error.message;
+  // A message about invalid input already explains its cause in the user's terms.
+  if (getExitCode(error) === 2) return oneLine(error.message);
+  if (getErrorCode(error) !== null || isSystemError(error))
+    return oneLine(getMessageWithCause(error));
+  const cause = error.cause === undefined ? "" : `\nCause: ${describeCause(error.cause)}`;
+  return `${error.stack ?? error.message}${cause}`;
 }
 
 /**

@@ -1,7 +1,8 @@
 import { inspect } from "node:util";
+import { getMessageWithCause } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 
-/** From most to minLevel verbose. */
+/** From most to least verbose. */
 export const logLevels = ["trace", "debug", "info", "warn", "error"] as const;
 export type LogLevel = (typeof logLevels)[number];
 
@@ -15,7 +16,7 @@ export const textLine: Format = (time, level, message, fields) =>
 /** The JSON format: one object per line. Fields cannot override `time`, `level` or `message`. */
 export const jsonLine: Format = (time, level, message, fields) =>
   JSON.stringify({ ...fields, time, level, message }, (_name, value: unknown) => {
-    if (value instanceof Error) return { ...value, message: value.message };
+    if (value instanceof Error) return { ...value, message: getMessageWithCause(value) };
     return typeof value === "bigint" ? String(value) : value;
   });
 
@@ -47,7 +48,7 @@ function formatFields(fields: Fields): string {
 }
 
 function formatValue(value: unknown): string {
-  if (value instanceof Error) return JSON.stringify(value.message);
+  if (value instanceof Error) return JSON.stringify(getMessageWithCause(value));
   if (typeof value === "string") return /^[\w.:/@-]+$/.test(value) ? value : JSON.stringify(value);
   return inspect(value, {
     breakLength: Number.POSITIVE_INFINITY,

@@ -65,11 +65,29 @@ export function describeCause(error: unknown): string {
   for (let count = 0; count < maxCauses && current !== undefined; count++) {
     const { message, code, cause } = Object(current) as Record<string, unknown>;
     const text = Object(current) === current ? message : String(current);
-    const isSystemCode = typeof code === "string" && /^E[A-Z0-9]+$/.test(code);
     const clause = typeof text === "string" ? text.replace(/\.$/, "") : "";
-    for (const part of isSystemCode && !clause.includes(code) ? [code, clause] : [clause])
+    for (const part of isSystemCode(code) && !clause.includes(code) ? [code, clause] : [clause])
       if (part !== "" && !parts.some((outer) => outer.includes(part))) parts.push(part);
     current = cause;
   }
   return parts.join(": ") || "unknown error";
+}
+
+/**
+ * Returns the message of a thrown value, followed by its root cause unless the message already
+ * contains it. Use it where only text is passed on, as in a log line or an RPC response.
+ */
+export function getMessageWithCause(error: unknown): string {
+  const message = getErrorMessage(error);
+  let root = error;
+  for (let count = 0; count < maxCauses && Object(root).cause instanceof Error; count++)
+    root = Object(root).cause;
+  const code = getErrorCode(root);
+  const cause = describeCause(root);
+  const isNamed = message.includes(cause) || (isSystemCode(code) && message.includes(code));
+  return root === error || isNamed ? message : `${message} Cause: ${cause}.`;
+}
+
+function isSystemCode(code: unknown): code is string {
+  return typeof code === "string" && /^E[A-Z0-9]+$/.test(code);
 }

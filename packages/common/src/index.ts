@@ -27,6 +27,7 @@ export {
   describeCause,
   getErrorCode,
   getErrorMessage,
+  getMessageWithCause,
 } from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { noopLogger } from "./logger.js";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { describeCause } from "../src/index.js";
+import { describeCause, getMessageWithCause } from "../src/index.js";
 
 const full = Object.assign(new Error("ENOSPC: no space left, write"), { code: "ENOSPC" });
 const cyclic = new Error("Loop.");
@@ -15,4 +15,12 @@ it.each<[unknown, string]>([
   [Object.create(null), "unknown error"],
 ])("describes error %# with its code and causes", (error, expected) => {
   expect(describeCause(error)).toBe(expected);
+});
+
+it.each([
+  ["appends the root cause", "Write failed.", "Write failed. Cause: ENOSPC: no space left, write."],
+  ["does not repeat a cause that the message names", "Disk: ENOSPC.", "Disk: ENOSPC."],
+])("getMessageWithCause %s", (_, message, expected) => {
+  const error = new Error(message, { cause: new Error("wrapper", { cause: full }) });
+  expect(getMessageWithCause(error)).toBe(expected);
 });

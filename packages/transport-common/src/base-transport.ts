@@ -163,8 +163,7 @@ checkArgument("connect()", "address", dial.address, aString);
     } catch (cause) {
       // The key log is the only file that is opened here.
       if ((cause as NodeJS.ErrnoException).syscall === "open") throw cause;
-      const message =
-        "The TLS library rejected the credentials. Issue them with @octopii/certificates.";
+      const message = `The TLS library rejected the credentials (${describeCause(cause)}). Issue them with @octopii/certificates.`;
       throw createError("INVALID_CREDENTIALS", message, { cause });
     }
   }

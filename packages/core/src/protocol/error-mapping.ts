@@ -1,3 +1,4 @@
+import { getMessageWithCause } from "@octopii/common";
 import { isRaftError, type RaftErrorCode } from "@octopii/raft";
 import { isRpcError, RpcError, type RpcStatus, rpcStreamCodes } from "@octopii/rpc";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
@@ -97,7 +98,7 @@ export function toRpcError(error: unknown): unknown {
       details: { code: rejectionCode },
     });
   if (isCoreError(own))
-    return new RpcError(statuses[own.code], own.message, {
+    return new RpcError(statuses[own.code], getMessageWithCause(own), {
       outcome: own.outcome,
       cause: own,
       details: { code: own.code, ...getDenialDetails(own.details) },

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { describeCause } from "@octopii/common";
 import type { Piscina as PiscinaPool } from "piscina";
 import { RuntimeError } from "./errors.js";
 import { type WorkerCall, WorkerLostError, type WorkerPool } from "./worker-pool.js";
@@ -28,8 +29,7 @@ export async function createPiscinaPool(
   onFailure: (error: unknown) => void,
 ): Promise<WorkerPool> {
   const { Piscina } = await import("piscina").catch((cause: unknown) => {
-    const message =
-      'Worker threads require the piscina package, which is not installed. Run "pnpm add piscina".';
+    const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Run "pnpm add piscina".`;
     throw new RuntimeError("OCTOPII_RUNTIME_WORKERS_MISSING", message, { cause });
   });
   // `WorkerRuns` does the queueing. In piscina's queue, a call behind an aborted one would stall

@@ -1,6 +1,7 @@
 import { closeSync, openSync } from "node:fs";
 import type { Quiche } from "@matrixai/quic/native/quiche.js";
 import type { Config, Connection, ConnectionError } from "@matrixai/quic/native/types.js";
+import { describeCause } from "@octopii/common";
 import {
   type EngineConnection,
   type EngineContext,
@@ -317,7 +318,7 @@ export async function loadNativeEngine(
     quiche = (await load()).default;
   } catch (cause) {
     const platform = `${process.platform}-${process.arch}`;
-    const message = `Cannot load the native QUIC engine on ${platform}. Use @octopii/transport-tcp instead, or on linux-arm64 install @infisical/quic.`;
+    const message = `Cannot load the native QUIC engine on ${platform} (${describeCause(cause)}). Use @octopii/transport-tcp instead, or on linux-arm64 install @infisical/quic.`;
     throw new QuicTransportError("OCTOPII_QUIC_UNAVAILABLE", message, {
       cause,
       details: { platform },
