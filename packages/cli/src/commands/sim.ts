@@ -50,6 +50,9 @@ async function runProgram(
   });
   child.stdout.pipe(stdout, { end: false });
   child.stderr.pipe(stderr, { end: false });
+  // A failed write pauses the source, which would block the child once its buffer is full.
+  stdout.once("error", () => child.stdout.resume());
+  stderr.once("error", () => child.stderr.resume());
   const forward = (signal: NodeJS.Signals): boolean => child.kill(signal);
   for (const signal of forwardedSignals) process.on(signal, forward);
   try {

@@ -1,88 +1,137 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { issueClientCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
 import { checkBuild, program, type Run, start } from "../support/program.js";
 import { createSingleNode } from "../support/single-node.js";
 
-const directory = temporaryDirectory();
+const root = temporaryDirectory();
 beforeAll(checkBuild);
 
-/**
- * Runs `octopii ARGS | cat`. Node.js gives a child a socket, so only a shell creates a real pipe.
- * The command's process id is written to `NAME.pid`, and its exit code to stderr.
- */
-function startPiped(line: string): Run {
-  const args = line.split(" ");
-  const command = `sh -c 'echo $$ > "$2.pid"; exec "$0" "$@"' "$@"`;
-  const script = `cd "$0"; { ${command}; echo "exit $?" >&2; } | cat`;
-  return start(args, null, ["sh", "-c", script, directory, process.execPath, program]);
-}
+// Node.js gives a child a socket, so only a shell creates a real pipe. The command's process id is
+// written to `NAME.pid`, and its exit code to stderr.
+const command = `{ sh -c 'echo $$ > "$2.pid"; exec "$0" "$@"' "$@"; echo "exit $?" >&2; }`;
 
-async function expectExit(run: Run, code = 0): Promise<string> {
-  const { stdout, stderr } = await run.ended;
-  expect(stderr).toMatch(new RegExp(`exit ${code}\\n$`));
-  return stdout + stderr;
-}
-
-const runPiped = (line: string, code = 0): Promise<string> => expectExit(startPiped(line), code);
-
-describe("commands whose output is piped", { timeout: 240_000 }, () => {
+describe.each([
+  { reader: "cat", script: `${command} | cat` },
+  // The read end closes before the command starts, so that its first write fails with EPIPE.
+  { reader: "a closed reader", script: `mkfifo $$; exec 4<>$$ 5>$$ 4<&-; ${command} >&5` },
+])("commands whose output is piped to $reader", { timeout: 480_000 }, ({ reader, script }) => {
   const noShell = "Windows has no POSIX shell";
+  const directory = join(root, reader);
+  const isRead = reader === "cat";
+  beforeAll(() => void mkdirSync(directory));
+
+  const startPiped = (line: string): Run =>
+    start(line.split(" "), null, [
+      "sh",
+      "-c",
+      `cd "$0"; ${script}`,
+      directory,
+      process.execPath,
+      program,
+    ]);
+
+  async function expectExit(run: Run, output = "", code = 0): Promise<void> {
+    const { stdout, stderr } = await run.ended;
+    expect(stderr).toMatch(new RegExp(`exit ${code}\\n$`));
+    expect(stderr).not.toMatch(/EPIPE|Cannot find|\n +at /);
+    if (isRead) expect(stdout + stderr).toContain(output);
+  }
+
+  const runPiped = (line: string, output = "", code = 0): Promise<void> =>
+    expectExit(startPiped(line), output, code);
+
+  /** Starts a command that runs until a signal. Returns it with a function that stops it. */
+  function startService(line: string): { run: Run; isRunning(): boolean; stop(): void } {
+    const run = startPiped(line);
+    const isRunning = (): boolean => !/exit \d+\n$/.test(run.output.stderr);
+    const pidFile = join(directory, `${line.split(" ")[0]}.pid`);
+    const stop = (): void => {
+      if (isRunning()) process.kill(Number(readFileSync(pidFile, "utf8")));
+    };
+    onTestFinished(stop);
+    return { run, isRunning, stop };
+  }
 
   it("runs the commands that need no running node", async ({ skip }) => {
     skip(process.platform === "win32", noShell);
-    expect(await runPiped("certs init --cluster c")).toContain("authority.pem");
-    expect(await runPiped("certs issue --client ada")).toContain("ada.pem");
-    expect(await runPiped("certs show ada.pem")).toContain("ada");
-    expect(await runPiped("dev --once --nodes 1")).toContain("leader");
-    expect(await runPiped("sim --seeds 1 --start 1 --repeat 0")).toContain("0 failures");
+    await runPiped("--help", "Examples");
+    await runPiped("certs init --cluster c", "authority.pem");
+    await runPiped("certs issue --client ada", "ada.pem");
+    await runPiped("certs show ada.pem", "ada");
+    const files = {
+      certificate: "ada.pem",
+      privateKey: "ada.key",
+      authorities: "authority/authority.pem",
+    };
+    writeFileSync(
+      join(directory, "ada.json"),
+      JSON.stringify({ cluster: "c", addresses: ["127.0.0.1:1"], ...files }),
+    );
+    await runPiped("certs rotate --config ada.json", "ada.pem");
+    await runPiped("dev --once --nodes 1", "leader");
+    await runPiped("sim --seeds 1 --start 1 --repeat 0", "0 failures");
   });
 
   it("runs a node, its clients and the commands for its files", async ({ skip }) => {
     skip(process.platform === "win32", noShell);
-    const { authority, client, port, configure } = await createSingleNode(directory);
+    const { authority, port, configure } = await createSingleNode(directory);
+    const address = `127.0.0.1:${port}`;
     configure("node", {});
-    writeFileSync(join(directory, "client.pem"), client.certificate);
-    writeFileSync(join(directory, "client.key"), client.privateKey);
-    writeFileSync(join(directory, "trusted.pem"), authority.certificate);
-    const config = {
+    const admin = await issueClientCertificate(authority, {
       cluster: "lone",
-      addresses: [`127.0.0.1:${port}`],
+      name: "admin",
+      role: "admin",
+    });
+    writeFileSync(join(directory, "client.pem"), admin.certificate);
+    writeFileSync(join(directory, "client.key"), admin.privateKey);
+    const files = {
       certificate: "client.pem",
       privateKey: "client.key",
-      authorities: "trusted.pem",
+      authorities: "authority.pem",
     };
-    writeFileSync(join(directory, "client.json"), JSON.stringify(config));
-    const runClient = (line: string, code = 0) => runPiped(`${line} --config client.json`, code);
+    writeFileSync(
+      join(directory, "client.json"),
+      JSON.stringify({ cluster: "lone", addresses: [address], ...files }),
+    );
+    const runClient = (line: string, output = "", code = 0) =>
+      runPiped(`${line} --config client.json`, output, code);
 
-    const node = startPiped("node --config node.json --inbox inbox");
-    let isRunning = true;
-    const stop = (): void => {
-      if (isRunning) process.kill(Number(readFileSync(join(directory, "node.pid"), "utf8")));
-      isRunning = false;
-    };
-    await node.seen(/Node started/);
-    onTestFinished(stop);
-    await runClient("kv put a piped");
-    expect(await runClient("kv get a")).toContain("piped");
-    expect(await runClient("status")).toContain("leader");
-    expect(await runClient("members")).toContain(String(port));
+    const node = startService("node --config node.json --inbox inbox");
+    await node.run.seen(/Node started/);
+    const tail = startService("wal tail data/log");
+    // It prints only new records, and ends by itself if a write fails.
+    do await runClient("kv put a piped");
+    while (tail.isRunning() && tail.run.output.stdout === "");
+    tail.stop();
+    await expectExit(tail.run);
+    await runClient("kv get a", "piped");
+    await runClient("kv keys", "a");
+    await runClient("kv del a");
+    await runClient("status", "leader");
+    await runClient("members list", address);
+    await runClient("members add 2 127.0.0.1:1");
+    await runClient("members move 2 127.0.0.1:2");
+    await runClient("members demote 2");
+    await runClient("members remove 2");
+    await runClient("members promote 9", "not a member", 1);
+    await runClient("members replace 9 3 127.0.0.1:3", "not a member", 1);
     await runClient("transfer 1");
     await runClient("snapshot");
-    expect(await runClient("skip 1", 1)).toMatch(/halted/);
-    expect(await runClient(`send client.pem --to 127.0.0.1:${port}`)).toContain("client.pem");
-    stop();
-    await expectExit(node);
+    await runClient("skip 1", "halted", 1);
+    await runClient(`send client.pem --to ${address}`, "client.pem");
+    node.stop();
+    await expectExit(node.run);
 
-    const address = `127.0.0.1:${port}`;
-    const receiver = startPiped(
+    const receiver = startService(
       `receive --config node.json --listen ${address} --directory in --count 1`,
     );
-    await receiver.seen(new RegExp(address));
-    await runClient(`send client.pem --to ${address}`);
-    expect(await expectExit(receiver)).toContain("client.pem");
-    await runPiped("wal verify data/log");
+    await receiver.run.seen(new RegExp(address));
+    await runClient(`send client.pem --to ${address}`, "client.pem");
+    await expectExit(receiver.run, "client.pem");
+    for (const name of ["info", "dump", "verify", "repair"]) await runPiped(`wal ${name} data/log`);
     await runPiped("recover --config node.json");
   });
 });
