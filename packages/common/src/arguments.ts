@@ -2,6 +2,8 @@ import { types } from "node:util";
 import { anObject, formatValue, type Rule, rule } from "./options.js";
 
 type RuleTable = Readonly<Record<string, Rule>>;
+/** Makes the compiler require a rule for each option, so that a new one is not rejected. */
+type RulesFor<Key extends PropertyKey> = RuleTable & NoInfer<Readonly<Record<Key, Rule>>>;
 
 function createArgumentError(call: string, problem: string): TypeError {
   const error = new TypeError(`${call}: ${problem}.`);
@@ -53,10 +55,10 @@ export function validateOptions(
  * {@link checkArgument}.
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`
  */
-export function checkOptions(
+export function checkOptions<Options>(
   call: string,
-  options: unknown,
-  rules: RuleTable,
+  options: Options,
+  rules: RulesFor<keyof NonNullable<Options>>,
   name = "options",
 ): void {
   const error = validateOptions(call, options, rules, name);
@@ -68,8 +70,12 @@ export function checkOptions(
  * {@link systemRules}, so that one object can be passed to several of them. For the same reason,
  * a class instance with a clock, such as a simulated process, may have other keys.
  */
-export function checkDependencies(call: string, dependencies: unknown, own: RuleTable = {}): void {
-  const rules = { ...systemRules, ...own };
+export function checkDependencies<Dependencies>(
+  call: string,
+  dependencies: Dependencies,
+  own?: RulesFor<Exclude<keyof Dependencies, keyof typeof systemRules>>,
+): void {
+  const rules: RuleTable = { ...systemRules, ...own };
   const given = dependencies as Record<string, unknown>;
   const isHost = aClock.accepts(given?.clock) && Object.getPrototypeOf(given) !== Object.prototype;
   const known = isHost ? Object.fromEntries(Object.keys(rules).map((k) => [k, given[k]])) : given;
@@ -116,7 +122,7 @@ export const systemRules: Readonly<
   scheduler: withMethods("a scheduler", "setTimer", "nextTurn"),
   random: withMethods("a source of randomness", "bytes", "uint32"),
   logger: withMethods("a logger", "trace", "debug", "info", "warn", "error"),
-  fileSystem: withMethods("a file system", "open", "readDirectory"),
+  fileSystem: withMethods("a file system", "open"),
 };
 
 export const anArray: Rule = rule("an array", Array.isArray);

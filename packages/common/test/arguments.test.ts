@@ -22,10 +22,10 @@ test.each<[string, () => unknown]>([
   ],
   ["not a long string", () => checkArgument("f()", "g", "secret".repeat(20), aFunction)],
   ["options must be an object, not null", () => checkOptions("f()", wrong(null), {})],
-  ["such as { signal }", () => checkOptions("f()", AbortSignal.abort(), {})],
+  ["such as { signal }", () => checkOptions("f()", AbortSignal.abort() as object, {})],
   [
     "options.toString is unknown; the known keys are n",
-    () => checkOptions("f()", { toString: 1 }, { n: aNumber }),
+    () => checkOptions("f()", { toString: 1 } as object, { n: aNumber }),
   ],
   [
     "dependencies.logger must be a logger",

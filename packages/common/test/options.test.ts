@@ -56,7 +56,7 @@ describe("OptionValidator", () => {
   });
 
   it("does not print the contents of objects", () => {
-    expect(validate({ size: Buffer.from("secret") })).toThrow(/, not an object\.$/);
+    expect(validate({ size: Buffer.from("secret") })).toThrow(/, not a Uint8Array\.$/);
   });
 
   it("includes the problems of a nested validation as data", () => {

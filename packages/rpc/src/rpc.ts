@@ -1,6 +1,8 @@
 import {
   aConnection,
+  arrayOf,
   aStream,
+  aString,
   checkArgument,
   checkDependencies,
   withMethods,
@@ -69,6 +71,7 @@ export interface Rpc {
 export function createRpc(dependencies: RpcDependencies = {}, options: RpcOptions = {}): Rpc {
   checkDependencies("createRpc()", dependencies, {
     router: withMethods("a router", "find", "findOneWay"),
+    priorityMethods: arrayOf(aString),
   });
   const {
     clock = systemClock,

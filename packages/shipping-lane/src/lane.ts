@@ -5,7 +5,6 @@ import {
   anObject,
   aPath,
   aSignal,
-  aStream,
   aString,
   aUint8Array,
   checkArgument,
@@ -206,7 +205,7 @@ class Lane implements ShippingLane {
   }
 
   acceptStream(stream: Stream, connection: LaneConnection): boolean {
-    checkArgument("acceptStream()", "stream", stream, aStream);
+    checkArgument("acceptStream()", "stream.protocol", stream?.protocol, aString);
     checkArgument("acceptStream()", "connection", connection, aConnection);
     if (stream.protocol !== laneProtocol) return false;
     const rejection = this.#checkAdmission(connection.peer);

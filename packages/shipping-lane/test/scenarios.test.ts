@@ -217,7 +217,7 @@ describe("over the in-memory transport", () => {
     const originals = [...left];
     const send = async (): Promise<void> => {
       for (let next = left.shift(); next !== undefined; next = left.shift())
-        await lane.sendBytes(connection, next.bytes, next);
+        await lane.sendBytes(connection, next.bytes, { name: next.name });
     };
     await Promise.all(Array.from({ length: concurrency }, send));
     expect(received.size).toBe(sizes.length);

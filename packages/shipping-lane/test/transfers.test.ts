@@ -131,7 +131,8 @@ describe("a transfer", () => {
     for (const read of reads) {
       const pipe = { size: async () => 0, read, close: async () => undefined } as File;
       const fileSystem = { open: async () => pipe } as unknown as FileSystem;
-      const lane = createShippingLane({ ...harness.a, fileSystem });
+      const { clock, scheduler, random } = harness.a;
+      const lane = createShippingLane({ clock, scheduler, random, fileSystem });
       const error = await captureError(harness.wait(lane.sendFile(connection, "/dev/fd/63")));
       expect(error).toMatchObject({
         code: "OCTOPII_LANE_SOURCE_FAILED",

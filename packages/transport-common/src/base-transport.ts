@@ -1,10 +1,24 @@
-import { describeCause, formatAddress, getErrorCode, isLoopback, noopLogger, aFunction, aNumber, anything, aSignal, aString, checkArgument, checkOptions, validateOptions } from "@octopii/common";
+import {
+  aFunction,
+  aNumber,
+  anything,
+  aSignal,
+  aString,
+  checkArgument,
+  checkOptions,
+  describeCause,
+  formatAddress,
+  getErrorCode,
+  isLoopback,
+  noopLogger,
+  validateOptions,
+} from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
+  ListenOptions,
   ResolvedHost,
   ResolveHost,
-  ListenOptions,
   TlsCredentials,
   TransportDependencies,
 } from "@octopii/interfaces";
@@ -64,7 +78,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
   }
 
   async #dial(dial: Dial<C>): Promise<void> {
-checkArgument("connect()", "address", dial.address, aString);
+    checkArgument("connect()", "address", dial.address, aString);
     const { host, port } = parseSocketAddress(dial.address, 1, this.context.createError);
     await this.prepare();
     dial.isResolving = true;

@@ -226,7 +226,7 @@ class ClusterClient extends AdminBase implements Client {
     if (invalid !== null) return Promise.reject(invalid);
     const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
     const attempts = this.#createRetryContext(options);
-    if (options.hedge !== true) return this.#callAny(method, request, attempts, true);
+    if (options?.hedge !== true) return this.#callAny(method, request, attempts, true);
     return withHedging((onHedgeDelay) =>
       this.#callAny(method, request, attempts, true, onHedgeDelay),
     );

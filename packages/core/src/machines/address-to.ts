@@ -1,3 +1,4 @@
+import { anObject } from "@octopii/common";
 import type { CallOptions } from "../types/call-options.js";
 import type { Replicated } from "../types/replicated.js";
 
@@ -10,7 +11,7 @@ export function addressTo<Options extends CallOptions>(
   const withName = <Given extends CallOptions>(options: Given | undefined): Given => {
     if (options === undefined) return named as Given;
     // The target reports options of the wrong type.
-    if (typeof options !== "object" || options === null) return options;
+    if (!anObject.accepts(options) || options instanceof AbortSignal) return options;
     return { ...options, stateMachine: name };
   };
   return {

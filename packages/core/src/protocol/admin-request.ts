@@ -1,5 +1,5 @@
-import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import { formatValue } from "@octopii/common";
+import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, RpcError, voidCodec } from "@octopii/rpc";
 import { isAddress } from "../types/address.js";
 

@@ -1,4 +1,13 @@
-import { aNumber, aSignal, oneOf, type Rules, validateOptions } from "@octopii/common";
+import {
+  aNumber,
+  anything,
+  aSignal,
+  boolean,
+  formatValue,
+  oneOf,
+  type Rules,
+  validateOptions,
+} from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { isRaftError } from "@octopii/raft";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
@@ -8,8 +17,10 @@ import type { RetryTimers } from "./retry-timers.js";
 
 const callRules: Rules<QueryOptions> = {
   signal: aSignal,
-  timeoutMs: aNumber,
+  timeoutMs: anything,
   consistency: oneOf("linearizable", "lease", "stale"),
+  hedge: boolean,
+  stateMachine: anything,
 };
 const retryRules = { ...callRules, retryMs: aNumber };
 
@@ -61,8 +72,10 @@ export class RetryContext {
     const given = options.timeoutMs ?? defaultTimeoutMs;
     this.#invalid = isDuration(given)
       ? wrong
-      : new RangeError(`timeoutMs must be a finite number of at least 0, got ${String(given)}.`);
-    const timeoutMs = Math.min(given, maxCallTimeoutMs);
+      : new RangeError(
+          `timeoutMs must be a finite number of at least 0, got ${formatValue(given)}.`,
+        );
+    const timeoutMs = isDuration(given) ? Math.min(given, maxCallTimeoutMs) : 0;
     this.#deadline = clock.now() + timeoutMs;
     this.#retryUntil = Math.min(this.#deadline, clock.now() + (options.retryMs ?? timeoutMs));
   }

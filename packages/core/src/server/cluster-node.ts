@@ -70,7 +70,7 @@ class ClusterNode extends AdminBase implements Node {
       { clock, scheduler, fileSystem, logger, random: dependencies.random.fork("shipping-lane") },
       config.shippingLane,
     );
-    const { authorize, logger, onOffer } = dependencies;
+    const { authorize, onOffer } = dependencies;
     const permissions = new Permissions(config.cluster, authorize, logger);
     lane.onOffer = onOffer && permissions.guardOffers(onOffer);
     this.shippingLane = new MemberLane(lane, (getConnection, options) =>

@@ -30,10 +30,15 @@ async function collectWarnings(
     random: createRandom(1),
     logger,
   };
-  const peers = new Peers({ cluster: "test", id: 1 }, createRpc(dependencies), dependencies, {
-    minMs: 100,
-    maxMs: 2_000,
-  });
+  const peers = new Peers(
+    { cluster: "test", id: 1 },
+    createRpc({ clock: dependencies.clock, scheduler: dependencies.scheduler }),
+    dependencies,
+    {
+      minMs: 100,
+      maxMs: 2_000,
+    },
+  );
   peers.start(createEmptyKnownPeers());
   peers.setMembers(members);
   await drainMicrotasks();

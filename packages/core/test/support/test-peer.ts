@@ -68,7 +68,7 @@ export class TestPeer {
     const linkDependencies = { ...dependencies, transport, logger: noopLogger };
     this.#peers = new Peers(
       { cluster: "test", id },
-      createRpc(linkDependencies),
+      createRpc({ clock: linkDependencies.clock, scheduler: linkDependencies.scheduler }),
       linkDependencies,
       {
         minMs: 20,

@@ -47,7 +47,7 @@ export async function openRaftNode<Result>(
   checkOptions(
     "openRaftNode()",
     identity,
-    { id: anything, group: anything, configuration: anything },
+    { id: anything, group: anything, configuration: anything, recoverIfEmpty: anything },
     "identity",
   );
   checkDependencies("openRaftNode()", dependencies, {
@@ -57,7 +57,7 @@ export async function openRaftNode<Result>(
     stateMachine: anything,
     metrics: withMethods("a registry", "counter", "gauge", "histogram"),
   });
-  checkOptions("openRaftNode()", options, optionRules);
+  checkOptions("openRaftNode()", options as object, optionRules);
   const { signal } = options;
   signal?.throwIfAborted();
   const start = await loadNodeStart(identity, dependencies, signal);

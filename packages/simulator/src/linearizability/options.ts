@@ -36,7 +36,7 @@ export function resolveLinearizabilityOptions(
 ): LinearizabilityConfig {
   checkOptions(
     "checkLinearizability()",
-    options,
+    options as object,
     Object.fromEntries(Object.keys(linearizabilityDefaults).map((name) => [name, anything])),
   );
   const config = withDefaults(linearizabilityDefaults, options, { nullIsDefault: true });

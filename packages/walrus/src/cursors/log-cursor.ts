@@ -1,4 +1,4 @@
-import { aNumber, checkArgument, checkOptions } from "@octopii/common";
+import { checkOptions, formatValue } from "@octopii/common";
 import { readRules } from "../call-options.js";
 import type { LiveCursor } from "../state/topic-index.js";
 import type { Cursor, Entry, ReadOptions } from "../types.js";
@@ -105,9 +105,8 @@ export class LogCursor implements Cursor, LiveCursor {
   }
 
   async seek(index: number): Promise<void> {
-    checkArgument("seek()", "index", index, aNumber);
     if (!Number.isSafeInteger(index))
-      throw new RangeError(`A cursor position must be an integer, not ${String(index)}.`);
+      throw new RangeError(`A cursor position must be an integer, not ${formatValue(index)}.`);
     // The cursor stays put until the new position is stored. Meanwhile truncations adjust both.
     const location: LiveCursor = { position: index };
     this.#host.watch(this.topic, location);

@@ -1,4 +1,5 @@
 import { identifyForCluster } from "@octopii/certificates";
+import { describeCause } from "@octopii/common";
 import type {
   Clock,
   Identify,
@@ -73,7 +74,7 @@ async function loadFactory(name: NodeConfig["transport"]): Promise<Factory> {
     const other = name === "quic" ? "tcp" : "quic";
     throw configurationError(
       [
-        `@octopii/transport-${name} is not installed (install it, set transport to "${other}" and install that package, or pass in a transport)`,
+        `@octopii/transport-${name} failed to load: ${describeCause(error)} (install it, set transport to "${other}" and install that package, or pass in a transport)`,
       ],
       error,
     );

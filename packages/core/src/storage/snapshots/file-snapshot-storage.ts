@@ -119,6 +119,7 @@ export class FileSnapshotStorage implements SnapshotStorage {
       if ((error as { code?: unknown }).code !== "ENOENT") throw error;
       const message = `Snapshot ${path} is missing. Restore the file from a backup, or replace this node.`;
       throw new SnapshotError("OCTOPII_CORE_SNAPSHOT_MISSING", message, {
+        cause: error,
         details: { path, group, index },
       });
     });
