@@ -17,8 +17,8 @@ const help = `
 "lag" is the number of entries that the leader has committed and the node has
 not applied. A "rejected" node is running, but it rejects this client's
 certificate or this client rejects its certificate. A "non-member" node is
-running, but was removed or has not been added yet.
-A "full" node has reached maxClients; use an admin certificate to query it. The cause of each failed
+running, but was removed or has not been added yet. A "full" node has reached
+maxClients; use an admin certificate to query it. The cause of each failed
 connection, from this client or between nodes, follows the table.
 
 Example:
