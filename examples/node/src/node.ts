@@ -22,7 +22,7 @@ const node = createNode(
 await node.start();
 
 const kv = keyValueClient(node);
-// Wait until a second node has started. The default timeout is 10 s.
+// Wait until the other nodes have started. The default timeout is 10 s.
 const options = { timeoutMs: 3_600_000 };
 await kv.put(`greeting of ${id}`, new TextEncoder().encode("hello"), options); // durable on 2 of 3
 const greeting = await kv.get(`greeting of ${id}`); // linearizable, on any node

@@ -17,6 +17,8 @@ export interface NodeJson {
   readonly halted: NodeStatus["halted"];
   /** The node has lost acknowledged entries, and the leader has not repaired it yet. */
   readonly isRecovering: boolean;
+  /** The initial members that the node is waiting for before the cluster can bootstrap. */
+  readonly waitingFor: NodeStatus["waitingFor"];
   /** The conditions on the node that need an operator. */
   readonly alarms: NodeStatus["alarms"];
   /** Why the node could not be queried. */
@@ -60,6 +62,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       lag: getLag(row, commit),
       halted: row.status?.halted ?? null,
       isRecovering: row.status?.isRecovering ?? false,
+      waitingFor: row.status?.waitingFor ?? [],
       alarms: row.status?.alarms ?? [],
       error: row.error ?? null,
       unreachable: findUnreachable(row),

@@ -193,6 +193,15 @@ function describeFailures(row: NodeRow): string[] {
     ({ id, address, connectionError }) =>
       `Node ${row.id} cannot reach node ${id} at ${address}: ${connectionError}`,
   );
+  const { isRecovering = false, waitingFor = [] } = row.status ?? {};
+  if (isRecovering)
+    lines.push(
+      `Node ${row.id} is recovering from data loss. If the other voters cannot form a quorum, see "octopii recover".`,
+    );
+  if (waitingFor.length > 0)
+    lines.push(
+      `Node ${row.id} is waiting for node ${waitingFor.join(" and node ")} to bootstrap the cluster.`,
+    );
   if (row.error) lines.push(`No status from ${row.address}: ${row.error}`);
   return lines.map((line) => sanitizeText(line, maxLineChars));
 }

@@ -165,45 +165,27 @@ describe("octopii node rejects", () => {
     writeFileSync(path, '{\n  "id": 1,\n  "cluster" "lone"\n}\n');
     await expectRejection(path, /text\.json: invalid JSON at line 3, column 13/);
   });
+});
 
-  it("a flipped byte in the middle of the log", async () => {
-    const data = copyData("flipped");
-    const [, second = ""] = listSegments(data);
-    flipByte(second, 4_000);
-    await expectRejection(
-      node.configure("flipped", { directory: "flipped" }),
-      /0000000000000002\.wal is corrupt at offset \d+: .*Restore/,
-    );
-  });
+describe("octopii node quarantines its files and waits after", () => {
+  const getSecond = (data: string): string => listSegments(data)[1] ?? "";
 
-  it("a flipped byte in the middle of a log that was not closed", async () => {
-    const data = copyData("crashed");
-    rmSync(join(data, "log", "closed.mark"));
-    const [, second = ""] = listSegments(data);
-    flipByte(second, 4_000);
-    await expectRejection(
-      node.configure("crashed", { directory: "crashed" }),
-      /0000000000000002\.wal is corrupt at offset \d+/,
-    );
-  });
-
-  it("a missing segment in the middle of the log", async () => {
-    const data = copyData("missing");
-    const [, second = ""] = listSegments(data);
-    rmSync(second);
-    await expectRejection(
-      node.configure("missing", { directory: "missing" }),
-      /0000000000000002\.wal is missing: .* follows it\. .*Restore/,
-    );
-  });
-
-  it("a data directory with a log but no node.json", async () => {
-    const data = copyData("nameless");
-    rmSync(join(data, "node.json"));
-    await expectRejection(
-      node.configure("nameless", { directory: "nameless" }),
-      /contains a log but no node\.json/,
-    );
+  it.each([
+    ["a flipped byte in the log", "flipped", (data: string) => flipByte(getSecond(data), 4_000)],
+    ["a missing segment", "missing", (data: string) => rmSync(getSecond(data))],
+    ["a missing log", "logless", (data: string) => rmSync(join(data, "log"), { recursive: true })],
+    ["a missing node.json", "nameless", (data: string) => rmSync(join(data, "node.json"))],
+  ])("%s", async (_what, name, damage) => {
+    const data = copyData(name);
+    damage(data);
+    const config = node.configure(name, { directory: name });
+    const run = start(["node", "--config", config]);
+    await run.seen(/Damaged files were quarantined.*Node started/s);
+    run.child.kill("SIGTERM");
+    await run.ended;
+    const { code, stderr } = await octopii("recover", "--config", config);
+    expect(stderr).toContain(join(name, "quarantine", "1"));
+    expect(code).not.toBe(0);
   });
 });
 

@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   createAuthority,
@@ -195,7 +195,8 @@ describe("a node among members of another cluster", () => {
         ),
       );
       await new Promise((resolve) => setTimeout(resolve, 1_000));
-      for (const { output } of runs) expect(output.stderr.match(/ warn /g)).toHaveLength(1);
+      for (const { output } of runs)
+        expect(output.stderr.match(/ warn .*rejected the identity/g)).toHaveLength(1);
     } finally {
       for (const { child } of runs) child.kill("SIGTERM");
     }
@@ -232,15 +233,6 @@ describe("octopii node changes nothing on disk and rejects", () => {
     await expectRejection(
       config,
       /^octopii: \S+data belongs to node 1 of another cluster named lone: .* start once with both the old and the new one in authorities\.\n$/,
-    );
-  });
-
-  it("a data directory whose log was removed", async () => {
-    const config = node.configure("good", {});
-    rmSync(join(node.data, "log"), { recursive: true });
-    await expectRejection(
-      config,
-      /^octopii: The log of node 1 of cluster lone in \S+log is missing .*\. Restore .* with a different ID\.\n$/,
     );
   });
 });

@@ -163,10 +163,12 @@ export class Admission {
     const { storageId, clusterId } = this.#identity;
     if (clusterId === 0 && report.clusterId !== 0) this.#record({ clusterId: report.clusterId });
     this.#bootstrapIfAllowed();
-    if (!this.#isNew || this.#isBusy || report.clusterId === 0) return;
-    // The cluster exists. If it knew another directory of this node, the node has lost its data.
+    if (!this.#isNew || this.#isBusy || (report.clusterId === 0 && !report.hasHistory)) return;
+    // The cluster exists. The node has lost its data if the peer knew it with another directory, or
+    // if the coordinator did not count this one.
     const wasReplaced = report.firstStorageId !== 0 && report.firstStorageId !== storageId;
-    if (!wasReplaced && id !== this.#initialIds[0]) return;
+    const [coordinator] = this.#initialIds;
+    if (!wasReplaced && coordinator !== id && coordinator !== this.#context.config.id) return;
     this.#record({ hasHistory: true });
     this.#context.dependencies.logger.error(
       { peer: id, directory: this.#context.config.directory },

@@ -68,6 +68,7 @@ describe("bootstrap", () => {
     for (const id of [2, 3]) cluster.tamper(id, (image) => image.delete("/data/node.json"));
     await cluster.start(1, 2, 3);
     await cluster.expectNoLeader();
+    for (const id of [1, 2, 3]) expect(cluster.node(id).status().isRecovering).toBe(true);
   });
 
   it("does not happen again when the only initial member of a grown cluster is wiped", async () => {

@@ -115,6 +115,22 @@ describe("a member with damaged files", () => {
     },
   );
 
+  it("replaces and keeps a snapshot that it finds corrupt while sending it", async () => {
+    const { cluster, leader, damaged, lagging } = await crashAfterWrites(9);
+    await cluster.start(leader, damaged);
+    await cluster.write(1);
+    await cluster.world.runFor(200);
+    const { id } = await cluster.leader();
+    for (const path of find(cluster.image(id), snapshots)) {
+      const size = cluster.image(id).get(path)?.length ?? 0;
+      cluster.world.process(`n${id}`).disk.flipByte(path, size - 80, 2);
+    }
+    await cluster.start(lagging);
+    await cluster.expectAllWrites(lagging);
+    const { disk } = cluster.world.process(`n${id}`);
+    expect(disk.listDirectory("/data/snapshots")).toContain("last.corrupt");
+  });
+
   it("keeps three quarantines, including the first one since it was last healthy", async () => {
     const { cluster, leader, damaged, lagging } = await crashAfterWrites(2);
     const damageAgain = async (): Promise<string[]> => {

@@ -1,3 +1,4 @@
+import { getErrorCode } from "@octopii/common";
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
 import type {
   GroupId,
@@ -85,6 +86,10 @@ export class FileSnapshotStorage implements SnapshotStorage {
       } finally {
         await file.close();
       }
+    } catch (error) {
+      if (getErrorCode(error) === "OCTOPII_CORE_SNAPSHOT_CORRUPT")
+        this.#directory.corruptPath = entry.path;
+      throw error;
     } finally {
       await this.#directory.release(entry);
     }

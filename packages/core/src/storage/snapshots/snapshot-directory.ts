@@ -59,6 +59,8 @@ export class SnapshotDirectory {
    */
   readonly #obsolete = new Map<string, GroupId>();
   #sequence = 0;
+  /** The snapshot in which a reader last found corruption. It is renamed instead of deleted. */
+  corruptPath: string | null = null;
 
   constructor(fileSystem: FileSystem, path: string, logger: Logger) {
     this.#fileSystem = fileSystem;
@@ -217,7 +219,11 @@ export class SnapshotDirectory {
   /** Deletion need not be durable: a file that reappears after a crash is still valid. */
   async #deleteFile(path: string, group: GroupId): Promise<void> {
     try {
-      await this.#fileSystem.remove(path).catch(ifMissing(undefined));
+      const removal =
+        path === this.corruptPath
+          ? this.#fileSystem.rename(path, `${this.#path}/last.corrupt`)
+          : this.#fileSystem.remove(path);
+      await removal.catch(ifMissing(undefined));
       this.#obsolete.delete(path);
     } catch (error) {
       this.#obsolete.set(path, group);
