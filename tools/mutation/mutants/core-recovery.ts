@@ -59,7 +59,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
     file: "packages/core/src/storage/directory/data-directory.ts",
     patches: [
       {
-        find: "{ clusterId, peers, hasHistory: true }",
+        find: "{ clusterId, peers, hasHistory }",
         replace: "{ clusterId, peers, hasHistory: false }",
       },
     ],

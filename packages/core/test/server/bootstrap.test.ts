@@ -26,6 +26,18 @@ describe("bootstrap", () => {
     expect(cluster.logs.filter((line) => / error |data loss/.test(line))).toEqual([]);
   });
 
+  it("completes although a waiting member has lost its empty log", async () => {
+    const cluster = new RestartableCluster(6);
+    await cluster.start(1, 2);
+    cluster.crash(2);
+    cluster.tamper(2, (image) => {
+      for (const path of image.keys()) if (path.startsWith("/data/log/")) image.delete(path);
+    });
+    await cluster.start(2, 3);
+    await cluster.write(1);
+    await cluster.expectAllWrites(2);
+  });
+
   it("completes after all members crash at any time during the first start", async () => {
     for (let crashAtMs = 0; crashAtMs < 90; crashAtMs += 3) {
       const cluster = new RestartableCluster(crashAtMs);

@@ -103,8 +103,10 @@ export class DataDirectory {
         await lock.confirm();
         return await this.quarantine.moveFiles(() => {
           const { clusterId, peers } = this.state;
+          // A node records its cluster ID before it votes, so an intact file can prove it never did.
+          const hasHistory = this.#identity?.hasHistory !== false || clusterId !== 0;
           this.#identity = null;
-          return this.update({ clusterId, peers, hasHistory: true });
+          return this.update({ clusterId, peers, hasHistory });
         });
       } finally {
         await lock.release();
