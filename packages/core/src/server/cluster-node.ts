@@ -57,6 +57,7 @@ class ClusterNode extends AdminBase implements Node {
   readonly #retryTimers: RetryTimers;
   readonly #queries: QueryRunner;
   #running: RunningNode | null = null;
+  #joinFailure: string | null = null;
   #starting: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
@@ -267,7 +268,9 @@ class ClusterNode extends AdminBase implements Node {
     const { seedAddress } = config;
     if (seedAddress === null) return;
     const join = (task: TaskContext): Promise<void> =>
-      joinCluster(this.#context, running, seedAddress, task);
+      joinCluster(this.#context, running, seedAddress, task, (cause) => {
+        this.#joinFailure = cause;
+      });
     dependencies.background.tasks.spawn(join, { name: "join", onClose: "cancel" });
   }
 
@@ -338,7 +341,10 @@ class ClusterNode extends AdminBase implements Node {
     );
   }
 
-  readonly #describeUnreachable = (): string[] => this.#running?.links.describeUnreachable() ?? [];
+  readonly #describeUnreachable = (): string[] => [
+    ...(this.#running?.links.describeUnreachable() ?? []),
+    ...(this.#joinFailure === null ? [] : [this.#joinFailure]),
+  ];
 }
 
 const createWaitingError = (admission: Admission): CoreError =>

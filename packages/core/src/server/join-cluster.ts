@@ -24,12 +24,14 @@ const maxInconclusivePolls = 6;
 /**
  * Asks the seed member to add this node as a learner, and retries until it is a member. Does
  * nothing for a node that is already a member or was removed, so a restart does not undo a removal.
+ * @param onFailure - Receives the cause after each failed poll, and null after a response.
  */
 export async function joinCluster(
   context: NodeContext,
   running: RunningNode,
   seedAddress: string,
   { signal, sleep }: TaskContext,
+  onFailure: (cause: string | null) => void,
 ): Promise<void> {
   const { config, dependencies } = context;
   const { clock, scheduler, random, logger } = dependencies;
@@ -57,6 +59,7 @@ export async function joinCluster(
     ) {
       try {
         const status = await client.status(seedAddress, { signal });
+        onFailure(null);
         if (status.halted !== null && !wasHalted)
           logger.warn({ seedAddress }, haltedMessage(seedAddress, status.halted));
         wasHalted = status.halted !== null;
@@ -77,15 +80,15 @@ export async function joinCluster(
         if (signal.aborted) return;
         if (isCoreError(error) && error.details.role === "removed")
           return logger.warn({ seedAddress }, removedMessage(config));
-        logger.warn(
-          { seedAddress, error },
-          `Failed to join the cluster through ${seedAddress}; retrying: ${getErrorMessage(error)}`,
-        );
+        const cause = `Failed to join the cluster through ${seedAddress}; retrying: ${getErrorMessage(error)}`;
+        logger.warn({ seedAddress, error }, cause);
+        onFailure(cause);
       }
       await sleep(delayMs);
       delayMs = Math.min(2 * delayMs, pollDelayMs.max);
     }
   } finally {
+    onFailure(null);
     await client.close();
   }
 }

@@ -104,6 +104,14 @@ describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
     await expect(node.propose(Uint8Array.of(1), { timeoutMs: 100 })).rejects.toThrow(cause);
   });
 
+  it("names a mistyped seed in the caller's error", async () => {
+    const members = [{ id: 1, address: `127.0.0.1:${await findFreePort()}` }];
+    const node = await create(1, {}, { members, join: "typo:7000" });
+    await node.start();
+    const propose = () => node.propose(Uint8Array.of(1), { timeoutMs: 100 });
+    await vi.waitFor(() => expect(propose()).rejects.toThrow(/join .*ENOTFOUND typo/), 25_000);
+  });
+
   it("passes transportOptions to its transport", async () => {
     const members = await createMembers();
     const hosts = { db1: "127.0.0.1", db2: "127.0.0.1" };
