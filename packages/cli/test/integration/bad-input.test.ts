@@ -241,12 +241,11 @@ describe("octopii dev rejects", () => {
   it("the data directory of another cluster, quoting the node's error", async () => {
     const directory = join(root, "foreign");
     expect((await octopii("dev", "--once", "--nodes", "1", "--directory", directory)).code).toBe(0);
-    const identity = join(directory, "node-1", "data", "node.json");
-    writeFileSync(identity, readFileSync(identity, "utf8").replace('"dev"', '"shop"'));
+    cpSync(join(node.data, "node.json"), join(directory, "node-1", "data", "node.json"));
     const before = hashDirectory(join(directory, "node-1", "data"));
     const { code, stderr } = await octopii("dev", "--once", "--directory", directory);
     expect(stderr).toMatch(
-      /^octopii: Node 1 failed to start: .*belongs to node 1 of cluster shop, not to node 1 of cluster dev\. Give .*\n$/,
+      /^octopii: Node 1 failed to start: .*belongs to node 1 of cluster lone, not to node 1 of cluster dev\. Give .*\n$/,
     );
     expect(code).toBe(2);
     expect(hashDirectory(join(directory, "node-1", "data"))).toBe(before);

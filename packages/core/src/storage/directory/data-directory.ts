@@ -103,7 +103,7 @@ export class DataDirectory {
         await lock.confirm();
         return await this.quarantine.moveFiles(() => {
           const { clusterId, peers } = this.state;
-          // A node records its cluster ID before it votes, so an intact file can prove it never did.
+          // A node records its cluster ID before it votes, so this file shows if it has.
           const hasHistory = this.#identity?.hasHistory !== false || clusterId !== 0;
           this.#identity = null;
           return this.update({ clusterId, peers, hasHistory });
