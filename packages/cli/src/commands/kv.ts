@@ -111,8 +111,14 @@ async function listKeys(
       timeoutMs,
     });
     if (json) keys.push(...page.keys);
-    else if (!io.stdout.write(page.keys.map((key) => `${key}\n`).join("")))
-      await once(io.stdout, "drain");
+    else if (!io.stdout.write(page.keys.map((key) => `${key}\n`).join(""))) {
+      try {
+        await once(io.stdout, "drain");
+      } catch {
+        // `run` reports a failed write, unless the reader has closed the pipe.
+        return;
+      }
+    }
     remaining -= page.keys.length;
     next = page.next;
   } while (next !== null && remaining > 0);
