@@ -24,6 +24,7 @@ function status(
     id,
     cluster: "dev",
     address,
+    stateMachine: null,
     role,
     term,
     votedFor: 0,

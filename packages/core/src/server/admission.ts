@@ -12,7 +12,10 @@ import type { ResolvedDependencies } from "./dependencies.js";
 /** What {@link Admission} needs from its node. */
 interface AdmissionContext {
   readonly config: NodeConfig;
-  readonly dependencies: Pick<ResolvedDependencies, "clock" | "scheduler" | "logger">;
+  readonly dependencies: Pick<
+    ResolvedDependencies,
+    "clock" | "scheduler" | "logger" | "stateMachine"
+  >;
 }
 
 /** The delay before the first warning of a waiting node, and the interval between warnings. */
@@ -59,10 +62,17 @@ export class Admission {
     this.#raft = group.raft;
     this.#initialIds = join ? [] : members.map(({ id }) => id).sort((a, b) => a - b);
     const { storageId, clusterId, hasHistory } = directory.state;
+    const stateMachineHash = hashText(context.dependencies.stateMachine.name ?? "");
     const membersHash = join ? 0 : hashText(this.#initialIds.join(" "));
     // A joining node forgets its cluster until it has entries, so that its seed can be corrected.
     const isUnbound = join && !hasHistory && group.isLogEmpty;
-    this.#identity = { storageId, clusterId: isUnbound ? 0 : clusterId, membersHash, hasHistory };
+    this.#identity = {
+      storageId,
+      clusterId: isUnbound ? 0 : clusterId,
+      membersHash,
+      stateMachineHash,
+      hasHistory,
+    };
     // A single initial member has no reports to wait for. Members added since will dial it.
     const listenMs = this.#initialIds.length === 1 ? twoElectionTimeoutsMs : 0;
     this.#listenUntil = context.dependencies.clock.now() + listenMs;

@@ -154,7 +154,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   status(): NodeStatus {
-    return getStatus(this.#context.config, this.#running, this.#isStopped);
+    return getStatus(this.#context, this.#running, this.#isStopped);
   }
 
   get isLeader(): boolean {

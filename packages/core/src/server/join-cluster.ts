@@ -5,6 +5,7 @@ import { createClient } from "../client/client.js";
 import type { TaskContext } from "../runtime/task.js";
 import { isCoreError } from "../types/errors.js";
 import type { Halt } from "../types/halt.js";
+import { stateMachineMismatchError } from "../types/state-machine-name.js";
 import type { NodeStatus } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 
@@ -60,6 +61,8 @@ export async function joinCluster(
       try {
         const status = await client.status(seedAddress, { signal });
         onFailure(null);
+        const mismatch = validateSeed(status, dependencies.stateMachine.name);
+        if (mismatch !== null) return raft.fail(mismatch);
         if (status.halted !== null && !wasHalted)
           logger.warn({ seedAddress }, haltedMessage(seedAddress, status.halted));
         wasHalted = status.halted !== null;
@@ -144,6 +147,16 @@ function notContactedMessage({
   readonly address: string;
 }): string {
   return `Node ${id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${address}. If they have another address for it, call updateAddress() or run "octopii members add ${id} ${address}".`;
+}
+
+function validateSeed(
+  { address, stateMachine }: NodeStatus,
+  own: string | undefined,
+): Error | null {
+  const name = stateMachine ?? undefined;
+  if (name === own) return null;
+  const remedy = "Start the node with the cluster's state machine";
+  return stateMachineMismatchError(`Cannot join: ${address} runs`, name, own, remedy);
 }
 
 function haltedMessage(seedAddress: string, { index, reason }: Halt): string {

@@ -1,13 +1,13 @@
 import { listMembers, type RaftStatus } from "@octopii/raft";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
-import type { RunningNode } from "./node-context.js";
+import type { NodeContext, RunningNode } from "./node-context.js";
 
 /**
  * Builds a node's status.
  * @param running - Null if the node has not been started.
  */
 export function getStatus(
-  { id, cluster, address }: Pick<NodeStatus, "id" | "cluster" | "address">,
+  { config: { id, cluster, address }, dependencies }: NodeContext,
   running: RunningNode | null,
   isStopped: boolean,
 ): NodeStatus {
@@ -18,6 +18,7 @@ export function getStatus(
     id,
     cluster,
     address,
+    stateMachine: dependencies.stateMachine.name ?? null,
     role: isStopped ? "stopped" : (raft?.role ?? "stopped"),
     term: raft?.currentTerm ?? 0,
     votedFor: raft?.votedFor ?? 0,

@@ -17,8 +17,14 @@ export interface StorageContext {
   >;
 }
 
-/** Creates the node's {@link DataDirectory}. Performs no I/O. */
-export function createDataDirectory({ config, dependencies }: StorageContext): DataDirectory {
+/**
+ * Creates the node's {@link DataDirectory}. Performs no I/O.
+ * @param stateMachine - The state machine's name: empty if it has none, and null to accept any.
+ */
+export function createDataDirectory(
+  { config, dependencies }: StorageContext,
+  stateMachine: string | null = null,
+): DataDirectory {
   const { cluster, id, directory, credentials } = config;
   const { clock, random, fileSystem } = dependencies;
   const authorities =
@@ -29,6 +35,7 @@ export function createDataDirectory({ config, dependencies }: StorageContext): D
     cluster,
     nodeId: id,
     authorities,
+    stateMachine,
     newStorageId,
   });
 }

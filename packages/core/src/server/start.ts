@@ -35,7 +35,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
   const { config, dependencies, lane } = context;
   const closers: (() => unknown)[] = [() => dependencies.background.close(), () => lane.close()];
   try {
-    const directory = createDataDirectory(context);
+    const directory = createDataDirectory(context, dependencies.stateMachine.name ?? "");
     const damage = await directory.check();
     const { managedTransport, transport } = await openTransport(context);
     closers.push(() => (managedTransport ?? transport).close());

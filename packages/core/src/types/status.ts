@@ -47,6 +47,8 @@ export interface NodeStatus {
   readonly id: NodeId;
   readonly cluster: string;
   readonly address: string;
+  /** The name of this node's state machine; null if it has none. */
+  readonly stateMachine: string | null;
   readonly role: NodeRole;
   readonly term: number;
   /** The candidate that this node voted for in the current term; 0 for none. */

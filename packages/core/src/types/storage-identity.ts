@@ -9,6 +9,8 @@ export interface StorageIdentity {
   readonly clusterId: number;
   /** A hash of the configured initial members' IDs; 0 on a joining node. */
   readonly membersHash: number;
+  /** A hash of the state machine's name. */
+  readonly stateMachineHash: number;
   /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
   readonly hasHistory: boolean;
 }

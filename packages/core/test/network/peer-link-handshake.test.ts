@@ -64,6 +64,7 @@ const hello = (incarnation: number, helloCount: number): Handshake => ({
   storageId: 0,
   clusterId: 0,
   membersHash: 0,
+  stateMachineHash: 0,
   hasHistory: false,
   firstStorageId: 0,
   bootstrapStorageId: 0,

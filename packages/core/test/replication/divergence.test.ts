@@ -153,6 +153,24 @@ describe("replicas that diverge", () => {
     expect(await waitForAlarms(cluster)).toEqual([]);
   });
 
+  it("clears the alarm when the diverged node restarts with an empty directory", async () => {
+    const cluster = await start(createNewVersion, compacting);
+    const { world, nodes, leader } = cluster;
+    const { id } = cluster.follower();
+    await restart(cluster, id, createOldVersion());
+    await write(cluster, "1", "new");
+    expect(await waitForAlarms(cluster)).toHaveLength(3);
+    for (const node of nodes) await world.runUntilSettled(node.snapshot());
+    world.process(`n${id}`).crash();
+    world.process(`n${id}`).disk.restore(new Map());
+    await restart(cluster, id, createNewVersion());
+    await world.runUntil(
+      () => nodes[id - 1]?.status().appliedIndex === leader().status().lastIndex,
+    );
+    expect(await waitForAlarms(cluster)).toEqual([]);
+    expect(text(await world.runUntilSettled((nodes[id - 1] as Node).query(bytes(""))))).toBe("5");
+  });
+
   it("locates an old difference in a learner that replays the log", async () => {
     const cluster = await start(createNewVersion);
     const { world, leader } = cluster;

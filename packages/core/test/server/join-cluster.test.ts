@@ -267,7 +267,7 @@ it("warns once if the seed has halted, and still joins", async () => {
   const apply = (): never => {
     throw new Error("a bug");
   };
-  const { world, nodes, leader } = await startCluster(103, () => ({ apply, query: apply }));
+  const { world, nodes, leader } = await startCluster(103, () => ({ ...keyValueStore(), apply }));
   await expect(world.runUntilSettled(leader().propose(bytes("poison")))).rejects.toMatchObject({
     code: "OCTOPII_CORE_HALTED",
   });

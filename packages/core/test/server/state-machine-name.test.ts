@@ -8,7 +8,15 @@ import {
   type Replicated,
   type StateMachine,
 } from "../../src/index.js";
-import { bytes, members, startCluster, type TestCluster } from "../support/cluster.js";
+import {
+  bytes,
+  createIdentity,
+  createRecordingLogger,
+  createTestNode,
+  members,
+  startCluster,
+  type TestCluster,
+} from "../support/cluster.js";
 import { getOutcome } from "../support/promises.js";
 
 beforeAll(() => prepareWalrus());
@@ -72,4 +80,72 @@ it.each<[object, string]>([
   [{ restore: undefined }, "both snapshot() and restore()"],
 ])("rejects a state machine with %o", async (fields, message) => {
   await expect(startCluster(1, () => ({ ...counter(), ...fields }))).rejects.toThrow(message);
+});
+
+describe("a node with another state machine", () => {
+  it.each([
+    [
+      "bank",
+      "shop",
+      'holds the data of the state machine "bank", but this node runs the state machine "shop"',
+    ],
+    ["bank", undefined, "but this node runs a state machine without a name"],
+    [undefined, "octopii.kv", "holds the data of a state machine without a name"],
+  ])("does not open a directory of %s as %s", async (before, after, message) => {
+    const { world } = await startCluster(1, () => createMachine(before));
+    const start = (name: string | undefined): Promise<void> => {
+      world.process("n1").crash();
+      const node = createTestNode(world.process("n1").restart(), 1, createMachine(name));
+      return world.runUntilSettled(node.start());
+    };
+    await expect(start(after)).rejects.toMatchObject({
+      ...mismatch,
+      message: expect.stringContaining(message),
+    });
+    await start(before);
+  });
+
+  it("may add a name, which the directory then requires", async () => {
+    const { world } = await startCluster(1, () => createMachine());
+    const start = async (id: number, name?: string) => {
+      world.process(`n${id}`).crash();
+      const node = createTestNode(world.process(`n${id}`).restart(), id, createMachine(name));
+      await world.runUntilSettled(node.start());
+      return node;
+    };
+    await start(1, "bank");
+    const node = await start(2, "bank");
+    await world.runUntilSettled(node.propose(bytes("a"), { stateMachine: "bank" }));
+    await expect(start(1)).rejects.toMatchObject(mismatch);
+  });
+
+  it("stops instead of joining, and can join after a correction", async () => {
+    const { world, leader } = await startCluster(1, () => createMachine("bank"));
+    const options = { members: [{ id: 4, address: "n4:7000" }], join: "n1:7000" };
+    const process = world.process("n4", createIdentity(4));
+    const node = createTestNode(process, 4, counter(), [], options);
+    const stops: unknown[] = [];
+    node.events.on("node:stopped", ({ error }) => stops.push(error));
+    await world.runUntilSettled(node.start());
+    await world.runUntil(() => stops.length > 0);
+    expect(stops).toMatchObject([mismatch]);
+    expect(leader().membership()).toHaveLength(3);
+    process.crash();
+    const corrected = createTestNode(process.restart(), 4, createMachine("bank"), [], options);
+    await world.runUntilSettled(corrected.start());
+    await world.runUntil(() => corrected.membership().length === 4);
+  });
+
+  it("is refused by the members, and receives no entry", async () => {
+    const { world, leader } = await startCluster(1, () => createMachine("bank"));
+    const { warnings, logger } = createRecordingLogger();
+    const options = { members: [{ id: 4, address: "n4:7000" }], join: true };
+    const process = world.process("n4", createIdentity(4));
+    const node = createTestNode(process, 4, counter(), [], options, { logger });
+    await world.runUntilSettled(node.start());
+    await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
+    await world.runFor(3_000);
+    expect(node.status()).toMatchObject({ lastIndex: 0, stateMachine: "octopii.counter" });
+    expect(warnings).toContainEqual(expect.stringContaining("state machines with different names"));
+  });
 });

@@ -11,7 +11,7 @@ export function encodeHandshakeBytes(
   storageId = 0,
   clusterId = 0,
 ): Uint8Array {
-  const bytes = new Uint8Array(30);
+  const bytes = new Uint8Array(34);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kinds.indexOf(kind));
   for (const [at, word] of [incarnation, helloCount, storageId, clusterId].entries())
@@ -22,7 +22,13 @@ export function encodeHandshakeBytes(
 /** Creates an empty {@link KnownPeers} that persists nothing. */
 export const createEmptyKnownPeers = (): KnownPeers =>
   new KnownPeers([], {
-    getIdentity: () => ({ storageId: 0, clusterId: 0, membersHash: 0, hasHistory: false }),
+    getIdentity: () => ({
+      storageId: 0,
+      clusterId: 0,
+      membersHash: 0,
+      stateMachineHash: 0,
+      hasHistory: false,
+    }),
     getBootstrapStorageId: () => 0,
     onReport: () => undefined,
     save: () => undefined,

@@ -26,7 +26,14 @@ export interface Handshake extends StorageReport {
   readonly helloCount: number;
 }
 
-const kinds = ["hello", "accept", "yield", "storageIdMismatch", "clusterIdMismatch"] as const;
+const kinds = [
+  "hello",
+  "accept",
+  "yield",
+  "storageIdMismatch",
+  "clusterIdMismatch",
+  "stateMachineMismatch",
+] as const;
 /** The u32 fields, which follow one byte for the kind and precede one for `hasHistory`. */
 const fields = [
   "incarnation",
@@ -34,6 +41,7 @@ const fields = [
   "storageId",
   "clusterId",
   "membersHash",
+  "stateMachineHash",
   "firstStorageId",
   "bootstrapStorageId",
 ] as const;

@@ -27,6 +27,10 @@ const handshakeErrors: Readonly<
     reason: `${by === "local" ? "it" : "this node"} uses a data directory that was replaced by a newer one`,
     remedy: "The leader will repair it. Check that only one process runs with this node ID",
   }),
+  stateMachineMismatch: () => ({
+    reason: "the nodes run state machines with different names",
+    remedy: "Compare stateMachine in their status, and run the same one on every member",
+  }),
   clusterIdMismatch: () => ({
     reason:
       "cluster ID mismatch (the nodes were bootstrapped with different initial members, or some were bootstrapped again)",

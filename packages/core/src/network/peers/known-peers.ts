@@ -7,8 +7,16 @@ import type { StorageIdentity, StorageReport } from "../../types/storage-identit
  *   later votes and entries. It must start recovering and take a new storage ID.
  * - `clusterIdMismatch`: the peer belongs to another cluster with the same name, or was
  *   bootstrapped again. Both logs start alike and could be mistaken for the same log.
+ * - `stateMachineMismatch`: the peer runs a state machine with another name.
  */
-export type HandshakeError = "storageIdMismatch" | "clusterIdMismatch";
+export type HandshakeError = (typeof handshakeErrors)[number];
+
+/** Every {@link HandshakeError}. */
+export const handshakeErrors = [
+  "storageIdMismatch",
+  "clusterIdMismatch",
+  "stateMachineMismatch",
+] as const;
 
 /** A node ID and one of its storage IDs. */
 type PeerRecord = readonly [NodeId, number];
@@ -53,6 +61,7 @@ export class KnownPeers {
     const field = own.clusterId === 0 && peer.clusterId === 0 ? "membersHash" : "clusterId";
     if (own[field] !== 0 && peer[field] !== 0 && own[field] !== peer[field])
       return "clusterIdMismatch";
+    if (own.stateMachineHash !== peer.stateMachineHash) return "stateMachineMismatch";
     const replaced = this.#getStorageIds(id).slice(0, -1);
     return replaced.includes(peer.storageId) ? "storageIdMismatch" : "accept";
   }

@@ -13,7 +13,7 @@ import { getIdentityRejection } from "../tls/identity-rejection.js";
 import { Backoff, type BackoffOptions } from "./backoff.js";
 import { type Handshake, sendHandshake } from "./handshake.js";
 import { IdentityWarnings } from "./identity-warnings.js";
-import type { HandshakeError, KnownPeers } from "./known-peers.js";
+import { type HandshakeError, handshakeErrors, type KnownPeers } from "./known-peers.js";
 import { Reachability } from "./reachability.js";
 
 /** What a {@link PeerLink} needs from its node. */
@@ -55,6 +55,7 @@ const closeCodes = {
   noResponse: 3,
   storageIdMismatch: 4,
   clusterIdMismatch: 5,
+  stateMachineMismatch: 6,
 };
 
 /** The handshake timeout. A peer that completed TLS but stalls for longer is treated as down. */
@@ -305,9 +306,10 @@ export class PeerLink {
 
   #onResponse(attempt: Attempt, connection: Connection, response: Handshake | null): void {
     if (attempt !== this.#attempt) return;
-    if (response?.kind === "storageIdMismatch" || response?.kind === "clusterIdMismatch") {
-      this.#onRejected(attempt.address, response.kind);
-      return this.#rejectAttempt(response.kind);
+    const rejection = handshakeErrors.find((error) => error === response?.kind);
+    if (rejection !== undefined) {
+      this.#onRejected(attempt.address, rejection);
+      return this.#rejectAttempt(rejection);
     }
     if (response?.kind === "accept") {
       const verdict = this.#self.knownPeers.verify(this.peerId, response);
@@ -339,7 +341,7 @@ export class PeerLink {
   }
 
   #rejectAttempt(verdict: HandshakeError): void {
-    this.#cancelAttempt(closeCodes[verdict], "storage ID or cluster ID mismatch");
+    this.#cancelAttempt(closeCodes[verdict], "storage ID, cluster ID or state machine mismatch");
     this.#onUnreachable();
   }
 
@@ -410,6 +412,5 @@ export class PeerLink {
 }
 
 function toHandshakeError(code: number): HandshakeError | null {
-  if (code === closeCodes.storageIdMismatch) return "storageIdMismatch";
-  return code === closeCodes.clusterIdMismatch ? "clusterIdMismatch" : null;
+  return handshakeErrors.find((error) => closeCodes[error] === code) ?? null;
 }

@@ -204,6 +204,7 @@ const createYield = (incarnation: number): Handshake => ({
   storageId: 0,
   clusterId: 0,
   membersHash: 0,
+  stateMachineHash: 0,
   hasHistory: false,
   firstStorageId: 0,
   bootstrapStorageId: 0,

@@ -1,6 +1,7 @@
 import { getErrorMessage } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../../types/errors.js";
+import { stateMachineMismatchError } from "../../types/state-machine-name.js";
 import {
   type DirectoryIdentity,
   identityFile,
@@ -16,6 +17,8 @@ export interface DirectoryOwner {
   readonly nodeId: NodeId;
   /** Sorted fingerprints of the authorities it trusts; null if it has no credentials. */
   readonly authorities: readonly string[] | null;
+  /** The state machine's name: empty if it has none, and null for a tool that runs none. */
+  readonly stateMachine: string | null;
   /** The storage ID of a directory that is claimed or quarantined. */
   readonly newStorageId: number;
 }
@@ -84,6 +87,7 @@ export class DataDirectory {
     if (identity === "corrupt") return `${this.#path}/${identityFile} is corrupt.`;
     this.#identity = identity;
     if (identity !== null) this.#checkOwner(identity);
+    if (identity?.hasHistory === true) this.#checkStateMachine(identity.stateMachine);
     if (await this.quarantine.isInterrupted())
       return `Moving the damaged files of ${this.#path} was interrupted.`;
     if (identity !== null || !(await this.quarantine.hasFiles())) return null;
@@ -126,15 +130,16 @@ export class DataDirectory {
   }
 
   /**
-   * Durably records the log's ID and the currently trusted authorities. Call it after the log is
-   * durable and before the node votes or acknowledges anything, so that a later loss of the log is
-   * detected.
+   * Durably records the log's ID, the state machine's name and the currently trusted authorities.
+   * Call it after the log is durable and before the node votes or acknowledges anything, so that a
+   * later loss of the log is detected.
    */
   async record(logId: string): Promise<void> {
-    const { authorities = null, log } = this.#identity ?? {};
+    const { authorities = null, log, stateMachine } = this.#identity ?? {};
     const isSame =
       this.#owner.authorities === null || sameItems(this.#owner.authorities, authorities ?? []);
-    if (log !== logId || !isSame) await this.#write({ log: logId });
+    const isRenamed = (this.#owner.stateMachine ?? stateMachine) !== stateMachine;
+    if (log !== logId || !isSame || isRenamed) await this.#write({ log: logId });
   }
 
   /** Makes this node the only member of a new cluster that is unrelated to the old members. */
@@ -192,10 +197,29 @@ export class DataDirectory {
     );
   }
 
+  #checkStateMachine(recorded: string | undefined): void {
+    const name = this.#owner.stateMachine;
+    if (name === null || recorded === undefined || name === recorded) return;
+    // An application may name its state machine later. The built-in ones have always had names.
+    if (recorded === "" && !name.startsWith("octopii.")) return;
+    throw stateMachineMismatchError(
+      `${this.#path} holds the data of`,
+      recorded || undefined,
+      name || undefined,
+      "Start the node with that state machine, or use another directory",
+    );
+  }
+
   #write(changes: Partial<DirectoryState & Pick<DirectoryIdentity, "log">>): Promise<void> {
     const { cluster, nodeId, authorities: trusted } = this.#owner;
     const authorities = trusted ?? this.#identity?.authorities;
-    const owner = { cluster, nodeId, ...(authorities !== undefined && { authorities }) };
+    const stateMachine = this.#owner.stateMachine ?? this.#identity?.stateMachine;
+    const owner = {
+      cluster,
+      nodeId,
+      ...(authorities !== undefined && { authorities }),
+      ...(stateMachine !== undefined && { stateMachine }),
+    };
     const write = async (): Promise<void> => {
       const identity = { ...this.state, ...owner, ...changes };
       await writeIdentity(this.#fileSystem, this.#path, identity);

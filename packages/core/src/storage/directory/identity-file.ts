@@ -16,6 +16,8 @@ export interface DirectoryIdentity {
    * credentials.
    */
   readonly authorities?: readonly string[];
+  /** The state machine's name at the last start; empty if it had none. */
+  readonly stateMachine?: string;
   /** The WAL's ID in hex; absent until the WAL exists. Once it is set, the node may have voted. */
   readonly log?: string;
   /** A random ID generated with this file. Peers use it to detect a replaced directory. */
