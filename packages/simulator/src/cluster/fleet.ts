@@ -28,6 +28,7 @@ export class Fleet {
   readonly #members: SimulatedMember[];
   readonly #deps: FleetDependencies;
   readonly #random: SeededRandom;
+  #isBootstrapped = false;
 
   constructor(deps: FleetDependencies) {
     this.#deps = deps;
@@ -50,6 +51,14 @@ export class Fleet {
     this.#members.push(member);
     member.start();
     return member;
+  }
+
+  /** Whether every initial member has been admitted. Until then the cluster needs all of them. */
+  get isBootstrapped(): boolean {
+    this.#isBootstrapped ||= this.#members
+      .slice(0, this.#deps.plan.nodes)
+      .every(({ hasHistory }) => hasHistory);
+    return this.#isBootstrapped;
   }
 
   /** @returns undefined if there is no such member. */

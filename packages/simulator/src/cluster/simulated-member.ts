@@ -22,6 +22,9 @@ export const dataDirectory = "/data";
 /** A member's WAL directory. */
 export const logDirectory: string = `${dataDirectory}/log`;
 
+/** The file that records a node's identity and its known peers. */
+export const identityPath: string = `${dataDirectory}/node.json`;
+
 const snapshotDirectory = `${dataDirectory}/snapshots`;
 
 /** The node's default request timeout. */
@@ -79,8 +82,6 @@ export class SimulatedMember {
   outOfService: OutOfService | null = null;
   /** The node stopped itself or failed to start, but its process is still alive. */
   hasFailed = false;
-  /** A node has started on this disk, so its log must exist from now on. */
-  hasEverStarted = false;
   /** It has lost data that it must repair, so it may not be part of any quorum. */
   wasDamaged = false;
   /** Number of disk faults injected or armed. */
@@ -152,6 +153,12 @@ export class SimulatedMember {
       .listDirectory(snapshotDirectory)
       .findLast((one) => one.startsWith(prefix) && one.endsWith(".snapshot"));
     return name === undefined ? null : disk.readCached(`${snapshotDirectory}/${name}`);
+  }
+
+  /** Whether its disk records that it has been admitted to the cluster. */
+  get hasHistory(): boolean {
+    const file = this.#process.disk.readDurable(identityPath);
+    return file !== null && /"hasHistory":\s*true/.test(new TextDecoder().decode(file));
   }
 
   /** Whether the node is running or starting. */
@@ -247,7 +254,6 @@ export class SimulatedMember {
     this.#node = node;
     node.start().then(
       () => {
-        this.hasEverStarted = true;
         this.#observer.started(this.id, node.status());
       },
       (error: unknown) => {
@@ -271,21 +277,13 @@ export class SimulatedMember {
 
   /**
    * Creates a node that has this member's ID but not its data. The observer does not see its
-   * events.
-   * @param host - the member's own machine, whose process must be dead, or a new one with an empty
-   *   disk.
+   * events. The member's process must be dead.
    */
-  createImpostor(
-    host: string,
-    onEvent: (event: NodeEvent) => void,
-  ): { node: Node; process: SimulatedProcess } {
-    if (host === this.host) {
-      this.#process = this.#process.restart();
-      this.#node = null;
-    }
-    const identity = { name: this.host, cluster: clusterName, nodeId: this.id };
-    const process = host === this.host ? this.#process : this.#world.process(host, { identity });
-    return { node: this.#make(process, { onEvent, listenAddress: `${host}:7000` }), process };
+  createImpostor(onEvent: (event: NodeEvent) => void): { node: Node; process: SimulatedProcess } {
+    const process = this.#process.restart();
+    this.#process = process;
+    this.#node = null;
+    return { node: this.#make(process, { onEvent }), process };
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { Node, NodeEvent } from "@octopii/core";
-import type { SimulatedProcess, World } from "@octopii/testing";
+import type { NetworkFault, SimulatedProcess, World } from "@octopii/testing";
 import { getHost, type SimulatedMember } from "../cluster/simulated-member.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import { getCauseCodes, isInjectedDiskError } from "./expected-errors.js";
@@ -12,20 +12,14 @@ const lingerMs = 200;
 /** A coverage mark if the node behaved correctly, a message if it did not, or null if undecided. */
 export type Verdict = { readonly mark: string } | { readonly wrong: string } | null;
 
-/** Starts a node on a disk that lacks acknowledged data, and specifies how it must behave. */
+/**
+ * Starts a node on a disk that lacks acknowledged data, and specifies how it must behave. The node
+ * is partitioned from all other members, but clients can reach it.
+ */
 export interface BadDiskCheck {
   readonly member: SimulatedMember;
   /** Describes the disk in messages. */
   readonly what: string;
-  /** Whether it runs on a new machine, alongside the member's own node. */
-  readonly isDuplicate?: boolean;
-  /**
-   * The members that must detect the problem. The node is partitioned from all other members, for
-   * which there is no guarantee. Clients can always reach it.
-   */
-  peers(): readonly SimulatedMember[];
-  /** Whether a verdict is required on a healed cluster. Default: true. */
-  requiresVerdict?(peers: readonly SimulatedMember[]): boolean;
   /** Called while the machine is off, just before the node starts. */
   prepare?(): void;
   started(node: Node): Verdict;
@@ -49,7 +43,7 @@ interface CheckContext {
 }
 
 /**
- * Runs nodes on wiped, corrupt and stale disks. A check that other faults interrupt is repeated on
+ * Runs nodes on corrupt and stale disks. A check that other faults interrupt is repeated on
  * the healed cluster.
  */
 export class BadDiskChecks {
@@ -57,7 +51,6 @@ export class BadDiskChecks {
   readonly open: Set<BadDiskCheck> = new Set();
   readonly #context: () => CheckContext;
   readonly #mark: (name: string) => void;
-  readonly #duplicateHosts: string[] = [];
 
   constructor(context: () => CheckContext, mark: (name: string) => void) {
     this.#context = context;
@@ -66,26 +59,21 @@ export class BadDiskChecks {
 
   schedule(check: BadDiskCheck, afterMs: number): void {
     const context = this.#context();
-    if (check.isDuplicate !== true) this.open.add(check);
+    this.open.add(check);
     context.later(afterMs, () => context.undo(maxRunMs, this.run(check).end));
   }
 
   run(check: BadDiskCheck): BadDiskRun {
     const context = this.#context();
-    const { member, isDuplicate = false } = check;
-    const host = isDuplicate
-      ? `${member.host}-double${this.#duplicateHosts.length + 1}`
-      : member.host;
-    if (isDuplicate) this.#duplicateHosts.push(host);
-    else member.crash();
+    const { member } = check;
+    member.crash();
     check.prepare?.();
-    const peers = check.peers();
-    const fence = context.world.network.partition([host], this.#getOtherHosts(host, peers));
+    const fence = fenceOff(context, member);
     let isEnded = false;
     const end = (): void => {
       if (isEnded) return;
       isEnded = true;
-      (isDuplicate ? process : member).crash();
+      member.crash();
       fence.heal();
     };
     const record = (verdict: Verdict): void => {
@@ -95,17 +83,14 @@ export class BadDiskChecks {
       if (isInjectedDiskError(member, getCauseCodes(error))) context.undo(0, end);
       else record(check.failed(error));
     };
-    const { node, process } = member.createImpostor(host, (event) => {
+    const { node, process } = member.createImpostor((event) => {
       if (event.type === "stopped" || event.type === "halted") failed(event.error);
       else if (isParticipating(event)) record({ wrong: `participated in Raft (${event.type})` });
     });
     node.start().then(() => record(check.started(node)), failed);
     return {
       end,
-      isOver: () =>
-        !this.open.has(check) ||
-        process.state === "dead" ||
-        check.requiresVerdict?.(peers) === false,
+      isOver: () => !this.open.has(check) || process.state === "dead",
     };
   }
 
@@ -121,18 +106,22 @@ export class BadDiskChecks {
       );
     return true;
   }
+}
 
-  /**
-   * Returns the hosts to partition from `host`. Includes machines that do not exist yet: the spares
-   * and one replacement for each initial member.
-   */
-  #getOtherHosts(host: string, peers: readonly SimulatedMember[]): string[] {
-    const { nodes, spares } = this.#context().plan;
-    const machines = Array.from({ length: 2 * nodes + spares }, (_, at) => getHost(at + 1));
-    return [...machines, ...this.#duplicateHosts].filter(
-      (other) => other !== host && !peers.some((peer) => peer.host === other),
-    );
-  }
+/**
+ * Partitions a member from all others except `peer`. Includes machines that do not exist yet: the
+ * spares and one replacement for each initial member.
+ */
+export function fenceOff(
+  { world, plan }: Pick<CheckContext, "world" | "plan">,
+  { host }: SimulatedMember,
+  peer?: SimulatedMember,
+): NetworkFault {
+  const machines = Array.from({ length: 2 * plan.nodes + plan.spares }, (_, at) => getHost(at + 1));
+  return world.network.partition(
+    [host],
+    machines.filter((other) => other !== host && other !== peer?.host),
+  );
 }
 
 function isParticipating(event: NodeEvent): boolean {

@@ -3,7 +3,7 @@ import { dataDirectory } from "../cluster/simulated-member.js";
 import { getHealthyDiskConfig } from "../plan/healthy-disk.js";
 import type { dataLossFaults as dataLossKinds, diskFaults as kinds } from "../plan/kinds.js";
 import { drawStallMs, type FaultAction, type FaultContext, type Injection } from "./fault.js";
-import { createEmptyDiskCheck, restartOnCorruptDisk } from "./lost-disks.js";
+import { restartOnCorruptDisk } from "./lost-disks.js";
 
 const failing: readonly DiskOperation[] = [
   "open",
@@ -103,14 +103,6 @@ export const dataLossFaults: Readonly<Record<(typeof dataLossKinds)[number], Fau
       onTrigger,
     });
     return "armed";
-  },
-  wipedDisk: (context, { member, durationMs }) => {
-    if (!context.atlas.mayLoseData(member)) return false;
-    member.crash();
-    member.process.disk.restore(new Map());
-    context.atlas.markLost(member);
-    context.badDiskChecks.schedule(createEmptyDiskCheck(context, member, false), durationMs);
-    return true;
   },
 };
 

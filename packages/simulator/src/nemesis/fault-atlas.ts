@@ -1,3 +1,4 @@
+import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 
 /**
@@ -6,13 +7,15 @@ import type { SimulatedMember } from "../cluster/simulated-member.js";
  */
 export class FaultAtlas {
   readonly #initialSize: number;
+  readonly #fleet: Pick<Fleet, "isBootstrapped">;
   readonly #lost = new Set<number>();
   readonly #damaged = new Set<number>();
   /** Members that a repairable fault is using. Other faults must leave their disks alone. */
   readonly reserved: Set<SimulatedMember> = new Set();
 
   /** @param initialSize - the number of initial members, whose IDs start at 1. */
-  constructor(initialSize: number) {
+  constructor(initialSize: number, fleet: Pick<Fleet, "isBootstrapped">) {
+    this.#fleet = fleet;
     this.#initialSize = initialSize;
   }
 
@@ -31,6 +34,7 @@ export class FaultAtlas {
   mayLoseData(member: SimulatedMember): boolean {
     const most = Math.floor((this.#initialSize - 1) / 2);
     return (
+      this.#fleet.isBootstrapped &&
       member.id <= this.#initialSize &&
       member.outOfService === null &&
       !this.has(member) &&

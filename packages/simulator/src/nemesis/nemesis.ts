@@ -64,7 +64,7 @@ export class Nemesis {
     this.#delays = this.#random.fork("delays");
     this.#firstFaultDeadline = (plan.operations * this.#random.fork("first").between(20, 50)) / 100;
     this.#violate = violate;
-    this.atlas = new FaultAtlas(plan.nodes);
+    this.atlas = new FaultAtlas(plan.nodes, fleet);
     this.badDiskChecks = new BadDiskChecks(() => this.#context, mark);
     this.#context = this.#makeContext(oracle);
   }

@@ -1,5 +1,5 @@
 import type { DiskImage } from "@octopii/testing";
-import { dataDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
+import { identityPath, type SimulatedMember } from "../cluster/simulated-member.js";
 import type { operatorFaults as kinds } from "../plan/kinds.js";
 import {
   getCauseCodes,
@@ -8,9 +8,7 @@ import {
   isSameImage,
 } from "./expected-errors.js";
 import type { FaultAction, FaultContext, Injection } from "./fault.js";
-import { createEmptyDiskCheck, createStaleBackupCheck, identityPath } from "./lost-disks.js";
-
-const logDirectory = `${dataDirectory}/log/`;
+import { createStaleBackupCheck } from "./lost-disks.js";
 
 /** How long a node may take to reject a disk. Generous, because disks may be slow. */
 const rejectionTimeoutMs = 2_000;
@@ -21,44 +19,9 @@ const rejectionTimeoutMs = 2_000;
 export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
   staleBackup,
   swappedDisks,
-  lostLog: (context, { member }) => {
-    const image = removeDisk(context, member);
-    if (image === null || !member.hasEverStarted) return restoreDisk(member, image);
-    const rest = [...image].filter(([path]) => !path.startsWith(logDirectory));
-    return testWrongDisk(context, {
-      member,
-      disk: new Map(rest),
-      original: image,
-      what: "a directory without its log",
-      codes: ["OCTOPII_CORE_LOG_MISSING"],
-    });
-  },
-  lostSegment: (context, { member, random }) => {
-    const image = removeDisk(context, member);
-    const segments = [...(image?.keys() ?? [])]
-      .filter((path) => path.startsWith(logDirectory) && /\d+\.\w+$/.test(path))
-      .sort();
-    // A missing first segment looks like compaction, and a missing last one is undetectable.
-    if (image === null || segments.length < 3 || !member.hasEverStarted)
-      return restoreDisk(member, image);
-    const lost = random.pick(segments.slice(1, -1));
-    const rest = [...image].filter(([path]) => path !== lost);
-    return testWrongDisk(context, {
-      member,
-      disk: new Map(rest),
-      original: image,
-      what: `a log without ${lost}`,
-      codes: ["OCTOPII_WALRUS_CORRUPT"],
-    });
-  },
-  duplicateNode: (context, { member, random }) => {
+  duplicateNode: (context, { member }) => {
     if (member.process.state !== "running" || member.outOfService !== null || !member.isStarted)
       return false;
-    // Initial members only: a joining node with an empty disk is legitimately treated as new.
-    if (member.id <= context.plan.nodes && context.plan.nodes > 1 && random.chance(1, 2)) {
-      context.badDiskChecks.schedule(createEmptyDiskCheck(context, member, true), 0);
-      return true;
-    }
     member.duplicate((error) => {
       if (getCauseCodes(error).includes("OCTOPII_WALRUS_LOCKED") || isExpectedError(member, error))
         return;

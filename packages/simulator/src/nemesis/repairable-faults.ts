@@ -1,9 +1,10 @@
 import { isCoreError, type NodeEvent } from "@octopii/core";
 import type { Message } from "@octopii/raft";
 import type { DiskImage, SeededRandom } from "@octopii/testing";
-import { getHost, type SimulatedMember } from "../cluster/simulated-member.js";
+import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
 import type { repairableFaults as kinds } from "../plan/kinds.js";
-import type { FaultAction, FaultContext, Injection } from "./fault.js";
+import { fenceOff } from "./bad-disk-checks.js";
+import type { FaultAction, FaultContext } from "./fault.js";
 
 /** How long a member may take to report its loss before it is taken out of the cluster. */
 const detectionLimitMs = 3_000;
@@ -13,36 +14,86 @@ const retryMs = 20;
 /** Returns the damaged contents of a disk. `backup` is an older copy of it. */
 type Damage = (image: DiskImage, backup: DiskImage, random: SeededRandom) => DiskImage;
 
-/** Faults that damage a follower's disk and restart it. It must repair itself and rejoin. */
+/** Faults that damage a member's disk and restart it. It must repair itself and rejoin. */
 export const repairableFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
-  rollback: createFault((_image, backup) => backup),
+  rollback: createFault((_image, backup) => backup, "leader"),
+  lostTail: createFault(truncateLog, "leader"),
+  // A flipped bit in the last write looks like a torn write.
+  corruptFile: createFault(flipBit, "leader"),
+  lostSegment: createFault(removeSegment, "leader"),
+  lostLog: createFault((image) => new Map([...image].filter(([path]) => !isInLog(path))), "itself"),
+  wipedDisk: createFault(() => new Map(), "itself"),
 };
 
-/** Takes a backup now, and damages the disk once the member follows a leader that relies on it. */
-function createFault(damage: Damage): FaultAction {
+const isInLog = (path: string): boolean => path.startsWith(`${logDirectory}/`);
+
+const listSegments = (image: DiskImage): string[] =>
+  [...image.keys()].filter((path) => isInLog(path) && path.endsWith(".wal")).sort();
+
+function removeSegment(image: DiskImage, _backup: DiskImage, random: SeededRandom): DiskImage {
+  const lost = random.pick(listSegments(image));
+  return new Map([...image].filter(([path]) => path !== lost));
+}
+
+/** Segments are preallocated with zeros. */
+const countUsedBytes = (bytes: Uint8Array): number => bytes.findLastIndex((byte) => byte !== 0) + 1;
+
+/** Cuts off part of the last segment, as a disk does that ignores fsync. */
+function truncateLog(image: DiskImage, _backup: DiskImage, random: SeededRandom): DiskImage {
+  const path = listSegments(image).at(-1) as string;
+  const bytes = image.get(path) as Uint8Array;
+  const used = countUsedBytes(bytes);
+  return new Map(image).set(path, bytes.slice(0, random.between(used >> 1, used)));
+}
+
+/** Flips a bit in a segment, which also holds the hard state, or in a snapshot. */
+function flipBit(image: DiskImage, _backup: DiskImage, random: SeededRandom): DiskImage {
+  const files = [...image].filter(
+    ([path, bytes]) =>
+      /\.(wal|snapshot)$/.test(path) && !path.includes("/quarantine/") && countUsedBytes(bytes) > 0,
+  );
+  if (files.length === 0) return image;
+  const [path, original] = random.pick(files);
+  const bytes = Uint8Array.from(original);
+  const at = random.below(countUsedBytes(bytes));
+  bytes[at] = (bytes[at] as number) ^ (1 << random.below(8));
+  return new Map(image).set(path, bytes);
+}
+
+/**
+ * Takes a backup now, and damages the disk once the member is healthy and a leader relies on it.
+ * @param detector - which node is certain to detect the damage. A leader cannot detect its own.
+ */
+function createFault(damage: Damage, detector: "leader" | "itself"): FaultAction {
   return (context, injection) => {
     const { member, durationMs, random } = injection;
     const { atlas, fleet } = context;
-    if (!atlas.mayLoseData(member) || !member.isStarted) return false;
+    if (!atlas.mayLoseData(member) || !isHealthy(member)) return false;
     const backup = member.process.disk.durableImage();
     const strike = (): void => {
       if (!atlas.mayLoseData(member)) return;
       const leader = fleet.leader();
       const acknowledged = leader?.status.members.find(({ id }) => id === member.id)?.matchIndex;
-      const isHealthy = member.isStarted && member.node?.status().isRecovering === false;
-      if (leader === null || leader.member === member || !acknowledged || !isHealthy)
+      const isDetectable = detector === "itself" || leader?.member !== member;
+      if (leader === null || !acknowledged || !isDetectable || !isHealthy(member))
         return context.later(retryMs, strike);
       member.crash();
       const { disk } = member.process;
       disk.restore(damage(disk.durableImage(), backup, random));
       atlas.markDamaged(member);
-      context.oracle.loseData(member.id, leader.status.term, acknowledged);
+      context.oracle.loseData(member.id, leader.status.term, acknowledged, detector === "itself");
       injection.onHit();
-      restartBehindFence(context, injection, leader.member);
+      if (detector === "itself") member.start();
+      else restartBehindFence(context, member, leader.member);
     };
     context.later(durationMs, strike);
     return "armed";
   };
+}
+
+function isHealthy({ isStarted, hasHistory, node }: SimulatedMember): boolean {
+  const status = isStarted && hasHistory ? node?.status() : undefined;
+  return status?.isRecovering === false;
 }
 
 /**
@@ -52,16 +103,11 @@ function createFault(damage: Damage): FaultAction {
  */
 function restartBehindFence(
   context: FaultContext,
-  { member }: Injection,
+  member: SimulatedMember,
   leader: SimulatedMember,
 ): void {
-  const { atlas, plan, world } = context;
-  // Includes the machines that do not exist yet: the spares, and a replacement for each member.
-  const others = Array.from({ length: 2 * plan.nodes + plan.spares }, (_, at) => getHost(at + 1));
-  const fence = world.network.partition(
-    [member.host],
-    others.filter((host) => host !== member.host && host !== leader.host),
-  );
+  const { atlas } = context;
+  const fence = fenceOff(context, member, leader);
   const finish = (isDetected: boolean): void => {
     if (!member.listeners.delete(watchMember)) return;
     leader.listeners.delete(watchLeader);

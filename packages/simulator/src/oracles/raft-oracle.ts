@@ -113,12 +113,13 @@ export class RaftOracle {
    * Records that a stopped node's disk was damaged, so that it may restart without data that it
    * had acknowledged.
    * @param acknowledgedIndex - its match index on the leader of `term`.
+   * @param isEvident - the node must notice the loss by itself when it starts.
    */
-  loseData(node: NodeId, term: Term, acknowledgedIndex: Index): void {
+  loseData(node: NodeId, term: Term, acknowledgedIndex: Index, isEvident: boolean): void {
     const replica = this.#replicas.get(node);
     if (replica === undefined) return;
     replica.lostLog = replica.log;
-    this.#recovery.loseData(node, term, acknowledgedIndex);
+    this.#recovery.loseData(node, term, acknowledgedIndex, isEvident);
   }
 
   observe(node: NodeId, event: NodeEvent): void {

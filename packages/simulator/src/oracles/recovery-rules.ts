@@ -30,8 +30,9 @@ export class RecoveryRules {
     this.#replicas = replicas;
   }
 
-  loseData(id: NodeId, term: Term, acknowledgedIndex: Index): void {
-    this.#losses.set(id, { term, acknowledgedIndex, unawareResponses: 0, phase: "unaware" });
+  loseData(id: NodeId, term: Term, acknowledgedIndex: Index, isEvident: boolean): void {
+    const phase = isEvident ? "reported" : "unaware";
+    this.#losses.set(id, { term, acknowledgedIndex, unawareResponses: 0, phase });
   }
 
   observe(id: NodeId, event: NodeEvent): void {

@@ -46,19 +46,20 @@ export const diskFaults = [
 ] as const;
 
 /** Disk faults that permanently destroy a member's log. `FaultAtlas` limits them to a minority. */
-export const dataLossFaults = ["rotAtRest", "misdirectedWrite", "wipedDisk"] as const;
+export const dataLossFaults = ["rotAtRest", "misdirectedWrite"] as const;
 
 /** Data loss that a member must detect and repair. `FaultAtlas` limits it to a minority too. */
-export const repairableFaults = ["rollback"] as const;
+export const repairableFaults = [
+  "rollback",
+  "lostTail",
+  "corruptFile",
+  "lostSegment",
+  "lostLog",
+  "wipedDisk",
+] as const;
 
 /** Operator mistakes. */
-export const operatorFaults = [
-  "staleBackup",
-  "swappedDisks",
-  "lostLog",
-  "lostSegment",
-  "duplicateNode",
-] as const;
+export const operatorFaults = ["staleBackup", "swappedDisks", "duplicateNode"] as const;
 
 /** Sequences of precisely timed faults. */
 export const targetedFaults = ["lostResponse", "splitAtJoint", "leaseRace", "staleTail"] as const;

@@ -89,6 +89,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
       "tooManyFiles",
       "rotOnRead",
       ...dataLossFaults,
+      ...repairableFaults,
       ...operatorFaults,
     ],
     changes: nonMembershipChanges,

@@ -41,7 +41,7 @@ export function drawCore(
       .filter(({ outOfService, wasDamaged }) => outOfService !== "dataLost" && !wasDamaged);
   const quorum = Math.floor(voters.length / 2) + 1;
   const candidates = random.shuffle(sound(voters));
-  if (votersOutgoing.length > 0 || candidates.length < quorum) return null;
+  if (!fleet.isBootstrapped || votersOutgoing.length > 0 || candidates.length < quorum) return null;
   const chosen = candidates.slice(
     0,
     random.chance(2, 3) ? quorum : Math.max(quorum, voters.length - 1),

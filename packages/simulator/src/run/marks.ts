@@ -47,8 +47,6 @@ const situations: readonly string[] = [
   "disk fault stopped a node",
   "disk fault prevented a start",
   "corrupt log read",
-  "wiped node rejected",
-  "duplicate node rejected",
   "node rejected corrupt disk",
   "node started despite corruption",
   "node ran on stale backup",

@@ -6,6 +6,7 @@ import {
   faultKinds,
   runCluster,
 } from "../../src/index.js";
+import { repairableFaults } from "../../src/plan/kinds.js";
 
 /** A quiet cluster of three, with small segments and values that fill them. */
 const quiet: Partial<ClusterPlan> = {
@@ -84,7 +85,7 @@ it("does not count a majority ring that cuts no link", { timeout: 60_000 }, asyn
 it("limits data loss to a minority of the initial members", {
   timeout: 60_000,
 }, async () => {
-  const faults: FaultKind[] = ["wipedDisk", "rotAtRest", "misdirectedWrite"];
+  const faults: FaultKind[] = ["rotAtRest", "misdirectedWrite"];
   const { faults: counts, failure } = await runCluster({
     seed: 5,
     plan: { ...quiet, nodes: 5, faults, repairs: false },
@@ -120,8 +121,6 @@ it("tolerates a snapshot corrupted by a misdirected write", {
 });
 
 it.each([
-  ["wipedDisk", "wiped node rejected"],
-  ["duplicateNode", "duplicate node rejected"],
   ["rotAtRest", "node rejected corrupt disk"],
   ["misdirectedWrite", "node rejected corrupt disk"],
   ["staleBackup", "node ran on stale backup"],
@@ -142,7 +141,7 @@ it.each([
   },
 );
 
-it.each(["rollback"] as const)("repairs a member after %s", { timeout: 120_000 }, async (kind) => {
+it.each(repairableFaults)("repairs a member after %s", { timeout: 120_000 }, async (kind) => {
   let count = 0;
   for (let seed = 1; seed <= 10 && count === 0; seed++) {
     const { reached, faults, failure } = await runCluster({
