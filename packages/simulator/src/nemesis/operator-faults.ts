@@ -23,8 +23,11 @@ export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction
     if (member.process.state !== "running" || member.outOfService !== null || !member.isStarted)
       return false;
     member.duplicate((error) => {
-      if (getCauseCodes(error).includes("OCTOPII_WALRUS_LOCKED") || isExpectedError(member, error))
-        return;
+      // After a corrupt read, the lock instead prevents the quarantine, with the system's code.
+      const isLocked = getCauseCodes(error).some(
+        (code) => code === "OCTOPII_WALRUS_LOCKED" || code === "ELOCKED",
+      );
+      if (isLocked || isExpectedError(member, error)) return;
       // The first node may have stopped and released the directory meanwhile.
       if (member.hasFailed || !member.isStarted) return;
       context.violate(
