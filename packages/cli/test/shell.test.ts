@@ -207,7 +207,9 @@ describe("a command that waits for the cluster", () => {
       status: () => undefined,
     };
     const shell = new Shell(
-      { client: { openSession: async () => ({ propose }) } } as unknown as DevCluster,
+      {
+        client: { openSession: async () => ({ propose, query: propose }) },
+      } as unknown as DevCluster,
       output,
       () => undefined,
       controller.signal,

@@ -129,7 +129,9 @@ describe("octopii wal", () => {
     const nowhere = await octopii("wal", "verify", `${directory}/nowhere`);
     expect(nowhere).toMatchObject({
       code: 1,
-      stderr: `octopii: Directory ${directory}/nowhere does not exist. Check the path.\n`,
+      stderr: expect.stringContaining(
+        `${directory}/nowhere does not exist. Check the path. Cause: ENOENT`,
+      ),
     });
   });
 
