@@ -98,6 +98,7 @@ export const coreMutants: readonly Mutant[] = [
         replace: "await new ResultHashes().restore(reader);",
       },
     ],
+    tests: ["packages/core/test/replication/divergence.test.ts"],
   },
   {
     name: "lose the addresses in a snapshot",
@@ -200,7 +201,10 @@ export const coreMutants: readonly Mutant[] = [
     name: "invert the result of a delete",
     file: "packages/core/src/machines/key-value/key-value-store.ts",
     patches: [
-      { find: "values.delete(request.key) ? 1 : 0", replace: "values.delete(request.key) ? 0 : 1" },
+      {
+        find: "update(request.key, undefined) ? 1 : 0",
+        replace: "update(request.key, undefined) ? 0 : 1",
+      },
     ],
     profile: "no-faults",
   },
@@ -220,9 +224,9 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/client/client.ts",
     patches: [
       {
-        find: "const response = await reached.value.call(method, request, attempts.options);",
+        find: "const response = await reached.value.call(method, request, toRpcOptions(attempts));",
         replace:
-          'throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Mutant.", { outcome: "failed" }); const response = await reached.value.call(method, request, attempts.options);',
+          'throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Mutant.", { outcome: "failed" }); const response = await reached.value.call(method, request, toRpcOptions(attempts));',
       },
     ],
     profile: "no-faults",
