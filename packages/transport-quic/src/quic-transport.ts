@@ -1,3 +1,4 @@
+import { anything, checkDependencies } from "@octopii/common";
 import type {
   Listener,
   ListenOptions,
@@ -46,6 +47,11 @@ export function createQuicTransport(
   options: QuicTransportOptions,
   dependencies: QuicTransportDependencies = {},
 ): RotatingTransport {
+  checkDependencies("createQuicTransport()", dependencies, {
+    resolveHost: anything,
+    sockets: anything,
+    loadEngine: anything,
+  });
   return new QuicTransport(resolveQuicTransportOptions(options), dependencies);
 }
 

@@ -1,4 +1,4 @@
-import { formatAddress } from "@octopii/common";
+import { anything, checkDependencies, formatAddress } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -47,6 +47,10 @@ export function createTcpTransport(
   options: TcpTransportOptions,
   dependencies: TcpTransportDependencies = {},
 ): RotatingTransport {
+  checkDependencies("createTcpTransport()", dependencies, {
+    resolveHost: anything,
+    sockets: anything,
+  });
   return new TcpTransport(resolveTcpTransportOptions(options), dependencies);
 }
 

@@ -17,6 +17,10 @@ const transport = createTcpTransport({
 const wrong = (value: unknown): never => value as never;
 
 test.each<[string, () => unknown]>([
+  [
+    "dependencies.idleTimeoutMs is unknown",
+    () => createTcpTransport(wrong({}), wrong({ idleTimeoutMs: 1 })),
+  ],
   ["options must be an object", () => transport.listen(wrong("127.0.0.1:0"))],
   [
     "options.onConnection must be a function",
