@@ -98,7 +98,7 @@ export const coreMutants: readonly Mutant[] = [
         replace: "await new ResultHashes().restore(reader);",
       },
     ],
-    tests: ["packages/core/test/replication/divergence.test.ts"],
+    tests: ["replication/divergence"],
   },
   {
     name: "lose the addresses in a snapshot",
