@@ -83,6 +83,18 @@ describe("bootstrap", () => {
     for (const id of [1, 2, 3]) expect(cluster.node(id).status().isRecovering).toBe(true);
   });
 
+  it("does not happen again when the last member to report has lost its cluster ID", async () => {
+    const cluster = new RestartableCluster(7, { members: members.slice(0, 2) });
+    await cluster.start(1, 2);
+    await cluster.write(1);
+    cluster.wipe(1);
+    cluster.crash(2);
+    cluster.tamper(2, (image) => image.delete("/data/node.json"));
+    await cluster.start(1, 2);
+    await cluster.expectNoLeader();
+    expect(cluster.node(1).status().isRecovering).toBe(true);
+  });
+
   it("does not happen again when the only initial member of a grown cluster is wiped", async () => {
     const cluster = new RestartableCluster(5, { members: members.slice(0, 1), tickMs: 100 });
     await cluster.start(1);
