@@ -64,10 +64,7 @@ function logEvent(logger: Logger, event: TraceEvent): void {
         "Acknowledged entries are missing from disk; recovering them from the leader",
       );
     case "logDiverged":
-      return logger.error(
-        { leaderId: event.leader, index: event.index },
-        "Committed log contradicts the leader's; this node has stopped participating",
-      );
+      return logger.error({ leaderId: event.leader, index: event.index }, "Committed log diverged");
     case "recovered":
       return logger.info(
         { leaderId: event.leader, index: event.index },
