@@ -21,13 +21,8 @@ import {
   timeoutFieldBytes,
 } from "./frame-format.js";
 import { encodeMetadata, type RpcMetadata } from "./metadata.js";
-import {
-  aMethod,
-  aOneWayMethod,
-  encodeMethodName,
-  type Method,
-  type OneWayMethod,
-} from "./method.js";
+import { encodeMethodName, type Method, type OneWayMethod } from "./method.js";
+import { aMethod, aOneWayMethod } from "./method-rules.js";
 import { OutboundCall } from "./outbound-call.js";
 import type { RpcStatus } from "./status.js";
 

@@ -4,27 +4,11 @@ import {
   aString,
   checkArgument,
   checkOptions,
-  type Rule,
-  rule,
   withMethods,
 } from "@octopii/common";
 import type { Codec } from "./codec.js";
 
 const aCodec = withMethods("a codec", "encode", "decode");
-
-/** Accepts what identifies the method of a call. */
-export const aMethod: Rule = rule(
-  "a name or the result of defineMethod()",
-  (value) =>
-    typeof value === "string" || (value as Method<unknown, unknown> | null)?.request !== undefined,
-);
-
-/** Accepts what identifies the method of a one-way message. */
-export const aOneWayMethod: Rule = rule(
-  "a name or the result of defineOneWay()",
-  (value) =>
-    typeof value === "string" || (value as OneWayMethod<unknown> | null)?.message !== undefined,
-);
 
 /** A method's name and codecs, shared by client and server. See {@link defineMethod}. */
 export interface Method<Request, Response> {

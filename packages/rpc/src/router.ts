@@ -1,13 +1,8 @@
 import { aFunction, aString, checkArgument } from "@octopii/common";
 import type { RpcContext } from "./context.js";
 import { isRpcError, RpcError } from "./errors.js";
-import {
-  aMethod,
-  aOneWayMethod,
-  checkMethodName,
-  type Method,
-  type OneWayMethod,
-} from "./method.js";
+import { checkMethodName, type Method, type OneWayMethod } from "./method.js";
+import { aMethod, aOneWayMethod } from "./method-rules.js";
 import { isThenable } from "./thenable.js";
 
 /**

@@ -11,9 +11,10 @@ import {
   validateOptions,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
+import { closeRules } from "./close-rules.js";
 import { RuntimeError } from "./errors.js";
 import type { RuntimeConfig } from "./options.js";
-import { closeRules, errorPolicies } from "./options.js";
+import { errorPolicies } from "./options.js";
 import type { RuntimeEvent } from "./runtime-events.js";
 import {
   FunctionTask,

@@ -4,7 +4,6 @@ import {
   maxTimerMs,
   OptionValidator,
   oneOf,
-  type Rules,
   withDefaults,
 } from "@octopii/common";
 import { RuntimeError } from "./errors.js";
@@ -70,6 +69,3 @@ export function resolveRuntimeOptions(options: RuntimeOptions = {}): RuntimeConf
     );
   return Object.freeze(config);
 }
-
-/** The options of `close()`, for a runtime or a task group. */
-export const closeRules: Rules<{ deadlineMs: number }> = { deadlineMs: between(0, maxTimerMs) };

@@ -9,14 +9,10 @@ import {
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
+import { closeRules } from "./close-rules.js";
 import { DefaultTaskGroup, type GroupHost } from "./default-task-group.js";
 import { RuntimeError } from "./errors.js";
-import {
-  closeRules,
-  type RuntimeConfig,
-  type RuntimeOptions,
-  resolveRuntimeOptions,
-} from "./options.js";
+import { type RuntimeConfig, type RuntimeOptions, resolveRuntimeOptions } from "./options.js";
 import { createPiscinaPool } from "./piscina-pool.js";
 import type { RuntimeEvent } from "./runtime-events.js";
 import type { Task, TaskContext, TaskOptions } from "./task.js";
