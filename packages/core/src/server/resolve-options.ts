@@ -86,7 +86,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     transportOptions: { ...options.transportOptions },
     requestTimeoutMs,
     // An election is usually over by then.
-    removedDelayMs: 5 * raft.electionTicks * tickMs,
+    nonMemberDelayMs: 5 * raft.electionTicks * tickMs,
     tickMs,
     clientRetryMs: 2 * raft.electionTicks * tickMs,
     logSegmentBytes: options.logSegmentBytes ?? walrusDefaults.segmentBytes,

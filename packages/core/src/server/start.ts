@@ -17,7 +17,7 @@ import { Admission } from "./admission.js";
 import { exchangeHashes } from "./exchange-hashes.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from "./open-storage.js";
-import { guardNetwork } from "./permissions/guard-network.js";
+import { type FetchStatus, guardNetwork } from "./permissions/guard-network.js";
 import { createNodeRouter } from "./rpc/node-router.js";
 import { ConnectionLimit } from "./transport/connection-limit.js";
 import { listen } from "./transport/listen.js";
@@ -50,7 +50,15 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     closers.push(() => directory.drain());
     let admission: Admission | null = null;
     const onDataLost = (): void => admission?.watch();
-    const resources = { directory, peers, network, onDataLost };
+    const connectionTo = (member: NodeId): Connection | null => {
+      if (member === config.id)
+        throw new RangeError(`Node ${member} is this node. Pass the ID of another member.`);
+      return dependencies.faults?.of(member).isCut ? null : peers.connectionTo(member);
+    };
+    const memberCalls = new MemberCalls(rpc, connectionTo);
+    const fetchStatus: FetchStatus = (member) =>
+      memberCalls.callNow(member, statusMethod, undefined, { timeoutMs: config.nonMemberDelayMs });
+    const resources = { directory, peers, network, onDataLost, fetchStatus };
     const { wal, group } = await openOrQuarantine(context, resources, damage);
     context.permissions.group = group;
     admission = new Admission(context, directory, peers, group);
@@ -59,12 +67,6 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       () => group.close(),
     );
     admission.start();
-    const connectionTo = (member: NodeId): Connection | null => {
-      if (member === config.id)
-        throw new RangeError(`Node ${member} is this node. Pass the ID of another member.`);
-      return dependencies.faults?.of(member).isCut ? null : peers.connectionTo(member);
-    };
-    const memberCalls = new MemberCalls(rpc, connectionTo);
     exchangeHashes(context, { rpc, memberCalls, group });
     const closeOrder = [
       admission,
@@ -100,6 +102,7 @@ interface HostResources {
   readonly directory: DataDirectory;
   readonly peers: Peers;
   readonly network: PeerNetwork;
+  readonly fetchStatus: FetchStatus;
   /** Called when Raft finds that acknowledged entries are missing. */
   readonly onDataLost: () => void;
 }
@@ -138,7 +141,7 @@ async function openOrQuarantine(
 /** Opens the node's Raft group on the host's storage and network, and forwards its events. */
 async function openGroup(
   context: NodeContext,
-  { directory, peers, network, onDataLost }: HostResources,
+  { directory, peers, network, onDataLost, fetchStatus }: HostResources,
   wal: Walrus,
 ): Promise<RaftGroup> {
   const { config, dependencies, events } = context;
@@ -148,7 +151,13 @@ async function openGroup(
   const host = {
     wal,
     snapshots,
-    network: guardNetwork(network, context.permissions, clock, config.removedDelayMs),
+    network: guardNetwork(
+      network,
+      context.permissions,
+      clock,
+      config.nonMemberDelayMs,
+      fetchStatus,
+    ),
     clock,
     scheduler,
     random,

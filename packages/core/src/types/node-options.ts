@@ -118,8 +118,8 @@ export interface NodeConfig {
   readonly requestTimeoutMs: number;
   /** How long this node retries a client's call before the client should try another member. */
   readonly clientRetryMs: number;
-  /** How long this node must be without a leader before it accepts a removed node as one. */
-  readonly removedDelayMs: number;
+  /** How long a node must be without a leader before it accepts an unknown node as one. */
+  readonly nonMemberDelayMs: number;
   readonly logSegmentBytes: number;
   readonly shippingLane: ShippingLaneConfig;
   readonly maxRpcMemoryBytes: number;

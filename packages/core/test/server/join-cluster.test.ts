@@ -38,7 +38,7 @@ describe("a joining node with a seed address", () => {
       [3, "n3:7000", "voter"],
       [4, "n4:7000", "learner"],
     ]);
-    await world.runUntilSettled(node.promote(4));
+    await world.runUntilSettled(leader().promote(4));
     const lost = leader().id;
     world.process(`n${lost}`).crash();
     await world.runUntil(() => node.leader !== null && node.leader !== lost);
@@ -96,7 +96,8 @@ describe("a joining node with a seed address", () => {
     const options = { join: address(1), members: [{ id: 4, address: address(4) }] };
     const { node } = createJoiningNode(cluster, 4, options);
     await world.runUntilSettled(node.start());
-    await world.runUntilSettled(node.promote(4));
+    await world.runUntil(() => node.membership().length === 4);
+    await world.runUntilSettled(leader().promote(4));
     await world.runUntilSettled(leader().remove(4));
     await world.runFor(1_000);
     await world.runUntilSettled(node.close());

@@ -106,7 +106,8 @@ const everything = [...Object.keys(calls), "service", "offer"];
 
 it.each([
   ["an admin", asClient("admin"), everything],
-  ["a member", asNode(4), everything],
+  ["a voter", asNode(3), everything],
+  ["a learner", asNode(4), writes],
   ["a read-write client", asClient("read-write"), writes],
   ["a client without a role", asClient(), writes],
   ["a read-only client", asClient("read-only"), reads],
@@ -186,12 +187,12 @@ describe("authorize", () => {
 });
 
 describe("forwarding", () => {
-  it.each([asClient(), asNode(5), asNode(6)])(
+  it.each([asClient(), asNode(4), asNode(5), asNode(6)])(
     "does not let $name name another caller",
     async (peer) => {
       const { world, leader, run } = await start();
       const { rpc } = await dial(world, peer, leader().id);
-      const message = { request: { type: "remove", id: 4 }, forwarded: true } as const;
+      const message = { request: { type: "remove", id: 3 }, forwarded: true } as const;
       for (const one of [message, { ...message, caller: asClient("admin") }])
         expect(await run(rpc.call(adminMethod, one))).toMatchObject({ outcome: "failed" });
       expect(leader().membership()).toHaveLength(4);
@@ -220,6 +221,32 @@ it("lets a node that is not a member add only itself, as a learner", async () =>
   );
   await world.runUntilSettled(client.addLearner(6, address(6)));
   expect(leader().membership().at(-1)).toMatchObject({ id: 6, membership: "learner" });
+});
+
+describe("a learner", () => {
+  it("can move and remove itself, but cannot promote itself", async () => {
+    const { world, leader, run } = await start();
+    const client = connect(world, asNode(4));
+    expect(await run(client.promote(4))).toMatchObject(denial("learner", "promote"));
+    expect(await run(client.addVoter(4, address(4)))).toMatchObject(denial("learner", "addVoter"));
+    await world.runUntilSettled(client.updateAddress(4, address(8)));
+    await world.runUntilSettled(client.remove(4));
+    expect(leader().membership()).toHaveLength(3);
+  });
+
+  it("forwards a join, and makes an admin use a voter", async () => {
+    const cluster = await start();
+    const { world, leader } = cluster;
+    const { node } = createJoiningNode(cluster, 4);
+    await world.runUntilSettled(node.start());
+    await world.runUntil(() => node.membership().length === 4);
+    await world.runUntilSettled(connect(world, asNode(6), [4]).addLearner(6, address(6)));
+    expect(await cluster.run(connect(world, asClient("admin"), [4]).remove(6))).toMatchObject({
+      message: expect.stringContaining("Use the address of a voter"),
+    });
+    await world.runUntilSettled(connect(world, asClient("admin"), [4, 4, 4, 1]).remove(6));
+    expect(leader().membership()).toHaveLength(4);
+  });
 });
 
 describe("a removed node", () => {
@@ -355,12 +382,17 @@ describe("Raft traffic", () => {
     expect(target.status().term).toBeGreaterThanOrEqual(100);
   });
 
-  it("is not accepted from a removed node during an election", async () => {
+  it("is not accepted from a non-member during an election, or ever from a removed node", async () => {
     const { world, leader, follower } = await start();
     const target = follower();
     world.network.partition([`n${target.id}`], [`n${leader().id}`]);
     await world.runUntil(() => target.leader === null);
-    expect(await claimLeadership(world, asNode(5), target)).toBeInstanceOf(Error);
+    expect(await claimLeadership(world, asNode(6), target)).toBeInstanceOf(Error);
+    for (let i = 0; i < 3; i++) {
+      expect(await claimLeadership(world, asNode(5), target)).toBeInstanceOf(Error);
+      await world.runFor(6_000);
+    }
+    expect(target.leader).toBeNull();
     expect(target.status().term).toBeLessThan(100);
   });
 

@@ -5,18 +5,21 @@ import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 import type { Authorize, Operation } from "../../types/operation.js";
 
-/** A node's role depends on the membership. A `foreign` peer belongs to another cluster. */
-type Role = ClientRole | "member" | "non-member" | "removed" | "foreign";
+/**
+ * A node's role depends on the membership, and a `member` is a voter. A `foreign` peer belongs to
+ * another cluster.
+ */
+type Role = ClientRole | "member" | "learner" | "non-member" | "removed" | "foreign";
 
 /**
  * The operations that `authorize` does not see:
- * - `internal`: Raft traffic, forwarding for another caller, and any unlisted built-in method.
+ * - `internal`: any unlisted built-in method.
  * - `service`: an application method, whose handler authorizes the caller.
  */
 export type AnyOperation = Operation | "internal" | "service";
 
 const admins: readonly Role[] = ["admin", "member"];
-const writers: readonly Role[] = [...admins, "read-write"];
+const writers: readonly Role[] = [...admins, "learner", "read-write"];
 const readers: readonly Role[] = [...writers, "read-only"];
 
 /** The roles that may perform each operation. Every other combination is denied. */
@@ -38,8 +41,11 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   updateAddress: admins,
   transfer: admins,
   skip: admins,
-  internal: ["member"],
+  internal: ["member", "learner"],
 };
+
+/** The changes that a learner may make to itself. Any node certificate can become a learner. */
+const learnerOperations: readonly Operation[] = ["addLearner", "updateAddress", "remove"];
 
 /**
  * Decides what a peer may do. Nothing is cached per connection, so a membership change takes effect
@@ -58,15 +64,18 @@ export class Permissions {
     this.#logger = logger;
   }
 
+  /** Reports a learner as a `member`, because distinguishing them is too slow for every message. */
   getNodeRole(id: NodeId): Role {
     if (this.group?.raft.isMember(id)) return "member";
     return this.group?.addressBook.removed.has(id) ? "removed" : "non-member";
   }
 
   /** Returns a `PERMISSION_DENIED` error, or null if `peer` may perform `operation`. */
-  validate(peer: PeerIdentity, operation: AnyOperation): CoreError | null {
-    const role = this.#getRole(peer);
-    if (!permittedRoles[operation].includes(role))
+  validate(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
+    const roles = permittedRoles[operation];
+    const isOpenToLearner = targetsSelf || roles.includes("learner");
+    const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);
+    if (!roles.includes(role))
       return createDeniedError(peer, role, operation, getRemedy(peer, role, operation));
     if (operation === "internal" || operation === "service" || this.#isAuthorized(peer, operation))
       return null;
@@ -80,22 +89,25 @@ export class Permissions {
       request.type === "addLearner" &&
       request.id === caller.nodeId &&
       this.#getRole(caller) !== "member";
-    const denial = this.validate(caller, isJoin ? "join" : request.type);
+    const targetsSelf =
+      "id" in request && request.id === caller.nodeId && learnerOperations.includes(request.type);
+    const denial = this.validate(caller, isJoin ? "join" : request.type, targetsSelf);
     if (denial !== null) throw denial;
   }
 
   /**
-   * Returns the peer whose rights apply to a message from `sender`. Only a member may name another
-   * caller.
-   * @throws {CoreError} `PERMISSION_DENIED`, or `NOT_MEMBER` so that the client of a removed node
-   *   tries another member.
+   * Returns the peer whose rights apply to a message from `sender`. Only a voter may name another
+   * caller, except that a learner may forward a join.
+   * @throws {CoreError} `PERMISSION_DENIED`, or `NOT_MEMBER` so that the client of a learner or
+   *   removed node tries another member.
    */
   getCaller(sender: PeerIdentity, { caller }: AdminMessage): PeerIdentity {
     if (caller === undefined) return sender;
     const denial = this.validate(sender, "internal");
-    if (denial === null) return caller;
+    if (denial === null && (!this.#isLearner(sender) || this.#getRole(caller) === "non-member"))
+      return caller;
     if (sender.nodeId === null) throw denial;
-    const message = `Node ${sender.nodeId} is not a member and cannot forward requests. Use a member.`;
+    const message = `Node ${sender.nodeId} is not a voter and cannot forward administrative requests. Use the address of a voter.`;
     throw new CoreError("OCTOPII_CORE_NOT_MEMBER", message);
   }
 
@@ -110,6 +122,11 @@ export class Permissions {
   #getRole({ cluster, nodeId, role = "read-write" }: PeerIdentity): Role {
     if (cluster !== null && cluster !== this.#cluster) return "foreign";
     return nodeId === null ? role : this.getNodeRole(nodeId);
+  }
+
+  #isLearner(peer: PeerIdentity): boolean {
+    if (peer.nodeId === null || this.#getRole(peer) !== "member") return false;
+    return this.group?.raft.status().configuration.learners.includes(peer.nodeId) === true;
   }
 
   #isAuthorized(peer: PeerIdentity, operation: Operation): boolean {
@@ -132,7 +149,9 @@ function getRemedy({ nodeId, cluster }: PeerIdentity, role: Role, operation: Any
     return `Its certificate is for cluster ${cluster}. Use one of this cluster.`;
   if (role === "removed" || role === "non-member")
     return `An administrator can add the node with addLearner() or "octopii members add ${nodeId} ADDRESS".`;
-  const needed = permittedRoles[operation].findLast((one) => one !== "member");
+  if (role === "learner")
+    return "A learner may only change its own address or remove itself. Make the call on a voter, or with an admin certificate.";
+  const needed = permittedRoles[operation].findLast((one) => one !== "member" && one !== "learner");
   return needed === undefined
     ? "Only members may do this."
     : `Use a certificate with the role ${needed}: "octopii certs issue --client NAME --role ${needed}".`;
