@@ -46,6 +46,7 @@ import {
   toUnavailable,
 } from "./call-errors.js";
 import { AllAttemptsFailedError, type AttemptResult, happyEyeballs } from "./happy-eyeballs.js";
+import { IdleProbe } from "./idle-probe.js";
 import { LeaderSearch } from "./leader-search.js";
 import { MemberConnections } from "./member-connections.js";
 import { unreachableError } from "./unreachable-error.js";
@@ -164,6 +165,7 @@ class ClusterClient extends AdminBase implements Client {
   readonly #rpc: Rpc;
   readonly #connections: MemberConnections;
   readonly #search: LeaderSearch;
+  readonly #probe: IdleProbe;
   /**
    * The index in `addresses` of the member to call next: the leader if known, otherwise the last
    * one that responded.
@@ -193,6 +195,7 @@ class ClusterClient extends AdminBase implements Client {
     this.#rpc = createRpc(dependencies, limits);
     const { addresses, connectTimeoutMs = defaultConnectTimeoutMs } = options;
     this.#connections = new MemberConnections(provided.transport, this.#rpc, connectTimeoutMs);
+    this.#probe = new IdleProbe(connectTimeoutMs);
     this.#search = new LeaderSearch(addresses, this.#clock, (address) =>
       this.status(address, { timeoutMs: connectTimeoutMs }),
     );
@@ -317,8 +320,12 @@ class ClusterClient extends AdminBase implements Client {
         this.#failOverFrom(chosen);
         if (addresses.length > 1) onHedgeDelay?.();
       });
+      const runsOnce = idempotent && onHedgeDelay === undefined;
       try {
+        if (runsOnce && addresses.length > 1 && this.#probe.isDue(reached.value, sentAt))
+          await this.#probe.run(reached.value, attempts.options);
         const response = await reached.value.call(method, request, toRpcOptions(attempts));
+        this.#probe.record(reached.value, sentAt);
         // Stale reads need no leader and are best spread across the members.
         if (method.name !== staleQueryMethod.name && this.#search.isDue)
           void this.#switchToLeader(chosen);
@@ -335,8 +342,7 @@ class ClusterClient extends AdminBase implements Client {
         // Stop once every member has halted or is full.
         if (refusal !== null) throw refusals < addresses.length ? toUnavailable(refusal) : refusal;
         const isSlow = this.#clock.now() - sentAt >= connectTimeoutMs;
-        if (idempotent && isSlow && onHedgeDelay === undefined)
-          throw findSlowQueryError(error) ?? error;
+        if (runsOnce && isSlow) throw findSlowQueryError(error) ?? error;
         throw error;
       } finally {
         hedgeTimer.cancel();

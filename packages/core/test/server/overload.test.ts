@@ -108,6 +108,18 @@ describe("a query that may be expensive", () => {
     },
   );
 
+  it("fails over if its member went silent while the connection was idle", async () => {
+    const { world, seen, connect, settle, leader } = await open(1);
+    const client = connect({ connectTimeoutMs: 500 });
+    for (let i = 0; i < 3; i++) {
+      await settle([client.query(request)]);
+      await world.runFor(1_100);
+    }
+    world.network.partition([`n${leader().id}`], ["client1"]);
+    expect(await settle([client.query(request, { timeoutMs: 2_000 })])).toEqual([request]);
+    expect(seen.queries).toBe(4);
+  });
+
   it.each([
     ["the node's limit", { maxEntryBytes: 100_000 }, {}, "OCTOPII_CORE_RESPONSE_TOO_LARGE"],
     ["the client's limit", {}, { maxEntryBytes: 100_000 }, "OCTOPII_CORE_TOO_LARGE"],
