@@ -1,9 +1,9 @@
 import {
-  between,
   integer,
   maxTimerMs,
   OptionValidator,
   oneOf,
+  type Rules,
   withDefaults,
 } from "@octopii/common";
 import { RuntimeError } from "./errors.js";
