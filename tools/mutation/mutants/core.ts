@@ -148,7 +148,10 @@ export const coreMutants: readonly Mutant[] = [
     name: "do not record the log id in the data directory",
     file: "packages/core/src/replication/raft-group.ts",
     patches: [
-      { find: "return host.recordLog();", replace: "return Promise.resolve(void host.recordLog);" },
+      {
+        find: "return host.recordLog(lastIndex);",
+        replace: "return Promise.resolve(void host.recordLog);",
+      },
     ],
     profile: "disks",
   },

@@ -50,8 +50,11 @@ export interface RaftGroupHost {
     trackReplica(onEvent: (event: NodeEvent) => void): (event: NodeEvent) => void;
     trackSnapshots(storage: SnapshotStorage): SnapshotStorage;
   };
-  /** Durably records the WAL's ID in the data directory. Awaited before the group can vote. */
-  recordLog(): Promise<void>;
+  /**
+   * Checks that the log has not shrunk, and durably records the WAL's ID in the data directory.
+   * Awaited before the group can vote.
+   */
+  recordLog(lastIndex: number): Promise<void>;
 }
 
 /** Receives a group's events, synchronously. */
@@ -106,7 +109,7 @@ export class RaftGroup {
         await verifySnapshot(host.snapshots, lastIndex);
         for (const index of skips.committedBy(hardState?.commitIndex ?? 0))
           replicated.expectSkipped(index);
-        return host.recordLog();
+        return host.recordLog(lastIndex);
       },
     });
     let raft: RaftNode<ApplyResult> | null = null;

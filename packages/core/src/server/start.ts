@@ -19,6 +19,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from "./open-storage.js";
 import { type FetchStatus, guardNetwork } from "./permissions/guard-network.js";
 import { createNodeRouter } from "./rpc/node-router.js";
+import { trackAppliedIndex } from "./track-applied-index.js";
 import { ConnectionLimit } from "./transport/connection-limit.js";
 import { listen } from "./transport/listen.js";
 import { ManagedTransport } from "./transport/managed-transport.js";
@@ -68,6 +69,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     );
     admission.start();
     exchangeHashes(context, { rpc, memberCalls, group });
+    trackAppliedIndex(context, directory, group.raft);
     const closeOrder = [
       admission,
       listener,
@@ -163,7 +165,10 @@ async function openGroup(
     random,
     logger,
     background,
-    recordLog: () => directory.record(wal.status().logId),
+    recordLog: async (lastIndex: number) => {
+      await directory.verifyLogEnd(lastIndex);
+      await directory.record(wal.status().logId);
+    },
   };
   return RaftGroup.open(config, stateMachine, host, {
     onEvent: (event) => {

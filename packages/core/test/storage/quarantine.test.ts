@@ -204,6 +204,52 @@ describe("a member with damaged files", () => {
   });
 });
 
+describe("a member whose log lost its tail while no leader was running", () => {
+  /** Commits writes without `lagging`, kills every node, and truncates the log of one. */
+  async function loseTail(role: "leader" | "follower", size = 3) {
+    const cluster = new RestartableCluster(11, { members: members.slice(0, size) });
+    const ids = [1, 2, 3].slice(0, size);
+    await cluster.start(...ids);
+    await cluster.write(1);
+    const leader = (await cluster.leader()).id;
+    const [follower = 0, lagging = 0] = ids.filter((id) => id !== leader);
+    const [damaged, intact] = role === "leader" ? [leader, follower] : [follower, leader];
+    const path = find(cluster.image(damaged), segments).at(-1) as string;
+    const length = cluster.image(damaged).get(path)?.findLastIndex(Boolean) ?? 0;
+    if (size > 1) cluster.crash(lagging);
+    await cluster.write(14);
+    await cluster.world.runFor(250);
+    for (const id of cluster.nodes.keys()) cluster.world.process(`n${id}`).kill();
+    cluster.nodes.clear();
+    const process = cluster.world.process(`n${damaged}`).restart();
+    const opened = process.fileSystem.open(path, { mode: "readWrite" });
+    await cluster.world.runUntilSettled(opened.then((file) => file.truncate(length)));
+    process.kill();
+    return { cluster, damaged, intact, lagging };
+  }
+
+  it.each(["follower", "leader"] as const)("does not vote if it was the %s", async (role) => {
+    const { cluster, damaged, intact, lagging } = await loseTail(role);
+    await cluster.start(damaged, lagging);
+    await cluster.expectNoLeader();
+    expect(cluster.node(damaged).status().isRecovering).toBe(true);
+    await cluster.start(intact);
+    for (const id of [1, 2, 3]) await cluster.expectAllWrites(id);
+  });
+
+  it("can be recovered by force with the shorter log", async () => {
+    const { cluster } = await loseTail("leader", 1);
+    const { fileSystem, clock, scheduler, random } = cluster.world.process("n1").restart();
+    const node = { id: 1, cluster: "test", directory: "/data", members: members.slice(0, 1) };
+    await cluster.world.runUntilSettled(
+      recoverCluster(node, { fileSystem, clock, scheduler, random }),
+    );
+    cluster.crash(1);
+    await cluster.start(1);
+    expect(cluster.node(1).status().isRecovering).toBe(false);
+  });
+});
+
 describe("a member with a replaced directory", () => {
   it.each([
     ["a member that joined later", 4, undefined],

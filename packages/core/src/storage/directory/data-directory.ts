@@ -2,6 +2,7 @@ import { getErrorMessage } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { stateMachineMismatchError } from "../../types/state-machine-name.js";
+import { AppliedMarker } from "./applied-marker.js";
 import {
   type DirectoryIdentity,
   identityFile,
@@ -38,6 +39,8 @@ export class DataDirectory {
   readonly #fileSystem: FileSystem;
   readonly #path: string;
   readonly #owner: DirectoryOwner;
+  readonly #appliedMarker: AppliedMarker;
+  #appliedIndex = 0;
   #identity: DirectoryIdentity | null = null;
   /** Serializes writes. */
   #written: Promise<unknown> = Promise.resolve();
@@ -46,6 +49,7 @@ export class DataDirectory {
     this.#fileSystem = fileSystem;
     this.#path = path;
     this.#owner = user;
+    this.#appliedMarker = new AppliedMarker(fileSystem, path);
     this.quarantine = new Quarantine(fileSystem, path);
   }
 
@@ -142,6 +146,29 @@ export class DataDirectory {
     if (log !== logId || !isSame || isRenamed) await this.#write({ log: logId });
   }
 
+  /** The applied index that an earlier run recorded, or 0. Valid after {@link verifyLogEnd}. */
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  /** @throws {CoreError} `LOG_MISSING` if the log ends before an entry that was applied. */
+  async verifyLogEnd(lastIndex: number): Promise<void> {
+    this.#appliedIndex = await this.#appliedMarker.read(this.#markerScope);
+    if (lastIndex >= this.#appliedIndex) return;
+    const message = `The log in ${this.logPath} ends at entry ${lastIndex}, but this node had applied entry ${this.#appliedIndex}. Restore the log, or start the node so that the leader repairs it.`;
+    throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
+  }
+
+  /** Records, without an fsync, an index that is applied and durable in the log. */
+  recordAppliedIndex(index: number): Promise<void> {
+    return this.#enqueue(() => this.#appliedMarker.write(this.#markerScope, index));
+  }
+
+  /** Changes whenever the log may legitimately shrink: after a quarantine or a forced recovery. */
+  get #markerScope(): string {
+    return `${this.state.clusterId} ${this.state.storageId} ${this.expectedLogId}`;
+  }
+
   /** Makes this node the only member of a new cluster that is unrelated to the old members. */
   startNewCluster(): Promise<void> {
     const clusterId = this.#owner.newStorageId;
@@ -220,11 +247,14 @@ export class DataDirectory {
       ...(authorities !== undefined && { authorities }),
       ...(stateMachine !== undefined && { stateMachine }),
     };
-    const write = async (): Promise<void> => {
+    return this.#enqueue(async () => {
       const identity = { ...this.state, ...owner, ...changes };
       await writeIdentity(this.#fileSystem, this.#path, identity);
       this.#identity = identity;
-    };
+    });
+  }
+
+  #enqueue(write: () => Promise<void>): Promise<void> {
     const written = this.#written.then(write);
     this.#written = written.catch(() => undefined);
     return written;

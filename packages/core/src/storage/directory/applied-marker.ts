@@ -1,0 +1,45 @@
+import { readU32, readU64, writeU32, writeU64 } from "@octopii/common";
+import type { FileSystem } from "@octopii/interfaces";
+import { hashText, ifMissing } from "./identity-file.js";
+
+/** `index u64, checksum u32`, little-endian. */
+const markerBytes = 12;
+
+/**
+ * The file `applied`, which holds a recent applied index. Applied entries are committed and
+ * durable, so a log that ends before that index has lost data. The log alone cannot show this,
+ * because a truncated tail looks like a torn write.
+ *
+ * The file is never fsynced: an outdated, torn or missing marker only detects less. Its checksum
+ * covers a `scope`, so that the marker of another log or cluster is ignored.
+ */
+export class AppliedMarker {
+  readonly #fileSystem: FileSystem;
+  readonly #path: string;
+
+  /** @param directory - The data directory. */
+  constructor(fileSystem: FileSystem, directory: string) {
+    this.#fileSystem = fileSystem;
+    this.#path = `${directory}/applied`;
+  }
+
+  /** Returns the recorded index, or 0 if there is no valid one. */
+  async read(scope: string): Promise<number> {
+    const file = await this.#fileSystem.open(this.#path, { mode: "read" }).catch(ifMissing(null));
+    if (file === null) return 0;
+    const bytes = new Uint8Array(markerBytes);
+    await file.read(bytes, 0).finally(() => file.close());
+    const index = readU64(bytes, 0);
+    return readU32(bytes, 8) === hashText(`${scope} ${index}`) ? index : 0;
+  }
+
+  async write(scope: string, index: number): Promise<void> {
+    const bytes = new Uint8Array(markerBytes);
+    writeU64(bytes, 0, index);
+    writeU32(bytes, 8, hashText(`${scope} ${index}`));
+    const file =
+      (await this.#fileSystem.open(this.#path, { mode: "readWrite" }).catch(ifMissing(null))) ??
+      (await this.#fileSystem.open(this.#path, { mode: "create" }));
+    await file.write([bytes], 0).finally(() => file.close());
+  }
+}
