@@ -1,3 +1,4 @@
+import { noopLogger } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { openWalrus, repairWalrus, verifyWalrus, type Walrus } from "../src/index.js";
@@ -81,10 +82,10 @@ describe("corruption of truncated entries", () => {
     const files = await makeLog();
     const fileSystem = flip(files, segment(1), findPayload(files, segment(1), 5, 200));
     const warnings: unknown[] = [];
-    const logger = {
+    const logger: Logger = {
+      ...noopLogger,
       warn: (fields: unknown) => void warnings.push(fields),
-      debug: () => undefined,
-    } as unknown as Logger;
+    };
     const log = await openWalrus(
       { directory: "/log", segmentBytes: 4096, verifyOnOpen: "all" },
       { fileSystem, logger },

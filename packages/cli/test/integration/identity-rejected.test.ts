@@ -90,7 +90,7 @@ describe("a client of another cluster", () => {
   it.each(cases)("that %s gets the cause from status", async (_what, configure, expected) => {
     const config = configure();
     const { code, stdout, stderr } = await statusOfRunningNodes("--config", config);
-    expect(stdout).toMatch(/state\n .*127\.0\.0\.1:\d+ .* rejected\n$/);
+    expect(stdout).toMatch(/state\n .*127\.0\.0\.1:\d+ .* rejected\n\nNo status from .*\n$/);
     expect(stderr).toMatch(new RegExp(`^octopii: ${expected.source}.*certificate.*\\.\\n$`));
     expect(code).toBe(2);
     const json = await statusOfRunningNodes("--json", "--config", config);
@@ -138,7 +138,7 @@ describe("a client of another cluster", () => {
     await vi.waitFor(async () => {
       expect(await spawnOctopii("status", "--config", config)).toMatchObject({
         code: 2,
-        stdout: expect.stringMatching(/ rejected\n.* down\n$/),
+        stdout: expect.stringMatching(/ rejected\n.* down\n\n(No status from .*\n){2}$/),
       });
     }, 30_000);
     expect(await spawnOctopii("kv", "get", "a", "--config", config)).toMatchObject({

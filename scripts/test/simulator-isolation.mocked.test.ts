@@ -4,6 +4,7 @@ import { systemClock, systemRandom, systemScheduler } from "../../packages/syste
 
 // A dependency that is not injected falls back to the system implementation. Trace hashes rarely
 // reveal this: log ids once came from the system and changed only one seed in 2,000.
+// The spies count every caller in the process, so this file runs in a process of its own.
 it("never uses the system clock, scheduler or randomness (swarm, seed 219963)", {
   timeout: 60_000,
 }, async () => {
