@@ -1,9 +1,10 @@
-import { aNumber, checkArgument, withMethods } from "@octopii/common";
+import { aNumber, checkArgument } from "@octopii/common";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import type { Replicated } from "../types/replicated.js";
 import type { Restorable } from "../types/state-machine.js";
 import { Rejection } from "../types/state-machine.js";
 import { addressTo } from "./address-to.js";
+import { aTarget } from "./target-rule.js";
 
 /** A replicated integer. */
 export interface Counter extends Restorable {
@@ -62,12 +63,7 @@ export interface CounterClient<Options extends CallOptions = CallOptions> {
 export function counterClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): CounterClient<Options> {
-  checkArgument(
-    "counterClient()",
-    "target",
-    target,
-    withMethods("a node, client or session", "propose", "query"),
-  );
+  checkArgument("counterClient()", "target", target, aTarget);
   const named = addressTo(target, name);
   return {
     async add(amount, options) {

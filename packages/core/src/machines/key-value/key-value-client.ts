@@ -1,7 +1,8 @@
-import { anObject, checkArgument, withMethods } from "@octopii/common";
+import { anObject, checkArgument } from "@octopii/common";
 import type { CallOptions, QueryOptions } from "../../types/call-options.js";
 import type { Replicated } from "../../types/replicated.js";
 import { addressTo } from "../address-to.js";
+import { aTarget } from "../target-rule.js";
 import {
   decodeFound,
   decodeKeyPage,
@@ -47,12 +48,7 @@ export interface KeyValueClient<Options extends CallOptions = CallOptions> {
 export function keyValueClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): KeyValueClient<Options> {
-  checkArgument(
-    "keyValueClient()",
-    "target",
-    target,
-    withMethods("a node, client or session", "propose", "query"),
-  );
+  checkArgument("keyValueClient()", "target", target, aTarget);
   const named = addressTo(target, keyValueStoreName);
   const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
     checkArgument("keyPage()", "options", options, anObject);
