@@ -50,6 +50,7 @@ describe.each(["quic", "tcp"] as const)(
             });
           }),
         );
+        for (const one of testPeers) cleanups.push(async () => one.close());
         const addresses = await Promise.all(testPeers.map((one) => one.listen("127.0.0.1:0")));
         const members = ids.map((id, i) => ({ id, address: addresses[i] ?? "" }));
         for (const one of testPeers) one.setMembers(members);
