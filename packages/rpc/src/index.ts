@@ -4,13 +4,13 @@
  *
  * @packageDocumentation
  */
-export { type CborCodecOptions, cborCodec } from "./cbor-codec.js";
-export type { CallOptions, CloseOptions, NotifyOptions, RpcClient } from "./client.js";
-export { bytesCodec, type Codec, textCodec, voidCodec } from "./codec.js";
+export { type CborCodecOptions, cborCodec } from "./codecs/cbor-codec.js";
+export { bytesCodec, type Codec, textCodec, voidCodec } from "./codecs/codec.js";
+export type { CallOptions, CloseOptions, NotifyOptions, RpcClient } from "./connection/client.js";
 export type { RpcContext } from "./context.js";
 export { isRpcError, RpcError, type RpcErrorCode, type RpcErrorOptions } from "./errors.js";
-export { rpcProtocol, rpcStreamCodes } from "./frame-format.js";
-export type { RpcMetadata } from "./metadata.js";
+export { rpcProtocol, rpcStreamCodes } from "./frames/frame-format.js";
+export type { RpcMetadata } from "./frames/metadata.js";
 export {
   defineMethod,
   defineOneWay,

@@ -6,7 +6,7 @@ import {
   checkOptions,
   withMethods,
 } from "@octopii/common";
-import type { Codec } from "./codec.js";
+import type { Codec } from "./codecs/codec.js";
 
 const aCodec = withMethods("a codec", "encode", "decode");
 

@@ -9,13 +9,18 @@ import {
 } from "@octopii/common";
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { type CloseOptions, ConnectionClient, getCloseDeadline, type RpcClient } from "./client.js";
-import { DeadlineQueue } from "./deadline-queue.js";
-import type { Endpoint } from "./endpoint.js";
-import { rpcStreamCodes } from "./frame-format.js";
+import {
+  type CloseOptions,
+  ConnectionClient,
+  getCloseDeadline,
+  type RpcClient,
+} from "./connection/client.js";
+import { DeadlineQueue } from "./connection/deadline-queue.js";
+import type { Endpoint } from "./connection/endpoint.js";
+import { RpcServer, rejectStream } from "./connection/server.js";
+import { rpcStreamCodes } from "./frames/frame-format.js";
 import { type RpcOptions, resolveRpcOptions } from "./options.js";
 import { createRouter, type RpcRouter } from "./router.js";
-import { RpcServer, rejectStream } from "./server.js";
 import { createCounters, type RpcStats } from "./stats.js";
 
 /** The dependencies of an RPC endpoint. */

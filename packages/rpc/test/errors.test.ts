@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { decodeErrorBody, encodeErrorBody, maxErrorBodyBytes } from "../src/error-body.js";
+import { decodeErrorBody, encodeErrorBody, maxErrorBodyBytes } from "../src/frames/error-body.js";
 import {
   isRpcError,
   RpcError,

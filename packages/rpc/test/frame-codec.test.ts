@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FrameDecoder, type FrameProblem, type FrameSink } from "../src/frame-decoder.js";
-import { encodePrefix, getPrefixSize, PlainFrame } from "../src/frame-encoder.js";
-import { frameTypes, rpcStreamCodes } from "../src/frame-format.js";
-import { decodeMetadata, encodeMetadata } from "../src/metadata.js";
-import { decodeRequestBody } from "../src/request-body.js";
+import { FrameDecoder, type FrameProblem, type FrameSink } from "../src/frames/frame-decoder.js";
+import { encodePrefix, getPrefixSize, PlainFrame } from "../src/frames/frame-encoder.js";
+import { frameTypes, rpcStreamCodes } from "../src/frames/frame-format.js";
+import { decodeMetadata, encodeMetadata } from "../src/frames/metadata.js";
+import { decodeRequestBody } from "../src/frames/request-body.js";
 
 interface Seen {
   readonly type: number;

@@ -7,7 +7,7 @@ import type { Mutant } from "../mutant.js";
 export const rpcMutants: readonly Mutant[] = [
   {
     name: "deliver a response to the wrong call",
-    file: "packages/rpc/src/client-stream.ts",
+    file: "packages/rpc/src/connection/client-stream.ts",
     patches: [
       {
         find: "const call = this.#pending.get(callId);",
@@ -18,7 +18,7 @@ export const rpcMutants: readonly Mutant[] = [
   },
   {
     name: "report a sent request as failed when the stream is lost",
-    file: "packages/rpc/src/client-stream.ts",
+    file: "packages/rpc/src/connection/client-stream.ts",
     patches: [
       {
         find: 'call.reject(this.#createUnavailableError(call, reason, call.unsent ? "failed" : "unknown"));',
@@ -29,7 +29,7 @@ export const rpcMutants: readonly Mutant[] = [
   },
   {
     name: "report a timed-out request as failed",
-    file: "packages/rpc/src/client-stream.ts",
+    file: "packages/rpc/src/connection/client-stream.ts",
     patches: [
       {
         find: 'this.#frames.send(new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId })); return "unknown";',
@@ -41,7 +41,7 @@ export const rpcMutants: readonly Mutant[] = [
   },
   {
     name: "run the handler twice",
-    file: "packages/rpc/src/inbound-call.ts",
+    file: "packages/rpc/src/connection/inbound-call.ts",
     patches: [
       {
         find: "const scope = rootScope",
@@ -53,7 +53,7 @@ export const rpcMutants: readonly Mutant[] = [
   },
   {
     name: "report every error as not executed",
-    file: "packages/rpc/src/server-stream.ts",
+    file: "packages/rpc/src/connection/server-stream.ts",
     patches: [
       {
         find: 'const notExecuted = error.outcome === "failed" && error.method === null;',

@@ -1,21 +1,21 @@
 import type { Connection, Stream } from "@octopii/interfaces";
-import type { Endpoint } from "./endpoint.js";
-import { encodeErrorBody } from "./error-body.js";
-import { isRpcError, RpcError } from "./errors.js";
-import type { FrameProblem } from "./frame-decoder.js";
-import { getPrefixSize, PlainFrame } from "./frame-encoder.js";
+import { isRpcError, RpcError } from "../errors.js";
+import { encodeErrorBody } from "../frames/error-body.js";
+import type { FrameProblem } from "../frames/frame-decoder.js";
+import { getPrefixSize, PlainFrame } from "../frames/frame-encoder.js";
 import {
   cancelReasons,
   frameFlags,
   frameTypes,
   lengthBytes,
   rpcStreamCodes,
-} from "./frame-format.js";
+} from "../frames/frame-format.js";
+import { decodeRequestBody, type RequestBody } from "../frames/request-body.js";
+import type { RpcRouter } from "../router.js";
+import { type RpcStatus, rpcStatusNumbers } from "../status.js";
+import type { Endpoint } from "./endpoint.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import { InboundCall, type InboundCallOwner } from "./inbound-call.js";
-import { decodeRequestBody, type RequestBody } from "./request-body.js";
-import type { RpcRouter } from "./router.js";
-import { type RpcStatus, rpcStatusNumbers } from "./status.js";
 import { type ConnectionLoad, StreamMemory, smallPayloadBytes } from "./stream-memory.js";
 
 /** Reading yields to the event loop after this many frames, so that a flood delays no timer. */

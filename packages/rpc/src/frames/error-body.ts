@@ -1,4 +1,4 @@
-import { decodeCbor, defaultCborDepth, encodeCbor } from "./cbor-codec.js";
+import { decodeCbor, defaultCborDepth, encodeCbor } from "../codecs/cbor-codec.js";
 import { readUint16 } from "./frame-format.js";
 
 /** The body of an ERROR frame. */

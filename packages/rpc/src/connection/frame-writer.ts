@@ -1,6 +1,6 @@
 import type { Stream } from "@octopii/interfaces";
+import { encodePrefix, getPrefixSize, type OutgoingFrame } from "../frames/frame-encoder.js";
 import type { Endpoint } from "./endpoint.js";
-import { encodePrefix, getPrefixSize, type OutgoingFrame } from "./frame-encoder.js";
 
 /**
  * Frames are batched into one buffer up to this size, so that back-pressure takes effect promptly.

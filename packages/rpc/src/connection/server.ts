@@ -1,9 +1,9 @@
 import type { Connection, Stream } from "@octopii/interfaces";
+import { rpcProtocol, rpcStreamCodes } from "../frames/frame-format.js";
+import type { RpcRouter } from "../router.js";
 import { Drain } from "./drain.js";
 import type { Endpoint } from "./endpoint.js";
-import { rpcProtocol, rpcStreamCodes } from "./frame-format.js";
 import { ignoreErrors } from "./frame-stream.js";
-import type { RpcRouter } from "./router.js";
 import { ServerStream, type ServerStreamOwner } from "./server-stream.js";
 import type { ConnectionLoad } from "./stream-memory.js";
 

@@ -1,6 +1,6 @@
+import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
+import { frameTypes, noBytes } from "../frames/frame-format.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
-import type { FrameState, OutgoingFrame } from "./frame-encoder.js";
-import { frameTypes, noBytes } from "./frame-format.js";
 
 /** Callbacks of an {@link OutboundCall}. */
 export interface OutboundCallOwner {

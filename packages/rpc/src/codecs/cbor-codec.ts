@@ -8,10 +8,10 @@ import {
   integer,
 } from "@octopii/common";
 import { Encoder } from "cbor-x/encode";
+import { RpcError } from "../errors.js";
 import { checkEncodable } from "./cbor-encodable.js";
 import { validateCbor } from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
-import { RpcError } from "./errors.js";
 
 /** Options of {@link cborCodec}. */
 export interface CborCodecOptions<T> {

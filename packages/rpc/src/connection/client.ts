@@ -8,23 +8,23 @@ import {
   type Rules,
 } from "@octopii/common";
 import type { Connection, ConnectionClose, PeerIdentity } from "@octopii/interfaces";
-import { ClientStream } from "./client-stream.js";
-import { Drain } from "./drain.js";
-import type { Endpoint } from "./endpoint.js";
-import { RpcError } from "./errors.js";
-import { PlainFrame } from "./frame-encoder.js";
+import { RpcError } from "../errors.js";
+import { PlainFrame } from "../frames/frame-encoder.js";
 import {
   frameTypes,
   headerBytes,
   noBytes,
   rpcProtocol,
   timeoutFieldBytes,
-} from "./frame-format.js";
-import { encodeMetadata, type RpcMetadata } from "./metadata.js";
-import { encodeMethodName, type Method, type OneWayMethod } from "./method.js";
-import { aMethod, aOneWayMethod } from "./method-rules.js";
+} from "../frames/frame-format.js";
+import { encodeMetadata, type RpcMetadata } from "../frames/metadata.js";
+import { encodeMethodName, type Method, type OneWayMethod } from "../method.js";
+import { aMethod, aOneWayMethod } from "../method-rules.js";
+import type { RpcStatus } from "../status.js";
+import { ClientStream } from "./client-stream.js";
+import { Drain } from "./drain.js";
+import type { Endpoint } from "./endpoint.js";
 import { OutboundCall } from "./outbound-call.js";
-import type { RpcStatus } from "./status.js";
 
 const notifyRules: Rules<NotifyOptions> = { metadata: anObject };
 const callRules: Rules<CallOptions> = { ...notifyRules, signal: aSignal, timeoutMs: aNumber };

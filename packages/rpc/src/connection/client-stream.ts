@@ -1,14 +1,14 @@
 import { addAbortListener, removeAbortListener } from "@octopii/common";
 import type { Outcome, Stream } from "@octopii/interfaces";
+import { RpcError } from "../errors.js";
+import { decodeErrorBody } from "../frames/error-body.js";
+import type { FrameProblem } from "../frames/frame-decoder.js";
+import { type OutgoingFrame, PlainFrame } from "../frames/frame-encoder.js";
+import { cancelReasons, frameFlags, frameTypes, rpcStreamCodes } from "../frames/frame-format.js";
+import { statusFromNumber } from "../status.js";
 import type { Endpoint } from "./endpoint.js";
-import { decodeErrorBody } from "./error-body.js";
-import { RpcError } from "./errors.js";
-import type { FrameProblem } from "./frame-decoder.js";
-import { type OutgoingFrame, PlainFrame } from "./frame-encoder.js";
-import { cancelReasons, frameFlags, frameTypes, rpcStreamCodes } from "./frame-format.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import type { OutboundCall, OutboundCallOwner } from "./outbound-call.js";
-import { statusFromNumber } from "./status.js";
 
 /** Callbacks of a {@link ClientStream}. */
 export interface ClientStreamOwner {

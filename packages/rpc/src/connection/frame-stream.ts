@@ -1,9 +1,9 @@
 import { getErrorMessage } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
+import { FrameDecoder, type FrameProblem, type FrameSink } from "../frames/frame-decoder.js";
+import type { OutgoingFrame } from "../frames/frame-encoder.js";
+import { rpcStreamCodes } from "../frames/frame-format.js";
 import type { Endpoint } from "./endpoint.js";
-import { FrameDecoder, type FrameProblem, type FrameSink } from "./frame-decoder.js";
-import type { OutgoingFrame } from "./frame-encoder.js";
-import { rpcStreamCodes } from "./frame-format.js";
 import { FrameWriter, type FrameWriterOwner } from "./frame-writer.js";
 
 /** Callbacks of a {@link FrameStream}. */

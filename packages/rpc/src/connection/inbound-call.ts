@@ -1,14 +1,14 @@
 import { AsyncResource } from "node:async_hooks";
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
-import type { RpcContext } from "./context.js";
+import type { RpcContext } from "../context.js";
+import type { RpcError } from "../errors.js";
+import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
+import { frameTypes, noBytes } from "../frames/frame-format.js";
+import type { RpcMetadata } from "../frames/metadata.js";
+import type { RequestBody } from "../frames/request-body.js";
+import { isThenable } from "../thenable.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";
-import type { RpcError } from "./errors.js";
-import type { FrameState, OutgoingFrame } from "./frame-encoder.js";
-import { frameTypes, noBytes } from "./frame-format.js";
-import type { RpcMetadata } from "./metadata.js";
-import type { RequestBody } from "./request-body.js";
-import { isThenable } from "./thenable.js";
 
 /** The async context in which this module was loaded. No handler runs in it directly. */
 const rootScope = new AsyncResource("OctopiiRpc");
