@@ -122,7 +122,7 @@ export const bans: readonly Ban[] = [
   },
   {
     id: "zlib",
-    instead: "the synchronous form (deflateRawSync), or the Compressor interface",
+    instead: "the synchronous form (deflateRawSync)",
     globals: ["CompressionStream", "DecompressionStream"],
     names: { zlib: { allowed: /^(\w+Sync|constants|crc32)$/ } },
   },

@@ -4,7 +4,6 @@
  * @packageDocumentation
  */
 
-export type { Compressor } from "./compressor.js";
 export type { LaneConnection, ShippingLaneDependencies } from "./dependencies.js";
 export { isLaneError, LaneError, type LaneErrorCode, type LaneErrorOptions } from "./errors.js";
 export type { Hasher, RunningHash } from "./hasher.js";

@@ -23,7 +23,7 @@ export const frameKinds = {
  * allocation.
  */
 export const maxChunkBytes = 4_194_304;
-/** The size of a chunk's header: kind, encoding, offset and checksum. */
+/** The size of a chunk's header: kind, flags, offset and checksum. */
 export const chunkHeaderBytes = 14;
 /** The largest `offer` frame. It fits a 255-byte name and 16 KiB of metadata. */
 export const maxOfferBytes = 32_768;
@@ -40,8 +40,7 @@ export const digestBytes = 32;
 
 /** The hash number of SHA-256, the only hash in this version. */
 export const hashSha256 = 1;
-/** The encoding number of uncompressed data, the only encoding in this version. */
-export const encodingPlain = 0;
+
 /**
  * The feature bit for resumption: the sender understands `have` and responds with `copy`. It is the
  * only feature so far. A receiver rejects offers with unknown bits.

@@ -1,13 +1,7 @@
 import { crc32 } from "node:zlib";
 import { sanitizeText, toDataView } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
-import {
-  chunkHeaderBytes,
-  digestBytes,
-  encodingPlain,
-  frameKinds,
-  idBytes,
-} from "./frame-format.js";
+import { chunkHeaderBytes, digestBytes, frameKinds, idBytes } from "./frame-format.js";
 
 const prefixBytes = 4;
 /** Abort reasons are peer-controlled text that ends up in logs and terminals. */
@@ -129,7 +123,7 @@ function decodeTexts(bytes: Uint8Array, from: number, count: number): string[] |
 }
 
 /**
- * Encodes `chunk`: encoding u8, offset u64, CRC-32 u32 (over the kind, encoding, offset and data),
+ * Encodes `chunk`: flags u8 (0), offset u64, CRC-32 u32 (over the kind, flags, offset and data),
  * then the data. Returns the header and `data`, which is not copied.
  */
 export function encodeChunk(offset: number, data: Uint8Array): [Uint8Array, Uint8Array] {
@@ -137,7 +131,6 @@ export function encodeChunk(offset: number, data: Uint8Array): [Uint8Array, Uint
   const view = new DataView(head.buffer);
   view.setUint32(0, chunkHeaderBytes + data.length, true);
   view.setUint8(prefixBytes, frameKinds.chunk);
-  view.setUint8(prefixBytes + 1, encodingPlain);
   view.setBigUint64(prefixBytes + 2, BigInt(offset), true);
   view.setUint32(
     prefixBytes + 10,
@@ -158,8 +151,7 @@ export function decodeChunk(
   const view = toDataView(bytes);
   const data = bytes.subarray(chunkHeaderBytes);
   if (crc32(data, crc32(bytes.subarray(0, 10))) !== view.getUint32(10, true)) return null;
-  if (view.getUint8(1) !== encodingPlain)
-    return `a chunk has the unknown encoding ${view.getUint8(1)}`;
+  if (view.getUint8(1) !== 0) return `a chunk has the unknown flags ${view.getUint8(1)}`;
   return { offset: view.getBigUint64(2, true), data };
 }
 

@@ -8,7 +8,7 @@ import {
 import type { Hasher, HashStream } from "./hasher.js";
 
 /*
- * Record: u32 payload length, u8 type, u24 topic ID, u56 index, u8 encoding (0: plain), u64
+ * Record: u32 payload length, u8 type, u24 topic ID, u56 index, u8 flags (0), u64
  * checksum, payload. The checksum is computed with the record's file offset in its field, and is
  * seeded from the log ID and segment number. A misdirected write therefore fails validation.
  */
@@ -61,10 +61,8 @@ export function recordIndex(view: DataView, at: number): number {
   return getUint64(view, at + 8);
 }
 
-/**
- * Reads the payload encoding. 0 is plain; other values are reserved for compression and encryption.
- */
-export function recordEncoding(view: DataView, at: number): number {
+/** Reads the flags byte. No flag is defined, so readers reject any value but 0. */
+export function recordFlags(view: DataView, at: number): number {
   return view.getUint8(at + 15);
 }
 

@@ -12,7 +12,7 @@ import type { Hasher, HashStream } from "../format/hasher.js";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
-  recordEncoding,
+  recordFlags,
   recordIndex,
   recordLength,
   recordTopic,
@@ -138,8 +138,8 @@ export class FrameScanner {
       return type >= firstFooterType
         ? null
         : impossible(offset, `unexpected record type ${type} in a seal`);
-    if (recordEncoding(view, at) !== 0)
-      return impossible(offset, `unknown record encoding ${recordEncoding(view, at)}`);
+    if (recordFlags(view, at) !== 0)
+      return impossible(offset, `unknown record flags ${recordFlags(view, at)}`);
     records.add(type, recordTopic(view, at), recordIndex(view, at), offset, length);
     if (type === RecordType.cursor || type === RecordType.dropCursor) {
       const cursor = decodeCursorRecord(bytes, view, at);
@@ -182,12 +182,12 @@ export class FrameScanner {
     const type = recordType(view, at);
     const topic = recordTopic(view, at);
     const index = recordIndex(view, at);
-    const encoding = recordEncoding(view, at);
+    const flags = recordFlags(view, at);
     if ((await this.#digestLong(offset, length)) !== stored) return torn(offset, mismatch);
     this.#checksums.add(stored);
     if (kind === FrameKind.seal && type >= firstFooterType) return null;
     const isEntry = type === RecordType.append || type === RecordType.move;
-    if (kind !== FrameKind.commit || !isEntry || encoding !== 0)
+    if (kind !== FrameKind.commit || !isEntry || flags !== 0)
       return impossible(offset, `invalid record of type ${type} and ${length} bytes`);
     records.add(type, topic, index, offset, length);
     return null;

@@ -10,7 +10,7 @@ import type { Hasher } from "../format/hasher.js";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
-  recordEncoding,
+  recordFlags,
   recordIndex,
   recordLength,
   recordTopic,
@@ -104,11 +104,7 @@ export async function readRecords(
 function isLikely(view: DataView, at: number, room: number): boolean {
   const type = recordType(view, at);
   const length = recordHeaderBytes + recordLength(view, at);
-  if (
-    length > room ||
-    recordEncoding(view, at) !== 0 ||
-    !Number.isSafeInteger(recordIndex(view, at))
-  )
+  if (length > room || recordFlags(view, at) !== 0 || !Number.isSafeInteger(recordIndex(view, at)))
     return false;
   if (type === RecordType.run || type === RecordType.directory) return true;
   if (type < RecordType.append || type > RecordType.dropCursor || recordTopic(view, at) === 0)

@@ -137,7 +137,7 @@ export class Segment {
     const bytes = this.bytes.subarray(at, at + 24 + length);
     if (hashWith(this.#xxh64, this.#seed, bytes, 16, at) !== view.getBigUint64(at + 16, true))
       return null;
-    if (bytes[15] !== 0) throw new Corruption(this.name, at, "an unknown encoding");
+    if (bytes[15] !== 0) throw new Corruption(this.name, at, "unknown flags");
     const topic = view.getUint32(at + 4, true) >>> 8;
     const index = view.getBigUint64(at + 8, true) & 0xff_ffff_ffff_ffffn;
     return { offset: at, type: bytes[4] ?? 0, topic, index, payload: bytes.subarray(24) };
