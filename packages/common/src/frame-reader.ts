@@ -32,6 +32,8 @@ export interface FrameReaderOptions {
 export class FrameReader {
   /** The longest valid frame. May be changed between frames. */
   maxFrameBytes: number;
+  /** See {@link FrameReaderOptions.maxPreallocateBytes}. May be changed between frames. */
+  maxPreallocateBytes: number;
   /** The length of a frame that was out of range, or null. Once it is set, reading has ended. */
   invalidLength: number | null = null;
   /** After `next` returns true, the frame is `bytes[start, end)`. */
@@ -40,7 +42,6 @@ export class FrameReader {
   end = 0;
 
   readonly #minFrameBytes: number;
-  readonly #maxPreallocateBytes: number;
   readonly #prefix: Uint8Array = new Uint8Array(prefixBytes);
   #prefixFilled = 0;
   #length = 0;
@@ -53,7 +54,7 @@ export class FrameReader {
   constructor(maxFrameBytes: number, options: FrameReaderOptions = {}) {
     this.maxFrameBytes = maxFrameBytes;
     this.#minFrameBytes = options.minFrameBytes ?? 0;
-    this.#maxPreallocateBytes = options.maxPreallocateBytes ?? Number.POSITIVE_INFINITY;
+    this.maxPreallocateBytes = options.maxPreallocateBytes ?? Number.POSITIVE_INFINITY;
   }
 
   /** The current frame as a view. Hot paths can avoid the allocation by using `bytes`. */
@@ -103,6 +104,13 @@ export class FrameReader {
     return false;
   }
 
+  /** Removes up to `maxBytes` unframed bytes from the current chunk. Call it between frames. */
+  take(maxBytes: number): Uint8Array {
+    const bytes = this.#chunk.subarray(this.#offset, this.#offset + maxBytes);
+    this.#offset += bytes.length;
+    return bytes;
+  }
+
   #readLength(): boolean {
     if (this.#prefixFilled === prefixBytes) return true;
     const chunk = this.#chunk;
@@ -142,7 +150,7 @@ export class FrameReader {
   #reserve(size: number): Uint8Array {
     const old = this.#partial;
     if (old.length >= size) return old;
-    const capacity = Math.min(this.#length, Math.max(this.#maxPreallocateBytes, 2 * size));
+    const capacity = Math.min(this.#length, Math.max(this.maxPreallocateBytes, 2 * size));
     this.#partial = new Uint8Array(capacity);
     this.#partial.set(old);
     return this.#partial;

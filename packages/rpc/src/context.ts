@@ -9,14 +9,20 @@ export interface RpcContext {
   readonly method: string;
   /** The caller's metadata. Empty if it sent none. */
   readonly metadata: RpcMetadata;
-  /** The call's deadline, in milliseconds on the endpoint's clock. */
+  /**
+   * The call's deadline, in milliseconds on the endpoint's clock. Infinity for a stream without
+   * one.
+   */
   readonly deadline: number;
   /**
    * Aborts with an `RpcError` when the caller cancels, the deadline expires, the connection is lost
    * or the endpoint closes. A handler that ignores it counts against the limits until it settles.
    */
   readonly signal: AbortSignal;
-  /** Returns the time until the deadline, or 0. Use it as the `timeoutMs` of nested calls. */
+  /**
+   * Returns the time until the deadline, from 0 to `maxTimeoutMs`. Use it as the `timeoutMs` of
+   * nested calls.
+   */
   remainingMs(): number;
   /**
    * Returns whether the endpoint and this connection are within `maxMemoryBytes`. Check it before

@@ -14,12 +14,21 @@ export type { RpcMetadata } from "./frames/metadata.js";
 export {
   defineMethod,
   defineOneWay,
+  defineStream,
   type Method,
   type MethodCodecs,
   type OneWayMethod,
+  type StreamMethod,
 } from "./method.js";
 export { type RpcConfig, type RpcOptions, resolveRpcOptions, rpcDefaults } from "./options.js";
-export { createRouter, type OneWayHandler, type RpcHandler, type RpcRouter } from "./router.js";
+export {
+  createRouter,
+  type OneWayHandler,
+  type RpcHandler,
+  type RpcRouter,
+  type StreamHandler,
+  type StreamRoute,
+} from "./router.js";
 export { createRpc, type Rpc, type RpcDependencies } from "./rpc.js";
 export type { RpcStats } from "./stats.js";
 export { type RpcStatus, rpcStatusNumbers } from "./status.js";

@@ -1,11 +1,27 @@
 import { type Rule, rule } from "@octopii/common";
-import type { Method, OneWayMethod } from "./method.js";
+import type { Method, OneWayMethod, StreamMethod } from "./method.js";
+
+const isStreamMethod = (value: unknown): boolean =>
+  (value as StreamMethod<unknown, unknown> | null)?.streaming === true;
+
+/** Accepts the method of a streaming call. */
+export const aStreamMethod: Rule = rule("the result of defineStream()", isStreamMethod);
+
+/** Accepts the requests of a streaming call. */
+export const anIterable: Rule = rule(
+  "an iterable or async iterable of messages",
+  (value) =>
+    typeof value === "object" &&
+    value !== null &&
+    (Symbol.iterator in value || Symbol.asyncIterator in value),
+);
 
 /** Accepts what identifies the method of a call. */
 export const aMethod: Rule = rule(
   "a name or the result of defineMethod()",
   (value) =>
-    typeof value === "string" || (value as Method<unknown, unknown> | null)?.request !== undefined,
+    typeof value === "string" ||
+    ((value as Method<unknown, unknown> | null)?.request !== undefined && !isStreamMethod(value)),
 );
 
 /** Accepts what identifies the method of a one-way message. */

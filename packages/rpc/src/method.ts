@@ -17,6 +17,11 @@ export interface Method<Request, Response> {
   readonly response: Codec<Response>;
 }
 
+/** A streaming method's name and the codecs of its messages. See {@link defineStream}. */
+export interface StreamMethod<Request, Response> extends Method<Request, Response> {
+  readonly streaming: true;
+}
+
 /** A one-way method's name and codec. See {@link defineOneWay}. */
 export interface OneWayMethod<Message> {
   readonly name: string;
@@ -52,13 +57,38 @@ export function defineMethod<Request, Response>(
   name: string,
   codecs: MethodCodecs<Request, Response>,
 ): Method<Request, Response> {
-  checkArgument("defineMethod()", "name", name, aString);
-  checkArgument("defineMethod()", "codecs", codecs, anObject);
-  checkOptions("defineMethod()", codecs, { request: anything, response: anything }, "codecs");
-  checkArgument("defineMethod()", "codecs.request", codecs.request, aCodec);
-  checkArgument("defineMethod()", "codecs.response", codecs.response, aCodec);
-  checkMethodName(name);
+  checkDefinition("defineMethod()", name, codecs);
   return Object.freeze({ name, request: codecs.request, response: codecs.response });
+}
+
+/**
+ * Defines a method whose caller and handler each send any number of messages.
+ * @throws {RangeError} as {@link defineMethod} does.
+ */
+export function defineStream<Request, Response>(
+  name: string,
+  codecs: MethodCodecs<Request, Response>,
+): StreamMethod<Request, Response> {
+  checkDefinition("defineStream()", name, codecs);
+  return Object.freeze({
+    name,
+    request: codecs.request,
+    response: codecs.response,
+    streaming: true,
+  });
+}
+
+function checkDefinition<Request, Response>(
+  caller: string,
+  name: string,
+  codecs: MethodCodecs<Request, Response>,
+): void {
+  checkArgument(caller, "name", name, aString);
+  checkArgument(caller, "codecs", codecs, anObject);
+  checkOptions(caller, codecs, { request: anything, response: anything }, "codecs");
+  checkArgument(caller, "codecs.request", codecs.request, aCodec);
+  checkArgument(caller, "codecs.response", codecs.response, aCodec);
+  checkMethodName(name);
 }
 
 /**

@@ -1,8 +1,8 @@
 import { aFunction, aString, checkArgument } from "@octopii/common";
 import type { RpcContext } from "./context.js";
 import { isRpcError, RpcError } from "./errors.js";
-import { checkMethodName, type Method, type OneWayMethod } from "./method.js";
-import { aMethod, aOneWayMethod } from "./method-rules.js";
+import { checkMethodName, type Method, type OneWayMethod, type StreamMethod } from "./method.js";
+import { aMethod, aOneWayMethod, aStreamMethod } from "./method-rules.js";
 import { isThenable } from "./thenable.js";
 
 /**
@@ -21,6 +21,22 @@ export type RpcHandler = (
 /** Handles a one-way message. Errors are logged. */
 export type OneWayHandler = (payload: Uint8Array, context: RpcContext) => void | Promise<void>;
 
+/**
+ * Handles a streaming call, usually as an async generator. Errors are treated as for
+ * {@link RpcHandler}. If the call ends early, `context.signal` aborts, `requests` throws and the
+ * returned iterator is closed. Pass the signal to anything else that the handler waits for.
+ */
+export type StreamHandler<Request, Response> = (
+  requests: AsyncIterable<Request>,
+  context: RpcContext,
+) => AsyncIterable<Response>;
+
+/** A streaming method and its handler. */
+export interface StreamRoute {
+  readonly method: StreamMethod<unknown, unknown>;
+  readonly handler: StreamHandler<unknown, unknown>;
+}
+
 /** Maps method names to handlers. Handlers may be added and removed at any time. */
 export interface RpcRouter {
   /**
@@ -33,6 +49,14 @@ export interface RpcRouter {
     handler: (request: Request, context: RpcContext) => Response | Promise<Response>,
   ): void;
   /**
+   * Registers the handler for a streaming method. Streaming methods have their own namespace.
+   * @throws {RangeError} if the name is already registered.
+   */
+  handleStream<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    handler: StreamHandler<Request, Response>,
+  ): void;
+  /**
    * Registers the handler for a one-way method. Calls and one-way messages have separate
    * namespaces.
    * @throws {RangeError} if the name is invalid or already registered.
@@ -43,7 +67,7 @@ export interface RpcRouter {
     handler: (message: Message, context: RpcContext) => void | Promise<void>,
   ): void;
   /**
-   * Removes both kinds of handler for a name, and returns whether there were any. Running handlers
+   * Removes all kinds of handler for a name, and returns whether there were any. Running handlers
    * continue.
    */
   remove(method: string): boolean;
@@ -51,12 +75,15 @@ export interface RpcRouter {
   find(method: string): RpcHandler | undefined;
   /** Returns the one-way handler of a method, if any. */
   findOneWay(method: string): OneWayHandler | undefined;
+  /** Returns a streaming method and its handler, if any. */
+  findStream(method: string): StreamRoute | undefined;
 }
 
 /** Creates an empty router. */
 export function createRouter(): RpcRouter {
   const handlers = new Map<string, RpcHandler>();
   const oneWayHandlers = new Map<string, OneWayHandler>();
+  const streams = new Map<string, StreamRoute>();
   return {
     handle<Request, Response>(
       method: string | Method<Request, Response>,
@@ -88,13 +115,18 @@ export function createRouter(): RpcRouter {
           withMessageCodec(method, handler as (message: Message, context: RpcContext) => void),
         );
     },
+    handleStream(method, handler): void {
+      checkArgument("handleStream()", "method", method, aStreamMethod);
+      checkArgument("handleStream()", "handler", handler, aFunction);
+      register(streams, method.name, { method, handler } as StreamRoute);
+    },
     remove: (method) => {
       checkArgument("remove()", "method", method, aString);
-      const removed = handlers.delete(method);
-      return oneWayHandlers.delete(method) || removed;
+      return [handlers, oneWayHandlers, streams].map((map) => map.delete(method)).includes(true);
     },
     find: (method) => handlers.get(method),
     findOneWay: (method) => oneWayHandlers.get(method),
+    findStream: (method) => streams.get(method),
   };
 }
 

@@ -62,8 +62,8 @@ export interface Rpc {
   client(connection: Connection): RpcClient;
   stats(): RpcStats;
   /**
-   * Rejects new requests, waits for running handlers, then closes all clients. Work that is
-   * unfinished at the timeout is aborted. Does not close connections. Idempotent.
+   * Rejects new requests, ends streaming calls, waits for other handlers, then closes all clients.
+   * Work that is unfinished at the timeout is aborted. Does not close connections. Idempotent.
    */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -75,7 +75,7 @@ export interface Rpc {
  */
 export function createRpc(dependencies: RpcDependencies = {}, options: RpcOptions = {}): Rpc {
   checkDependencies("createRpc()", dependencies, {
-    router: withMethods("a router", "find", "findOneWay"),
+    router: withMethods("a router", "find", "findOneWay", "findStream"),
     priorityMethods: arrayOf(aString),
   });
   const {

@@ -102,7 +102,7 @@ describe("calls", () => {
     expect(far.streams[0]?.written).toHaveLength(1);
   });
 
-  it("writes large payloads without copying, in order with small ones", async () => {
+  it("writes large payloads in fragments without copying", async () => {
     const { client, server, near, time } = createHarness();
     server.router.handle("size", (payload) => bytes(`${payload.length}:${payload[0]}`));
     const large = new Uint8Array(100_000).fill(7);
@@ -114,8 +114,8 @@ describe("calls", () => {
     ]);
     await time.settle();
     expect((await responses).map(text)).toEqual(["3:97", "100000:7", "1:100", "16384:9"]);
-    expect(near.streams[0]?.written).toHaveLength(4);
-    expect(near.streams[0]?.written[1]).toBe(large);
+    const views = near.streams[0]?.written.filter(({ buffer }) => buffer === large.buffer);
+    expect(views?.map(({ length }) => length)).toEqual([65_536, 34_464]);
   });
 
   it("works over one-byte reads and a one-byte window", async () => {

@@ -5,7 +5,8 @@ import { decodeErrorBody } from "../frames/error-body.js";
 import type { FrameProblem } from "../frames/frame-decoder.js";
 import { type OutgoingFrame, PlainFrame } from "../frames/frame-encoder.js";
 import { cancelReasons, frameFlags, frameTypes, rpcStreamCodes } from "../frames/frame-format.js";
-import { statusFromNumber } from "../status.js";
+import { isStreamFrame } from "../frames/stream-frames.js";
+import { type RpcStatus, statusFromNumber } from "../status.js";
 import type { Endpoint } from "./endpoint.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import type { OutboundCall, OutboundCallOwner } from "./outbound-call.js";
@@ -63,7 +64,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     call.callId = this.#allocateId();
     this.#pending.set(call.callId, call);
     this.#endpoint.counters.pendingCalls += 1;
-    this.#endpoint.deadlines.add(call);
+    if (call.deadline !== Number.POSITIVE_INFINITY) this.#endpoint.deadlines.add(call);
     if (call.signal !== undefined) addAbortListener(call.signal, call);
     this.#frames.send(call);
   }
@@ -71,6 +72,31 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   /** Queues a frame that has no response. */
   send(frame: OutgoingFrame): void {
     this.#frames.send(frame);
+  }
+
+  /** See {@link FrameStream.grow}. */
+  grow(bytes: number): void {
+    this.#frames.grow(bytes);
+  }
+
+  isPending(call: OutboundCall): boolean {
+    return this.#pending.get(call.callId) === call;
+  }
+
+  /** Cancels a streaming call with an error, unless it has ended. */
+  cancel(call: OutboundCall, status: RpcStatus, message: string, cause?: unknown): void {
+    if (!this.isPending(call)) return;
+    const outcome = this.#cancel(call, cancelReasons.caller);
+    this.#endpoint.counters.callsCancelled += 1;
+    call.reject(new RpcError(status, message, { outcome, method: call.method, cause }));
+    this.#owner.onProgress();
+  }
+
+  /** Cancels the streaming calls, which might never end by themselves. */
+  cancelStreams(): void {
+    for (const call of [...this.#pending.values()])
+      if (call.duplex !== null)
+        this.cancel(call, "UNAVAILABLE", `The client was closed during "${call.method}".`);
   }
 
   /** Fails all pending calls and ends the stream. */
@@ -95,6 +121,10 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     const { counters } = this.#endpoint;
     if (!this.#frames.open) return null;
     counters.framesReceived += 1;
+    if (isStreamFrame(type) && type !== frameTypes.end) {
+      const duplex = this.#pending.get(callId)?.duplex;
+      if (duplex) return duplex.onFrame(type, bytes, start, end);
+    }
     if (type !== frameTypes.response && type !== frameTypes.error) {
       counters.ignoredFrames += 1;
       return null;
@@ -107,7 +137,8 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
       };
     }
     const call = this.#pending.get(callId);
-    if (call === undefined || call.unsent) {
+    // A server that is short of memory rejects a large request before all of it is written.
+    if (call === undefined || (call.unsent && (body === null || call.frameState !== "started"))) {
       if (call === undefined && this.#wasIssued(callId)) counters.lateResponses += 1;
       else counters.ignoredFrames += 1;
       return null;
@@ -167,7 +198,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     const message =
       outcome === "failed"
         ? `Call to "${call.method}" timed out after ${withinMs} ms before it could be sent to ${this.#peerName}. The peer is not reading fast enough.`
-        : `${this.#peerName} did not respond to "${call.method}" within ${withinMs} ms. Retry only if the method is idempotent.`;
+        : `${this.#peerName} did not ${call.duplex === null ? "respond to" : "complete"} "${call.method}" within ${withinMs} ms. Retry only if the method is idempotent.`;
     call.reject(new RpcError("DEADLINE_EXCEEDED", message, { outcome, method: call.method }));
     this.#owner.onProgress();
   }
@@ -197,6 +228,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
 
   #forget(call: OutboundCall): void {
     this.#pending.delete(call.callId);
+    call.duplex?.sender.stop();
     this.#endpoint.counters.pendingCalls -= 1;
     this.#endpoint.deadlines.remove(call);
     if (call.signal !== undefined) removeAbortListener(call.signal, call);

@@ -11,6 +11,7 @@ import type { Connection, ConnectionClose, PeerIdentity } from "@octopii/interfa
 import { RpcError } from "../errors.js";
 import { PlainFrame } from "../frames/frame-encoder.js";
 import {
+  frameFlags,
   frameTypes,
   headerBytes,
   noBytes,
@@ -18,13 +19,14 @@ import {
   timeoutFieldBytes,
 } from "../frames/frame-format.js";
 import { encodeMetadata, type RpcMetadata } from "../frames/metadata.js";
-import { encodeMethodName, type Method, type OneWayMethod } from "../method.js";
-import { aMethod, aOneWayMethod } from "../method-rules.js";
+import { encodeMethodName, type Method, type OneWayMethod, type StreamMethod } from "../method.js";
+import { aMethod, anIterable, aOneWayMethod, aStreamMethod } from "../method-rules.js";
 import type { RpcStatus } from "../status.js";
 import { ClientStream } from "./client-stream.js";
 import { Drain } from "./drain.js";
 import type { Endpoint } from "./endpoint.js";
 import { OutboundCall } from "./outbound-call.js";
+import { OutboundStream } from "./outbound-stream.js";
 
 const notifyRules: Rules<NotifyOptions> = { metadata: anObject };
 const callRules: Rules<CallOptions> = { ...notifyRules, signal: aSignal, timeoutMs: aNumber };
@@ -84,6 +86,19 @@ export interface RpcClient {
     options?: CallOptions,
   ): Promise<Response>;
   /**
+   * Makes a streaming call, which starts when the result is first read. The result can be iterated
+   * once. Leaving the loop cancels the handler. `requests` is read only as fast as the handler
+   * reads, and its iterator is returned if the call ends first.
+   * @param options - Without `timeoutMs`, the call has no deadline.
+   * @returns the responses. After those that arrived, the iteration throws as {@link call} does, or
+   *   with `CANCELLED` and a `cause` if `requests` throws.
+   */
+  stream<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    requests: Iterable<Request> | AsyncIterable<Request>,
+    options?: CallOptions,
+  ): AsyncIterable<Response>;
+  /**
    * Sends a one-way message, which is delivered at most once.
    * @returns false if the message was not queued, because the client is closed or its queue is
    *   full. A queued message is still lost if the connection fails, or if the peer has no handler
@@ -103,7 +118,7 @@ export interface RpcClient {
    * largest frame again. Must not throw.
    */
   onDrain: (() => void) | null;
-  /** Rejects new calls, waits for pending ones, then ends the stream. Idempotent. */
+  /** Rejects new calls, cancels streaming calls and waits for unary ones. Idempotent. */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -160,6 +175,22 @@ export class ConnectionClient implements RpcClient {
     }
   }
 
+  stream<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    requests: Iterable<Request> | AsyncIterable<Request>,
+    options: CallOptions = {},
+  ): AsyncIterable<Response> {
+    checkArgument("stream()", "method", method, aStreamMethod);
+    checkArgument("stream()", "requests", requests, anIterable);
+    checkOptions("stream()", options, callRules);
+    const { maxFrameBytes } = this.#endpoint.config;
+    const start = () => ({
+      call: this.#start(method.name, noBytes, options, frameFlags.stream),
+      stream: this.#stream as ClientStream,
+    });
+    return new OutboundStream({ method, requests, signal: options.signal, maxFrameBytes, start });
+  }
+
   notify(method: string, payload: Uint8Array, options?: NotifyOptions): boolean;
   notify<Message>(
     method: OneWayMethod<Message>,
@@ -205,6 +236,7 @@ export class ConnectionClient implements RpcClient {
 
   /** Like {@link close}, but takes a deadline on the endpoint's clock. */
   closeBy(deadline: number): Promise<void> {
+    this.#stream?.cancelStreams();
     this.#drain ??= new Drain(
       this.#endpoint,
       deadline,
@@ -230,16 +262,18 @@ export class ConnectionClient implements RpcClient {
    * Validates and queues a request.
    * @throws the error that the call rejects with.
    */
-  #start(method: string, payload: Uint8Array, options: CallOptions): OutboundCall {
+  #start(method: string, payload: Uint8Array, options: CallOptions, flags = 0): OutboundCall {
     const { config, counters, clock } = this.#endpoint;
-    const { signal, timeoutMs = config.defaultTimeoutMs } = options;
+    const isUnlimited = flags === frameFlags.stream && options.timeoutMs === undefined;
+    const { signal, timeoutMs = isUnlimited ? Number.POSITIVE_INFINITY : config.defaultTimeoutMs } =
+      options;
     counters.callsStarted += 1;
     if (signal?.aborted) {
       counters.callsCancelled += 1;
       throw signal.reason;
     }
     try {
-      if (!(timeoutMs <= config.maxTimeoutMs)) {
+      if (!(timeoutMs <= config.maxTimeoutMs || isUnlimited)) {
         throw new RangeError(
           `timeoutMs must be a number of at most ${config.maxTimeoutMs} (maxTimeoutMs), not ${String(timeoutMs)}.`,
         );
@@ -260,7 +294,7 @@ export class ConnectionClient implements RpcClient {
       const stream = this.#admit(method, size);
       const deadline = clock.now() + timeoutMs;
       const call = new OutboundCall(
-        { method, methodBytes, metadataBytes, payload, timeoutMs, deadline, signal },
+        { method, flags, methodBytes, metadataBytes, payload, timeoutMs, deadline, signal },
         stream,
       );
       stream.start(call);

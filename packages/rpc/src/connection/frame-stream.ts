@@ -90,6 +90,11 @@ export class FrameStream implements FrameWriterOwner {
     if (this.#open && !this.#ending) this.#writer.send(frame);
   }
 
+  /** See {@link FrameWriter.grow}. */
+  grow(bytes: number): void {
+    if (!this.#ending) this.#writer.grow(bytes);
+  }
+
   /** Writes the queued frames now instead of at the end of the event loop turn. */
   flush(): void {
     this.#writer.flush();

@@ -1,6 +1,7 @@
 import type { Stream } from "@octopii/interfaces";
 import { encodePrefix, getPrefixSize, type OutgoingFrame } from "../frames/frame-encoder.js";
 import type { Endpoint } from "./endpoint.js";
+import { FragmentQueue } from "./fragment-queue.js";
 
 /**
  * Frames are batched into one buffer up to this size, so that back-pressure takes effect promptly.
@@ -36,6 +37,10 @@ export class FrameWriter {
   readonly #flushLater: () => void;
   #queue: OutgoingFrame[] = [];
   #head = 0;
+  /** The number of frames that have left the head of the queue. */
+  #position = 0;
+  readonly #fragments = new FragmentQueue();
+  #isFragmentDue = false;
   #dropped = 0;
   #queuedBytes = 0;
   /** A frame whose prefix has been written, and whose large payload is next. */
@@ -66,7 +71,7 @@ export class FrameWriter {
 
   /** The memory used by the queue, and by the write that the stream has not drained yet. */
   get memoryBytes(): number {
-    const overhead = frameOverheadBytes * (this.#queue.length - this.#head);
+    const overhead = frameOverheadBytes * (this.#queue.length - this.#head + this.#fragments.size);
     return this.#queuedBytes + overhead + (this.#blocked ? this.#lastWriteBytes : 0);
   }
 
@@ -82,11 +87,18 @@ export class FrameWriter {
   send(frame: OutgoingFrame): void {
     if (this.#closed) return;
     frame.frameState = "queued";
-    this.#queue.push(frame);
+    if (this.#fragments.accepts(frame))
+      this.#fragments.add(frame, this.#position + this.#queue.length - this.#head);
+    else this.#queue.push(frame);
     this.#addQueuedBytes(getPrefixSize(frame) + frame.payload.length);
     if (this.#scheduled || this.#blocked) return;
     this.#scheduled = true;
     this.#endpoint.scheduler.nextTurn(this.#flushLater);
+  }
+
+  /** Accounts for bytes that were appended to the payload of a queued frame. */
+  grow(bytes: number): void {
+    if (!this.#closed) this.#addQueuedBytes(bytes);
   }
 
   /** Removes a frame from the queue. Returns false if any of it was already written. */
@@ -95,6 +107,7 @@ export class FrameWriter {
     if (frame.frameState !== "queued") return frame.frameState === "dropped";
     frame.frameState = "dropped";
     this.#addQueuedBytes(-getPrefixSize(frame) - frame.payload.length);
+    if (this.#fragments.delete(frame)) return true;
     this.#dropped += 1;
     if (
       this.#dropped > compactionThreshold &&
@@ -131,16 +144,19 @@ export class FrameWriter {
     this.#queue = [];
     this.#head = 0;
     this.#unfinished = null;
+    this.#fragments.clear();
   }
 
   #writeBatch(): void {
     if (this.#unfinished !== null) {
       const frame = this.#unfinished;
       this.#write(frame.payload);
-      frame.frameState = "written";
+      this.#finish(frame);
       this.#unfinished = null;
       return;
     }
+    if (this.#fragments.size > 0 && this.#writeFragment()) return;
+    this.#isFragmentDue = true;
     const from = this.#head;
     const { size, to, large } = this.#gather(from);
     if (size > 0) {
@@ -148,6 +164,30 @@ export class FrameWriter {
       this.#markWritten(from, to, large);
     }
     this.#advance(to);
+  }
+
+  /** Writes one fragment if it is its turn. Fragments alternate with batches of small frames. */
+  #writeFragment(): boolean {
+    const isAlone = this.#head === this.#queue.length;
+    if (!isAlone && !this.#isFragmentDue) return false;
+    const position = isAlone ? Number.POSITIVE_INFINITY : this.#position;
+    const fragment = this.#fragments.take(position, this.#endpoint.clock.now());
+    if (fragment === null) return false;
+    const { frame, head, payload, frameBytes, isLast } = fragment;
+    this.#isFragmentDue = false;
+    this.#addQueuedBytes(head.length + payload.length - frameBytes);
+    frame.frameState = "started";
+    this.#write(head);
+    if (payload.length > 0) this.#write(payload);
+    if (!isLast) return true;
+    this.#endpoint.counters.framesSent += 1;
+    this.#finish(frame);
+    return true;
+  }
+
+  #finish(frame: OutgoingFrame): void {
+    frame.frameState = "written";
+    frame.onWritten?.();
   }
 
   /** Selects the frames of one write: as many as fit, up to the first large payload. */
@@ -189,7 +229,8 @@ export class FrameWriter {
     for (let index = from; index < to; index++) {
       const frame = this.#queue[index];
       if (frame === undefined || frame.frameState !== "queued") continue;
-      frame.frameState = frame === large ? "started" : "written";
+      if (frame === large) frame.frameState = "started";
+      else this.#finish(frame);
       this.#endpoint.counters.framesSent += 1;
     }
     this.#unfinished = large;
@@ -197,6 +238,7 @@ export class FrameWriter {
 
   /** Advances the head of the queue to `to`, compacting the array only occasionally. */
   #advance(to: number): void {
+    this.#position += to - this.#head;
     if (to === this.#queue.length) {
       this.#queue = [];
       this.#head = 0;

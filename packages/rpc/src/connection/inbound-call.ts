@@ -6,6 +6,7 @@ import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameTypes, noBytes } from "../frames/frame-format.js";
 import type { RpcMetadata } from "../frames/metadata.js";
 import type { RequestBody } from "../frames/request-body.js";
+import type { Duplex } from "../streaming/duplex.js";
 import { isThenable } from "../thenable.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";
@@ -26,6 +27,8 @@ export interface InboundCallOwner {
   onFailure(call: InboundCall, error: unknown): void;
   /** Called if the deadline expires while the handler is running. */
   onExpired(call: InboundCall): void;
+  /** Sends an error to the caller and aborts the handler, unless the call has ended. */
+  fail(call: InboundCall, error: RpcError): void;
   hasMemory(): boolean;
   reserveMemory(call: InboundCall, bytes: number): void;
 }
@@ -58,6 +61,8 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
    * Whether the call was cancelled, timed out or closed. The handler's result is then discarded.
    */
   isAborted = false;
+  /** The messages of a streaming call. Null for other calls. */
+  duplex: Duplex | null = null;
   #controller: AbortController | null = null;
   #abortReason: RpcError | null = null;
 
@@ -90,6 +95,8 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
   abort(reason: RpcError): void {
     this.isAborted = true;
     this.#abortReason = reason;
+    this.duplex?.sender.stop();
+    this.duplex?.receiver.discard({ error: reason });
     this.#controller?.abort(reason);
   }
 
@@ -164,7 +171,8 @@ class CallContext implements RpcContext {
   }
 
   remainingMs(): number {
-    return Math.max(0, this.#call.deadline - this.#call.owner.endpoint.clock.now());
+    const { clock, config } = this.#call.owner.endpoint;
+    return Math.min(config.maxTimeoutMs, Math.max(0, this.#call.deadline - clock.now()));
   }
 
   hasMemory(): boolean {

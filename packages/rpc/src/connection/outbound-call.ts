@@ -1,5 +1,6 @@
 import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameTypes, noBytes } from "../frames/frame-format.js";
+import type { Duplex } from "../streaming/duplex.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
 
 /** Callbacks of an {@link OutboundCall}. */
@@ -11,6 +12,7 @@ export interface OutboundCallOwner {
 /** The fields of an {@link OutboundCall}. */
 export interface OutboundCallFields {
   readonly method: string;
+  readonly flags: number;
   readonly methodBytes: Uint8Array;
   readonly metadataBytes: Uint8Array;
   readonly payload: Uint8Array;
@@ -24,7 +26,7 @@ export interface OutboundCallFields {
  */
 export class OutboundCall implements OutgoingFrame, DeadlineEntry {
   readonly frameType: number = frameTypes.request;
-  readonly flags = 0;
+  readonly flags: number;
   readonly extra = 0;
   callId = 0;
   readonly deadline: number;
@@ -33,6 +35,8 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
   payload: Uint8Array;
   frameState: FrameState = "idle";
   heapIndex = -1;
+  /** The messages of a streaming call. Null for a unary call. */
+  duplex: Duplex | null = null;
 
   readonly method: string;
   readonly timeoutMs: number;
@@ -44,6 +48,7 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
 
   constructor(fields: OutboundCallFields, owner: OutboundCallOwner) {
     this.method = fields.method;
+    this.flags = fields.flags;
     this.methodBytes = fields.methodBytes;
     this.metadataBytes = fields.metadataBytes;
     this.payload = fields.payload;

@@ -8,14 +8,23 @@ import {
   frameFlags,
   frameTypes,
   lengthBytes,
+  noTimeout,
   rpcStreamCodes,
 } from "../frames/frame-format.js";
 import { decodeRequestBody, type RequestBody } from "../frames/request-body.js";
+import { isStreamFrame } from "../frames/stream-frames.js";
 import type { RpcRouter } from "../router.js";
-import { type RpcStatus, rpcStatusNumbers } from "../status.js";
+import { rpcStatusNumbers } from "../status.js";
+import {
+  checkAdmission,
+  createLimitRejection,
+  createMemoryRejection,
+  type Rejection,
+} from "./admission.js";
 import type { Endpoint } from "./endpoint.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import { InboundCall, type InboundCallOwner } from "./inbound-call.js";
+import { runStreamHandler } from "./inbound-stream.js";
 import { type ConnectionLoad, StreamMemory, smallPayloadBytes } from "./stream-memory.js";
 
 /** Reading yields to the event loop after this many frames, so that a flood delays no timer. */
@@ -35,12 +44,6 @@ export interface ServerStreamOwner {
   reclaimMemory(): void;
 }
 
-/** The reason for rejecting a request without running its handler. */
-interface Rejection {
-  readonly status: RpcStatus;
-  readonly message: string;
-}
-
 /**
  * The server side of an RPC stream. Receives requests, runs their handlers concurrently and sends
  * the responses.
@@ -51,7 +54,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   readonly memory: StreamMemory;
   readonly #server: ServerStreamOwner;
   readonly #router: RpcRouter;
-  readonly #load: ConnectionLoad;
+  readonly load: ConnectionLoad;
   readonly #frames: FrameStream;
   /**
    * Requests with a running handler, including aborted ones. An ID stays in use until its handler
@@ -72,8 +75,8 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     this.endpoint = server.endpoint;
     this.connection = connection;
     this.#router = server.router;
-    this.#load = load;
-    this.#load.streams += 1;
+    this.load = load;
+    this.load.streams += 1;
     this.#frames = new FrameStream(stream, server.endpoint, this);
     this.memory = new StreamMemory(server.endpoint, load, this.#frames);
   }
@@ -83,9 +86,15 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     this.#frames.read();
   }
 
-  /** Whether no handler is running and the write queue is empty. */
+  get closing(): boolean {
+    return this.#server.closing;
+  }
+
+  /** Whether the write queue is empty and no handler is running, apart from aborted streams. */
   get idle(): boolean {
-    return this.#requests.size === 0 && this.#oneWays.size === 0 && this.#frames.idle;
+    for (const call of this.#requests.values())
+      if (call.duplex === null || !call.isAborted) return false;
+    return this.#oneWays.size === 0 && this.#frames.idle;
   }
 
   mayRead(): boolean {
@@ -138,6 +147,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
         this.#frames.read();
       });
     this.memory.update();
+    if (isStreamFrame(type)) return this.#onStreamFrame(type, callId, bytes, start, end);
     if (type === frameTypes.cancel) this.#onCancel(callId, extra);
     else if (type !== frameTypes.request && type !== frameTypes.oneWay) counters.ignoredFrames += 1;
     else {
@@ -157,6 +167,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
 
   onPeerEnded(): void {
     this.#peerEnded = true;
+    this.failStreams("The caller closed its stream.");
     this.#endIfDone();
   }
 
@@ -166,7 +177,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   }
 
   onLost(reason: string): void {
-    this.#load.streams -= 1;
+    this.load.streams -= 1;
     this.memory.update();
     const error = new RpcError(
       "CANCELLED",
@@ -217,6 +228,19 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     call.abort(error);
   }
 
+  fail(call: InboundCall, error: RpcError): void {
+    if (call.isAborted || this.#requests.get(call.callId) !== call) return;
+    this.endpoint.deadlines.remove(call);
+    this.#sendError(call, error);
+    call.abort(error);
+  }
+
+  /** Ends the streaming calls, which might never end by themselves, with `UNAVAILABLE`. */
+  failStreams(message: string): void {
+    for (const call of this.#requests.values())
+      if (call.duplex !== null) this.fail(call, new RpcError("UNAVAILABLE", message));
+  }
+
   /** Ends the stream. Aborts running handlers and sends `UNAVAILABLE` to their callers. */
   close(): void {
     const error = new RpcError("UNAVAILABLE", "The server closed while the handler was running.");
@@ -238,30 +262,60 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       return;
     }
     counters.requestsReceived += 1;
-    const handler = this.#router.find(body.method);
-    const rejection = this.#checkAdmission(body, flags, handler !== undefined, body.remainingMs);
+    const isStream = (flags & frameFlags.stream) !== 0;
+    const handler = isStream
+      ? this.#router.findStream(body.method)
+      : this.#router.find(body.method);
+    const rejection = checkAdmission(this, body, flags, handler !== undefined, body.remainingMs);
     if (rejection !== null || handler === undefined) {
       counters.requestsRejected += 1;
       if (rejection !== null) this.#reject(callId, rejection);
       return;
     }
-    const call = new InboundCall(
-      this,
-      false,
-      callId,
-      body,
-      clock.now() + Math.min(body.remainingMs, config.maxTimeoutMs),
-    );
+    const deadline =
+      isStream && body.remainingMs === noTimeout
+        ? Number.POSITIVE_INFINITY
+        : clock.now() + Math.min(body.remainingMs, config.maxTimeoutMs);
+    const call = new InboundCall(this, false, callId, body, deadline);
     this.#requests.set(callId, call);
     this.#begin(call);
-    call.run(handler, body.payload);
+    if (typeof handler === "function") call.run(handler, body.payload);
+    else runStreamHandler(call, handler, this.#frames, this.memory);
+  }
+
+  #onStreamFrame(
+    type: number,
+    callId: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): FrameProblem | null {
+    const { config, counters } = this.endpoint;
+    const call = this.#requests.get(callId);
+    if (!call?.duplex || call.isAborted) {
+      counters.ignoredFrames += 1;
+      return null;
+    }
+    const problem = call.duplex.onFrame(type, bytes, start, end);
+    const { heldBytes } = call.duplex.receiver;
+    if (problem !== null || heldBytes <= smallPayloadBytes) return problem;
+    if (type !== frameTypes.message && type !== frameTypes.batch) return null;
+    if (this.load.bytes > config.maxInboundBytes)
+      this.#failWith(call, createLimitRejection("maxInboundBytes", config.maxInboundBytes));
+    else if (!this.hasMemory(end - start)) this.#failWith(call, createMemoryRejection(config));
+    return null;
+  }
+
+  #failWith(call: InboundCall, { status, message }: Rejection): void {
+    this.fail(call, new RpcError(status, message));
   }
 
   #onOneWay(body: RequestBody, flags: number): void {
     const { counters, clock, config, logger } = this.endpoint;
     counters.oneWayReceived += 1;
     const handler = this.#router.findOneWay(body.method);
-    const rejection = this.#checkAdmission(
+    const rejection = checkAdmission(
+      this,
       body,
       flags,
       handler !== undefined,
@@ -294,74 +348,25 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     );
   }
 
-  #checkAdmission(
-    body: RequestBody,
-    flags: number,
-    hasHandler: boolean,
-    remainingMs: number,
-  ): Rejection | null {
-    const { config, counters, priorityMethods } = this.endpoint;
-    const load = this.#load;
-    if ((flags & ~frameFlags.metadata) !== 0) {
-      return {
-        status: "UNIMPLEMENTED",
-        message:
-          "The request uses a feature that this server does not support. Upgrade the server.",
-      };
-    }
-    if (this.#server.closing)
-      return {
-        status: "UNAVAILABLE",
-        message: "The server is closing. Retry later or on another node.",
-      };
-    if (!hasHandler)
-      return { status: "UNIMPLEMENTED", message: `There is no handler for "${body.method}".` };
-    if (remainingMs === 0)
-      return {
-        status: "DEADLINE_EXCEEDED",
-        message: `The deadline of "${body.method}" expired before its handler started.`,
-      };
-    if (load.calls >= config.maxInboundCalls)
-      return createLimitRejection("maxInboundCalls", config.maxInboundCalls);
-    if (load.bytes + body.payload.length > config.maxInboundBytes)
-      return createLimitRejection("maxInboundBytes", config.maxInboundBytes);
-    const isSmall = body.payload.length <= smallPayloadBytes;
-    if (
-      counters.runningHandlers >= config.maxHandlers &&
-      !(isSmall && priorityMethods.includes(body.method))
-    )
-      return createLimitRejection("maxHandlers", config.maxHandlers);
-    if (!isSmall && !this.hasMemory()) return this.#createMemoryRejection();
-    if (body.metadataBytes <= config.maxMetadataBytes) return null;
-    return {
-      status: "RESOURCE_EXHAUSTED",
-      message: `The metadata is too large (the server's maxMetadataBytes is ${config.maxMetadataBytes}).`,
-    };
-  }
-
   /** Rejects a request that is still arriving, without buffering the rest of it. */
   #skipRequest(): void {
     const callId = this.#frames.open ? this.#frames.skipFrame() : null;
     const { counters } = this.endpoint;
+    const call = this.#requests.get(callId ?? 0);
     if (callId === 0) counters.oneWayDropped += 1;
-    else if (callId !== null && !this.#requests.has(callId)) {
+    else if (call?.duplex) this.#failWith(call, createMemoryRejection(this.endpoint.config));
+    else if (callId !== null && call === undefined) {
       counters.requestsRejected += 1;
-      this.#reject(callId, this.#createMemoryRejection());
+      this.#reject(callId, createMemoryRejection(this.endpoint.config));
     }
     this.memory.update();
   }
 
-  #createMemoryRejection(): Rejection {
-    const message = `The server is overloaded (its memory budget is ${this.endpoint.config.maxMemoryBytes} bytes, a quarter of it per connection). Retry later.`;
-    return { status: "RESOURCE_EXHAUSTED", message };
-  }
-
   #begin(call: InboundCall): void {
-    this.#load.calls += 1;
-    this.#load.bytes += call.heldBytes;
-    this.memory.add(call.heldBytes);
+    this.load.calls += 1;
+    this.memory.addPayload(call.heldBytes);
     this.endpoint.counters.runningHandlers += 1;
-    this.endpoint.deadlines.add(call);
+    if (call.deadline !== Number.POSITIVE_INFINITY) this.endpoint.deadlines.add(call);
   }
 
   /**
@@ -369,8 +374,8 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
    * stream.
    */
   #release(call: InboundCall): void {
-    this.#load.calls -= 1;
-    this.#load.bytes -= call.heldBytes;
+    this.load.calls -= 1;
+    this.load.bytes -= call.heldBytes;
     this.memory.add(-call.heldBytes - call.reservedBytes);
     this.memory.update();
     this.endpoint.counters.runningHandlers -= 1;
@@ -395,13 +400,13 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       !this.hasMemory(call.heldBytes) &&
       !this.endpoint.priorityMethods.includes(call.method)
     ) {
-      const { status, message } = this.#createMemoryRejection();
+      const { status, message } = createMemoryRejection(this.endpoint.config);
       return new RpcError(
         status,
         `"${call.method}" ran, but its response was discarded. ${message}`,
       );
     }
-    if (this.#frames.hasRoom(bytes)) return null;
+    if (call.duplex !== null || this.#frames.hasRoom(bytes)) return null;
     return new RpcError(
       "RESOURCE_EXHAUSTED",
       `The response queue is full because the caller is not reading (maxQueuedBytes is ${maxQueuedBytes}).`,
@@ -450,11 +455,4 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     if (this.#peerEnded && this.#requests.size === 0 && this.#oneWays.size === 0)
       this.#frames.end();
   }
-}
-
-function createLimitRejection(name: string, limit: number): Rejection {
-  return {
-    status: "RESOURCE_EXHAUSTED",
-    message: `The server is overloaded (${name} is ${limit}). Retry later.`,
-  };
 }

@@ -72,8 +72,10 @@ export class RpcServer implements ServerStreamOwner {
     }
   }
 
-  /** Rejects new requests and waits for running handlers until `deadline`. */
+  /** Rejects new requests, ends streaming calls and waits for other handlers until `deadline`. */
   close(deadline: number): Promise<void> {
+    for (const stream of this.#streams)
+      stream.failStreams("The server is closing. Retry later or on another node.");
     this.#drain ??= new Drain(
       this.endpoint,
       deadline,

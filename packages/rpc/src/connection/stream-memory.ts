@@ -36,6 +36,12 @@ export class StreamMemory {
     this.#endpoint.counters.memoryBytes += bytes;
   }
 
+  /** Like {@link add}, for payloads, which also count against `maxInboundBytes`. */
+  addPayload(bytes: number): void {
+    this.#load.bytes += bytes;
+    this.add(bytes);
+  }
+
   /** Measures the stream's buffers again. */
   update(): void {
     const frames = this.#frames;

@@ -1,11 +1,14 @@
 import { FrameReader, readU32 } from "@octopii/common";
 import {
   formatVersion,
+  frameTypes,
   headerBytes,
   lengthBytes,
   readUint16,
   rpcStreamCodes,
 } from "./frame-format.js";
+
+const preallocateBytes = 65_536;
 
 /** Receives the frames of a {@link FrameDecoder}. */
 export interface FrameSink {
@@ -39,29 +42,38 @@ export class FrameDecoder {
   readonly #reader: FrameReader;
   readonly #sink: FrameSink;
   #problem: FrameProblem | null = null;
+  readonly #isNested: boolean;
+  /** Decodes the frames that arrive in fragments. */
+  #nested: FrameDecoder | null = null;
+  /** The bytes of the current fragment that have not arrived yet. */
+  #fragmentBytes = 0;
 
-  constructor(maxFrameBytes: number, sink: FrameSink) {
+  constructor(maxFrameBytes: number, sink: FrameSink, isNested = false) {
+    this.#isNested = isNested;
     // A peer must not be able to reserve much memory just by announcing a large frame.
     this.#reader = new FrameReader(maxFrameBytes, {
       minFrameBytes: headerBytes,
-      maxPreallocateBytes: 65_536,
+      maxPreallocateBytes: preallocateBytes,
     });
     this.#sink = sink;
   }
 
   /** The bytes received of an incomplete frame. */
   get bufferedBytes(): number {
-    return this.#reader.bufferedBytes;
+    return this.#reader.bufferedBytes + (this.#nested?.bufferedBytes ?? 0);
   }
 
   /** The memory allocated for an incomplete frame. */
   get allocatedBytes(): number {
-    return this.#reader.allocatedBytes;
+    return this.#reader.allocatedBytes + (this.#nested?.allocatedBytes ?? 0);
   }
 
   /** Discards the incomplete frame and returns its call ID, or null if its header is incomplete. */
   skipFrame(): number | null {
-    return this.bufferedBytes < lengthBytes + headerBytes ? null : readU32(this.#reader.skip(), 4);
+    const reader = this.#reader;
+    if (this.#nested !== null && this.#nested.allocatedBytes > reader.allocatedBytes)
+      return this.#nested.skipFrame();
+    return reader.bufferedBytes < lengthBytes + headerBytes ? null : readU32(reader.skip(), 4);
   }
 
   /**
@@ -71,10 +83,20 @@ export class FrameDecoder {
   push(chunk: Uint8Array): FrameProblem | null {
     const reader = this.#reader;
     reader.push(chunk);
-    while (this.#problem === null && reader.next())
+    while (this.#problem === null) {
+      if (this.#fragmentBytes > 0) this.#readFragment();
+      if (this.#problem !== null || !reader.next()) break;
       this.#emit(reader.bytes, reader.start, reader.end);
+    }
     if (reader.invalidLength !== null) this.#problem ??= this.#describeLength(reader.invalidLength);
     return this.#problem;
+  }
+
+  #readFragment(): void {
+    const bytes = this.#reader.take(this.#fragmentBytes);
+    this.#fragmentBytes -= bytes.length;
+    this.#nested ??= new FrameDecoder(this.#reader.maxFrameBytes, this.#sink, true);
+    this.#problem = this.#nested.push(bytes);
   }
 
   #describeLength(length: number): FrameProblem {
@@ -97,6 +119,15 @@ export class FrameDecoder {
     const flags = bytes[start + 1] ?? 0;
     const extra = readUint16(bytes, start + 2);
     const callId = readU32(bytes, start + 4);
+    if ((kind & 0x0f) === frameTypes.fragment) {
+      this.#fragmentBytes = callId;
+      if (this.#isNested)
+        this.#problem = { code: rpcStreamCodes.malformedFrame, reason: "Fragments are nested." };
+      return;
+    }
+    // The peer has paid for a buffer of this size, so its next one need not be grown by copying.
+    if (this.#isNested)
+      this.#reader.maxPreallocateBytes = Math.max(preallocateBytes, 2 * (end - start));
     this.#problem = this.#sink.onFrame(
       kind & 0x0f,
       flags,

@@ -5,6 +5,7 @@ import {
   headerBytes,
   lengthBytes,
   noBytes,
+  noTimeout,
   timeoutFieldBytes,
 } from "./frame-format.js";
 
@@ -32,6 +33,8 @@ export interface OutgoingFrame {
   readonly payload: Uint8Array;
   /** Only the writer may change it. */
   frameState: FrameState;
+  /** Called once the whole frame is written. Must not use the writer. */
+  onWritten?(): void;
 }
 
 /** Returns the size of a frame without its payload. */
@@ -59,7 +62,7 @@ export function encodePrefix(
   view.setUint32(offset + 8, frame.callId, true);
   let at = offset + lengthBytes + headerBytes;
   if (frame.frameType === frameTypes.request) {
-    view.setUint32(at, Math.min(0xffff_ffff, Math.max(0, Math.ceil(frame.deadline - now))), true);
+    view.setUint32(at, Math.min(noTimeout, Math.max(0, Math.ceil(frame.deadline - now))), true);
     at += timeoutFieldBytes;
   }
   target.set(methodBytes, at);

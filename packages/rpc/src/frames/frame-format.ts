@@ -11,11 +11,17 @@
  *           RESPONSE: payload
  *           ERROR:    u16 message length, message (UTF-8), details (an optional CBOR map)
  *           CANCEL:   empty
+ *           MESSAGE:  one message of a streaming call
+ *           BATCH:    one or more messages, each preceded by its u32 length
+ *           CREDIT:   u32 bytes that the peer may send in addition
+ *           END:      empty; the caller has sent its last message
+ *           FRAGMENT: empty. The call ID field counts the unframed bytes that follow the frame.
+ *                     Together, those bytes form a second sequence of frames.
  *
  * A metadata block is a u16 length followed by entries: u8 key length, key, u16 value length and
  * value, in UTF-8.
  *
- * Types 6 to 15 are reserved for streaming calls and graceful shutdown. A receiver skips and counts
+ * Types 11 to 15 are reserved. A receiver skips and counts
  * frames of unknown types, and responds with UNIMPLEMENTED to a request with an unknown flag. Later
  * releases can therefore extend version 1 compatibly.
  */
@@ -37,6 +43,8 @@ export const rpcStreamCodes: Readonly<{
   tooManyStreams: 4;
   /** The sender held memory for too long while the receiver had reached `maxMemoryBytes`. */
   tooSlow: 5;
+  /** The sender exceeded its credit, or granted credit for bytes that it had not received. */
+  flowControl: 6;
 }> = Object.freeze({
   closed: 0,
   malformedFrame: 1,
@@ -44,24 +52,42 @@ export const rpcStreamCodes: Readonly<{
   unsupportedVersion: 3,
   tooManyStreams: 4,
   tooSlow: 5,
+  flowControl: 6,
 });
 
 export const formatVersion = 1;
 
-export const frameTypes: Readonly<{ request: 1; oneWay: 2; response: 3; error: 4; cancel: 5 }> =
-  Object.freeze({
-    request: 1,
-    oneWay: 2,
-    response: 3,
-    error: 4,
-    cancel: 5,
-  });
+export const frameTypes: Readonly<{
+  request: 1;
+  oneWay: 2;
+  response: 3;
+  error: 4;
+  cancel: 5;
+  message: 6;
+  batch: 7;
+  credit: 8;
+  end: 9;
+  fragment: 10;
+}> = Object.freeze({
+  request: 1,
+  oneWay: 2,
+  response: 3,
+  error: 4,
+  cancel: 5,
+  message: 6,
+  batch: 7,
+  credit: 8,
+  end: 9,
+  fragment: 10,
+});
 
-export const frameFlags: Readonly<{ metadata: 1; notExecuted: 2 }> = Object.freeze({
+export const frameFlags: Readonly<{ metadata: 1; notExecuted: 2; stream: 4 }> = Object.freeze({
   /** REQUEST, ONE_WAY: a metadata block follows the method name. */
   metadata: 1,
   /** ERROR: the handler did not run, or reported that it had no effect. */
   notExecuted: 2,
+  /** REQUEST: opens a streaming call, which a RESPONSE or ERROR ends. */
+  stream: 4,
 });
 
 export const cancelReasons: Readonly<{ caller: 0; deadline: 1; closed: 2 }> = Object.freeze({
@@ -76,6 +102,13 @@ export const lengthBytes = 4;
 export const headerBytes = 8;
 /** The size of a REQUEST's remaining-time field. */
 export const timeoutFieldBytes = 4;
+
+/** The remaining time of a streaming call without a deadline. */
+export const noTimeout = 0xffff_ffff;
+/** The initial credit of each direction of a streaming call. */
+export const streamWindowBytes = 262_144;
+/** The credit that a MESSAGE or BATCH costs in addition to its body. It bounds tiny frames. */
+export const frameCostBytes = 256;
 
 export const noBytes: Uint8Array = new Uint8Array(0);
 

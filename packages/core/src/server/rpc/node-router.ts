@@ -23,7 +23,7 @@ const operations = new Map<string, AnyOperation>([
   [snapshotMethod.name, "snapshot"],
 ]);
 
-type Handler<Result> = (payload: Uint8Array, context: RpcContext) => Result;
+type Handler<Input, Result> = (input: Input, context: RpcContext) => Result;
 
 /**
  * Creates the router for a node's port, which checks the caller's permission before each handler.
@@ -35,16 +35,16 @@ export function createNodeRouter(
   logger: Logger,
 ): RpcRouter {
   const own = createRouter();
-  const guarded = new WeakMap<Handler<unknown>, Handler<unknown>>();
-  const guard = <Result>(handler: Handler<Result> | undefined, method: string) => {
+  const guarded = new WeakMap<Handler<never, unknown>, Handler<never, unknown>>();
+  const guard = <Input, Result>(handler: Handler<Input, Result> | undefined, method: string) => {
     if (handler === undefined) return undefined;
     const known = guarded.get(handler);
-    if (known !== undefined) return known as Handler<Result>;
+    if (known !== undefined) return known as Handler<Input, Result>;
     const operation = isOwn(method) ? (operations.get(method) ?? "internal") : "service";
-    const wrapped: Handler<Result> = (payload, context) => {
+    const wrapped: Handler<Input, Result> = (input, context) => {
       const denial = permissions.validate(context.peer, operation);
       if (denial !== null) throw toRpcError(denial);
-      return handler(payload, context);
+      return handler(input, context);
     };
     guarded.set(handler, wrapped);
     return wrapped;
@@ -62,6 +62,7 @@ export function createNodeRouter(
   const getRouter = (method: string): RpcRouter | null => (isOwn(method) ? own : application);
   return {
     handle: handle as RpcRouter["handle"],
+    handleStream: own.handleStream,
     onOneWay: own.onOneWay,
     remove: (method) => own.remove(method),
     find: (method) => {
@@ -70,6 +71,11 @@ export function createNodeRouter(
       return method === adminMethod.name ? handler : guard(handler, method);
     },
     findOneWay: (method) => guard(getRouter(method)?.findOneWay(method), method),
+    findStream: (method) => {
+      const route = getRouter(method)?.findStream(method);
+      const handler = guard(route?.handler, method);
+      return route && handler && { method: route.method, handler };
+    },
   };
 }
 

@@ -1,0 +1,78 @@
+import { frameFlags } from "../frames/frame-format.js";
+import type { RequestBody } from "../frames/request-body.js";
+import type { RpcConfig } from "../options.js";
+import type { RpcStatus } from "../status.js";
+import type { Endpoint } from "./endpoint.js";
+import { type ConnectionLoad, smallPayloadBytes } from "./stream-memory.js";
+
+/** The reason for rejecting a request without running its handler. */
+export interface Rejection {
+  readonly status: RpcStatus;
+  readonly message: string;
+}
+
+/** The state of the stream on which a request arrived. */
+export interface AdmittingStream {
+  readonly endpoint: Endpoint;
+  readonly load: ConnectionLoad;
+  readonly closing: boolean;
+  hasMemory(): boolean;
+}
+
+/** Returns why a request's handler must not run, or null if it may. */
+export function checkAdmission(
+  stream: AdmittingStream,
+  body: RequestBody,
+  flags: number,
+  hasHandler: boolean,
+  remainingMs: number,
+): Rejection | null {
+  const { load } = stream;
+  const { config, counters, priorityMethods } = stream.endpoint;
+  if ((flags & ~(frameFlags.metadata | frameFlags.stream)) !== 0) {
+    return {
+      status: "UNIMPLEMENTED",
+      message: "The request uses a feature that this server does not support. Upgrade the server.",
+    };
+  }
+  if (stream.closing)
+    return {
+      status: "UNAVAILABLE",
+      message: "The server is closing. Retry later or on another node.",
+    };
+  if (!hasHandler)
+    return { status: "UNIMPLEMENTED", message: `There is no handler for "${body.method}".` };
+  if (remainingMs === 0)
+    return {
+      status: "DEADLINE_EXCEEDED",
+      message: `The deadline of "${body.method}" expired before its handler started.`,
+    };
+  if (load.calls >= config.maxInboundCalls)
+    return createLimitRejection("maxInboundCalls", config.maxInboundCalls);
+  if (load.bytes + body.payload.length > config.maxInboundBytes)
+    return createLimitRejection("maxInboundBytes", config.maxInboundBytes);
+  const isSmall = body.payload.length <= smallPayloadBytes;
+  if (
+    counters.runningHandlers >= config.maxHandlers &&
+    !(isSmall && priorityMethods.includes(body.method))
+  )
+    return createLimitRejection("maxHandlers", config.maxHandlers);
+  if (!isSmall && !stream.hasMemory()) return createMemoryRejection(config);
+  if (body.metadataBytes <= config.maxMetadataBytes) return null;
+  return {
+    status: "RESOURCE_EXHAUSTED",
+    message: `The metadata is too large (the server's maxMetadataBytes is ${config.maxMetadataBytes}).`,
+  };
+}
+
+export function createMemoryRejection(config: RpcConfig): Rejection {
+  const message = `The server is overloaded (its memory budget is ${config.maxMemoryBytes} bytes, a quarter of it per connection). Retry later.`;
+  return { status: "RESOURCE_EXHAUSTED", message };
+}
+
+export function createLimitRejection(name: string, limit: number): Rejection {
+  return {
+    status: "RESOURCE_EXHAUSTED",
+    message: `The server is overloaded (${name} is ${limit}). Retry later.`,
+  };
+}

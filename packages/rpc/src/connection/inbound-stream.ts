@@ -1,0 +1,61 @@
+import { isRpcError, RpcError } from "../errors.js";
+import { headerBytes, noBytes } from "../frames/frame-format.js";
+import type { StreamRoute } from "../router.js";
+import { Duplex } from "../streaming/duplex.js";
+import { createMemoryRejection } from "./admission.js";
+import type { FrameStream } from "./frame-stream.js";
+import type { InboundCall } from "./inbound-call.js";
+import { type StreamMemory, smallPayloadBytes } from "./stream-memory.js";
+
+/** Runs the handler of a streaming call. The call's response or error follows its last message. */
+export function runStreamHandler(
+  call: InboundCall,
+  route: StreamRoute,
+  frames: FrameStream,
+  memory: StreamMemory,
+): void {
+  const { owner, method } = call;
+  const { config } = owner.endpoint;
+  const duplex = new Duplex(
+    {
+      callId: call.callId,
+      send: (frame) => frames.send(frame),
+      grow: (bytes) => frames.grow(bytes),
+      hold: (bytes) => memory.addPayload(bytes),
+      admit: (bytes) => {
+        if (headerBytes + bytes > config.maxFrameBytes) {
+          const message = `A response of "${method}" is too large (maxFrameBytes is ${config.maxFrameBytes}).`;
+          throw new RpcError("RESOURCE_EXHAUSTED", message);
+        }
+        const hasMemory = owner.hasMemory();
+        if (hasMemory || bytes <= smallPayloadBytes) return hasMemory;
+        const { status, message } = createMemoryRejection(config);
+        throw new RpcError(status, message);
+      },
+      createEncodeError: (reason, cause) =>
+        new TypeError(`Failed to encode a response of "${method}": ${reason}.`, { cause }),
+      onUndecodable: (cause) => {
+        // The outcome is unknown, because the handler is already running.
+        const error = isRpcError(cause)
+          ? new RpcError(cause.status, cause.message, { cause, details: cause.details ?? {} })
+          : new RpcError("INVALID_ARGUMENT", `Failed to decode a request of "${method}".`, {
+              cause,
+            });
+        owner.fail(call, error);
+        return error;
+      },
+    },
+    route.method.response,
+    route.method.request,
+  );
+  call.duplex = duplex;
+  call.run(async (_payload, context) => {
+    try {
+      await duplex.sender.run(route.handler(duplex.receiver, context));
+      return noBytes;
+    } finally {
+      const error = new RpcError("CANCELLED", `The handler of "${method}" has already returned.`);
+      duplex.receiver.discard({ error });
+    }
+  }, noBytes);
+}

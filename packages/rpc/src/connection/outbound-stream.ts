@@ -1,0 +1,110 @@
+import { describeCause } from "@octopii/common";
+import { isRpcError, RpcError } from "../errors.js";
+import { PlainFrame } from "../frames/frame-encoder.js";
+import { frameTypes, headerBytes } from "../frames/frame-format.js";
+import type { StreamMethod } from "../method.js";
+import type { RpcStatus } from "../status.js";
+import { Duplex } from "../streaming/duplex.js";
+import type { ClientStream } from "./client-stream.js";
+import type { OutboundCall } from "./outbound-call.js";
+
+/** The arguments of an {@link OutboundStream}. */
+export interface OutboundStreamFields<Request, Response> {
+  readonly method: StreamMethod<Request, Response>;
+  readonly requests: Iterable<Request> | AsyncIterable<Request>;
+  readonly signal: AbortSignal | undefined;
+  readonly maxFrameBytes: number;
+  /** Queues the request that opens the call, or throws. */
+  start(): { readonly call: OutboundCall; readonly stream: ClientStream };
+}
+
+/** The caller's side of a streaming call. The first `next()` starts it. */
+export class OutboundStream<Request, Response> implements AsyncIterableIterator<Response> {
+  readonly #fields: OutboundStreamFields<Request, Response>;
+  #duplex: Duplex<Request, Response> | null = null;
+  #cancel: ((status: RpcStatus, message: string, cause?: unknown) => void) | null = null;
+  #isStarted = false;
+
+  constructor(fields: OutboundStreamFields<Request, Response>) {
+    this.#fields = fields;
+  }
+
+  next(): Promise<IteratorResult<Response, undefined>> {
+    if (!this.#isStarted) {
+      this.#isStarted = true;
+      try {
+        this.#start();
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    }
+    const receiver = this.#duplex?.receiver;
+    if (receiver === undefined) return Promise.resolve({ done: true, value: undefined });
+    const { signal } = this.#fields;
+    if (signal?.aborted) receiver.discard({ error: signal.reason });
+    return receiver.next();
+  }
+
+  async return(): Promise<IteratorResult<Response, undefined>> {
+    this.#isStarted = true;
+    this.#duplex?.receiver.discard(null);
+    this.#cancel?.("CANCELLED", "The caller stopped reading.");
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  #start(): void {
+    const { method, requests } = this.#fields;
+    const { call, stream } = this.#fields.start();
+    const cancel = stream.cancel.bind(stream, call);
+    const duplex = this.#createDuplex(call, stream);
+    this.#cancel = cancel;
+    this.#duplex = duplex;
+    call.duplex = duplex as Duplex;
+    call.response.then(
+      () => duplex.receiver.end(),
+      (error: unknown) => duplex.receiver.end({ error }),
+    );
+    duplex.sender.run(requests).then(
+      () => {
+        if (stream.isPending(call))
+          stream.send(new PlainFrame({ frameType: frameTypes.end, callId: call.callId }));
+      },
+      (cause: unknown) =>
+        cancel(
+          isRpcError(cause) ? cause.status : "CANCELLED",
+          `Failed to send the requests of "${method.name}": ${describeCause(cause)}.`,
+          cause,
+        ),
+    );
+  }
+
+  #createDuplex(call: OutboundCall, stream: ClientStream): Duplex<Request, Response> {
+    const { method, maxFrameBytes } = this.#fields;
+    return new Duplex(
+      {
+        callId: call.callId,
+        send: (frame) => stream.send(frame),
+        grow: (bytes) => stream.grow(bytes),
+        hold: () => undefined,
+        admit: (bytes) => {
+          if (headerBytes + bytes <= maxFrameBytes) return true;
+          const message = `A message of ${bytes} bytes is too large (maxFrameBytes is ${maxFrameBytes}). Split it.`;
+          throw new RpcError("RESOURCE_EXHAUSTED", message);
+        },
+        createEncodeError: (reason, cause) =>
+          new RpcError("INVALID_ARGUMENT", `A message could not be encoded: ${reason}.`, { cause }),
+        onUndecodable: (cause) => {
+          const message = `Failed to decode a response of "${method.name}": ${describeCause(cause)}.`;
+          stream.cancel(call, "INTERNAL", message);
+          return new RpcError("INTERNAL", message, { method: method.name, cause });
+        },
+      },
+      method.request,
+      method.response,
+    );
+  }
+}

@@ -1,0 +1,37 @@
+import { readU32 } from "@octopii/common";
+import type { Codec } from "../codecs/codec.js";
+import type { FrameProblem } from "../frames/frame-decoder.js";
+import { frameTypes, rpcStreamCodes } from "../frames/frame-format.js";
+import { isValidStreamBody } from "../frames/stream-frames.js";
+import { MessageReceiver, type ReceiverLink } from "./message-receiver.js";
+import { MessageSender, type SenderLink } from "./message-sender.js";
+
+/** Both directions of a streaming call, on either side of the connection. */
+export class Duplex<Sent = unknown, Received = unknown> {
+  readonly sender: MessageSender<Sent>;
+  readonly receiver: MessageReceiver<Received>;
+
+  constructor(link: SenderLink & ReceiverLink, sent: Codec<Sent>, received: Codec<Received>) {
+    this.sender = new MessageSender(link, sent);
+    this.receiver = new MessageReceiver(link, received);
+  }
+
+  /** Handles a MESSAGE, BATCH, CREDIT or END frame whose body is `bytes[start, end)`. */
+  onFrame(type: number, bytes: Uint8Array, start: number, end: number): FrameProblem | null {
+    // `subarray` could return a Buffer, whose `slice` does not copy.
+    const body = new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
+    if (!isValidStreamBody(type, body))
+      return { code: rpcStreamCodes.malformedFrame, reason: `Malformed frame of type ${type}.` };
+    if (type === frameTypes.end) {
+      this.receiver.end();
+      return null;
+    }
+    const isAllowed =
+      type === frameTypes.credit
+        ? this.sender.grant(readU32(body, 0))
+        : this.receiver.push(type === frameTypes.batch, body);
+    if (isAllowed) return null;
+    const reason = "The peer violated the flow control of a streaming call.";
+    return { code: rpcStreamCodes.flowControl, reason };
+  }
+}

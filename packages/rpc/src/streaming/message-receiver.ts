@@ -1,0 +1,139 @@
+import { readU32 } from "@octopii/common";
+import type { Codec } from "../codecs/codec.js";
+import { PlainFrame } from "../frames/frame-encoder.js";
+import {
+  frameCostBytes,
+  frameTypes,
+  lengthBytes,
+  streamWindowBytes,
+} from "../frames/frame-format.js";
+import { encodeCredit } from "../frames/stream-frames.js";
+
+/** Connects a {@link MessageReceiver} to its call. */
+export interface ReceiverLink {
+  readonly callId: number;
+  send(frame: PlainFrame): void;
+  /** Reports a change of the buffered bytes. */
+  hold(bytes: number): void;
+  /** Ends the call because a message could not be decoded, and returns the reader's error. */
+  onUndecodable(cause: unknown): Error;
+}
+
+/** A received frame with unread messages. */
+interface UnreadFrame {
+  readonly isBatch: boolean;
+  readonly bytes: Uint8Array;
+  offset: number;
+}
+
+type Result<Message> = IteratorResult<Message, undefined>;
+
+const done: Result<never> = Object.freeze({ done: true, value: undefined });
+
+/**
+ * Buffers the messages of one direction of a streaming call, and grants credit as they are read.
+ * Messages are decoded on demand, so the buffer holds only the bytes that were charged.
+ */
+export class MessageReceiver<Message> implements AsyncIterableIterator<Message> {
+  /** The cost of the buffered frames. */
+  heldBytes = 0;
+  readonly #link: ReceiverLink;
+  readonly #codec: Codec<Message>;
+  readonly #frames: UnreadFrame[] = [];
+  readonly #readers: ((result: Promise<Result<Message>>) => void)[] = [];
+  #credit = streamWindowBytes;
+  #consumed = 0;
+  #isEnded = false;
+  /** Thrown once, after the buffered messages. */
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor(link: ReceiverLink, codec: Codec<Message>) {
+    this.#link = link;
+    this.#codec = codec;
+  }
+
+  /** Buffers the body of a valid frame. Returns false if the peer had no credit for it. */
+  push(isBatch: boolean, body: Uint8Array): boolean {
+    if (this.#credit <= 0) return false;
+    this.#credit -= body.length + frameCostBytes;
+    if (this.#isEnded) return true;
+    // A small view would keep a whole chunk of the transport alive.
+    const isWasteful = body.buffer.byteLength > 2 * body.length + frameCostBytes;
+    this.#frames.push({ isBatch, bytes: isWasteful ? body.slice() : body, offset: 0 });
+    this.#hold(body.length + frameCostBytes);
+    this.#serveReaders();
+    return true;
+  }
+
+  /** Ends the iteration after the buffered messages, with `failure` if given. */
+  end(failure: { readonly error: unknown } | null = null): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#failure = failure;
+    this.#serveReaders();
+  }
+
+  /** Discards the buffered messages and ends the iteration, with `failure` if given. */
+  discard(failure: { readonly error: unknown } | null): void {
+    // A reader must not mistake a truncated stream for a complete one.
+    if (this.#frames.length > 0 || failure === null) this.#isEnded = false;
+    this.#frames.length = 0;
+    this.#hold(-this.heldBytes);
+    this.end(failure);
+  }
+
+  next(): Promise<Result<Message>> {
+    const frame = this.#frames[0];
+    if (frame !== undefined) return this.#read(frame);
+    if (!this.#isEnded) return new Promise((resolve) => this.#readers.push(resolve));
+    const failure = this.#failure;
+    this.#failure = null;
+    return failure === null ? Promise.resolve(done) : Promise.reject(failure.error);
+  }
+
+  return(): Promise<Result<Message>> {
+    this.discard(null);
+    return Promise.resolve(done);
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  #read(frame: UnreadFrame): Promise<Result<Message>> {
+    const { bytes, isBatch, offset } = frame;
+    const start = isBatch ? offset + lengthBytes : 0;
+    const length = isBatch ? readU32(bytes, offset) : bytes.length;
+    frame.offset = start + length;
+    if (frame.offset === bytes.length) this.#release(bytes.length + frameCostBytes);
+    try {
+      const value = this.#codec.decode(bytes.subarray(start, start + length));
+      return Promise.resolve({ done: false, value });
+    } catch (cause) {
+      this.discard(null);
+      return Promise.reject(this.#link.onUndecodable(cause));
+    }
+  }
+
+  #release(cost: number): void {
+    this.#frames.shift();
+    this.#hold(-cost);
+    this.#consumed += cost;
+    if (this.#isEnded || this.#consumed < streamWindowBytes / 4) return;
+    const payload = encodeCredit(this.#consumed);
+    this.#credit += this.#consumed;
+    this.#consumed = 0;
+    const { callId } = this.#link;
+    this.#link.send(new PlainFrame({ frameType: frameTypes.credit, callId, payload }));
+  }
+
+  #hold(bytes: number): void {
+    this.heldBytes += bytes;
+    this.#link.hold(bytes);
+  }
+
+  #serveReaders(): void {
+    while (this.#readers.length > 0 && (this.#frames.length > 0 || this.#isEnded))
+      this.#readers.shift()?.(this.next());
+  }
+}

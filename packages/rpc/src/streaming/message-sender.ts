@@ -1,0 +1,205 @@
+import { describeCause, writeU32 } from "@octopii/common";
+import type { Codec } from "../codecs/codec.js";
+import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
+import {
+  frameCostBytes,
+  frameTypes,
+  lengthBytes,
+  noBytes,
+  streamWindowBytes,
+} from "../frames/frame-format.js";
+
+/** A message of at least this size gets its own frame and is not copied. */
+const largeMessageBytes = 8_192;
+/** The sender pauses at this batch size. A batch thus fits in the smallest `maxFrameBytes`. */
+const fullBatchBytes = 24_000;
+
+/** Connects a {@link MessageSender} to its call. */
+export interface SenderLink {
+  readonly callId: number;
+  send(frame: OutgoingFrame): void;
+  /** Reports that the payload of a queued frame has grown. */
+  grow(bytes: number): void;
+  /**
+   * Called before each message is queued. Returns false to pause until the message is written.
+   * @throws if the message exceeds a limit.
+   */
+  admit(bytes: number): boolean;
+  /** Returns the error for a message that could not be encoded. */
+  createEncodeError(reason: string, cause: unknown): Error;
+}
+
+/** A MESSAGE frame, or a BATCH frame that grows until it is written. */
+class MessageFrame implements OutgoingFrame {
+  readonly frameType: number;
+  readonly flags = 0;
+  readonly extra = 0;
+  readonly callId: number;
+  readonly deadline = 0;
+  readonly methodBytes = noBytes;
+  readonly metadataBytes = noBytes;
+  readonly onWritten: () => void;
+  frameState: FrameState = "idle";
+  buffer: Uint8Array;
+  length: number;
+
+  constructor(type: number, callId: number, buffer: Uint8Array, onWritten: () => void) {
+    this.frameType = type;
+    this.callId = callId;
+    this.buffer = buffer;
+    this.length = buffer.length;
+    this.onWritten = onWritten;
+  }
+
+  get payload(): Uint8Array {
+    return this.length === this.buffer.length ? this.buffer : this.buffer.subarray(0, this.length);
+  }
+
+  append(message: Uint8Array): void {
+    const end = this.length + lengthBytes + message.length;
+    if (end > this.buffer.length) {
+      const old = this.buffer;
+      const capacity = Math.min(4 * old.length, fullBatchBytes + lengthBytes + message.length);
+      this.buffer = new Uint8Array(Math.max(end, capacity));
+      this.buffer.set(old);
+    }
+    writeU32(this.buffer, this.length, message.length);
+    this.buffer.set(message, this.length + lengthBytes);
+    this.length = end;
+  }
+}
+
+/**
+ * Sends the messages of one direction of a streaming call. It pulls a message only while the peer
+ * has granted credit and at most one partial batch is unwritten. A peer that grants credit without
+ * reading therefore cannot fill the write queue.
+ */
+export class MessageSender<Message> {
+  readonly #link: SenderLink;
+  readonly #codec: Codec<Message>;
+  #credit = streamWindowBytes;
+  /** The newest frame, until it is written. */
+  #frame: MessageFrame | null = null;
+  #isFull = false;
+  #isStopped = false;
+  #resume: (() => void) | null = null;
+  /** Ends {@link run} early. Null unless the source is open. */
+  #interrupt: (() => void) | null = null;
+
+  constructor(link: SenderLink, codec: Codec<Message>) {
+    this.#link = link;
+    this.#codec = codec;
+  }
+
+  /**
+   * Sends all messages of `source`. After {@link stop}, settles when the source's `return()` does.
+   * @throws the error of the source, the codec or the link.
+   */
+  run(source: Iterable<Message> | AsyncIterable<Message>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const isAsync = Symbol.asyncIterator in Object(source);
+      const iterator = isAsync
+        ? (source as AsyncIterable<Message>)[Symbol.asyncIterator]()
+        : (source as Iterable<Message>)[Symbol.iterator]();
+      // This does not wait for a pending `next()`, because only `return()` may be able to end it.
+      const close = async (): Promise<void> => void (await iterator.return?.());
+      let isInterrupted = false;
+      this.#interrupt = () => {
+        isInterrupted = true;
+        Promise.resolve().then(close).then(resolve, reject);
+      };
+      if (this.#isStopped) this.stop();
+      const settle = (action: () => void): void => {
+        this.#interrupt = null;
+        if (!isInterrupted) action();
+      };
+      this.#pump(iterator, isAsync, close).then(
+        () => settle(resolve),
+        (error: unknown) => settle(() => reject(error)),
+      );
+    });
+  }
+
+  /** Adds credit from the peer. Returns false if the peer granted more than it has received. */
+  grant(bytes: number): boolean {
+    this.#credit += bytes;
+    this.#wake();
+    return this.#credit <= streamWindowBytes;
+  }
+
+  /** Stops sending and returns the source's iterator. Queued messages are still written. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#interrupt?.();
+    this.#interrupt = null;
+    this.#wake();
+  }
+
+  async #pump(
+    iterator: Iterator<Message> | AsyncIterator<Message>,
+    isAsync: boolean,
+    close: () => Promise<void>,
+  ): Promise<void> {
+    while (!this.#isStopped) {
+      if (this.#credit <= 0 || this.#isFull) {
+        await new Promise<void>((resolve) => {
+          this.#resume = resolve;
+        });
+        continue;
+      }
+      const result = isAsync ? await iterator.next() : (iterator as Iterator<Message>).next();
+      if (result.done || this.#isStopped) return;
+      try {
+        this.#send(this.#encode(result.value));
+      } catch (error) {
+        this.#interrupt = null;
+        // As in a `for await` loop, the first error wins.
+        await close().catch(() => undefined);
+        throw error;
+      }
+    }
+  }
+
+  #encode(message: Message): Uint8Array {
+    try {
+      const bytes = this.#codec.encode(message);
+      if (bytes instanceof Uint8Array) return bytes;
+      throw new TypeError(`The codec must return a Uint8Array, not ${typeof bytes}.`);
+    } catch (cause) {
+      throw this.#link.createEncodeError(describeCause(cause), cause);
+    }
+  }
+
+  #send(message: Uint8Array): void {
+    const mayContinue = this.#link.admit(message.length);
+    if (message.length >= largeMessageBytes) {
+      this.#open(frameTypes.message, message);
+      this.#credit -= message.length;
+      this.#isFull = true;
+      return;
+    }
+    const batch = this.#frame?.frameState === "queued" ? this.#frame : this.#open(frameTypes.batch);
+    batch.append(message);
+    this.#link.grow(lengthBytes + message.length);
+    this.#credit -= lengthBytes + message.length;
+    this.#isFull = !mayContinue || batch.length >= fullBatchBytes;
+  }
+
+  #open(type: number, payload: Uint8Array = noBytes): MessageFrame {
+    const frame: MessageFrame = new MessageFrame(type, this.#link.callId, payload, () => {
+      if (this.#frame !== frame) return;
+      this.#frame = null;
+      this.#isFull = false;
+      this.#wake();
+    });
+    this.#frame = frame;
+    this.#credit -= frameCostBytes;
+    this.#link.send(frame);
+    return frame;
+  }
+
+  #wake(): void {
+    this.#resume?.();
+    this.#resume = null;
+  }
+}
