@@ -525,28 +525,6 @@ importers:
         specifier: workspace:*
         version: link:../common
 
-  packages/streams:
-    dependencies:
-      '@octopii/interfaces':
-        specifier: workspace:^
-        version: link:../interfaces
-    devDependencies:
-      '@octopii/certificates':
-        specifier: workspace:*
-        version: link:../certificates
-      '@octopii/common':
-        specifier: workspace:*
-        version: link:../common
-      '@octopii/testing':
-        specifier: workspace:*
-        version: link:../testing
-      '@octopii/transport-quic':
-        specifier: workspace:*
-        version: link:../transport-quic
-      '@octopii/transport-tcp':
-        specifier: workspace:*
-        version: link:../transport-tcp
-
   packages/system:
     dependencies:
       '@octopii/interfaces':

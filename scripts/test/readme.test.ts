@@ -17,7 +17,6 @@ import * as raft from "../../packages/raft/src/index.js";
 import * as rpc from "../../packages/rpc/src/index.js";
 import * as shippingLane from "../../packages/shipping-lane/src/index.js";
 import * as simulator from "../../packages/simulator/src/index.js";
-import * as streams from "../../packages/streams/src/index.js";
 import * as transportQuic from "../../packages/transport-quic/src/index.js";
 import * as transportTcp from "../../packages/transport-tcp/src/index.js";
 import * as walrus from "../../packages/walrus/src/index.js";
@@ -127,10 +126,9 @@ describe("the README of @octopii/core", () => {
   });
 });
 
-describe("the READMEs of the transports, of @octopii/streams and of @octopii/certificates", () => {
+describe("the READMEs of the transports and of @octopii/certificates", () => {
   const modules = {
     "@octopii/certificates": certificates,
-    "@octopii/streams": streams,
     "@octopii/transport-quic": transportQuic,
     "@octopii/transport-tcp": transportTcp,
   };
@@ -190,11 +188,6 @@ describe("the READMEs of the transports, of @octopii/streams and of @octopii/cer
       }
     },
   );
-
-  it("runs the streams example", async () => {
-    const [example = ""] = readExamples("packages/streams/README.md");
-    expect(await runExample(example, modules)).toEqual(["hello"]);
-  });
 
   it("runs the certificates example", async () => {
     const [example = ""] = readExamples("packages/certificates/README.md");

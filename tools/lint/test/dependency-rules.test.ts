@@ -49,9 +49,9 @@ const fixtures: Record<string, Fixture> = {
     value("@octopii/cli"),
     "packages-certificates",
   ),
-  "packages/streams/src/component-to-transport.ts": forbidden(
+  "packages/shipping-lane/src/component-to-transport.ts": forbidden(
     value("@octopii/transport-tcp"),
-    "packages-streams",
+    "packages-shipping-lane",
   ),
   "packages/raft/src/component-to-system.ts": allowed(value("@octopii/system")),
   // Any package may import the types of interfaces, which imports nothing itself.
