@@ -1,7 +1,7 @@
 /** Options of {@link FileSystem.open}. */
 export interface OpenOptions {
   /**
-   * - `read`: opens an existing file read-only.
+   * - `read`: opens an existing file read-only. Does not wait for the writer of a named pipe.
    * - `readWrite`: opens an existing file for reading and writing.
    * - `create`: creates a file for reading and writing; fails with `EEXIST` if it exists.
    */
@@ -11,6 +11,34 @@ export interface OpenOptions {
    * write followed by fsync). Default: false, so bytes are durable after the next `sync()`.
    */
   readonly durableWrites?: boolean;
+  /** The permission bits of a created file, before the umask is applied. Default: `0o644`. */
+  readonly permissions?: number;
+  /**
+   * Set this for a path outside the data directory, which may be on an unresponsive mount.
+   * Operations on the file then cannot block those on files without this option. Default: false.
+   */
+  readonly mayHang?: boolean;
+}
+
+/** The attributes of a file that a copy preserves. */
+export interface FileAttributes {
+  /** The permission bits, from 0 to `0o777`. Excludes setuid, setgid and sticky. */
+  readonly permissions: number;
+  /** The modification time in milliseconds since 1970, with microsecond precision. */
+  readonly modifiedAtMs: number;
+}
+
+/** The result of `stat()`. */
+export interface FileStats extends FileAttributes {
+  /** True for a regular file, false for a directory, pipe, socket or device. */
+  readonly isFile: boolean;
+  /** The size in bytes. */
+  readonly size: number;
+  /**
+   * An opaque value that differs between files, and changes when the file is written or its
+   * attributes are set.
+   */
+  readonly version: string;
 }
 
 /** An open file. Operations may run concurrently unless they touch the same bytes. */
@@ -37,6 +65,13 @@ export interface File {
   truncate(size: number): Promise<void>;
   /** Returns the file size in bytes. */
   size(): Promise<number>;
+  /**
+   * Describes the open file. Any write that starts after the promise resolves changes `version`. To
+   * ensure this, the call may wait briefly if the file has just been changed.
+   */
+  stat(): Promise<FileStats>;
+  /** Sets the given attributes, regardless of the umask. Durable after the next `sync()`. */
+  setAttributes(attributes: Partial<FileAttributes>): Promise<void>;
   /** Closes the file without syncing it. Idempotent. */
   close(): Promise<void>;
 }
@@ -78,6 +113,8 @@ export interface FileLock {
  */
 export interface FileSystem {
   open(path: string, options: OpenOptions): Promise<File>;
+  /** Describes the file at `path` without opening it. Follows symbolic links. */
+  stat(path: string, options?: Pick<OpenOptions, "mayHang">): Promise<FileStats>;
   /** Lists the names in a directory, sorted by UTF-16 code unit. */
   readDirectory(path: string): Promise<string[]>;
   /**

@@ -11,7 +11,14 @@ export type {
   InvalidOption,
   Outcome,
 } from "./errors.js";
-export type { File, FileLock, FileSystem, OpenOptions } from "./file-system.js";
+export type {
+  File,
+  FileAttributes,
+  FileLock,
+  FileStats,
+  FileSystem,
+  OpenOptions,
+} from "./file-system.js";
 export type { NodeId } from "./node-id.js";
 export type { Counter, Gauge, Histogram, Logger, MetricLabels, Metrics } from "./observability.js";
 export type { Random } from "./random.js";

@@ -26,6 +26,8 @@ function scannerOver(bytes: Uint8Array, seed: bigint): FrameScanner {
     write: () => Promise.reject(new Error("read only")),
     sync: () => Promise.reject(new Error("read only")),
     truncate: () => Promise.reject(new Error("read only")),
+    stat: () => Promise.reject(new Error("read only")),
+    setAttributes: () => Promise.reject(new Error("read only")),
     size: async () => bytes.length,
     close: async () => undefined,
   };

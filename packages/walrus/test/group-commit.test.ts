@@ -70,6 +70,8 @@ test("writes large groups immediately, one at a time, and resolves in call order
         sync: () => file.sync(),
         truncate: (size) => file.truncate(size),
         size: () => file.size(),
+        stat: () => file.stat(),
+        setAttributes: (attributes) => file.setAttributes(attributes),
         close: () => file.close(),
         write: async (buffers, position) => {
           if (options.durableWrites === true) most = Math.max(most, ++writing);
@@ -137,6 +139,7 @@ test("reads entries across many spans forwards and backwards", async () => {
 function bound(disk: CrashDisk): FileSystem {
   return {
     open: (path, options) => disk.open(path, options),
+    stat: () => disk.stat(),
     readDirectory: (path) => disk.readDirectory(path),
     rename: (from, to) => disk.rename(from, to),
     remove: (path) => disk.remove(path),

@@ -21,7 +21,15 @@ beforeAll(() => prepareWalrus());
 const members = [{ id: 9, address: "n9:7000" }];
 const options = { id: 9, cluster: "test", directory: "/data", tickMs: 20, members };
 /** File system operations that do not modify the disk. */
-const readOnlyOperations = new Set(["open", "read", "readDirectory", "size", "close", "lock"]);
+const readOnlyOperations = new Set([
+  "open",
+  "read",
+  "readDirectory",
+  "size",
+  "stat",
+  "close",
+  "lock",
+]);
 const isLog = (path: string): boolean => path.endsWith(".wal");
 const isSnapshot = (path: string): boolean => path.startsWith("/data/snapshots/");
 

@@ -158,10 +158,13 @@ export function spyOnFileSystem(
     },
     truncate: (size) => file.truncate(size),
     size: () => file.size(),
+    stat: () => file.stat(),
+    setAttributes: (attributes) => file.setAttributes(attributes),
     close: () => file.close(),
   });
   return {
     open: async (path, options) => watch(await fileSystem.open(path, options)),
+    stat: (path) => fileSystem.stat(path),
     readDirectory: (path) => fileSystem.readDirectory(path),
     rename: (from, to) => fileSystem.rename(from, to),
     remove: (path) => fileSystem.remove(path),

@@ -1,14 +1,18 @@
 import {
   closeSync,
+  fchmodSync,
   fdatasyncSync,
   fstatSync,
+  fsyncSync,
   ftruncateSync,
+  futimesSync,
   openSync,
   readSync,
   writeSync,
   writevSync,
 } from "node:fs";
-import type { File, OpenOptions } from "@octopii/interfaces";
+import type { File, FileAttributes, FileStats, OpenOptions } from "@octopii/interfaces";
+import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.js";
 import {
   accessFlags,
   checkPosition,
@@ -29,7 +33,7 @@ export async function openBlockingFile(path: string, options: OpenOptions): Prom
   const descriptor = openSync(
     path,
     accessFlags[options.mode] | (durable ? durableFlags : 0),
-    0o644,
+    options.permissions ?? 0o644,
   );
   return new BlockingFile(path, descriptor, durable && !supportsDsync);
 }
@@ -39,6 +43,8 @@ class BlockingFile implements File {
   readonly #descriptor: number;
   readonly #syncAfterWrite: boolean;
   #isClosed = false;
+  /** `fdatasync` does not persist attributes. */
+  #needsFullSync = false;
 
   constructor(path: string, descriptor: number, syncAfterWrite: boolean) {
     this.#path = path;
@@ -85,7 +91,7 @@ class BlockingFile implements File {
 
   async sync(): Promise<void> {
     this.#assertOpen();
-    fdatasyncSync(this.#descriptor);
+    (this.#needsFullSync ? fsyncSync : fdatasyncSync)(this.#descriptor);
   }
 
   async truncate(size: number): Promise<void> {
@@ -96,6 +102,21 @@ class BlockingFile implements File {
   async size(): Promise<number> {
     this.#assertOpen();
     return fstatSync(this.#descriptor).size;
+  }
+
+  async stat(): Promise<FileStats> {
+    this.#assertOpen();
+    const stats = fstatSync(this.#descriptor, { bigint: true });
+    await waitForNextTimestamp(stats);
+    return toFileStats(stats);
+  }
+
+  async setAttributes({ permissions, modifiedAtMs }: Partial<FileAttributes>): Promise<void> {
+    this.#assertOpen();
+    this.#needsFullSync = true;
+    if (permissions !== undefined) fchmodSync(this.#descriptor, permissions & 0o777);
+    if (modifiedAtMs !== undefined)
+      futimesSync(this.#descriptor, new Date(), toUnixTime(modifiedAtMs));
   }
 
   async close(): Promise<void> {

@@ -1,16 +1,21 @@
 import {
+  type BigIntStats,
   close,
   constants,
+  fchmod,
   fdatasync,
   fstat,
+  fsync,
   ftruncate,
+  futimes,
   open,
   read,
   type Stats,
   write,
   writev,
 } from "node:fs";
-import type { File, OpenOptions } from "@octopii/interfaces";
+import type { File, FileAttributes, FileStats, OpenOptions } from "@octopii/interfaces";
+import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.js";
 import { callForValue, callVoid } from "./callbacks.js";
 
 /**
@@ -40,7 +45,8 @@ export function takeWritablePrefix(buffers: readonly Uint8Array[]): readonly Uin
 
 /** The `open(2)` flags for each mode. */
 export const accessFlags: Readonly<Record<OpenOptions["mode"], number>> = {
-  read: constants.O_RDONLY,
+  // Without O_NONBLOCK, opening a named pipe holds a thread until a writer appears.
+  read: constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY,
   readWrite: constants.O_RDWR,
   create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
 };
@@ -52,7 +58,9 @@ export const durableFlags: number = supportsDsync ? constants.O_DSYNC : 0;
 export async function openNodeFile(path: string, options: OpenOptions): Promise<File> {
   const durable = options.durableWrites === true && options.mode !== "read";
   const flags = accessFlags[options.mode] | (durable ? durableFlags : 0);
-  const descriptor = await callForValue<number>((done) => open(path, flags, 0o644, done));
+  const descriptor = await callForValue<number>((done) =>
+    open(path, flags, options.permissions ?? 0o644, done),
+  );
   return new NodeFile(path, descriptor, durable && !supportsDsync);
 }
 
@@ -92,6 +100,8 @@ class NodeFile implements File {
   readonly #descriptor: number;
   readonly #syncAfterWrite: boolean;
   #closed: Promise<void> | null = null;
+  /** `fdatasync` does not persist attributes. */
+  #needsFullSync = false;
 
   constructor(path: string, descriptor: number, syncAfterWrite: boolean) {
     this.#path = path;
@@ -164,7 +174,7 @@ class NodeFile implements File {
 
   sync(): Promise<void> {
     if (this.#closed !== null) return new Promise((_, reject) => void this.#rejectIfClosed(reject));
-    return callVoid((done) => fdatasync(this.#descriptor, done));
+    return callVoid((done) => (this.#needsFullSync ? fsync : fdatasync)(this.#descriptor, done));
   }
 
   truncate(size: number): Promise<void> {
@@ -175,6 +185,25 @@ class NodeFile implements File {
   async size(): Promise<number> {
     if (this.#closed !== null) return new Promise((_, reject) => void this.#rejectIfClosed(reject));
     return (await callForValue<Stats>((done) => fstat(this.#descriptor, done))).size;
+  }
+
+  async stat(): Promise<FileStats> {
+    if (this.#closed !== null) return new Promise((_, reject) => void this.#rejectIfClosed(reject));
+    const stats = await callForValue<BigIntStats>((done) =>
+      fstat(this.#descriptor, { bigint: true }, done),
+    );
+    await waitForNextTimestamp(stats);
+    return toFileStats(stats);
+  }
+
+  async setAttributes({ permissions, modifiedAtMs }: Partial<FileAttributes>): Promise<void> {
+    this.#needsFullSync = true;
+    const run = (call: Parameters<typeof callVoid>[0]): Promise<void> =>
+      callVoid((done) => void (this.#rejectIfClosed(done) || call(done)));
+    if (permissions !== undefined)
+      await run((done) => fchmod(this.#descriptor, permissions & 0o777, done));
+    if (modifiedAtMs !== undefined)
+      await run((done) => futimes(this.#descriptor, new Date(), toUnixTime(modifiedAtMs), done));
   }
 
   close(): Promise<void> {

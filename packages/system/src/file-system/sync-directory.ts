@@ -1,4 +1,4 @@
-import { close, fsync, open } from "node:fs";
+import { close, constants, fsync, open } from "node:fs";
 import { callForValue, callVoid, errnoCode } from "./callbacks.js";
 
 /**
@@ -14,7 +14,9 @@ function isUnsupportedOnWindows(error: unknown): boolean {
 export async function syncDirectory(path: string): Promise<void> {
   let descriptor: number;
   try {
-    descriptor = await callForValue<number>((done) => open(path, "r", done));
+    descriptor = await callForValue<number>((done) =>
+      open(path, constants.O_RDONLY | constants.O_NONBLOCK, done),
+    );
   } catch (error) {
     if (isUnsupportedOnWindows(error)) return;
     throw error;

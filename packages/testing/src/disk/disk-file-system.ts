@@ -1,4 +1,4 @@
-import type { File, FileLock, FileSystem, OpenOptions } from "@octopii/interfaces";
+import type { File, FileLock, FileStats, FileSystem, OpenOptions } from "@octopii/interfaces";
 import type { Lifetime } from "../world/lifetime.js";
 import type { DiskAccess } from "./disk-access.js";
 import { DiskFile } from "./disk-file.js";
@@ -19,15 +19,30 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
   }
 
   open(path: string, options: OpenOptions): Promise<File> {
-    const { mode, durableWrites = false } = options;
+    const { mode, durableWrites = false, permissions = 0o644 } = options;
     return this.run("open", path, () => {
       if (this.disk.openFiles >= this.disk.config.maxOpenFiles) {
         this.disk.resourceErrorCount += 1;
         throw createSystemError("EMFILE", "open", path);
       }
       const node = mode === "create" ? this.#create(path) : this.#findFile(path);
+      if (mode === "create") node.permissions = permissions;
       this.disk.countHandle(this.#lifetime, 1);
       return new DiskFile(this, node, path, mode !== "read", durableWrites);
+    });
+  }
+
+  stat(path: string): Promise<FileStats> {
+    return this.run("stat", path, () => {
+      const entry = this.disk.namespace.find(path, "stat");
+      if (entry instanceof FileNode) return entry.stat();
+      return {
+        isFile: false,
+        size: 0,
+        permissions: 0o755,
+        modifiedAtMs: 0,
+        version: `${entry.id}`,
+      };
     });
   }
 

@@ -1,4 +1,4 @@
-import type { File } from "@octopii/interfaces";
+import type { File, FileAttributes, FileStats } from "@octopii/interfaces";
 import { Slab } from "../slab.js";
 import type { DiskAccess } from "./disk-access.js";
 import type { DiskOperation } from "./faults.js";
@@ -98,6 +98,18 @@ export class DiskFile implements File {
 
   size(): Promise<number> {
     return this.#run("size", () => this.#node.cached.size);
+  }
+
+  stat(): Promise<FileStats> {
+    return this.#run("stat", () => this.#node.stat());
+  }
+
+  setAttributes({ permissions, modifiedAtMs }: Partial<FileAttributes>): Promise<void> {
+    return this.#run("setAttributes", () => {
+      if (permissions !== undefined) this.#node.permissions = permissions & 0o777;
+      if (modifiedAtMs !== undefined) this.#node.modifiedAtMs = modifiedAtMs;
+      this.#node.revision += 1;
+    });
   }
 
   close(): Promise<void> {

@@ -8,6 +8,8 @@ export type DiskOperation =
   | "sync"
   | "truncate"
   | "size"
+  | "stat"
+  | "setAttributes"
   | "close"
   | "readDirectory"
   | "rename"

@@ -1,3 +1,4 @@
+import type { FileStats } from "@octopii/interfaces";
 import type { SeededRandom } from "../random/seeded-random.js";
 import { applyMutation, type Mutation } from "./mutation.js";
 import { SparseBytes } from "./sparse-bytes.js";
@@ -12,6 +13,11 @@ export class FileNode {
   readonly id: number;
   cached: SparseBytes = new SparseBytes();
   durable: SparseBytes = new SparseBytes();
+  /** Attributes are durable immediately, and only `setAttributes()` changes the time. */
+  permissions = 0o644;
+  modifiedAtMs = 0;
+  /** Counts the writes, truncations and attribute changes, like a ctime. */
+  revision = 0;
   #pending: Mutation[] = [];
   #pendingBytes = 0;
   /** The total number of changes removed from the pending list. */
@@ -31,8 +37,20 @@ export class FileNode {
     return this.#pending.length;
   }
 
+  stat(): FileStats {
+    const { id, revision, permissions, modifiedAtMs, cached } = this;
+    return {
+      isFile: true,
+      size: cached.size,
+      permissions,
+      modifiedAtMs,
+      version: `${id}:${revision}`,
+    };
+  }
+
   /** Applies a change to the page cache. */
   change(mutation: Mutation): void {
+    this.revision += 1;
     applyMutation(this.cached, mutation);
     this.#pending.push(mutation);
     if (mutation.kind === "write") this.#pendingBytes += mutation.bytes.length;
@@ -43,6 +61,7 @@ export class FileNode {
 
   /** Writes durably, like `O_DSYNC`. Earlier writes to other ranges remain unsynced. */
   writeThrough(position: number, bytes: Uint8Array): void {
+    this.revision += 1;
     // The journal commits the new size after all earlier truncations.
     this.sync(this.#settled + this.#pending.findLastIndex(({ kind }) => kind === "truncate") + 1);
     this.cached.write(bytes, position);

@@ -43,6 +43,8 @@ const operations: readonly DiskOperation[] = [
   "sync",
   "truncate",
   "size",
+  "stat",
+  "setAttributes",
   "close",
   "readDirectory",
   "rename",

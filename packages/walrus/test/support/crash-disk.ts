@@ -282,6 +282,8 @@ export class CrashDisk implements FileSystem {
         this.#pending.push({ kind: "truncate", inode, size, results: new Map() });
         await this.#io("truncate", path);
       },
+      stat: () => this.stat(),
+      setAttributes: () => this.stat(),
       size: async () => {
         check(false);
         return inode.current.length;
@@ -321,6 +323,11 @@ export class CrashDisk implements FileSystem {
       else applyName(this.#durableNames, change);
     }
     this.#pending = rest;
+  }
+
+  /** The log does not use file attributes. */
+  stat(): Promise<never> {
+    return Promise.reject(osError("ENOSYS", "stat"));
   }
 
   async readDirectory(directory: string): Promise<string[]> {

@@ -12,6 +12,8 @@ export function memoryFile(bytes: Uint8Array): File {
     write: fail,
     sync: fail,
     truncate: fail,
+    stat: fail,
+    setAttributes: fail,
     size: () => Promise.resolve(bytes.length),
     close: () => Promise.resolve(),
   };

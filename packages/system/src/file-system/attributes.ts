@@ -1,0 +1,43 @@
+import { type BigIntStats, stat } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { FileStats } from "@octopii/interfaces";
+import { callForValue } from "./callbacks.js";
+
+/** Windows has no bits for the group and others, and Node.js reports them as writable. */
+const permissionMask = process.platform === "win32" ? 0o755 : 0o777;
+
+/** Converts the result of `stat(2)`. */
+export function toFileStats(stats: BigIntStats): FileStats {
+  return {
+    isFile: stats.isFile(),
+    size: Number(stats.size),
+    permissions: Number(stats.mode) & permissionMask,
+    modifiedAtMs: Number(stats.mtimeNs / 1_000n) / 1_000,
+    // Programs can restore mtime, but not ctime.
+    version: [stats.dev, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(":"),
+  };
+}
+
+/** Implements `FileSystem.stat()`. */
+export async function statPath(path: string): Promise<FileStats> {
+  return toFileStats(await callForValue<BigIntStats>((done) => stat(path, { bigint: true }, done)));
+}
+
+/**
+ * Waits until a further change to the file would get a new timestamp. Timestamps advance with the
+ * kernel's tick, or in steps of up to 2 s on file systems that store whole seconds.
+ */
+export async function waitForNextTimestamp({ ctimeNs, ctimeMs }: BigIntStats): Promise<void> {
+  const stepMs = ctimeNs % 1_000_000_000n === 0n ? 2_020 : 20;
+  const ageMs = Date.now() - Number(ctimeMs);
+  if (Math.abs(ageMs) < stepMs) await sleep(stepMs - ageMs);
+}
+
+/**
+ * Converts a time for `futimes`. Node.js replaces a negative number, but not a string, with the
+ * current time. libuv truncates to microseconds, so the added half prevents rounding down.
+ */
+export function toUnixTime(timeMs: number): string {
+  const microseconds = Math.round(timeMs * 1_000);
+  return String((microseconds + Math.sign(microseconds) / 2) / 1e6);
+}
