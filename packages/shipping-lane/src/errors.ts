@@ -11,13 +11,14 @@ import type {
  * The code of a {@link LaneError}, after the prefix `OCTOPII_LANE_`:
  *
  * - `SOURCE_MISSING`: the file to send does not exist.
- * - `SOURCE_FAILED`: the source could not be read. On the sender, `cause` is the system error.
- * - `SOURCE_CHANGED`: the file's size changed during the transfer. Nothing was published.
+ * - `SOURCE_FAILED`: the source could not be read, or is not a regular file. On the sender, `cause`
+ *   is the system error.
+ * - `SOURCE_CHANGED`: the file was modified or replaced during the transfer. Nothing was published.
  * - `NAME_INVALID`: the name or metadata is invalid or too long, or the name could escape its
  *   directory.
  * - `REJECTED`: the receiver rejected the offer. The message contains its reason.
  * - `TOO_LARGE`: the size exceeds the receiver's limit. Nothing was allocated.
- * - `EXISTS`: the destination file exists or is being received.
+ * - `EXISTS`: the destination file exists, is being received, or is not a regular file.
  * - `BUSY`: either side has too many concurrent transfers.
  * - `CORRUPT`: a checksum did not match. Nothing was published.
  * - `STORAGE_FAILED`: the receiver could not write, fsync or rename the file. On the receiver,

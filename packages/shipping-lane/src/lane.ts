@@ -38,8 +38,9 @@ import { Inbox } from "./receiver/inbox.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
 import { Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
+import { openFileSource, type SourceLimits } from "./sender/file-source.js";
 import { Sender } from "./sender/sender.js";
-import { createMemorySource, openFileSource, type Source } from "./sender/source.js";
+import { createMemorySource, type Source } from "./sender/source.js";
 import type { OfferHandler, OnProgress, SendOptions, TransferResult } from "./transfer.js";
 
 const sendRules: Rules<SendOptions> = {
@@ -140,7 +141,7 @@ export function createShippingLane(
 /** The name of a transfer, and a function that opens its source once a send slot is free. */
 interface PendingSource {
   readonly name: string;
-  readonly open: () => Promise<Source>;
+  readonly open: (limits: SourceLimits) => Promise<Source>;
 }
 
 class Lane implements ShippingLane {
@@ -177,12 +178,11 @@ class Lane implements ShippingLane {
     checkArgument("sendFile()", "connection", connection, aConnection);
     checkArgument("sendFile()", "path", path, aPath);
     checkOptions("sendFile()", options, sendRules);
-    const { fileSystem, logger } = this.#dependencies;
     return this.#send(
       connection,
       {
         name: options.name ?? baseName(path),
-        open: () => openFileSource(fileSystem, path, logger),
+        open: (limits) => openFileSource(this.#dependencies, path, limits),
       },
       options,
     );
@@ -317,7 +317,7 @@ class Lane implements ShippingLane {
   ): Promise<TransferResult> {
     const { peer } = connection;
     const { metadata = {}, noProgressTimeoutMs = this.#config.noProgressTimeoutMs } = options;
-    const source = await pending.open();
+    const source = await pending.open({ signal, timeoutMs: noProgressTimeoutMs });
     try {
       signal.throwIfAborted();
       const { chunkBytes } = this.#config;
@@ -325,6 +325,7 @@ class Lane implements ShippingLane {
         id: this.#dependencies.random.bytes(idBytes),
         name: pending.name,
         size: source.size,
+        attributes: source.attributes,
         chunkBytes,
         metadata,
       };
@@ -378,14 +379,14 @@ class Lane implements ShippingLane {
   #rejectStream(stream: Stream, peer: PeerIdentity, rejection: LaneError): void {
     this.#rejectedStreams += 1;
     this.#dependencies.logger.warn(
-      { peer: peer.name, error: rejection },
+      { peer: peer.name, err: rejection },
       "Incoming transfer rejected",
     );
     try {
       stream.write(createAbortFrame(rejection));
     } catch (error) {
       this.#dependencies.logger.debug(
-        { peer: peer.name, error },
+        { peer: peer.name, err: error },
         "Failed to send the rejection to the peer",
       );
     }
@@ -435,7 +436,7 @@ class Lane implements ShippingLane {
       try {
         onProgress(progress);
       } catch (error) {
-        this.#dependencies.logger.warn({ error }, "Progress callback failed");
+        this.#dependencies.logger.warn({ err: error }, "Progress callback failed");
       }
     };
   }

@@ -5,10 +5,21 @@ import { maxMetadataBytes, maxMetadataFields, maxNameBytes } from "./protocol/fr
 /** The file name prefix of partial files. Transfer names must not start with it. */
 export const temporaryPrefix = ".octopii-lane-";
 
-/** Control and invisible characters, which could disguise a name in a terminal. */
-const invisibleCharacters = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
+/**
+ * Control characters, line breaks, lone surrogates, the byte order mark, and the bidirectional
+ * embeddings, overrides and isolates, which can disguise a name by reordering it.
+ */
+const controlCharacters =
+  /[\p{Cc}\p{Zl}\p{Zp}\p{Cs}\u202a-\u202e\u2066-\u206f\ufeff\ufff9-\ufffb]/u;
+/** Invisible characters that some scripts and emoji need, such as joiners and direction marks. */
+const formatCharacters = /\p{Cf}/gu;
+/**
+ * Format characters with no use in ASCII text: all but soft hyphen, ZWNJ and left-to-right mark.
+ */
+const hiddenInAscii = /(?![\u00ad\u200c\u200e])\p{Cf}/u;
 /** Characters and device names that Windows does not allow in file names. */
-const invalidOnWindows = /[<>:"|?*]|[. ]$|^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/i;
+const invalidOnWindows =
+  /[<>:"|?*]|[. ]$|^(?:con|conin\$|conout\$|prn|aux|nul|(?:com|lpt)[\d¹²³]) *(?:\.|$)/i;
 
 const encoder = new TextEncoder();
 
@@ -22,9 +33,13 @@ export function findNameProblem(name: unknown, isWindows: boolean): string | nul
   if (name === "") return "it is empty";
   if (encoder.encode(name).length > maxNameBytes) return `it is longer than ${maxNameBytes} bytes`;
   if (/[/\\]/.test(name)) return "it contains a path separator";
-  if (name === "." || name === "..") return "it refers to a directory";
-  if (invisibleCharacters.test(name)) return "it contains control or invisible characters";
-  if (name.startsWith(temporaryPrefix))
+  // Some file systems, such as HFS+, ignore format characters and case when they compare names.
+  const visible = name.replace(formatCharacters, "");
+  if (visible === "." || visible === "..") return "it refers to a directory";
+  const isHiding = /^\p{ASCII}*$/u.test(visible) && hiddenInAscii.test(name);
+  if (visible === "" || isHiding || controlCharacters.test(name))
+    return "it contains control or invisible characters";
+  if (visible.toLowerCase().startsWith(temporaryPrefix))
     return `the prefix ${temporaryPrefix} is reserved for partial files`;
   if (isWindows && invalidOnWindows.test(name)) return "it is not a valid Windows file name";
   return null;

@@ -60,7 +60,8 @@ export interface ReceiveOptions {
 /** Options of {@link IncomingOffer.saveTo}. */
 export interface SaveOptions extends ReceiveOptions {
   /**
-   * Whether to replace an existing file. Default: false, which fails the transfer with `EXISTS`.
+   * Whether to replace an existing regular file. The new file gets no permission bit that the old
+   * one lacks. Default: false, which fails the transfer with `EXISTS`.
    */
   readonly replace?: boolean;
 }
@@ -72,7 +73,7 @@ export interface SaveOptions extends ReceiveOptions {
 export interface IncomingOffer {
   readonly id: string;
   /**
-   * The name chosen by the sender: a single path component, without separators or invisible
+   * The name chosen by the sender: a single path component, without separators or control
    * characters, and never `..`.
    */
   readonly name: string;

@@ -189,12 +189,14 @@ describe("disk errors on the receiver", () => {
     ["sync", "EIO", "/in"],
     ["rename", "EIO", "/in"],
     ["close", "EIO", "/in"],
+    ["stat", "EIO", "/in"],
+    ["setAttributes", "EIO", "/in"],
   ] as const;
 
   it.each(operations)(
     "fails both sides and leaves no file if %s fails with %s",
     async (operation, code, path) => {
-      for (const skip of operation === "write" ? [0, 1, 4] : [operation === "open" ? 1 : 0]) {
+      for (const skip of operation === "write" ? [0, 1, 4] : [0]) {
         const harness = await LaneHarness.open(1, { chunkBytes });
         harness.disk.failNext(operation, { code, path, skip });
         let received: unknown = null;

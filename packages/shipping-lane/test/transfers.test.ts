@@ -123,22 +123,20 @@ describe("a transfer", () => {
     expect(harness.warnings).toEqual(Array.from({ length: 5 }, () => "Progress callback failed"));
   });
 
-  it("rejects a source of unknown size, such as a pipe", async () => {
+  it("rejects a source of unknown size, such as a file in /proc", async () => {
     const harness = await LaneHarness.open();
     const connection = await harness.connect();
-    const espipe = Object.assign(new Error("ESPIPE"), { code: "ESPIPE" });
-    const reads: File["read"][] = [async () => 1, () => Promise.reject(espipe)];
-    for (const read of reads) {
-      const pipe = { size: async () => 0, read, close: async () => undefined } as File;
-      const fileSystem = { open: async () => pipe } as unknown as FileSystem;
-      const { clock, scheduler, random } = harness.a;
-      const lane = createShippingLane({ clock, scheduler, random, fileSystem });
-      const error = await captureError(harness.wait(lane.sendFile(connection, "/dev/fd/63")));
-      expect(error).toMatchObject({
+    const stat = async () => ({ isFile: true, size: 0, version: "1" });
+    const file = { stat, read: async () => 1, close: async () => undefined } as unknown as File;
+    const fileSystem = { stat, open: async () => file } as unknown as FileSystem;
+    const { clock, scheduler, random } = harness.a;
+    const lane = createShippingLane({ clock, scheduler, random, fileSystem });
+    expect(await captureError(harness.wait(lane.sendFile(connection, "/proc/stat")))).toMatchObject(
+      {
         code: "OCTOPII_LANE_SOURCE_FAILED",
         message: expect.stringContaining("Copy it to a regular file"),
-      });
-    }
+      },
+    );
     expect(await harness.names()).toEqual([]);
   });
 

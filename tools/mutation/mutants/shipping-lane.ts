@@ -7,8 +7,8 @@ export const shippingLaneMutants: readonly Mutant[] = [
     file: "packages/shipping-lane/src/receiver/file-target.ts",
     patches: [
       {
-        find: "await file.sync(); await file.close();",
-        replace: "await file.close();",
+        find: 'await this.#setAttributes(allowed); await this.#run("fsync", () => file.sync());',
+        replace: "await this.#setAttributes(allowed);",
       },
     ],
     profile: "swarm",

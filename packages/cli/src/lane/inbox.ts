@@ -70,7 +70,7 @@ export function logInboxEvent(logger: Logger, update: InboxEvent): void {
     );
   } else if (update.event === "failed") {
     logger.warn(
-      { file: update.name, peer: update.peer, error: update.error },
+      { file: update.name, peer: update.peer, err: update.error },
       "Failed to receive file",
     );
   }

@@ -45,7 +45,7 @@ export function toFailureCode(number: number): LaneErrorCode {
 
 const descriptions: Partial<Record<LaneErrorCode, string>> = {
   OCTOPII_LANE_CANCELLED: "cancelled the transfer",
-  OCTOPII_LANE_SOURCE_CHANGED: "aborted the transfer because its file changed size",
+  OCTOPII_LANE_SOURCE_CHANGED: "aborted the transfer because its file changed",
   OCTOPII_LANE_SOURCE_FAILED: "aborted the transfer because it could not read the source",
   OCTOPII_LANE_TIMEOUT: "aborted the transfer because it made no progress",
   OCTOPII_LANE_CLOSED: "aborted the transfer because its shipping lane was closed",

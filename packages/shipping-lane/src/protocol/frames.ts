@@ -1,9 +1,12 @@
 import { crc32 } from "node:zlib";
 import { sanitizeText, toDataView } from "@octopii/common";
-import type { Outcome } from "@octopii/interfaces";
+import type { FileAttributes, Outcome } from "@octopii/interfaces";
 import { chunkHeaderBytes, digestBytes, frameKinds, idBytes } from "./frame-format.js";
 
 const prefixBytes = 4;
+const attributesBytes = 10;
+/** The range of a `Date`. */
+const maxTimeMs = 8.64e15;
 /** Abort reasons are peer-controlled text that ends up in logs and terminals. */
 const maxReasonChars = 512;
 
@@ -23,6 +26,8 @@ export interface Offer {
   /** The feature bits that the receiver must support. */
   readonly features: number;
   readonly metadata: Readonly<Record<string, string>>;
+  /** Present if the source is a file. */
+  readonly attributes?: FileAttributes | undefined;
 }
 
 /** An {@link Offer} whose strings are already encoded. */
@@ -58,12 +63,14 @@ function frame(
 
 /**
  * Encodes `offer`: features u32, hash u8, chunkBytes u32, size u64, ID, field count u16, then the
- * name and the metadata fields, each with a u16 length prefix.
+ * name and the metadata fields, each with a u16 length prefix. The offer of a file ends with its
+ * permissions u16 and modification time f64.
  */
 export function encodeOffer(offer: OfferToEncode): Uint8Array {
   const texts = [offer.name, ...offer.fields.flat()];
   let bytes = 4 + 1 + 4 + 8 + idBytes + 2;
   for (const text of texts) bytes += 2 + text.length;
+  if (offer.attributes !== undefined) bytes += attributesBytes;
   const { frame: whole, view, at } = frame(frameKinds.offer, bytes);
   view.setUint32(at, offer.features, true);
   view.setUint8(at + 4, offer.hash);
@@ -77,6 +84,10 @@ export function encodeOffer(offer: OfferToEncode): Uint8Array {
     whole.set(text, position + 2);
     position += 2 + text.length;
   }
+  if (offer.attributes !== undefined) {
+    view.setUint16(position, offer.attributes.permissions, true);
+    view.setFloat64(position + 2, offer.attributes.modifiedAtMs, true);
+  }
   return whole;
 }
 
@@ -87,9 +98,11 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
   if (bytes.length < fixed) return "it is too short";
   const size = view.getBigUint64(10, true);
   if (size > BigInt(Number.MAX_SAFE_INTEGER)) return `the size ${size} is too large`;
-  const texts = decodeTexts(bytes, fixed, 1 + 2 * view.getUint16(18 + idBytes, true));
-  if (typeof texts === "string") return texts;
-  const [name = "", ...fields] = texts;
+  const decoded = decodeTexts(bytes, fixed, 1 + 2 * view.getUint16(18 + idBytes, true));
+  if (typeof decoded === "string") return decoded;
+  const attributes = decodeAttributes(bytes.subarray(decoded.end));
+  if (typeof attributes === "string") return attributes;
+  const [name = "", ...fields] = decoded.texts;
   const metadata: [string, string][] = [];
   for (let at = 0; at + 1 < fields.length; at += 2)
     metadata.push([fields[at] as string, fields[at + 1] as string]);
@@ -101,10 +114,26 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
     id: bytes.slice(18, 18 + idBytes),
     name,
     metadata: Object.freeze(Object.fromEntries(metadata)),
+    attributes,
   };
 }
 
-function decodeTexts(bytes: Uint8Array, from: number, count: number): string[] | string {
+function decodeAttributes(bytes: Uint8Array): FileAttributes | undefined | string {
+  if (bytes.length === 0) return undefined;
+  if (bytes.length !== attributesBytes) return "it has trailing bytes";
+  const view = toDataView(bytes);
+  const modifiedAtMs = view.getFloat64(2, true);
+  if (!(Math.abs(modifiedAtMs) <= maxTimeMs))
+    return `the modification time ${modifiedAtMs} is invalid`;
+  // A peer must not be able to create setuid, setgid or sticky files.
+  return { permissions: view.getUint16(0, true) & 0o777, modifiedAtMs };
+}
+
+function decodeTexts(
+  bytes: Uint8Array,
+  from: number,
+  count: number,
+): { readonly texts: string[]; readonly end: number } | string {
   const view = toDataView(bytes);
   const texts: string[] = [];
   let at = from;
@@ -119,7 +148,7 @@ function decodeTexts(bytes: Uint8Array, from: number, count: number): string[] |
     }
     at = end;
   }
-  return at === bytes.length ? texts : "it has trailing bytes";
+  return { texts, end: at };
 }
 
 /**

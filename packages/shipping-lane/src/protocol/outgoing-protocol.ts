@@ -1,4 +1,4 @@
-import type { Outcome } from "@octopii/interfaces";
+import type { FileAttributes, Outcome } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import { checkName, encodeMetadata } from "../name.js";
 import { toFailureCode } from "./failure-codes.js";
@@ -21,6 +21,7 @@ export interface OutgoingTransfer {
   readonly name: string;
   readonly size: number;
   readonly chunkBytes: number;
+  readonly attributes?: FileAttributes | undefined;
   readonly metadata: Readonly<Record<string, string>>;
 }
 
@@ -88,13 +89,14 @@ export class OutgoingProtocol {
    * Builds the `offer` frame.
    * @throws `NAME_INVALID`
    */
-  offer({ id, name, chunkBytes, metadata }: OutgoingTransfer): Uint8Array {
+  offer({ id, name, chunkBytes, metadata, attributes }: OutgoingTransfer): Uint8Array {
     const fields = encodeMetadata(metadata);
     const bytes = new TextEncoder().encode(checkName(name));
     return encodeOffer({
       id,
       name: bytes,
       fields,
+      attributes,
       size: this.#size,
       chunkBytes,
       hash: hashSha256,

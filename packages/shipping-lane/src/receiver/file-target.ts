@@ -1,8 +1,9 @@
-import type { File, FileSystem, Logger } from "@octopii/interfaces";
+import type { File, FileAttributes, FileSystem, Logger } from "@octopii/interfaces";
 import { getSystemCode } from "../error-details.js";
 import { LaneError, type LaneErrorCode } from "../errors.js";
 import { dirName } from "../name.js";
 import type { BasisFile } from "./basis-file.js";
+import { checkDestination } from "./destination.js";
 import type { DirectorySyncer } from "./directory-syncer.js";
 import type { PartialFileStore } from "./partial-file-store.js";
 import { createStorageError } from "./storage-error.js";
@@ -22,6 +23,9 @@ const interruptions: readonly LaneErrorCode[] = [
   "OCTOPII_LANE_CLOSED",
 ];
 
+/** The errors of file systems that do not store attributes, such as FAT. */
+const unsupportedCodes: readonly string[] = ["EPERM", "ENOTSUP", "ENOSYS"];
+
 /** Constructor options of {@link FileTarget}. */
 export interface FileTargetOptions {
   readonly file: File;
@@ -35,8 +39,10 @@ export interface FileTargetOptions {
   readonly fileSystem: FileSystem;
   readonly directories: DirectorySyncer;
   readonly logger: Logger;
-  /** Throws if `path` exists. Null if `path` may be replaced. */
-  readonly assertPathFree: (() => Promise<void>) | null;
+  /** Whether a regular file at `path` may be replaced. */
+  readonly replace: boolean;
+  /** The attributes of the source, if it is a file. */
+  readonly attributes: FileAttributes | undefined;
   /** Releases the lock on `path`. */
   readonly unlock: () => void;
 }
@@ -78,25 +84,20 @@ export class FileTarget implements Target {
   }
 
   async publish(): Promise<void> {
-    const {
-      file,
-      fileSystem,
-      directories,
-      temporary,
-      path,
-      basis,
-      partials,
-      assertPathFree,
-      unlock,
-    } = this.#options;
-    await this.#run("fsync", async () => {
-      await file.sync();
-      await file.close();
-    });
+    const { file, fileSystem, directories, temporary, path, basis, partials, replace, unlock } =
+      this.#options;
+    const allowed = await checkDestination(fileSystem, path, replace);
+    await this.#setAttributes(allowed);
+    await this.#run("fsync", () => file.sync());
     await basis?.close();
     await basis?.remove();
-    // Another program may have created the path in the meantime.
-    await assertPathFree?.();
+    // Another program may have created or changed the destination during the fsync.
+    const stillAllowed = await checkDestination(fileSystem, path, replace);
+    if (stillAllowed !== allowed) {
+      await this.#setAttributes(allowed & stillAllowed);
+      await this.#run("fsync", () => file.sync());
+    }
+    await this.#run("close", () => file.close());
     const throwIfSyncFailed = directories.watch();
     await this.#run("rename", () => fileSystem.rename(temporary, path));
     this.#isFinished = true;
@@ -119,13 +120,28 @@ export class FileTarget implements Target {
     try {
       await file.close();
     } catch (error) {
-      logger.warn({ path: temporary, error }, "Failed to close a partial file");
+      logger.warn({ path: temporary, err: error }, "Failed to close a partial file");
     }
     await basis?.close();
     if (reason instanceof LaneError && interruptions.includes(reason.code))
       await partials.keep(temporary, key);
     else await this.#remove(reason);
     unlock();
+  }
+
+  /** Applies the attributes of the source, with at most the permission bits in `allowed`. */
+  #setAttributes(allowed: number): Promise<void> {
+    const { file, fileSystem, temporary, path, attributes, logger } = this.#options;
+    return this.#run("set the attributes of", async () => {
+      const staged = await fileSystem.stat(temporary);
+      if (!staged.isFile) throw createStorageError(temporary, "publish", { code: "ESTALE" });
+      const permissions = (attributes ?? staged).permissions & allowed;
+      await file.setAttributes({ ...attributes, permissions }).catch((err: unknown) => {
+        const isTooWide = (staged.permissions & ~allowed) !== 0;
+        if (isTooWide || !unsupportedCodes.includes(getSystemCode(err))) throw err;
+        logger.warn({ path, err }, "Failed to preserve the attributes of a file");
+      });
+    });
   }
 
   async #remove(reason: unknown): Promise<void> {

@@ -1,8 +1,9 @@
+import type { FileAttributes } from "@octopii/interfaces";
 import type { ResolvedDependencies } from "../dependencies.js";
-import { createLocalError, getSystemCode } from "../error-details.js";
 import { LaneError } from "../errors.js";
 import { dirName } from "../name.js";
 import { BasisFile } from "./basis-file.js";
+import { checkDestination } from "./destination.js";
 import { DirectorySyncer } from "./directory-syncer.js";
 import { FileTarget } from "./file-target.js";
 import type { PartialFileStore } from "./partial-file-store.js";
@@ -25,9 +26,14 @@ export class Inbox {
   /**
    * Locks `path`, creates a temporary file, and opens the partial file of the sender's previous
    * attempt, if any.
-   * @throws {LaneError} `EXISTS`, `STORAGE_FAILED`
+   * @throws {LaneError} `EXISTS`, `NAME_INVALID`, `STORAGE_FAILED`
    */
-  async open(path: string, replace: boolean, requester: LockRequester): Promise<FileTarget> {
+  async open(
+    path: string,
+    replace: boolean,
+    requester: LockRequester,
+    attributes: FileAttributes | undefined,
+  ): Promise<FileTarget> {
     const { fileSystem, logger } = this.#dependencies;
     const partials = this.#partials;
     const directories = this.#directories;
@@ -36,9 +42,12 @@ export class Inbox {
     const temporary = partials.reserve(dirName(path), key);
     try {
       const partial = await partials.find(dirName(path), key);
-      const assertPathFree = replace ? null : (): Promise<void> => this.#assertPathFree(path);
-      await assertPathFree?.();
-      const file = await fileSystem.open(temporary, { mode: "create" });
+      const allowed = await checkDestination(fileSystem, path, replace);
+      // A file stays private until it is published. Other content is created with its final mode,
+      // so that the umask applies.
+      const permissions =
+        allowed & (attributes === undefined ? 0o644 : attributes.permissions & 0o600);
+      const file = await fileSystem.open(temporary, { mode: "create", permissions });
       const basis =
         partial === null ? null : await BasisFile.open(this.#dependencies, partial, partials);
       return new FileTarget({
@@ -51,7 +60,8 @@ export class Inbox {
         fileSystem,
         directories,
         logger,
-        assertPathFree,
+        replace,
+        attributes,
         unlock,
       });
     } catch (error) {
@@ -60,25 +70,4 @@ export class Inbox {
       throw error instanceof LaneError ? error : createStorageError(path, "create", error);
     }
   }
-
-  /** @throws {LaneError} `EXISTS` if `path` exists. */
-  async #assertPathFree(path: string): Promise<void> {
-    const file = await this.#dependencies.fileSystem
-      .open(path, { mode: "read" })
-      .catch((error: unknown) => {
-        if (getSystemCode(error) === "ENOENT") return null;
-        if (getSystemCode(error) === "EISDIR") throw createExistsError(path);
-        throw createStorageError(path, "check for", error);
-      });
-    if (file === null) return;
-    await file.close();
-    throw createExistsError(path);
-  }
 }
-
-const createExistsError = (path: string): LaneError =>
-  createLocalError(
-    "OCTOPII_LANE_EXISTS",
-    `${path} already exists. Choose another path or set the 'replace' option.`,
-    "a file with that name already exists",
-  );

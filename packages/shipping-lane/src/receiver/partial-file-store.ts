@@ -74,7 +74,7 @@ export class PartialFileStore {
     const { fileSystem, logger } = this.#dependencies;
     // Rename it so that its age counts from the interruption, not from the start of the transfer.
     await fileSystem.rename(path, this.#newPath(dirName(path), key)).catch((error: unknown) => {
-      logger.debug({ path, error }, "Failed to update the timestamp of a partial file");
+      logger.debug({ path, err: error }, "Failed to update the timestamp of a partial file");
     });
     this.release(path);
     await this.#sweep(dirName(path));
@@ -89,7 +89,7 @@ export class PartialFileStore {
     } catch (error) {
       if (getSystemCode(error) === "ENOENT") return false;
       this.#dependencies.logger.warn(
-        { path, error },
+        { path, err: error },
         "Failed to remove a partial file; will retry",
       );
       this.#known.delete(dirName(path));
@@ -118,7 +118,7 @@ export class PartialFileStore {
         this.#known.delete(directory);
         // If the directory is unusable, creating the new file reports the error.
         this.#dependencies.logger.debug(
-          { directory, error },
+          { directory, err: error },
           "Failed to scan a directory for partial files",
         );
         return [];
@@ -151,16 +151,12 @@ export class PartialFileStore {
       .map((name) => `${directory}/${name}`);
   }
 
-  /** Returns null if the file name has an unknown format. */
+  /** Returns null if the file name has an unknown format, or the file is not a regular file. */
   async #stat(path: string): Promise<PartialFile | null> {
     const [, key, time] = namePattern.exec(baseName(path).slice(temporaryPrefix.length)) ?? [];
     if (key === undefined) return null;
-    const file = await this.#dependencies.fileSystem.open(path, { mode: "read" });
-    try {
-      return { path, key, interruptedAt: Number(time), size: await file.size() };
-    } finally {
-      await file.close();
-    }
+    const { isFile, size } = await this.#dependencies.fileSystem.stat(path);
+    return isFile ? { path, key, interruptedAt: Number(time), size } : null;
   }
 
   #newPath(directory: string, key: string): string {

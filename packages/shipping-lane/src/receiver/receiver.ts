@@ -105,7 +105,7 @@ export class Receiver {
       await this.#transfer;
     } catch (error) {
       this.#abort(error);
-      dependencies.logger.warn({ peer: peer.name, error }, "Incoming transfer failed");
+      dependencies.logger.warn({ peer: peer.name, err: error }, "Incoming transfer failed");
     } finally {
       unwatch();
       this.#watchdog.stop();
@@ -130,7 +130,7 @@ export class Receiver {
       await handler(this.#createIncomingOffer(offer));
     } catch (error) {
       dependencies.logger.warn(
-        { peer: peer.name, name: offer.name, error },
+        { peer: peer.name, name: offer.name, err: error },
         "Offer handler failed",
       );
     }
@@ -155,7 +155,8 @@ export class Receiver {
         checkArgument("saveTo()", "path", path, aPath);
         checkOptions("saveTo()", options, saveRules);
         return this.#accept(async () => {
-          const open = () => inbox.open(path, options.replace === true, requester);
+          const open = () =>
+            inbox.open(path, options.replace === true, requester, offer.attributes);
           const { result } = await this.#receive(offer, options, config.maxFileBytes, open);
           return { ...result, path };
         });

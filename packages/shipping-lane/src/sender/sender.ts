@@ -109,7 +109,7 @@ export class Sender {
       await hash.update(data);
       await this.#write(await this.#buildFrame(data, responses), responses);
     }
-    await source.checkSize();
+    await source.assertUnchanged();
     return hash.digest();
   }
 

@@ -1,0 +1,159 @@
+import { onAbort } from "@octopii/common";
+import type { File, FileAttributes, FileStats } from "@octopii/interfaces";
+import type { ResolvedDependencies } from "../dependencies.js";
+import { getSystemCode } from "../error-details.js";
+import { LaneError } from "../errors.js";
+import type { Source } from "./source.js";
+
+/**
+ * How long `close()` waits for a pending read. After that, the file is closed in the background.
+ */
+const maxCloseWaitMs = 250;
+
+/** Ends the wait for a file operation. The operation itself cannot be cancelled. */
+export interface SourceLimits {
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+/**
+ * Opens a regular file as a source.
+ * @throws {LaneError} `SOURCE_MISSING`, `SOURCE_FAILED`, `TIMEOUT`
+ * @throws the signal's reason if it aborts.
+ */
+export async function openFileSource(
+  dependencies: ResolvedDependencies,
+  path: string,
+  limits: SourceLimits,
+): Promise<Source> {
+  const source = new FileSource(dependencies, path, limits);
+  try {
+    await source.open();
+  } catch (error) {
+    await source.close();
+    throw error;
+  }
+  return source;
+}
+
+class FileSource implements Source {
+  size = 0;
+  attributes?: FileAttributes;
+  readonly #dependencies: ResolvedDependencies;
+  readonly #path: string;
+  readonly #limits: SourceLimits;
+  /** The operations that must finish before the handle is closed. */
+  readonly #pending = new Set<Promise<unknown>>();
+  #file!: File;
+  #version = "";
+
+  constructor(dependencies: ResolvedDependencies, path: string, limits: SourceLimits) {
+    this.#dependencies = dependencies;
+    this.#path = path;
+    this.#limits = limits;
+  }
+
+  async open(): Promise<void> {
+    const { fileSystem } = this.#dependencies;
+    // Check the path first, because opening a pipe or a device has side effects.
+    this.#assertRegular(await this.#run("open", () => this.#statPath()));
+    await this.#run("open", async () => {
+      this.#file = await fileSystem.open(this.#path, { mode: "read", mayHang: true });
+    });
+    const stats = await this.#run("read", () => this.#file.stat());
+    this.#assertRegular(stats);
+    this.size = stats.size;
+    this.attributes = { permissions: stats.permissions, modifiedAtMs: stats.modifiedAtMs };
+    this.#version = stats.version;
+    if (this.size === 0) await this.#assertEmpty();
+  }
+
+  async read(offset: number, length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(length);
+    const count = await this.#run("read", () => this.#file.read(bytes, offset));
+    if (count < length) throw this.#createChangedError();
+    return bytes;
+  }
+
+  /** Checks the path, not the handle, so that a replaced or removed file is detected too. */
+  async assertUnchanged(): Promise<void> {
+    const stats = await this.#run("read", () =>
+      this.#statPath().catch((error: unknown) => {
+        if (["ENOENT", "ENOTDIR"].includes(getSystemCode(error))) return null;
+        throw error;
+      }),
+    );
+    if (stats?.version !== this.#version) throw this.#createChangedError();
+  }
+
+  close(): Promise<void> {
+    const { scheduler, logger } = this.#dependencies;
+    return new Promise((resolve) => {
+      const timer = scheduler.setTimer(maxCloseWaitMs, resolve);
+      void Promise.allSettled(this.#pending)
+        .then(() => this.#file?.close())
+        .catch((err: unknown) => {
+          logger.warn({ path: this.#path, err }, "Failed to close a source file");
+        })
+        .then(() => {
+          timer.cancel();
+          resolve();
+        });
+    });
+  }
+
+  #statPath(): Promise<FileStats> {
+    return this.#dependencies.fileSystem.stat(this.#path, { mayHang: true });
+  }
+
+  #assertRegular({ isFile }: FileStats): void {
+    if (isFile) return;
+    const message = `${this.#path} is not a regular file. Send a directory, pipe or device as a stream.`;
+    throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", message);
+  }
+
+  /** Generated files, such as those in /proc, report a size of 0 and would arrive empty. */
+  async #assertEmpty(): Promise<void> {
+    if ((await this.#run("read", () => this.#file.read(new Uint8Array(1), 0))) === 0) return;
+    await this.assertUnchanged();
+    const message = `Cannot determine the size of ${this.#path}. Copy it to a regular file first.`;
+    throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", message);
+  }
+
+  /** Runs a file operation, and stops waiting for it on a timeout or an abort. */
+  async #run<Value>(action: "open" | "read", operation: () => Promise<Value>): Promise<Value> {
+    const { signal, timeoutMs } = this.#limits;
+    signal.throwIfAborted();
+    const work = operation();
+    this.#pending.add(work);
+    let stopWatching = (): void => undefined;
+    return new Promise<Value>((resolve, reject) => {
+      const timer = this.#dependencies.scheduler.setTimer(timeoutMs, () => {
+        const message = `Failed to ${action} ${this.#path} within ${timeoutMs} ms (noProgressTimeoutMs). Check its disk or mount.`;
+        reject(new LaneError("OCTOPII_LANE_TIMEOUT", message));
+      });
+      const unsubscribe = onAbort(signal, reject);
+      stopWatching = () => {
+        timer.cancel();
+        unsubscribe();
+      };
+      void work
+        .then(resolve, (error: unknown) => reject(this.#createFileError(action, error)))
+        .then(() => this.#pending.delete(work));
+    }).finally(stopWatching);
+  }
+
+  #createFileError(action: "open" | "read", cause: unknown): LaneError {
+    const code = getSystemCode(cause);
+    return new LaneError(
+      `OCTOPII_LANE_SOURCE_${action === "open" && code === "ENOENT" ? "MISSING" : "FAILED"}`,
+      `Failed to ${action} ${this.#path} (${code}). Check the ${action === "open" ? "path" : "disk"}.`,
+      { cause },
+    );
+  }
+
+  #createChangedError(): LaneError {
+    const message = `${this.#path} was modified or replaced during the transfer. Retry when it is not being written.`;
+    return new LaneError("OCTOPII_LANE_SOURCE_CHANGED", message);
+  }
+}
