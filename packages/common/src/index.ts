@@ -30,6 +30,7 @@ export {
   getMessageWithCause,
 } from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
+export { getIdentityRejection } from "./identity-rejection.js";
 export { noopLogger } from "./logger.js";
 export {
   anObject,

@@ -4,6 +4,14 @@
  *
  * @packageDocumentation
  */
+export { createChannel } from "./channel/channel.js";
+export type { ChannelPolicy, FailedAttempt, Failure } from "./channel/policy.js";
+export type {
+  Channel,
+  ChannelCallOptions,
+  ChannelDependencies,
+  ChannelOptions,
+} from "./channel/types.js";
 export { type CborCodecOptions, cborCodec } from "./codecs/cbor-codec.js";
 export { bytesCodec, type Codec, textCodec, voidCodec } from "./codecs/codec.js";
 export type { CallOptions, CloseOptions, NotifyOptions, RpcClient } from "./connection/client.js";

@@ -213,11 +213,11 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "never fail over from an unavailable member",
-    file: "packages/core/src/client/client.ts",
+    file: "packages/rpc/src/channel/connection-pool.ts",
     patches: [
       {
-        find: "if (this.#preferred === position) this.#preferred = (position + 1) % this.#options.addresses.length;",
-        replace: "",
+        find: "if (this.preferred !== address) return;",
+        replace: "return;",
       },
     ],
     profile: "membership",
@@ -227,9 +227,9 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/client/client.ts",
     patches: [
       {
-        find: "const response = await reached.value.call(method, request, toRpcOptions(attempts));",
+        find: "const invalid = validateCallOptions(options);",
         replace:
-          'throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Mutant.", { outcome: "failed" }); const response = await reached.value.call(method, request, toRpcOptions(attempts));',
+          'const invalid = new CoreError("OCTOPII_CORE_UNAVAILABLE", "Mutant.", { outcome: "failed" });',
       },
     ],
     profile: "no-faults",

@@ -1,56 +1,86 @@
-import type { Connection, Scheduler } from "@octopii/interfaces";
-import { isRpcError } from "@octopii/rpc";
+import { type FailedAttempt, type Failure, isRpcError } from "@octopii/rpc";
 import { tooManyClientsCode } from "../protocol/close-codes.js";
-import { toCallerError } from "../protocol/error-mapping.js";
+import { isRetryable, toCallerError } from "../protocol/error-mapping.js";
+import { isOwnMethod, queryMethod, staleQueryMethod } from "../protocol/methods.js";
+import { deadlineError } from "../protocol/retry.js";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
 import { isRejection } from "../types/state-machine.js";
 
+/** Errors that the request caused, so that every other member would return them too. */
 const requestCodes: readonly CoreErrorCode[] = [
   "OCTOPII_CORE_PERMISSION_DENIED",
   "OCTOPII_CORE_TOO_LARGE",
   "OCTOPII_CORE_RESPONSE_TOO_LARGE",
 ];
 
-/** Whether the request caused the error, so that every other member would return it too. */
-export function isCausedByRequest(error: unknown): boolean {
+/**
+ * The statuses that the channel raises itself. An application method's other errors are its own.
+ */
+const channelStatuses: readonly string[] = ["UNAVAILABLE", "DEADLINE_EXCEEDED"];
+
+export const isQuery = (method: string): boolean =>
+  method === queryMethod.name || method === staleQueryMethod.name;
+
+export const createClosedError = (outcome: CoreError["outcome"] = "failed"): CoreError =>
+  new CoreError("OCTOPII_CORE_NOT_RUNNING", "The client is closed.", { outcome });
+
+/** Decides whether a failed attempt moves to another member and is retried. */
+export function classifyAttempt(attempt: FailedAttempt): Failure {
+  const { error, method } = attempt;
+  const refusal = findRefusal(attempt);
+  if (refusal !== null) return { kind: "refused", error: refusal };
+  if (isApplicationError(error, method)) return { kind: "request" };
   const own = toCallerError(error);
-  return isRejection(own) || (isCoreError(own) && requestCodes.includes(own.code));
+  if (isRejection(own) || (isCoreError(own) && requestCodes.includes(own.code)))
+    return { kind: "request" };
+  const wasQueryRunning =
+    isQuery(method) && attempt.isSlow && !attempt.isHedged && !attempt.isPinned;
+  if (
+    wasQueryRunning &&
+    isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") &&
+    error.outcome !== "failed"
+  ) {
+    const message = `The query was not repeated on another member, because it may be expensive. Set the hedge option if it is cheap. Cause: ${error.message}`;
+    return {
+      kind: "server",
+      error: new CoreError("OCTOPII_CORE_TIMEOUT", message, { cause: error }),
+    };
+  }
+  return { kind: isRetryable(own, true) ? "unavailable" : "server" };
 }
 
-/** Returns `HALTED` if the member reported it. */
-export function findHaltedError(error: unknown): CoreError | null {
-  const code = "OCTOPII_CORE_HALTED";
-  if (!isRpcError(error) || error.details?.code !== code) return null;
-  return new CoreError(code, error.message, { outcome: error.outcome, cause: error });
+/** Converts the channel's errors and a member's errors to a `CoreError` or `Rejection`. */
+export function toClientError(error: unknown, method: string, isClosed: boolean): unknown {
+  if (!isRpcError(error)) return error;
+  const { status, message, details, cause } = error;
+  // A query has no effect, however often it ran.
+  const outcome = isQuery(method) ? "failed" : error.outcome;
+  if (status === "CANCELLED" && isClosed) return createClosedError(outcome);
+  if (status === "UNAUTHENTICATED" && details?.rejections !== undefined)
+    return new CoreError("OCTOPII_CORE_IDENTITY_REJECTED", message, { outcome, details });
+  if (status === "UNAVAILABLE" && details?.attempts !== undefined && cause !== undefined)
+    return deadlineError(toCallerError(cause), outcome);
+  return isApplicationError(error, method) ? error : toCallerError(error);
 }
 
-/** Returns `TOO_MANY_CLIENTS` if the call failed because the member refused the connection. */
-export async function findClientLimitError(
-  error: unknown,
-  connection: Connection,
-  scheduler: Scheduler,
-): Promise<CoreError | null> {
-  if (!isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") || error.details?.code !== undefined)
+/** Whether an application's method failed for a reason that is unrelated to the cluster. */
+function isApplicationError(error: unknown, method: string): boolean {
+  if (isOwnMethod(method)) return false;
+  if (!isRpcError(error)) return (error as Error | null)?.name !== "TimeoutError";
+  return (
+    !channelStatuses.includes(error.status) &&
+    !String(error.details?.code).startsWith("OCTOPII_CORE_")
+  );
+}
+
+/** Returns `HALTED` or `TOO_MANY_CLIENTS` if the member refuses every call. */
+function findRefusal({ error, close, address, isPinned }: FailedAttempt): CoreError | null {
+  if (!isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) return null;
+  const code = error.details?.code;
+  if (code === "OCTOPII_CORE_HALTED" && !isPinned)
+    return new CoreError(code, error.message, { outcome: error.outcome, cause: error });
+  if (code !== undefined || close?.by !== "remote" || close.code !== tooManyClientsCode)
     return null;
-  // A closing connection fails calls one turn before it reports why.
-  const nextTurn = new Promise<null>((resolve) => scheduler.nextTurn(() => resolve(null)));
-  const close = await Promise.race([connection.closed, nextTurn]);
-  if (close?.by !== "remote" || close.code !== tooManyClientsCode) return null;
-  const message = `The node at ${connection.remoteAddress} has too many clients (${close.reason}). Close unused clients, or raise maxClients.`;
+  const message = `The node at ${address} has too many clients (${close.reason}). Close unused clients, or raise maxClients.`;
   return new CoreError("OCTOPII_CORE_TOO_MANY_CLIENTS", message);
-}
-
-/** Returns the error that ends the retries of a slow query, or null if the query did not run. */
-export function findSlowQueryError(error: unknown): CoreError | null {
-  if (!isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") || error.outcome === "failed") return null;
-  const message = `The query was not repeated on another member, because it may be expensive. Set the hedge option if it is cheap. Cause: ${error.message}`;
-  return new CoreError("OCTOPII_CORE_TIMEOUT", message, { cause: error });
-}
-
-/** Makes one member's refusal retryable on another member. */
-export function toUnavailable(cause: CoreError): CoreError {
-  return new CoreError("OCTOPII_CORE_UNAVAILABLE", cause.message, {
-    outcome: cause.outcome,
-    cause,
-  });
 }

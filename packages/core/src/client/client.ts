@@ -7,18 +7,16 @@ import {
   checkDependencies,
   checkOptions,
   integer,
-  noopLogger,
   type Rules,
-  rule,
   withMethods,
 } from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
 import {
-  createRpc,
+  type Channel,
+  type ChannelCallOptions,
+  type ChannelPolicy,
+  createChannel,
   type Method,
-  type Rpc,
-  type CallOptions as RpcCallOptions,
-  type RpcClient,
 } from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { type AdminRequest, adminMethod, validateAdminRequest } from "../protocol/admin-request.js";
@@ -31,27 +29,15 @@ import {
   staleQueryMethod,
   statusMethod,
 } from "../protocol/methods.js";
-import { maxCallTimeoutMs, RetryContext } from "../protocol/retry.js";
+import { maxCallTimeoutMs, validateCallOptions } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import { isAddress } from "../types/address.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateCommand } from "../types/errors.js";
 import type { NodeStatus } from "../types/status.js";
-import {
-  findClientLimitError,
-  findHaltedError,
-  findSlowQueryError,
-  isCausedByRequest,
-  toUnavailable,
-} from "./call-errors.js";
-import { AllAttemptsFailedError, type AttemptResult, happyEyeballs } from "./happy-eyeballs.js";
-import { IdleProbe } from "./idle-probe.js";
+import { classifyAttempt, createClosedError, isQuery, toClientError } from "./call-errors.js";
 import { LeaderSearch } from "./leader-search.js";
-import { MemberConnections } from "./member-connections.js";
-import { unreachableError } from "./unreachable-error.js";
-import { watchSilence } from "./watch-silence.js";
-import { withHedging } from "./with-hedging.js";
 
 const optionRules: Rules<ClientOptions> = {
   addresses: anything,
@@ -60,7 +46,6 @@ const optionRules: Rules<ClientOptions> = {
   maxEntryBytes: integer(1),
 };
 const aTransport = withMethods("a transport", "connect", "close");
-const anAddress = rule("host:port", (value) => isAddress(value, 1));
 
 /** Settings of a {@link Client}. */
 export interface ClientOptions {
@@ -122,6 +107,18 @@ export interface Client extends ClusterAdmin {
    */
   snapshotAt(address: string, options?: CallOptions): Promise<number>;
   /**
+   * Calls an application method (see `services`) on any member, preferably the leader. Retries
+   * like {@link Client.propose}, or after any lost connection if the call is `idempotent`.
+   * @throws {RpcError} from the handler.
+   * @throws {CoreError} `UNAVAILABLE` or `TIMEOUT`, also if the handler returned the equivalent
+   *   status; `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `NOT_RUNNING`.
+   */
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options?: ChannelCallOptions,
+  ): Promise<Response>;
+  /**
    * Closes the connections and the transport. Pending calls reject. Repeated calls return the same
    * promise.
    */
@@ -133,8 +130,8 @@ const defaultRequestTimeoutMs = 10_000;
 const defaultConnectTimeoutMs = 2_000;
 const defaultMaxEntryBytes = 16 * 1024 * 1024;
 
-/** How long to dial one member before also dialing the next (RFC 8305 §8). */
-const connectionAttemptDelayMs = 250;
+/** Short compared with an election, so that a call proceeds soon after one. */
+const maxBackoffMs = 100;
 
 /** Extra space in a frame for the headers around a command. */
 const envelopeBytes = 64 * 1024;
@@ -157,112 +154,106 @@ export function createClient(options: ClientOptions, provided: ClientDependencie
 }
 
 class ClusterClient extends AdminBase implements Client {
-  readonly #options: ClientOptions;
-  readonly #transport: Transport;
   readonly #clock: Clock;
-  readonly #scheduler: Scheduler;
   readonly #retryTimers: RetryTimers;
-  readonly #rpc: Rpc;
-  readonly #connections: MemberConnections;
+  readonly #channel: Channel;
   readonly #search: LeaderSearch;
-  readonly #probe: IdleProbe;
-  /**
-   * The index in `addresses` of the member to call next: the leader if known, otherwise the last
-   * one that responded.
-   */
-  #preferred: number;
+  readonly #maxEntryBytes: number;
+  readonly #requestTimeoutMs: number;
   #closing: Promise<void> | null = null;
 
   constructor(options: ClientOptions, provided: ClientDependencies) {
     super();
-    this.#options = options;
-    this.#transport = provided.transport;
-    this.#clock = provided.clock ?? systemClock;
-    this.#scheduler = provided.scheduler ?? systemScheduler;
-    this.#retryTimers = new RetryTimers(this.#scheduler);
-    const maxFrameBytes = (options.maxEntryBytes ?? defaultMaxEntryBytes) + envelopeBytes;
-    const dependencies = {
-      clock: this.#clock,
-      scheduler: this.#scheduler,
-      logger: provided.logger ?? noopLogger,
-    };
-    const limits = {
-      maxFrameBytes,
-      maxQueuedBytes: 4 * maxFrameBytes,
-      maxInboundBytes: 4 * maxFrameBytes,
-      maxTimeoutMs: maxCallTimeoutMs,
-    };
-    this.#rpc = createRpc(dependencies, limits);
     const { addresses, connectTimeoutMs = defaultConnectTimeoutMs } = options;
-    this.#connections = new MemberConnections(provided.transport, this.#rpc, connectTimeoutMs);
-    this.#probe = new IdleProbe(connectTimeoutMs);
-    this.#search = new LeaderSearch(addresses, this.#clock, (address) =>
+    const {
+      transport,
+      clock = systemClock,
+      scheduler = systemScheduler,
+      random = systemRandom,
+      logger,
+    } = provided;
+    this.#clock = clock;
+    this.#retryTimers = new RetryTimers(scheduler);
+    this.#maxEntryBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
+    this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
+    this.#search = new LeaderSearch(addresses, clock, (address) =>
       this.status(address, { timeoutMs: connectTimeoutMs }),
     );
-    // A random start spreads clients with the same list across the members.
-    this.#preferred = (provided.random ?? systemRandom).uint32() % options.addresses.length;
+    const maxFrameBytes = this.#maxEntryBytes + envelopeBytes;
+    this.#channel = createChannel(
+      {
+        addresses,
+        connectTimeoutMs,
+        maxBackoffMs,
+        maxFrameBytes,
+        maxQueuedBytes: 4 * maxFrameBytes,
+        maxInboundBytes: 4 * maxFrameBytes,
+        maxTimeoutMs: maxCallTimeoutMs,
+        defaultTimeoutMs: Math.min(Math.ceil(this.#requestTimeoutMs) || 1, maxCallTimeoutMs),
+      },
+      {
+        transport,
+        clock,
+        scheduler,
+        random,
+        policy: this.#createPolicy(),
+        ...(logger && { logger }),
+      },
+    );
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const rejection = validateCommand(command, this.#options.maxEntryBytes ?? defaultMaxEntryBytes);
+    const rejection = validateCommand(command, this.#maxEntryBytes);
     if (rejection !== null) return Promise.reject(rejection);
-    return this.#callAny(proposeMethod, encodePlain(command), this.#createRetryContext(options));
+    return this.#call(proposeMethod, encodePlain(command), options);
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
-    const { maxEntryBytes = defaultMaxEntryBytes, requestTimeoutMs = defaultRequestTimeoutMs } =
-      this.#options;
     const host = {
       clock: this.#clock,
       retryTimers: this.#retryTimers,
-      requestTimeoutMs,
-      validateCommand: (command: Uint8Array) => validateCommand(command, maxEntryBytes),
-      send: (bytes: Uint8Array, limits: CallOptions) =>
-        this.#callAny(proposeMethod, bytes, this.#createRetryContext(limits)),
+      requestTimeoutMs: this.#requestTimeoutMs,
+      validateCommand: (command: Uint8Array) => validateCommand(command, this.#maxEntryBytes),
+      send: (bytes: Uint8Array, limits: CallOptions) => this.#call(proposeMethod, bytes, limits),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
     };
     return openSession(host, options);
   }
 
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    const invalid = this.#validateQuery(request);
-    if (invalid !== null) return Promise.reject(invalid);
-    const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
-    const attempts = this.#createRetryContext(options);
-    if (options?.hedge !== true) return this.#callAny(method, request, attempts, true);
-    return withHedging((onHedgeDelay) =>
-      this.#callAny(method, request, attempts, true, onHedgeDelay),
-    );
+    return this.#query(request, options, { idempotent: true, hedge: options?.hedge === true });
   }
 
   status(address: string, options: CallOptions = {}): Promise<NodeStatus> {
-    return this.#callOne(address, statusMethod, undefined, options);
+    return this.#call(statusMethod, undefined, options, pinTo(address));
   }
 
   queryAt(address: string, request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    const invalid = this.#validateQuery(request);
-    if (invalid !== null) return Promise.reject(invalid);
-    const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
-    return this.#callOne(address, method, request, options);
+    return this.#query(request, options, pinTo(address));
   }
 
   snapshotAt(address: string, options: CallOptions = {}): Promise<number> {
-    return this.#callOne(address, snapshotMethod, undefined, options);
+    return this.#call(snapshotMethod, undefined, options, pinTo(address));
+  }
+
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options?: ChannelCallOptions,
+  ): Promise<Response> {
+    return this.#channel.call(method, request, options);
   }
 
   protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
     const problem = validateAdminRequest(request);
     if (problem !== null)
       return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem));
-    return this.#callAny(
-      adminMethod,
-      { request, forwarded: false },
-      this.#createRetryContext(options),
-    );
+    return this.#call(adminMethod, { request, forwarded: false }, options);
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#retryTimers.close(createClosedError());
+    this.#closing ??= this.#channel.close({ timeoutMs: 0 });
     return this.#closing;
   }
 
@@ -270,166 +261,58 @@ class ClusterClient extends AdminBase implements Client {
     return this.close();
   }
 
-  #validateQuery(request: Uint8Array): Error | null {
-    return validateCommand(
-      request,
-      this.#options.maxEntryBytes ?? defaultMaxEntryBytes,
-      "The query",
-    );
+  #query(
+    request: Uint8Array,
+    options: QueryOptions,
+    routing: ChannelCallOptions,
+  ): Promise<Uint8Array> {
+    const invalid = validateCommand(request, this.#maxEntryBytes, "The query");
+    if (invalid !== null) return Promise.reject(invalid);
+    const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
+    return this.#call(method, request, options, routing);
   }
 
-  #callOne<Request, Response>(
-    address: string,
+  #call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: CallOptions,
+    routing?: ChannelCallOptions,
   ): Promise<Response> {
-    const attempts = this.#createRetryContext(options);
-    return attempts.once(async () => {
-      checkArgument("Invalid call", "address", address, anAddress);
-      const { value } = this.#getConnected(address) ?? (await this.#connect([address], attempts));
-      try {
-        return await value.call(method, request, toRpcOptions(attempts));
-      } catch (error) {
-        throw (await findClientLimitError(error, value.connection, this.#scheduler)) ?? error;
-      }
-    });
+    const invalid = validateCallOptions(options);
+    if (invalid !== null) return Promise.reject(invalid);
+    const { signal, stateMachine } = options;
+    return this.#channel.call(method, request, {
+      timeoutMs: Math.min(options.timeoutMs ?? this.#requestTimeoutMs, maxCallTimeoutMs),
+      signal,
+      metadata: stateMachine === undefined ? undefined : { stateMachine },
+      ...routing,
+    } as ChannelCallOptions);
   }
 
-  #callAny<Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    attempts: RetryContext,
-    idempotent = false,
-    onHedgeDelay?: () => void,
-  ): Promise<Response> {
-    let refusals = 0;
-    return attempts.run(async () => {
-      const { addresses, connectTimeoutMs = defaultConnectTimeoutMs } = this.#options;
-      const first = this.#preferred;
-      const reached =
-        this.#getConnected(addresses[first] as string) ??
-        (await this.#connectFrom(first, attempts));
-      const chosen = (first + reached.position) % addresses.length;
-      this.#preferred = chosen;
-      // A machine that loses power closes no connections, and the transport may take a whole call's
-      // deadline to notice.
-      const { connection } = reached.value;
-      const sentAt = this.#clock.now();
-      const hedgeTimer = watchSilence(this.#scheduler, connection, connectTimeoutMs, () => {
-        this.#failOverFrom(chosen);
-        if (addresses.length > 1) onHedgeDelay?.();
-      });
-      const runsOnce = idempotent && onHedgeDelay === undefined;
-      try {
-        if (runsOnce && addresses.length > 1 && this.#probe.isDue(reached.value, sentAt))
-          await this.#probe.run(reached.value, attempts.options);
-        const response = await reached.value.call(method, request, toRpcOptions(attempts));
-        this.#probe.record(reached.value, sentAt);
+  #createPolicy(): ChannelPolicy {
+    return {
+      classify: (attempt) => {
+        const failure = classifyAttempt(attempt);
+        if (failure.kind !== "request" && !attempt.isPinned) this.#search.avoid(attempt.address);
+        return failure;
+      },
+      mapError: (error, method) => toClientError(error, method, this.#closing !== null),
+      onResponse: (address, method) => {
         // Stale reads need no leader and are best spread across the members.
-        if (method.name !== staleQueryMethod.name && this.#search.isDue)
-          void this.#switchToLeader(chosen);
-        return response;
-      } catch (error) {
-        if (isCausedByRequest(error)) throw error;
-        this.#search.avoid(addresses[chosen] as string);
-        // After any other error, the next attempt goes to another member.
-        this.#failOverFrom(chosen);
-        const refusal =
-          findHaltedError(error) ??
-          (await findClientLimitError(error, connection, this.#scheduler));
-        refusals = refusal === null ? 0 : refusals + 1;
-        // Stop once every member has halted or is full.
-        if (refusal !== null) throw refusals < addresses.length ? toUnavailable(refusal) : refusal;
-        const isSlow = this.#clock.now() - sentAt >= connectTimeoutMs;
-        if (runsOnce && isSlow) throw findSlowQueryError(error) ?? error;
-        throw error;
-      } finally {
-        hedgeTimer.cancel();
-      }
-    }, idempotent);
+        if (method !== staleQueryMethod.name && this.#search.isDue)
+          void this.#switchToLeader(address);
+      },
+      // A slow query is not repeated, and once it is sent, a dead member looks like a busy one.
+      getProbe: (method) => (isQuery(method) ? statusMethod.name : undefined),
+    };
   }
 
-  #failOverFrom(position: number): void {
-    if (this.#preferred === position)
-      this.#preferred = (position + 1) % this.#options.addresses.length;
-  }
-
-  async #switchToLeader(served: number): Promise<void> {
-    const { addresses } = this.#options;
-    const leader = await this.#search.findLeader(addresses[served] as string);
-    if (leader !== null && this.#preferred === served) this.#preferred = addresses.indexOf(leader);
-  }
-
-  #getConnected(address: string): AttemptResult<RpcClient> | null {
-    this.#checkOpen();
-    const value = this.#connections.live(address);
-    return value === null ? null : { value, position: 0 };
-  }
-
-  /** Connects to the first reachable member, starting at index `first`. */
-  async #connectFrom(first: number, attempts: RetryContext): Promise<AttemptResult<RpcClient>> {
-    const { addresses } = this.#options;
-    let dialed = 0;
-    try {
-      return await this.#connect(
-        [...addresses.slice(first), ...addresses.slice(0, first)],
-        attempts,
-        () => dialed++,
-      );
-    } catch (error) {
-      // A short deadline may allow only a few dials. Start the next call with the members not yet
-      // tried.
-      if (this.#preferred === first) this.#preferred = (first + dialed) % addresses.length;
-      throw error;
-    }
-  }
-
-  /** Connects to the first reachable one of `addresses`. */
-  async #connect(
-    addresses: readonly string[],
-    attempts: RetryContext,
-    onDial: () => void = () => undefined,
-  ): Promise<AttemptResult<RpcClient>> {
-    const dials = addresses.map((address) => () => {
-      onDial();
-      return this.#connections.dial(address);
-    });
-    try {
-      return await happyEyeballs(dials, this.#scheduler, {
-        connectionAttemptDelayMs,
-        ...attempts.options,
-      });
-    } catch (error) {
-      this.#checkOpen();
-      if (!(error instanceof AllAttemptsFailedError)) throw error;
-      const members = addresses.map((address, i) => ({ address, failure: error.failures[i] }));
-      throw unreachableError(members, this.#connections.wasAccepted);
-    }
-  }
-
-  #checkOpen(): void {
-    if (this.#closing !== null) throw closed();
-  }
-
-  #createRetryContext(options: CallOptions): RetryContext {
-    return new RetryContext(
-      this.#clock,
-      this.#retryTimers,
-      options,
-      this.#options.requestTimeoutMs ?? defaultRequestTimeoutMs,
-    );
-  }
-
-  async #close(): Promise<void> {
-    this.#retryTimers.close(closed());
-    await this.#rpc.close({ timeoutMs: 0 });
-    await this.#transport.close();
+  async #switchToLeader(served: string): Promise<void> {
+    const leader = await this.#search.findLeader(served);
+    if (leader !== null && this.#channel.preferredAddress === served)
+      this.#channel.preferredAddress = leader;
   }
 }
 
-const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The client is closed.");
-
-function toRpcOptions({ options, stateMachine }: RetryContext): RpcCallOptions {
-  return stateMachine === undefined ? options : { ...options, metadata: { stateMachine } };
-}
+/** A missing address must fail the channel's check instead of selecting any member. */
+const pinTo = (address: string): ChannelCallOptions => ({ address: address ?? null });

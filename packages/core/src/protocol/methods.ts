@@ -1,6 +1,9 @@
 import { bytesCodec, cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
 import type { NodeStatus } from "../types/status.js";
 
+/** Whether the name is reserved for built-in methods, and never routed to the application. */
+export const isOwnMethod = (method: string): boolean => method.startsWith("octopii.");
+
 /** Proposes an encoded envelope. The receiving node forwards it to the leader. */
 export const proposeMethod: Method<Uint8Array, Uint8Array> = defineMethod("octopii.propose", {
   request: bytesCodec,

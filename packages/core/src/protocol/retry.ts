@@ -8,7 +8,7 @@ import {
   type Rules,
   validateOptions,
 } from "@octopii/common";
-import type { Clock } from "@octopii/interfaces";
+import type { Clock, Outcome } from "@octopii/interfaces";
 import { isRaftError } from "@octopii/raft";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
@@ -39,6 +39,18 @@ export interface RetryOptions extends CallOptions {
   readonly retryMs?: number;
 }
 
+/** Returns the error that a call with these options rejects with, or null if they are valid. */
+export function validateCallOptions(options: RetryOptions): Error | null {
+  // The second check leaves the internal option out of the message.
+  const wrong =
+    validateOptions("Invalid call", options, retryRules) &&
+    validateOptions("Invalid call", options, callRules);
+  if (wrong !== null || isDuration(options.timeoutMs ?? 0)) return wrong;
+  return new RangeError(
+    `timeoutMs must be a finite number of at least 0, got ${formatValue(options.timeoutMs)}.`,
+  );
+}
+
 /** Tracks the deadline and cancellation of one call across its attempts. */
 export class RetryContext {
   /** The call's `stateMachine` option. */
@@ -62,20 +74,11 @@ export class RetryContext {
     this.#describeCauses = describeCauses;
     this.#clock = clock;
     this.#retryTimers = retryTimers;
-    // The second check leaves the internal option out of the message.
-    const wrong =
-      validateOptions("Invalid call", provided, retryRules) &&
-      validateOptions("Invalid call", provided, callRules);
-    const options = wrong === null ? provided : {};
+    this.#invalid = validateCallOptions(provided);
+    const options = this.#invalid === null ? provided : { timeoutMs: 0 };
     this.#signal = options.signal;
     this.stateMachine = options.stateMachine;
-    const given = options.timeoutMs ?? defaultTimeoutMs;
-    this.#invalid = isDuration(given)
-      ? wrong
-      : new RangeError(
-          `timeoutMs must be a finite number of at least 0, got ${formatValue(given)}.`,
-        );
-    const timeoutMs = isDuration(given) ? Math.min(given, maxCallTimeoutMs) : 0;
+    const timeoutMs = Math.min(options.timeoutMs ?? defaultTimeoutMs, maxCallTimeoutMs);
     this.#deadline = clock.now() + timeoutMs;
     this.#retryUntil = Math.min(this.#deadline, clock.now() + (options.retryMs ?? timeoutMs));
   }
@@ -174,9 +177,10 @@ const isDuration = (value: unknown): boolean =>
 
 const deadlinePrefix = "The cluster was unavailable until the deadline: ";
 
-function deadlineError(last: unknown): CoreError {
+/** Creates the error of a call whose retries ran out of time. */
+export function deadlineError(last: unknown, outcome: Outcome = "failed"): CoreError {
   const why = isCoreError(last) ? last.message : String(last);
   // A remote member may have added the prefix already.
   const message = why.startsWith(deadlinePrefix) ? why : `${deadlinePrefix}${why}`;
-  return new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { outcome: "failed", cause: last });
+  return new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { outcome, cause: last });
 }

@@ -417,7 +417,8 @@ function checkPayload(method: string, payload: unknown): void {
   );
 }
 
-function encodeArgument(encode: () => Uint8Array, method: string): Uint8Array {
+/** @throws {RpcError} `INVALID_ARGUMENT` if `encode` throws. */
+export function encodeArgument(encode: () => Uint8Array, method: string): Uint8Array {
   try {
     return encode();
   } catch (cause) {
@@ -430,7 +431,8 @@ function encodeArgument(encode: () => Uint8Array, method: string): Uint8Array {
   }
 }
 
-function decodeResponse<Request, Response>(
+/** @throws {RpcError} `INTERNAL` if the codec throws. */
+export function decodeResponse<Request, Response>(
   method: Method<Request, Response>,
   response: Uint8Array,
 ): Response {

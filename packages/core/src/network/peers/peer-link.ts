@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, getIdentityRejection } from "@octopii/common";
 import type {
   Clock,
   Connection,
@@ -9,7 +9,6 @@ import type {
   Timer,
   Transport,
 } from "@octopii/interfaces";
-import { getIdentityRejection } from "../tls/identity-rejection.js";
 import { Backoff, type BackoffOptions } from "./backoff.js";
 import { type Handshake, sendHandshake } from "./handshake.js";
 import { IdentityWarnings } from "./identity-warnings.js";

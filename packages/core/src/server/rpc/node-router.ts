@@ -3,6 +3,7 @@ import { createRouter, type RpcContext, type RpcHandler, type RpcRouter } from "
 import { adminMethod } from "../../protocol/admin-request.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import {
+  isOwnMethod,
   proposeMethod,
   queryMethod,
   snapshotMethod,
@@ -10,9 +11,6 @@ import {
   statusMethod,
 } from "../../protocol/methods.js";
 import type { AnyOperation, Permissions } from "../permissions/permissions.js";
-
-/** Method names with this prefix are reserved and never routed to the application. */
-const ownPrefix = "octopii.";
 
 /** The operation of each built-in method. Only members may call a method that is not listed. */
 const operations = new Map<string, AnyOperation>([
@@ -40,7 +38,7 @@ export function createNodeRouter(
     if (handler === undefined) return undefined;
     const known = guarded.get(handler);
     if (known !== undefined) return known as Handler<Input, Result>;
-    const operation = isOwn(method) ? (operations.get(method) ?? "internal") : "service";
+    const operation = isOwnMethod(method) ? (operations.get(method) ?? "internal") : "service";
     const wrapped: Handler<Input, Result> = (input, context) => {
       const denial = permissions.validate(context.peer, operation);
       if (denial !== null) throw toRpcError(denial);
@@ -59,7 +57,7 @@ export function createNodeRouter(
     }
     own.handle(method as string, handler as RpcHandler);
   };
-  const getRouter = (method: string): RpcRouter | null => (isOwn(method) ? own : application);
+  const getRouter = (method: string): RpcRouter | null => (isOwnMethod(method) ? own : application);
   return {
     handle: handle as RpcRouter["handle"],
     handleStream: own.handleStream,
@@ -78,5 +76,3 @@ export function createNodeRouter(
     },
   };
 }
-
-const isOwn = (method: string): boolean => method.startsWith(ownPrefix);

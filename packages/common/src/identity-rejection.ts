@@ -1,5 +1,5 @@
-import { sanitizeText } from "@octopii/common";
 import type { IdentityRejection } from "@octopii/interfaces";
+import { sanitizeText } from "./text.js";
 
 /** The reason may come from a peer and is printed to logs and terminals, so it is sanitized. */
 const maxReasonChars = 512;

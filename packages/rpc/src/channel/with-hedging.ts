@@ -1,13 +1,12 @@
-import { isRejection } from "../types/state-machine.js";
-
 /**
  * Sends a request, and sends a second one if the first calls `onHedgeDelay`. The earlier response
  * wins. The first request continues, since it may only be slow. A failure of the second is ignored
- * unless it is a rejection. Use only for read-only requests. Source: Dean and Barroso, "The Tail at
- * Scale".
+ * unless `isFinal` returns true. Use only for read-only requests. Source: Dean and Barroso, "The
+ * Tail at Scale".
  */
 export function withHedging<Value>(
   send: (onHedgeDelay: () => void) => Promise<Value>,
+  isFinal: () => boolean,
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
     let isHedged = false;
@@ -15,7 +14,7 @@ export function withHedging<Value>(
       if (isHedged) return;
       isHedged = true;
       send(hedge).then(resolve, (error: unknown) => {
-        if (isRejection(error)) reject(error);
+        if (isFinal()) reject(error);
       });
     };
     send(hedge).then(resolve, reject);

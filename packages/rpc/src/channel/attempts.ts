@@ -1,0 +1,190 @@
+import { getErrorMessage, onAbort } from "@octopii/common";
+import type { CodedError } from "@octopii/interfaces";
+import type { DeadlineQueue } from "../connection/deadline-queue.js";
+import { isRpcError, RpcError } from "../errors.js";
+import {
+  type ConnectionPool,
+  type Link,
+  minBackoffMs,
+  type Operation,
+  type PoolSettings,
+} from "./connection-pool.js";
+import { type ChannelPolicy, classify, type Failure } from "./policy.js";
+import type { ChannelCallOptions } from "./types.js";
+
+/** What the calls of one channel share. */
+export interface ChannelState extends PoolSettings {
+  readonly pool: ConnectionPool;
+  readonly policy: ChannelPolicy;
+  readonly defaultTimeoutMs: number;
+  readonly maxTimeoutMs: number;
+  /** The calls that are watched for a silent server. */
+  readonly watched: DeadlineQueue;
+  /** Aborts when the channel closes. */
+  readonly closing: AbortSignal;
+}
+
+/** The deadline and the retry rules of one call or stream, across its attempts. */
+export class Attempts {
+  /** Whether the call failed with an error that every server would return. */
+  isRequestError = false;
+  protected readonly channel: ChannelState;
+  protected readonly method: string;
+  protected readonly options: ChannelCallOptions;
+  /** Ends a wait for a connection or a retry. */
+  protected signal: AbortSignal | undefined;
+  readonly #deadline: number;
+  #failures = 0;
+  #refusals = 0;
+  #previous: unknown = null;
+  #mayHaveRun = false;
+
+  constructor(
+    channel: ChannelState,
+    method: string,
+    options: ChannelCallOptions,
+    deadline: number,
+  ) {
+    this.channel = channel;
+    this.method = method;
+    this.options = options;
+    this.signal = options.signal;
+    this.#deadline = deadline;
+  }
+
+  protected getRemainingMs(): number {
+    // Rounding must not lift the result above the limit.
+    return Math.min(this.#deadline - this.channel.clock.now(), this.channel.maxTimeoutMs);
+  }
+
+  /** Returns a connection. Dials, with backoff, until the deadline. */
+  protected async connect(): Promise<Link> {
+    const { pool } = this.channel;
+    const { address } = this.options;
+    for (;;) {
+      this.#checkActive();
+      const link = pool.find(address);
+      if (link !== undefined) return link;
+      try {
+        return await this.#wait(pool.connect(address, this.getRemainingMs()));
+      } catch (error) {
+        this.#checkActive();
+        if (address !== undefined || !isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) throw error;
+        await this.#backOff(error);
+      }
+    }
+  }
+
+  /**
+   * Handles a failed attempt. Resolves when the next attempt is due, or rejects if there is none.
+   * @param canResend - Whether the request is still available.
+   */
+  protected async recover(
+    error: unknown,
+    link: Link,
+    sentAt: number,
+    canResend = true,
+  ): Promise<void> {
+    const { pool, addresses } = this.channel;
+    const { address, idempotent, hedge } = this.options;
+    const failure = await this.#classify(error, link, sentAt);
+    const reported = failure.error ?? error;
+    this.isRequestError = failure.kind === "request";
+    if (this.isRequestError || address !== undefined) throw reported;
+    pool.failOverFrom(link.address);
+    this.#refusals = failure.kind === "refused" ? this.#refusals + 1 : 0;
+    if (failure.kind === "server" || this.#refusals >= addresses.length) throw reported;
+    const mayHaveRun = (reported as CodedError | null)?.outcome !== "failed";
+    if (!canResend || (mayHaveRun && !idempotent && !hedge)) throw error;
+    this.#mayHaveRun ||= mayHaveRun;
+    await this.#backOff(reported);
+  }
+
+  /** Returns the error for the caller, which accounts for the earlier attempts. */
+  protected toFinalError(last: unknown): unknown {
+    const isOwn = isRpcError(last) && last !== this.signal?.reason;
+    const error = isOwn ? this.#addHistory(last) : last;
+    return this.channel.policy.mapError?.(error, this.method) ?? error;
+  }
+
+  #addHistory(error: RpcError): RpcError {
+    const { status, details, cause } = error;
+    const outcome = this.#mayHaveRun ? "unknown" : error.outcome;
+    // The last attempt may have had too little time to find the cause.
+    const message =
+      status === "DEADLINE_EXCEEDED" && this.#previous !== null
+        ? `${error.message} The previous attempt failed: ${getErrorMessage(this.#previous)}`
+        : error.message;
+    if (outcome === error.outcome && message === error.message && error.method !== null)
+      return error;
+    return new RpcError(status, message, {
+      outcome,
+      cause,
+      method: this.method,
+      ...(details && { details }),
+    });
+  }
+
+  async #classify(error: unknown, link: Link, sentAt: number): Promise<Failure> {
+    const { clock, scheduler, policy, connectTimeoutMs } = this.channel;
+    // A closing connection fails its calls one turn before it reports why.
+    if (isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") && link.close === null)
+      await Promise.race([
+        link.client.connection.closed,
+        new Promise<void>((resolve) => scheduler.nextTurn(resolve)),
+      ]);
+    const failure = policy.classify?.({
+      error,
+      method: this.method,
+      address: link.address,
+      isPinned: this.options.address !== undefined,
+      isHedged: this.options.hedge === true,
+      isSlow: clock.now() - sentAt >= connectTimeoutMs,
+      close: link.close,
+    });
+    return failure ?? classify(error);
+  }
+
+  async #backOff(cause: unknown): Promise<void> {
+    const { pool, scheduler } = this.channel;
+    this.#checkActive();
+    const attempts = ++this.#failures;
+    const remainingMs = this.getRemainingMs();
+    if (remainingMs <= minBackoffMs) {
+      const message = `No server was available until the deadline: ${getErrorMessage(cause)}`;
+      throw new RpcError("UNAVAILABLE", message, {
+        outcome: "failed",
+        cause,
+        details: { attempts },
+      });
+    }
+    this.#previous = cause;
+    // Shorten the last delay so that one more attempt fits before the deadline.
+    const delayMs = Math.min(pool.getBackoffMs(attempts), Math.ceil(remainingMs - minBackoffMs));
+    await this.#wait<void>((resolve) => {
+      const timer = scheduler.setTimer(delayMs, resolve);
+      return () => timer.cancel();
+    });
+  }
+
+  /** Runs an operation until it ends, the call is cancelled or the channel closes. */
+  async #wait<Value>(start: Operation<Value>): Promise<Value> {
+    let stops: (() => void)[] = [];
+    try {
+      return await new Promise<Value>((resolve, reject) => {
+        stops = [
+          start(resolve, reject),
+          onAbort(this.signal, reject),
+          onAbort(this.channel.closing, reject),
+        ];
+      });
+    } finally {
+      for (const stop of stops) stop();
+    }
+  }
+
+  #checkActive(): void {
+    this.signal?.throwIfAborted();
+    this.channel.closing.throwIfAborted();
+  }
+}

@@ -1,0 +1,191 @@
+import {
+  aNumber,
+  anObject,
+  aSignal,
+  between,
+  boolean,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  maxTimerMs,
+  noopLogger,
+  OptionValidator,
+  parseAddress,
+  type Rules,
+  rule,
+  withMethods,
+} from "@octopii/common";
+import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { type CloseOptions, encodeArgument } from "../connection/client.js";
+import { DeadlineQueue } from "../connection/deadline-queue.js";
+import { RpcError } from "../errors.js";
+import type { Method } from "../method.js";
+import { aMethod } from "../method-rules.js";
+import { type RpcConfig, resolveRpcOptions } from "../options.js";
+import { createRpc } from "../rpc.js";
+import type { RpcStats } from "../stats.js";
+import type { ChannelState } from "./attempts.js";
+import { ConnectionPool } from "./connection-pool.js";
+import type { Channel, ChannelCallOptions, ChannelDependencies, ChannelOptions } from "./types.js";
+import { UnaryCall } from "./unary-call.js";
+import { withHedging } from "./with-hedging.js";
+
+const aTransport = withMethods("a transport", "connect", "close");
+const anAddress = rule(
+  "host:port",
+  (value) => typeof value === "string" && parseAddress(value, { minPort: 1 }) !== null,
+);
+const optionRules = {
+  addresses: rule(
+    "a non-empty array of host:port strings",
+    (value) => Array.isArray(value) && value.length > 0 && value.every(anAddress.accepts),
+  ),
+  connectTimeoutMs: between(1, maxTimerMs),
+  maxBackoffMs: between(1, maxTimerMs),
+};
+const callRules: Rules<ChannelCallOptions> = {
+  signal: aSignal,
+  timeoutMs: aNumber,
+  metadata: anObject,
+  idempotent: boolean,
+  hedge: boolean,
+  address: anAddress,
+};
+
+/**
+ * Creates a channel. It connects on the first call.
+ * @throws {RangeError} listing every invalid option.
+ */
+export function createChannel(options: ChannelOptions, dependencies: ChannelDependencies): Channel {
+  checkArgument("createChannel()", "options", options, anObject);
+  checkDependencies("createChannel()", dependencies, { transport: aTransport, policy: anObject });
+  checkArgument("createChannel()", "dependencies.transport", dependencies?.transport, aTransport);
+  const { addresses, connectTimeoutMs = 2_000, maxBackoffMs = 1_000, ...limits } = options;
+  new OptionValidator()
+    .check({ addresses, connectTimeoutMs, maxBackoffMs }, optionRules)
+    .include(() => resolveRpcOptions(limits))
+    .throwIfInvalid("channel");
+  const own = { addresses: [...new Set(addresses)], connectTimeoutMs, maxBackoffMs };
+  return new FailoverChannel(own, resolveRpcOptions(limits), dependencies);
+}
+
+class FailoverChannel implements Channel {
+  readonly #state: ChannelState;
+  readonly #closing = new AbortController();
+  #closed: Promise<void> | null = null;
+
+  constructor(
+    options: Pick<ChannelState, keyof typeof optionRules>,
+    config: RpcConfig,
+    dependencies: ChannelDependencies,
+  ) {
+    const {
+      transport,
+      clock = systemClock,
+      scheduler = systemScheduler,
+      random = systemRandom,
+      logger = noopLogger,
+      policy = {},
+    } = dependencies;
+    const rpc = createRpc({ clock, scheduler, logger }, config);
+    const settings = { ...options, transport, rpc, clock, scheduler, random };
+    this.#state = {
+      ...settings,
+      pool: new ConnectionPool(settings),
+      policy,
+      defaultTimeoutMs: config.defaultTimeoutMs,
+      maxTimeoutMs: config.maxTimeoutMs,
+      watched: new DeadlineQueue(clock, scheduler),
+      closing: this.#closing.signal,
+    };
+  }
+
+  get preferredAddress(): string {
+    return this.#state.pool.preferred;
+  }
+
+  set preferredAddress(address: string) {
+    const listed = rule("one of addresses", () => this.#state.addresses.includes(address));
+    checkArgument("Channel", "preferredAddress", address, listed);
+    this.#state.pool.preferred = address;
+  }
+
+  call(method: string, payload: Uint8Array, options?: ChannelCallOptions): Promise<Uint8Array>;
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options?: ChannelCallOptions,
+  ): Promise<Response>;
+  call<Request, Response>(
+    method: string | Method<Request, Response>,
+    request: Request,
+    options: ChannelCallOptions = {},
+  ): Promise<Response> {
+    try {
+      checkArgument("call()", "method", method, aMethod);
+      checkOptions("call()", options, callRules);
+      const timeoutMs = this.#getTimeoutMs(options);
+      // Encode now, so that a later change to `request` cannot alter a retry.
+      const payload =
+        typeof method === "string"
+          ? (request as Uint8Array)
+          : encodeArgument(() => method.request.encode(request), method.name);
+      const now = this.#state.clock.now();
+      const target = method as string | Method<never, Response>;
+      if (options.hedge) return this.#hedge(target, payload, options, now + timeoutMs);
+      return new UnaryCall(this.#state, target, payload, options, now + timeoutMs).start(
+        now,
+        timeoutMs,
+      );
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  stats(): RpcStats {
+    return this.#state.rpc.stats();
+  }
+
+  async close(options: CloseOptions = {}): Promise<void> {
+    checkOptions("close()", options, { timeoutMs: between(0, maxTimerMs) });
+    this.#closed ??= this.#close(options);
+    await this.#closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #hedge<Response>(
+    method: string | Method<never, Response>,
+    payload: Uint8Array,
+    options: ChannelCallOptions,
+    deadline: number,
+  ): Promise<Response> {
+    let latest: UnaryCall<Response>;
+    const send = (onHedgeDelay: () => void): Promise<Response> => {
+      const now = this.#state.clock.now();
+      latest = new UnaryCall(this.#state, method, payload, options, deadline);
+      latest.onSilent = onHedgeDelay;
+      return latest.start(now, Math.min(deadline - now, this.#state.maxTimeoutMs));
+    };
+    return withHedging(send, () => latest.isRequestError);
+  }
+
+  #getTimeoutMs({ timeoutMs = this.#state.defaultTimeoutMs }: ChannelCallOptions): number {
+    if (timeoutMs <= this.#state.maxTimeoutMs) return timeoutMs;
+    throw new RangeError(
+      `timeoutMs must be a number of at most ${this.#state.maxTimeoutMs} (maxTimeoutMs), not ${timeoutMs}.`,
+    );
+  }
+
+  async #close(options: CloseOptions): Promise<void> {
+    const { rpc, transport, watched } = this.#state;
+    this.#closing.abort(
+      new RpcError("CANCELLED", "The client is closed. Create a new one.", { outcome: "failed" }),
+    );
+    await rpc.close(options);
+    await transport.close();
+    watched.release();
+  }
+}

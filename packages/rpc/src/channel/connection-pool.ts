@@ -1,0 +1,151 @@
+import { getIdentityRejection } from "@octopii/common";
+import type { Clock, ConnectionClose, Random, Scheduler, Transport } from "@octopii/interfaces";
+import type { RpcClient } from "../connection/client.js";
+import type { Rpc } from "../rpc.js";
+import { happyEyeballs } from "./happy-eyeballs.js";
+import { unreachableError } from "./unreachable-error.js";
+
+/**
+ * The first retry delay: short compared with a restart or an election, long compared with a call.
+ */
+export const minBackoffMs = 50;
+
+/** An established connection to one server. */
+export interface Link {
+  readonly address: string;
+  readonly client: RpcClient;
+  /** When the last successful call was sent, or null if there was none. */
+  usedAt: number | null;
+  close: ConnectionClose | null;
+}
+
+/** What a {@link ConnectionPool} needs. */
+export interface PoolSettings {
+  readonly transport: Transport;
+  readonly rpc: Rpc;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly addresses: readonly string[];
+  readonly connectTimeoutMs: number;
+  readonly maxBackoffMs: number;
+}
+
+/** Starts an operation and returns a function that stops it. */
+export type Operation<Value> = (
+  resolve: (value: Value) => void,
+  reject: (error: unknown) => void,
+) => () => void;
+
+interface Backoff {
+  /**
+   * Repeats the result of the last dial: its error, or its closed connection, on which a call fails
+   * locally with the reason.
+   */
+  readonly replay: () => Promise<Link>;
+  readonly failures: number;
+  readonly until: number;
+}
+
+/**
+ * A channel's connections, at most one per address, and the address to use next. Concurrent calls
+ * share a connection, its dial and its backoff.
+ */
+export class ConnectionPool {
+  preferred: string;
+  readonly #settings: PoolSettings;
+  readonly #links = new Map<string, Link>();
+  readonly #dials = new Map<string, Promise<Link>>();
+  readonly #backoffs = new Map<string, Backoff>();
+  /** Whether any server has ever accepted a connection. */
+  #wasAccepted = false;
+
+  constructor(settings: PoolSettings) {
+    this.#settings = settings;
+    const { addresses, random } = settings;
+    // A random start spreads clients with the same list across the servers.
+    this.preferred = addresses[random.uint32() % addresses.length] as string;
+  }
+
+  /** Returns the open connection to `pinned`, or else to the preferred address. */
+  find(pinned: string | undefined): Link | undefined {
+    return this.#links.get(pinned ?? this.preferred);
+  }
+
+  /** Prefers a later address, unless another call has already moved on from `address`. */
+  failOverFrom(address: string, steps = 1): void {
+    const { addresses } = this.#settings;
+    if (this.preferred !== address) return;
+    this.preferred = addresses[(addresses.indexOf(address) + steps) % addresses.length] as string;
+  }
+
+  /** Returns the jittered delay after a number of consecutive failures. */
+  getBackoffMs(failures: number): number {
+    const { maxBackoffMs, random } = this.#settings;
+    const limitMs = Math.min(maxBackoffMs, minBackoffMs * 2 ** (failures - 1));
+    return Math.ceil(limitMs * (1 - random.uint32() / 2 ** 33));
+  }
+
+  /** Connects to `pinned`, or else to the first reachable address from the preferred one on. */
+  connect(pinned: string | undefined, timeoutMs: number): Operation<Link> {
+    const { addresses, scheduler } = this.#settings;
+    const first = this.preferred;
+    const at = addresses.indexOf(first);
+    const order =
+      pinned === undefined ? [...addresses.slice(at), ...addresses.slice(0, at)] : [pinned];
+    const dials = order.map((address) => () => this.#getLink(address, pinned !== undefined));
+    return (resolve, reject) =>
+      happyEyeballs(dials, scheduler, timeoutMs, ({ winner, failures }) => {
+        if (winner !== null) {
+          if (pinned === undefined) this.preferred = winner.address;
+          return resolve(winner);
+        }
+        // A short deadline may allow only a few dials. Start the next call with the other
+        // addresses.
+        if (pinned === undefined) this.failOverFrom(first, failures.length);
+        const servers = order.map((address, i) => ({ address, failure: failures[i] }));
+        reject(unreachableError(servers, this.#wasAccepted));
+      });
+  }
+
+  #getLink(address: string, isPinned: boolean): Promise<Link> {
+    const known = this.#links.get(address) ?? this.#dials.get(address);
+    if (known !== undefined) return Promise.resolve(known);
+    const backoff = this.#backoffs.get(address);
+    if (!isPinned && backoff !== undefined && this.#settings.clock.now() < backoff.until)
+      return backoff.replay();
+    const dial = this.#dial(address).finally(() => this.#dials.delete(address));
+    this.#dials.set(address, dial);
+    return dial;
+  }
+
+  async #dial(address: string): Promise<Link> {
+    const { transport, rpc, connectTimeoutMs } = this.#settings;
+    try {
+      const connection = await transport.connect(address, { timeoutMs: connectTimeoutMs });
+      const link: Link = { address, client: rpc.client(connection), usedAt: null, close: null };
+      this.#wasAccepted = true;
+      this.#links.set(address, link);
+      void connection.closed.then((close) => {
+        link.close = close;
+        this.#links.delete(address);
+        // A server that accepts connections only to close them must not be dialed in a loop.
+        if (link.usedAt !== null) this.#backoffs.delete(address);
+        else this.#backOff(address, () => Promise.resolve(link));
+      });
+      return link;
+    } catch (error) {
+      // A rejected identity is not retried, and the next call must see a renewed certificate.
+      if (getIdentityRejection(error) === null) this.#backOff(address, () => Promise.reject(error));
+      throw error;
+    }
+  }
+
+  #backOff(address: string, replay: Backoff["replay"]): void {
+    const { addresses, clock } = this.#settings;
+    if (!addresses.includes(address)) return;
+    const failures = (this.#backoffs.get(address)?.failures ?? 0) + 1;
+    const until = clock.now() + this.getBackoffMs(failures);
+    this.#backoffs.set(address, { replay, failures, until });
+  }
+}

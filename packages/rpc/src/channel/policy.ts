@@ -1,0 +1,56 @@
+import type { CodedError, ConnectionClose } from "@octopii/interfaces";
+import { isRpcError } from "../errors.js";
+
+/** An attempt that failed on an established connection. */
+export interface FailedAttempt {
+  readonly error: unknown;
+  readonly method: string;
+  readonly address: string;
+  /** Whether the call has the `address` option. */
+  readonly isPinned: boolean;
+  /** Whether the call has the `hedge` option. */
+  readonly isHedged: boolean;
+  /** Whether the attempt took at least `connectTimeoutMs`. */
+  readonly isSlow: boolean;
+  /** Why the connection closed, or null if it is still open. */
+  readonly close: ConnectionClose | null;
+}
+
+/** How a channel handles a failed attempt. */
+export interface Failure {
+  /**
+   * - `request`: every server would return this error. The call fails.
+   * - `server`: the call fails, and later calls go to the next address.
+   * - `unavailable`: the call is retried on the next address, if that is safe.
+   * - `refused`: like `unavailable`, but the call fails once every address has refused it.
+   */
+  readonly kind: "request" | "server" | "unavailable" | "refused";
+  /** Replaces the attempt's error. Its outcome decides whether a retry is safe. */
+  readonly error?: CodedError;
+}
+
+/** Adapts a channel to a protocol with its own errors or routing. No hook may throw. */
+export interface ChannelPolicy {
+  /** Classifies a failed attempt. Return `undefined` for the default. */
+  classify?(attempt: FailedAttempt): Failure | undefined;
+  /** Converts the error that a call or stream ends with. */
+  mapError?(error: unknown, method: string): unknown;
+  /** Called when a call without the `address` option succeeds, or such a stream first responds. */
+  onResponse?(address: string, method: string): void;
+  /**
+   * Returns a method to call, with an empty request, before a connection that was idle for
+   * `connectTimeoutMs` carries an unhedged call to `method`. If that probe times out, the call
+   * fails over without having been sent.
+   */
+  getProbe?(method: string): string | undefined;
+}
+
+/** The default classification. */
+export function classify(error: unknown): Failure {
+  if (isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) return { kind: "unavailable" };
+  // `AbortSignal.timeout()` aborts with a TimeoutError.
+  const isTimeout =
+    isRpcError(error, "OCTOPII_RPC_DEADLINE_EXCEEDED") ||
+    (error as Error | null)?.name === "TimeoutError";
+  return { kind: isTimeout ? "server" : "request" };
+}

@@ -1,0 +1,75 @@
+import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
+import type { CallOptions, CloseOptions } from "../connection/client.js";
+import type { Method } from "../method.js";
+import type { RpcOptions } from "../options.js";
+import type { RpcStats } from "../stats.js";
+import type { ChannelPolicy } from "./policy.js";
+
+/** Options of `createChannel`. */
+export interface ChannelOptions extends RpcOptions {
+  /** The `host:port` of each equivalent server. The channel starts with a random one. */
+  readonly addresses: readonly string[];
+  /**
+   * The timeout for dialing one server; the next one is dialed in parallel after 250 ms. When a
+   * call has had no response for this long, later calls go to the next server. Default: 2,000.
+   */
+  readonly connectTimeoutMs?: number;
+  /**
+   * The longest delay between retries, and between dials of one address. The delay starts at 50 ms
+   * and doubles, and up to half of it is removed at random. Default: 1,000.
+   */
+  readonly maxBackoffMs?: number;
+}
+
+/** The dependencies of a channel. Only `transport` is required. */
+export interface ChannelDependencies {
+  /** Connects to the servers. The channel closes it. */
+  readonly transport: Transport;
+  readonly clock?: Clock;
+  readonly scheduler?: Scheduler;
+  readonly random?: Random;
+  readonly logger?: Logger;
+  readonly policy?: ChannelPolicy;
+}
+
+/** Options of a call on a {@link Channel}. `timeoutMs` includes connecting and all retries. */
+export interface ChannelCallOptions extends CallOptions {
+  /** Allows a retry even if the handler may already have run. Default: false. */
+  readonly idempotent?: boolean;
+  /**
+   * Also sends the call to the next server if the first is silent for `connectTimeoutMs`. Implies
+   * `idempotent`. Use it only for cheap reads. Default: false.
+   */
+  readonly hedge?: boolean;
+  /** Makes a single attempt on this `host:port`, which need not be one of `addresses`. */
+  readonly address?: string;
+}
+
+/** A client that connects on demand, reconnects, and fails over between equivalent servers. */
+export interface Channel {
+  /**
+   * Like `RpcClient.call`. Retries `UNAVAILABLE` until the deadline if the outcome is `failed` or
+   * the call is idempotent.
+   * @throws {RpcError} also `UNAUTHENTICATED`, without retrying, if either side rejects the other's
+   *   identity and no server may just be slow; or `CANCELLED` if the channel is closed.
+   */
+  call(method: string, payload: Uint8Array, options?: ChannelCallOptions): Promise<Uint8Array>;
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options?: ChannelCallOptions,
+  ): Promise<Response>;
+  /**
+   * The address that the next call tries first. Assign one of `addresses` to move later calls
+   * there.
+   */
+  preferredAddress: string;
+  /** The counters of all connections. Each attempt counts as a call. */
+  stats(): RpcStats;
+  /**
+   * Rejects new calls and calls that are waiting to connect or retry, waits for the calls already
+   * sent, then closes the transport. Idempotent.
+   */
+  close(options?: CloseOptions): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}

@@ -1,0 +1,149 @@
+import type { CallOptions } from "../connection/client.js";
+import { decodeResponse } from "../connection/client.js";
+import type { DeadlineEntry } from "../connection/deadline-queue.js";
+import { isRpcError, RpcError } from "../errors.js";
+import { noBytes } from "../frames/frame-format.js";
+import type { Method } from "../method.js";
+import { Attempts, type ChannelState } from "./attempts.js";
+import type { Link } from "./connection-pool.js";
+import type { ChannelCallOptions } from "./types.js";
+
+/** More than keep-alives and acknowledgements add up to. */
+const minTransferBytes = 16 * 1024;
+
+/**
+ * One call on a channel. On an open connection, it adds one `then` and no timer.
+ *
+ * It also watches for a silent server, as an entry of the channel's deadline queue. A machine that
+ * loses power closes no connections, and the transport may take a whole deadline to notice.
+ */
+export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
+  /** When to check for silence next. */
+  deadline = 0;
+  heapIndex = -1;
+  onSilent: (() => void) | null = null;
+  readonly #typed: Method<never, Response> | null;
+  readonly #payload: Uint8Array;
+  #link: Link | null = null;
+  #bytesReceived: number | null = null;
+
+  constructor(
+    channel: ChannelState,
+    method: string | Method<never, Response>,
+    payload: Uint8Array,
+    options: ChannelCallOptions,
+    deadline: number,
+  ) {
+    super(channel, typeof method === "string" ? method : method.name, options, deadline);
+    this.#typed = typeof method === "string" ? null : method;
+    this.#payload = payload;
+  }
+
+  start(now: number, timeoutMs: number): Promise<Response> {
+    const link = this.channel.pool.find(this.options.address);
+    if (
+      link === undefined ||
+      this.channel.closing.aborted ||
+      this.#getProbe(link, now) !== undefined
+    )
+      return this.#run(null);
+    return this.#send(link, now, timeoutMs).then(
+      (response) => this.#finish(response, link, now),
+      (error: unknown) => this.#run(this.#recover(error, link, now)),
+    );
+  }
+
+  /** Fails over, unless the server is sending data, as it is during a large response. */
+  expire(): void {
+    const { address, client } = this.#link as Link;
+    const before = this.#bytesReceived;
+    this.#bytesReceived = client.connection.stats().bytesReceived;
+    if (before === null || this.#bytesReceived - before >= minTransferBytes) {
+      this.#watch(this.channel.clock.now());
+      return;
+    }
+    this.channel.pool.failOverFrom(address);
+    this.onSilent?.();
+  }
+
+  /** The slow path: connects, probes and retries. */
+  async #run(recovery: Promise<void> | null): Promise<Response> {
+    let link: Link;
+    let sentAt: number;
+    let response: Uint8Array;
+    try {
+      await recovery;
+      for (;;) {
+        link = await this.connect();
+        sentAt = this.channel.clock.now();
+        try {
+          const probe = this.#getProbe(link, sentAt);
+          if (probe !== undefined) await this.#probe(link, probe);
+          response = await this.#send(link, sentAt, this.getRemainingMs());
+          break;
+        } catch (error) {
+          await this.#recover(error, link, sentAt);
+        }
+      }
+    } catch (error) {
+      throw this.toFinalError(error);
+    }
+    return this.#finish(response, link, sentAt);
+  }
+
+  #send(link: Link, now: number, timeoutMs: number): Promise<Uint8Array> {
+    const { signal, metadata, address } = this.options;
+    if (address === undefined && this.channel.addresses.length > 1) {
+      this.#link = link;
+      this.#bytesReceived = null;
+      this.#watch(now);
+    }
+    return link.client.call(this.method, this.#payload, {
+      timeoutMs,
+      signal,
+      metadata,
+    } as CallOptions);
+  }
+
+  #watch(now: number): void {
+    this.deadline = now + this.channel.connectTimeoutMs / 2;
+    this.channel.watched.add(this);
+  }
+
+  #recover(error: unknown, link: Link, sentAt: number): Promise<void> {
+    this.channel.watched.remove(this);
+    return this.recover(error, link, sentAt);
+  }
+
+  #finish(response: Uint8Array, link: Link, sentAt: number): Response {
+    this.channel.watched.remove(this);
+    link.usedAt = sentAt;
+    if (this.options.address === undefined)
+      this.channel.policy.onResponse?.(link.address, this.method);
+    if (this.#typed === null) return response as Response;
+    try {
+      return decodeResponse(this.#typed, response);
+    } catch (error) {
+      throw this.toFinalError(error);
+    }
+  }
+
+  #getProbe(link: Link, now: number): string | undefined {
+    const { connectTimeoutMs, addresses, policy } = this.channel;
+    if (now - (link.usedAt ?? now) < connectTimeoutMs || addresses.length === 1) return undefined;
+    const { hedge, address } = this.options;
+    return hedge || address !== undefined ? undefined : policy.getProbe?.(this.method);
+  }
+
+  /** @throws {RpcError} `UNAVAILABLE` if the server is silent. The call reports other errors. */
+  async #probe(link: Link, probe: string): Promise<void> {
+    const timeoutMs = Math.min(this.getRemainingMs(), this.channel.connectTimeoutMs);
+    try {
+      await link.client.call(probe, noBytes, { timeoutMs, signal: this.signal } as CallOptions);
+    } catch (cause) {
+      if (!isRpcError(cause, "OCTOPII_RPC_DEADLINE_EXCEEDED")) return;
+      const message = `The request was not sent: ${link.address} did not respond within ${Math.round(timeoutMs)} ms.`;
+      throw new RpcError("UNAVAILABLE", message, { outcome: "failed", cause });
+    }
+  }
+}
