@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toFailureCode, toFailureNumber } from "../src/protocol/failure-codes.js";
@@ -50,6 +51,31 @@ describe("frame encoding", () => {
         });
       }),
     );
+  });
+
+  it("drops setuid, setgid and sticky from an offer, and rejects an invalid time", () => {
+    const offer = {
+      id: new Uint8Array(16),
+      name: utf8.encode("x"),
+      fields: [],
+      size: 1,
+      chunkBytes: 1,
+      hash: 1,
+      features: 0,
+    };
+    const decode = (modifiedAtMs: number) =>
+      decodeOffer(
+        body(encodeOffer({ ...offer, attributes: { permissions: 0o7755, modifiedAtMs } })),
+      );
+    expect(decode(1.5)).toMatchObject({ attributes: { permissions: 0o755, modifiedAtMs: 1.5 } });
+    expect(decode(Number.NaN)).toBe("the modification time NaN is invalid");
+  });
+
+  it("rejects a chunk with unknown flags", () => {
+    const frame = Buffer.concat(encodeChunk(0, new Uint8Array(1))).subarray(4);
+    frame[1] = 1;
+    frame.writeUInt32LE(crc32(frame.subarray(14), crc32(frame.subarray(0, 10))), 10);
+    expect(decodeChunk(frame)).toBe("a chunk has the unknown flags 1");
   });
 
   it("round-trips chunks and detects any flipped bit", () => {
