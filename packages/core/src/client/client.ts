@@ -15,8 +15,10 @@ import {
   type Channel,
   type ChannelCallOptions,
   type ChannelPolicy,
+  type ChannelStreamOptions,
   createChannel,
   type Method,
+  type StreamMethod,
 } from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { type AdminRequest, adminMethod, validateAdminRequest } from "../protocol/admin-request.js";
@@ -118,6 +120,15 @@ export interface Client extends ClusterAdmin {
     request: Request,
     options?: ChannelCallOptions,
   ): Promise<Response>;
+  /**
+   * Like {@link Client.call}, for a streaming method. It has no deadline by default, and is not
+   * retried after its first response. See `Channel.stream` of `@octopii/rpc`.
+   */
+  stream<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    requests: Iterable<Request> | AsyncIterable<Request>,
+    options?: ChannelStreamOptions,
+  ): AsyncIterable<Response>;
   /**
    * Closes the connections and the transport. Pending calls reject. Repeated calls return the same
    * promise.
@@ -242,6 +253,14 @@ class ClusterClient extends AdminBase implements Client {
     options?: ChannelCallOptions,
   ): Promise<Response> {
     return this.#channel.call(method, request, options);
+  }
+
+  stream<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    requests: Iterable<Request> | AsyncIterable<Request>,
+    options?: ChannelStreamOptions,
+  ): AsyncIterable<Response> {
+    return this.#channel.stream(method, requests, options);
   }
 
   protected operate(request: AdminRequest, options: CallOptions): Promise<void> {

@@ -33,7 +33,7 @@ export class Attempts {
   protected readonly options: ChannelCallOptions;
   /** Ends a wait for a connection or a retry. */
   protected signal: AbortSignal | undefined;
-  readonly #deadline: number;
+  #deadline: number;
   #failures = 0;
   #refusals = 0;
   #previous: unknown = null;
@@ -50,6 +50,10 @@ export class Attempts {
     this.options = options;
     this.signal = options.signal;
     this.#deadline = deadline;
+  }
+
+  protected restartDeadline(timeoutMs: number): void {
+    this.#deadline = this.channel.clock.now() + timeoutMs;
   }
 
   protected getRemainingMs(): number {
@@ -102,7 +106,7 @@ export class Attempts {
 
   /** Returns the error for the caller, which accounts for the earlier attempts. */
   protected toFinalError(last: unknown): unknown {
-    const isOwn = isRpcError(last) && last !== this.signal?.reason;
+    const isOwn = isRpcError(last) && last !== this.options.signal?.reason;
     const error = isOwn ? this.#addHistory(last) : last;
     return this.channel.policy.mapError?.(error, this.method) ?? error;
   }

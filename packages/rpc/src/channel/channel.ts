@@ -19,14 +19,21 @@ import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { type CloseOptions, encodeArgument } from "../connection/client.js";
 import { DeadlineQueue } from "../connection/deadline-queue.js";
 import { RpcError } from "../errors.js";
-import type { Method } from "../method.js";
-import { aMethod } from "../method-rules.js";
+import type { Method, StreamMethod } from "../method.js";
+import { aMethod, anIterable, aStreamMethod } from "../method-rules.js";
 import { type RpcConfig, resolveRpcOptions } from "../options.js";
 import { createRpc } from "../rpc.js";
 import type { RpcStats } from "../stats.js";
 import type { ChannelState } from "./attempts.js";
 import { ConnectionPool } from "./connection-pool.js";
-import type { Channel, ChannelCallOptions, ChannelDependencies, ChannelOptions } from "./types.js";
+import { StreamingCall } from "./streaming-call.js";
+import type {
+  Channel,
+  ChannelCallOptions,
+  ChannelDependencies,
+  ChannelOptions,
+  ChannelStreamOptions,
+} from "./types.js";
 import { UnaryCall } from "./unary-call.js";
 import { withHedging } from "./with-hedging.js";
 
@@ -43,14 +50,14 @@ const optionRules = {
   connectTimeoutMs: between(1, maxTimerMs),
   maxBackoffMs: between(1, maxTimerMs),
 };
-const callRules: Rules<ChannelCallOptions> = {
+const streamRules: Rules<ChannelStreamOptions> = {
   signal: aSignal,
   timeoutMs: aNumber,
   metadata: anObject,
   idempotent: boolean,
-  hedge: boolean,
   address: anAddress,
 };
+const callRules: Rules<ChannelCallOptions> = { ...streamRules, hedge: boolean };
 
 /**
  * Creates a channel. It connects on the first call.
@@ -140,6 +147,18 @@ class FailoverChannel implements Channel {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  stream<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    requests: Iterable<Request> | AsyncIterable<Request>,
+    options: ChannelStreamOptions = {},
+  ): AsyncIterable<Response> {
+    checkArgument("stream()", "method", method, aStreamMethod);
+    checkArgument("stream()", "requests", requests, anIterable);
+    checkOptions("stream()", options, streamRules);
+    this.#getTimeoutMs(options);
+    return new StreamingCall(this.#state, method, requests, options);
   }
 
   stats(): RpcStats {

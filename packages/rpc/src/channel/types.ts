@@ -1,6 +1,6 @@
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
 import type { CallOptions, CloseOptions } from "../connection/client.js";
-import type { Method } from "../method.js";
+import type { Method, StreamMethod } from "../method.js";
 import type { RpcOptions } from "../options.js";
 import type { RpcStats } from "../stats.js";
 import type { ChannelPolicy } from "./policy.js";
@@ -45,6 +45,9 @@ export interface ChannelCallOptions extends CallOptions {
   readonly address?: string;
 }
 
+/** Options of a streaming call on a {@link Channel}. */
+export type ChannelStreamOptions = Omit<ChannelCallOptions, "hedge">;
+
 /** A client that connects on demand, reconnects, and fails over between equivalent servers. */
 export interface Channel {
   /**
@@ -60,6 +63,16 @@ export interface Channel {
     options?: ChannelCallOptions,
   ): Promise<Response>;
   /**
+   * Like `RpcClient.stream`. Retries like {@link call}, but only before the first response, and
+   * only if `requests` is an array or has not been read. Without `timeoutMs`, the stream has no
+   * deadline, but connecting is limited to `defaultTimeoutMs`.
+   */
+  stream<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    requests: Iterable<Request> | AsyncIterable<Request>,
+    options?: ChannelStreamOptions,
+  ): AsyncIterable<Response>;
+  /**
    * The address that the next call tries first. Assign one of `addresses` to move later calls
    * there.
    */
@@ -67,8 +80,8 @@ export interface Channel {
   /** The counters of all connections. Each attempt counts as a call. */
   stats(): RpcStats;
   /**
-   * Rejects new calls and calls that are waiting to connect or retry, waits for the calls already
-   * sent, then closes the transport. Idempotent.
+   * Rejects new calls and calls that are waiting to connect or retry, cancels streams, waits for
+   * the calls already sent, then closes the transport. Idempotent.
    */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
