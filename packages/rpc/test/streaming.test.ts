@@ -37,7 +37,7 @@ describe("streaming calls", () => {
     expect(server.stats().writes).toBeLessThan(100);
   });
 
-  it("has no deadline and no timer by default, and keeps the handler's async context", async () => {
+  it("has no deadline and no timer by default, and a clean async context", async () => {
     const { server, client, time } = createHarness();
     const storage = new AsyncLocalStorage<string>();
     server.router.handleStream(chat, async function* (requests, context) {
@@ -173,6 +173,28 @@ describe("cancellation", () => {
     await harness.time.settle();
     expect([seen.aborted, requests.returned]).toEqual([true, true]);
     expectAtRest(harness);
+  });
+
+  it("runs a cancelled handler's cleanup in the handler's async context", async () => {
+    const { server, client, time } = createHarness();
+    const storage = new AsyncLocalStorage<string>();
+    let seen: string | undefined;
+    server.router.handleStream(chat, () => {
+      storage.enterWith("handler");
+      return (async function* () {
+        try {
+          for (;;) yield "x".repeat(10_000);
+        } finally {
+          seen = storage.getStore();
+        }
+      })();
+    });
+    const responses = client.stream(chat, [])[Symbol.asyncIterator]();
+    void responses.next();
+    await time.settle();
+    await responses.return?.();
+    await time.settle();
+    expect(seen).toBe("handler");
   });
 
   it("discards buffered messages when the signal aborts", async () => {

@@ -4,6 +4,7 @@ import {
   createRpc,
   defineMethod,
   defineOneWay,
+  defineStream,
   type RpcClient,
   RpcError,
   textCodec,
@@ -18,6 +19,7 @@ import { getOutcome } from "../support/promises.js";
 beforeAll(() => prepareWalrus());
 
 const greet = defineMethod("app.greet", { request: textCodec, response: textCodec });
+const feed = defineStream("app.feed", { request: textCodec, response: textCodec });
 const shout = defineOneWay("app.shout", textCodec);
 
 interface Cluster {
@@ -55,8 +57,12 @@ async function start(seed: number, dependencies: Partial<NodeDependencies> = {})
     services.onOneWay(shout, (message, { peer }) => {
       observed.push(`${id} received ${message} from ${peer.name}`);
     });
+    services.handleStream(feed, async function* (requests, { peer }) {
+      for await (const request of requests) yield `${request} from ${peer.name}`;
+    });
     // These handlers use reserved names and must never be called.
     services.handle("octopii.propose", () => bytes("taken over"));
+    services.handleStream({ ...feed, name: "octopii.feed" }, (requests) => requests);
     services.handle("octopii.made-up", () => bytes("taken over"));
     const { clock, scheduler, random, fileSystem, transport } = world.process(
       `n${id}`,
@@ -101,6 +107,29 @@ describe("application methods on a node's port", () => {
     );
     const many = Array.from({ length: 100 }, (_, i) => one.call(2, greet, `${i}`));
     expect(new Set(await world.runUntilSettled(Promise.all(many))).size).toBe(100);
+  });
+
+  it("serves streams, except to a removed node or under a reserved name", async () => {
+    const { world, nodes, client } = await start(7);
+    const readFirst = async (caller: RpcClient, method = feed): Promise<unknown> => {
+      for await (const response of caller.stream(method, ["hello"])) return response;
+      return null;
+    };
+    const run = (reading: Promise<unknown>) =>
+      world.runUntilSettled(reading.catch((error) => error));
+    const { client: third } = await client("third", { cluster: "test", nodeId: 3 });
+    expect(await run(readFirst(third))).toBe("hello from third");
+    expect(await run(readFirst(third, { ...feed, name: "octopii.feed" }))).toMatchObject({
+      status: "UNIMPLEMENTED",
+    });
+
+    await world.runUntilSettled((nodes[0] as Node).remove(3));
+    await world.runFor(500);
+    const { client: removed } = await client("removed", { cluster: "test", nodeId: 3 });
+    expect(await run(readFirst(removed))).toMatchObject({
+      status: "PERMISSION_DENIED",
+      outcome: "failed",
+    });
   });
 
   it("receives one-way messages", async () => {

@@ -104,10 +104,14 @@ export class MessageSender<Message> {
       // This does not wait for a pending `next()`, because only `return()` may be able to end it.
       const close = async (): Promise<void> => void (await iterator.return?.());
       let isInterrupted = false;
-      this.#interrupt = () => {
-        isInterrupted = true;
-        Promise.resolve().then(close).then(resolve, reject);
-      };
+      // A promise keeps the async context of this call for the source's cleanup.
+      const interrupted = new Promise<void>((interrupt) => {
+        this.#interrupt = () => {
+          isInterrupted = true;
+          interrupt();
+        };
+      });
+      interrupted.then(close).then(resolve, reject);
       if (this.#isStopped) this.stop();
       const settle = (action: () => void): void => {
         this.#interrupt = null;
