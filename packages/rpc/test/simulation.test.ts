@@ -14,7 +14,8 @@ async function start(seed: number) {
   const listener = await world.runUntilSettled(
     far.transport.listen({ address: "far:7000", onConnection: (peer) => server.serve(peer) }),
   );
-  const connect = async () => caller.client(await world.runUntilSettled(near.transport.connect(listener.address)));
+  const connect = async () =>
+    caller.client(await world.runUntilSettled(near.transport.connect(listener.address)));
   return { world, near, far, caller, server, connect };
 }
 
@@ -74,16 +75,26 @@ interface Tally {
   readonly ends: Set<string>;
 }
 
-const pick = <T>(random: SeededRandom, values: readonly T[]): T => values[random.int(values.length)] as T;
-
 /** Runs one echo call or stream that may be cancelled in any way, and checks what it receives. */
-async function runRandomCall({ near }: Pair, client: RpcClient, random: SeededRandom, tally: Tally): Promise<void> {
-  const sizes = Array.from({ length: 1 + random.int(6) }, () => pick(random, [1, 1, 64, 9_000, 90_000]));
-  const fate = pick(random, ["none", "unary", "abort", "deadline", "break", "throw", "reject"]);
+async function runRandomCall(
+  { near }: Pair,
+  client: RpcClient,
+  random: SeededRandom,
+  tally: Tally,
+): Promise<void> {
+  const sizes = Array.from({ length: 1 + random.below(6) }, () =>
+    random.pick([1, 1, 64, 9_000, 90_000]),
+  );
+  const fate = random.pick(["none", "unary", "abort", "deadline", "break", "throw", "reject"]);
   const controller = new AbortController();
-  const delayMs = 1 + random.int(3);
-  if (fate === "abort") near.scheduler.setTimer(delayMs, () => controller.abort(new RpcError("ABORTED", "")));
-  const options = { signal: controller.signal, metadata: { fate }, ...(fate === "deadline" && { timeoutMs: delayMs }) };
+  const delayMs = 1 + random.below(3);
+  if (fate === "abort")
+    near.scheduler.setTimer(delayMs, () => controller.abort(new RpcError("ABORTED", "")));
+  const options = {
+    signal: controller.signal,
+    metadata: { fate },
+    ...(fate === "deadline" && { timeoutMs: delayMs }),
+  };
   async function* requests() {
     tally.generators += 1;
     try {
@@ -95,7 +106,9 @@ async function runRandomCall({ near }: Pair, client: RpcClient, random: SeededRa
   }
   const received: number[] = [];
   try {
-    if (fate === "unary") for (const size of sizes) received.push((await client.call("echo", new Uint8Array(size))).length);
+    if (fate === "unary")
+      for (const size of sizes)
+        received.push((await client.call("echo", new Uint8Array(size))).length);
     else
       for await (const response of client.stream(blobs, requests(), options)) {
         received.push(response.length);
@@ -121,49 +134,56 @@ function measureMemory(): number {
 }
 
 describe("soak", () => {
-  it.each([1, 2])("leaves nothing behind after random cancellation and disconnects (seed %i)", async (seed) => {
-    const pair = await start(seed);
-    const { world, caller, server, connect } = pair;
-    const random = createRandom(seed);
-    const tally: Tally = { generators: 0, ends: new Set() };
-    server.router.handle("echo", (payload) => payload);
-    server.router.handleStream(blobs, async function* (requests, { metadata }) {
-      tally.generators += 1;
-      try {
-        for await (const request of requests) {
-          yield request;
-          if (metadata.fate === "reject") throw new RpcError("NOT_FOUND", "");
+  it.each([1, 2])(
+    "leaves nothing behind after random cancellation and disconnects (seed %i)",
+    async (seed) => {
+      const pair = await start(seed);
+      const { world, caller, server, connect } = pair;
+      const random = createRandom(seed);
+      const tally: Tally = { generators: 0, ends: new Set() };
+      server.router.handle("echo", (payload) => payload);
+      server.router.handleStream(blobs, async function* (requests, { metadata }) {
+        tally.generators += 1;
+        try {
+          for await (const request of requests) {
+            yield request;
+            if (metadata.fate === "reject") throw new RpcError("NOT_FOUND", "");
+          }
+        } finally {
+          tally.generators -= 1;
         }
-      } finally {
-        tally.generators -= 1;
-      }
-    });
-    let client = await connect();
-    const run = async (rounds: number): Promise<number> => {
-      for (let round = 0; round < rounds; round++) {
-        const calls = Promise.all(Array.from({ length: 20 }, () => runRandomCall(pair, client, random, tally)));
-        if (random.int(4) === 0) {
-          await world.runFor(random.int(4));
-          client.connection.close(0, "");
-          client = await connect();
+      });
+      let client = await connect();
+      const run = async (rounds: number): Promise<number> => {
+        for (let round = 0; round < rounds; round++) {
+          const calls = Promise.all(
+            Array.from({ length: 20 }, () => runRandomCall(pair, client, random, tally)),
+          );
+          if (random.below(4) === 0) {
+            await world.runFor(random.below(4));
+            client.connection.close(0, "");
+            client = await connect();
+          }
+          await world.runUntilSettled(calls);
+          await world.runFor(100);
+          const rest = { pendingCalls: 0, runningHandlers: 0, memoryBytes: 0, queuedBytes: 0 };
+          expect([caller.stats(), server.stats(), tally.generators]).toMatchObject([rest, rest, 0]);
         }
-        await world.runUntilSettled(calls);
-        await world.runFor(100);
-        const rest = { pendingCalls: 0, runningHandlers: 0, memoryBytes: 0, queuedBytes: 0 };
-        expect([caller.stats(), server.stats(), tally.generators]).toMatchObject([rest, rest, 0]);
-      }
-      return measureMemory();
-    };
-    const before = await run(10);
-    // These rounds send about 50 MB.
-    expect((await run(40)) - before).toBeLessThan(4_000_000);
-    expect([...tally.ends].sort().join(" ")).toBe("ABORTED CANCELLED DEADLINE_EXCEEDED NOT_FOUND UNAVAILABLE done");
+        return measureMemory();
+      };
+      const before = await run(10);
+      // These rounds send about 50 MB.
+      expect((await run(40)) - before).toBeLessThan(4_000_000);
+      expect([...tally.ends].sort().join(" ")).toBe(
+        "ABORTED CANCELLED DEADLINE_EXCEEDED NOT_FOUND UNAVAILABLE done",
+      );
 
-    client.connection.close(0, "");
-    await world.runFor(100);
-    // No timer of a deadline or of a connection is left to advance the clock.
-    const now = world.now();
-    await world.runUntilIdle();
-    expect(world.now()).toBe(now);
-  });
+      client.connection.close(0, "");
+      await world.runFor(100);
+      // No timer of a deadline or of a connection is left to advance the clock.
+      const now = world.now();
+      await world.runUntilIdle();
+      expect(world.now()).toBe(now);
+    },
+  );
 });

@@ -8,14 +8,24 @@ import type { FakeStream } from "./support/fake-connection.js";
 import { bytes, createHarness, openRawStream, rejection } from "./support/harness.js";
 import { blobs, chat, createSource, encodeFrame, read } from "./support/streaming.js";
 
-const frame = (frameType: number, payload: Uint8Array, callId = 1): Uint8Array => encodeFrame({ frameType, callId, payload });
+const frame = (frameType: number, payload: Uint8Array, callId = 1): Uint8Array =>
+  encodeFrame({ frameType, callId, payload });
 const open = (method: string): Uint8Array =>
-  encodeFrame({ frameType: frameTypes.request, flags: frameFlags.stream, callId: 1, methodBytes: bytes(method) }, noTimeout);
+  encodeFrame(
+    {
+      frameType: frameTypes.request,
+      flags: frameFlags.stream,
+      callId: 1,
+      methodBytes: bytes(method),
+    },
+    noTimeout,
+  );
 const fragment = (content: Uint8Array): Uint8Array =>
   Buffer.concat([frame(frameTypes.fragment, bytes(""), content.length), content]);
 
 const { malformedFrame, flowControl } = rpcStreamCodes;
-const tooMany = (count: number, size: number) => Buffer.concat(Array(count).fill(frame(frameTypes.message, new Uint8Array(size))));
+const tooMany = (count: number, size: number) =>
+  Buffer.concat(Array(count).fill(frame(frameTypes.message, new Uint8Array(size))));
 
 describe.each<[string, Uint8Array, number]>([
   ["an empty batch", frame(frameTypes.batch, bytes("")), malformedFrame],
@@ -39,15 +49,26 @@ describe.each<[string, Uint8Array, number]>([
 
   it("is reset by the client, which ends the call", async () => {
     const { client, far, time } = createHarness();
-    far.onStream = (stream) => stream.write(input);
+    far.onStream = (stream) => {
+      stream.onReadable = () => {
+        stream.onReadable = null;
+        stream.write(input);
+      };
+    };
     const responses = client.stream(blobs, [])[Symbol.asyncIterator]();
     const first = responses.next();
     first.catch(() => undefined);
     await time.settle();
-    const error = await rejection(first.then(async () => {
-      while (!(await responses.next()).done);
-    }));
-    expect(error).toMatchObject({ status: "UNAVAILABLE", outcome: "unknown", details: { streamCode: code } });
+    const error = await rejection(
+      first.then(async () => {
+        while (!(await responses.next()).done);
+      }),
+    );
+    expect(error).toMatchObject({
+      status: "UNAVAILABLE",
+      outcome: "unknown",
+      details: { streamCode: code },
+    });
   });
 });
 
@@ -55,13 +76,17 @@ describe("fuzzing", () => {
   const body = fc.oneof(
     fc.uint8Array({ maxLength: 12 }),
     fc.nat(600).map(encodeCredit),
-    fc.uint8Array({ maxLength: 4 }).map((message) => Buffer.concat([encodeCredit(message.length), message])),
+    fc
+      .uint8Array({ maxLength: 4 })
+      .map((message) => Buffer.concat([encodeCredit(message.length), message])),
   );
   const frames = fc.array(
-    fc.tuple(fc.integer({ min: 3, max: 11 }), body, fc.nat(2), fc.boolean()).map(([type, payload, callId, isFragment]) => {
-      const encoded = frame(type, payload, callId);
-      return isFragment ? fragment(encoded) : encoded;
-    }),
+    fc
+      .tuple(fc.integer({ min: 3, max: 11 }), body, fc.nat(2), fc.boolean())
+      .map(([type, payload, callId, isFragment]) => {
+        const encoded = frame(type, payload, callId);
+        return isFragment ? fragment(encoded) : encoded;
+      }),
     { maxLength: 8 },
   );
 
@@ -92,24 +117,32 @@ describe("fuzzing", () => {
   it("reassembles interleaved fragments across arbitrary chunk boundaries", () => {
     const size = fc.integer({ min: 1, max: 40 });
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 100 }), size, size, (payload, fragmentBytes, chunkBytes) => {
-        const whole = frame(frameTypes.message, payload);
-        const parts: Uint8Array[] = [];
-        for (let at = 0; at < whole.length; at += fragmentBytes)
-          parts.push(frame(frameTypes.end, bytes("")), fragment(whole.subarray(at, at + fragmentBytes)));
-        const bodies: number[][] = [];
-        const decoder = new FrameDecoder(1_024, {
-          onFrame: (_type, _flags, _extra, _callId, source, start, end) => {
-            bodies.push([...source.subarray(start, end)]);
-            return null;
-          },
-        });
-        const input = Buffer.concat(parts);
-        for (let at = 0; at < input.length; at += chunkBytes)
-          expect(decoder.push(input.subarray(at, at + chunkBytes))).toBeNull();
-        expect(bodies).toEqual([...Array(parts.length / 2).fill([]), [...payload]]);
-        expect(decoder.allocatedBytes).toBe(0);
-      }),
+      fc.property(
+        fc.uint8Array({ maxLength: 100 }),
+        size,
+        size,
+        (payload, fragmentBytes, chunkBytes) => {
+          const whole = frame(frameTypes.message, payload);
+          const parts: Uint8Array[] = [];
+          for (let at = 0; at < whole.length; at += fragmentBytes)
+            parts.push(
+              frame(frameTypes.end, bytes("")),
+              fragment(whole.subarray(at, at + fragmentBytes)),
+            );
+          const bodies: number[][] = [];
+          const decoder = new FrameDecoder(1_024, {
+            onFrame: (_type, _flags, _extra, _callId, source, start, end) => {
+              bodies.push([...source.subarray(start, end)]);
+              return null;
+            },
+          });
+          const input = Buffer.concat(parts);
+          for (let at = 0; at < input.length; at += chunkBytes)
+            expect(decoder.push(input.subarray(at, at + chunkBytes))).toBeNull();
+          expect(bodies).toEqual([...Array(parts.length / 2).fill([]), [...payload]]);
+          expect(decoder.allocatedBytes).toBe(0);
+        },
+      ),
     );
   });
 });
@@ -129,7 +162,10 @@ describe("the memory budget", () => {
   });
 
   it("rejects a large request or message before all of it is written", async () => {
-    const { server, client, time } = createHarness({ windowBytes: 1_000, server: { maxMemoryBytes: 1_048_576 } });
+    const { server, client, time } = createHarness({
+      windowBytes: 1_000,
+      server: { maxMemoryBytes: 1_048_576 },
+    });
     server.router.handleStream(blobs, (requests) => requests);
     server.router.handle("reserve", (_payload, context) => {
       context.reserveMemory(300_000);

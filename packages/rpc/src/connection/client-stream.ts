@@ -122,8 +122,9 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     if (!this.#frames.open) return null;
     counters.framesReceived += 1;
     if (isStreamFrame(type) && type !== frameTypes.end) {
-      const duplex = this.#pending.get(callId)?.duplex;
-      if (duplex) return duplex.onFrame(type, bytes, start, end);
+      const streaming = this.#pending.get(callId);
+      if (streaming?.duplex && !streaming.unsent)
+        return streaming.duplex.onFrame(type, bytes, start, end);
     }
     if (type !== frameTypes.response && type !== frameTypes.error) {
       counters.ignoredFrames += 1;
