@@ -225,3 +225,17 @@ test("computes xxHash64 in one piece and incrementally", () => {
       .digest(),
   ).toBe(whole);
 });
+
+test.each([10, 2 * windowBytes])(
+  "rejects a record of %i bytes with unknown flags",
+  async (length) => {
+    // The flags byte follows the 56-bit index, so this index sets a flag under a valid checksum.
+    const { bytes } = build(
+      [{ type: RecordType.append, topic: 1, index: 2 ** 56, length, fill: 1 }],
+      0,
+      5n,
+    );
+    expect(bytes[frameHeaderBytes + 15]).toBe(1);
+    expect((await scannerOver(bytes, 5n).read(0, new FrameRecords())).corrupt).toBe(true);
+  },
+);
