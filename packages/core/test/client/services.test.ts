@@ -1,0 +1,70 @@
+import { createRouter, defineMethod, defineStream, RpcError, textCodec } from "@octopii/rpc";
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import { createClient, keyValueStore } from "../../src/index.js";
+import { startCluster } from "../support/cluster.js";
+
+beforeAll(() => prepareWalrus());
+
+const codecs = { request: textCodec, response: textCodec };
+const whoami = defineMethod("app.whoami", codecs);
+const feed = defineStream("app.feed", codecs);
+
+/** Starts a cluster with application methods, and a client that tries a follower first. */
+async function createHarness() {
+  const { world, nodes, leader, follower } = await startCluster(140, keyValueStore, {}, (id) => {
+    const services = createRouter();
+    services.handle(whoami, (request) => {
+      if (request === "missing") throw new RpcError("NOT_FOUND", "No.", { outcome: "failed" });
+      return `n${id}`;
+    });
+    services.handleStream(feed, async function* (_, { signal }) {
+      yield `n${id}`;
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    });
+    return { services };
+  });
+  const first = follower();
+  const addresses = [first, ...nodes.filter((node) => node !== first)].map(
+    ({ id }) => `n${id}:7000`,
+  );
+  const { transport, clock, scheduler } = world.process("client");
+  const random = { uint32: () => 0, bytes: (n: number) => new Uint8Array(n), fork: () => random };
+  const client = createClient({ addresses }, { transport, clock, scheduler, random });
+  const call = (request = "") => world.runUntilSettled(client.call(whoami, request));
+  return { world, client, call, first: `n${first.id}`, leader: `n${leader().id}` };
+}
+
+describe("a client that calls application methods", () => {
+  it("moves to the leader, and fails over when the leader crashes", async () => {
+    const { world, call, first, leader } = await createHarness();
+    await world.runFor(1_100);
+    expect(await call()).toBe(first);
+    await world.runFor(500);
+    expect(await call()).toBe(leader);
+    world.process(leader).crash();
+    await world.runFor(3_000);
+    expect(await call()).not.toBe(leader);
+  });
+
+  it("returns a handler's error unchanged and stays on the member", async () => {
+    const { call, first } = await createHarness();
+    await expect(call("missing")).rejects.toMatchObject({ code: "OCTOPII_RPC_NOT_FOUND" });
+    expect(await call()).toBe(first);
+  });
+
+  it("ends a stream when its member crashes, and opens the next on another", async () => {
+    const { world, client, first } = await createHarness();
+    const open = () => client.stream(feed, [])[Symbol.asyncIterator]();
+    const stream = open();
+    expect((await world.runUntilSettled(stream.next())).value).toBe(first);
+    world.process(first).crash();
+    await expect(world.runUntilSettled(stream.next())).rejects.toMatchObject({
+      code: "OCTOPII_CORE_UNAVAILABLE",
+      outcome: "unknown",
+    });
+    expect((await world.runUntilSettled(open().next())).value).toMatch(/^n\d$/);
+    await world.runUntilSettled(client.close());
+    await expect(open().next()).rejects.toMatchObject({ code: "OCTOPII_CORE_NOT_RUNNING" });
+  });
+});
