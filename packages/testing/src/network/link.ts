@@ -23,6 +23,8 @@ export class Link {
   clogs = 0;
   /** Messages held until the link is unclogged. */
   held: (() => void)[] = [];
+  /** The time at which the link has sent all queued messages. */
+  #idleAtUs = 0;
   readonly #delays: SeededRandom;
   readonly #losses: SeededRandom;
   readonly #duplicates: SeededRandom;
@@ -37,6 +39,15 @@ export class Link {
     this.#losses = random.fork("loss");
     this.#duplicates = random.fork("duplicate");
     this.#extraDelays = random.fork("extra-delay");
+  }
+
+  /** Queues a message and returns the time until the link has sent it. */
+  enqueue(bytes: number, nowUs: number): number {
+    const { bytesPerSecond } = this.config;
+    if (bytesPerSecond === 0) return 0;
+    this.#idleAtUs =
+      Math.max(this.#idleAtUs, nowUs) + Math.ceil((bytes * million) / bytesPerSecond);
+    return this.#idleAtUs - nowUs;
   }
 
   drawDelayUs(): number {

@@ -16,6 +16,11 @@ export interface LinkOptions {
   readonly duplicatePerMillion?: number;
   /** Larger messages are always dropped, as in an MTU black hole. Default: unlimited. */
   readonly maxPacketBytes?: number;
+  /**
+   * The bandwidth. Messages wait for their turn in an unlimited queue, as in an oversized router
+   * buffer. Default: 0, which means unlimited.
+   */
+  readonly bytesPerSecond?: number;
 }
 
 /** {@link LinkOptions} with all defaults applied. */
@@ -28,6 +33,7 @@ export const linkDefaults: LinkConfig = {
   lossPerMillion: 0,
   duplicatePerMillion: 0,
   maxPacketBytes: Number.MAX_SAFE_INTEGER,
+  bytesPerSecond: 0,
 };
 
 const rules: Rules<LinkConfig> = {
@@ -36,6 +42,7 @@ const rules: Rules<LinkConfig> = {
   lossPerMillion: integer(0, 1_000_000),
   duplicatePerMillion: integer(0, 1_000_000),
   maxPacketBytes: integer(0),
+  bytesPerSecond: integer(0),
 };
 
 /**

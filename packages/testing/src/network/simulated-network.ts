@@ -204,11 +204,11 @@ export class SimulatedNetwork {
    * Sends one message. Calls `arrive` on delivery (twice for a duplicate), or `lost` if the message
    * is dropped. Always draws the same random numbers, so that removing one fault does not affect
    * the others.
-   * @param bytes - The message size, which is checked against `maxPacketBytes`.
+   * @param bytes - The message size, for `maxPacketBytes` and `bytesPerSecond`.
    */
   transmit(link: Link, arrive: () => void, lost: (() => void) | null, bytes: number = 0): void {
     this.counts.sent += 1;
-    const delayUs = link.drawDelayUs();
+    const delayUs = link.drawDelayUs() + link.enqueue(bytes, this.#loop.now);
     const isTooLarge = bytes > link.config.maxPacketBytes;
     const isLost = link.drawLoss() || isTooLarge;
     const isDuplicate = link.drawDuplicate();
