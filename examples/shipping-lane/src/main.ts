@@ -38,9 +38,9 @@ const connection = await ship.connect(listener.address);
 
 let quarter = 1;
 const { checksum, bytes, peer } = await sender.sendFile(connection, "cargo.bin", {
-  onProgress: ({ transferredBytes, totalBytes }) => {
+  onProgress: ({ transferredBytes }) => {
     // One progress event can cover several quarters.
-    for (; transferredBytes >= (quarter * totalBytes) / 4; quarter += 1)
+    for (; transferredBytes >= quarter * 5_000_000; quarter += 1)
       console.log(`ship: ${quarter * 25} % are on the warehouse's disk`);
   },
 });

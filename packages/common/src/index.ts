@@ -20,6 +20,7 @@ export {
   validateOptions,
   withMethods,
 } from "./arguments.js";
+export { anAsyncIterable, withStream } from "./byte-stream.js";
 export { concatBytes, readU32, readU64, toDataView, toHex, writeU32, writeU64 } from "./bytes.js";
 export {
   defineError,

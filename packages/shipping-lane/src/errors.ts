@@ -23,6 +23,8 @@ import type {
  * - `CORRUPT`: a checksum did not match. Nothing was published.
  * - `STORAGE_FAILED`: the receiver could not write, fsync or rename the file. On the receiver,
  *   `cause` is the system error.
+ * - `SINK_FAILED`: the receiver's sink threw or closed early. On the receiver, `cause` is its
+ *   error.
  * - `TIMEOUT`: the transfer made no progress for `noProgressTimeoutMs`.
  * - `CANCELLED`: the peer cancelled the transfer. The side that cancels gets its signal's reason.
  * - `DISCONNECTED`: the stream or its connection was lost.
@@ -41,6 +43,7 @@ export type LaneErrorCode =
   | "OCTOPII_LANE_BUSY"
   | "OCTOPII_LANE_CORRUPT"
   | "OCTOPII_LANE_STORAGE_FAILED"
+  | "OCTOPII_LANE_SINK_FAILED"
   | "OCTOPII_LANE_TIMEOUT"
   | "OCTOPII_LANE_CANCELLED"
   | "OCTOPII_LANE_DISCONNECTED"

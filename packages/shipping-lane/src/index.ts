@@ -1,5 +1,6 @@
 /**
- * Verified, resumable transfer of files and buffers over any Octopii transport, in constant memory.
+ * Verified, resumable transfer of files, buffers and streams over any Octopii transport, in
+ * constant memory.
  *
  * @packageDocumentation
  */
@@ -7,7 +8,7 @@
 export type { LaneConnection, ShippingLaneDependencies } from "./dependencies.js";
 export { isLaneError, LaneError, type LaneErrorCode, type LaneErrorOptions } from "./errors.js";
 export type { Hasher, RunningHash } from "./hasher.js";
-export { createShippingLane, type ShippingLane, type ShippingLaneStats } from "./lane.js";
+export { createShippingLane } from "./lane.js";
 export {
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
@@ -15,13 +16,17 @@ export {
   shippingLaneDefaults,
 } from "./options.js";
 export { laneProtocol } from "./protocol/frame-format.js";
+export type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 export type {
   IncomingOffer,
+  NodeWritable,
   OfferHandler,
   OnProgress,
   ReceiveOptions,
   SaveOptions,
   SendOptions,
+  Sink,
+  SinkFunction,
   TransferProgress,
   TransferResult,
 } from "./transfer.js";

@@ -2,6 +2,7 @@ import {
   aConnection,
   aFunction,
   aNumber,
+  anAsyncIterable,
   anObject,
   aPath,
   aSignal,
@@ -11,9 +12,11 @@ import {
   checkDependencies,
   checkOptions,
   describeCause,
+  integer,
   onAbort,
   type Rules,
   Semaphore,
+  withStream,
 } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
 import {
@@ -38,9 +41,14 @@ import { Inbox } from "./receiver/inbox.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
 import { Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
+import { CongestionWindow } from "./sender/congestion-window.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
+import type { Pacing } from "./sender/paced-writer.js";
+import { RateLimit } from "./sender/rate-limit.js";
 import { Sender } from "./sender/sender.js";
 import { createMemorySource, type Source } from "./sender/source.js";
+import { StreamSource } from "./sender/stream-source.js";
+import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 import type { OfferHandler, OnProgress, SendOptions, TransferResult } from "./transfer.js";
 
 const sendRules: Rules<SendOptions> = {
@@ -49,82 +57,8 @@ const sendRules: Rules<SendOptions> = {
   signal: aSignal,
   onProgress: aFunction,
   noProgressTimeoutMs: aNumber,
+  maxBytesPerSecond: integer(0),
 };
-
-/** Gauges and counters of a shipping lane. Counters start when the lane is created. */
-export interface ShippingLaneStats {
-  /** Outgoing transfers in progress. */
-  readonly sending: number;
-  /** Outgoing transfers queued behind `maxSendingPerConnection`. */
-  readonly waiting: number;
-  /** Incoming transfers in progress. */
-  readonly receiving: number;
-  /** Outgoing transfers that succeeded. */
-  readonly sent: number;
-  /** Outgoing transfers that failed or were cancelled. */
-  readonly sendFailures: number;
-  /**
-   * Incoming streams rejected without being read, because a limit was reached, `onOffer` was null
-   * or the lane was closed.
-   */
-  readonly rejectedStreams: number;
-}
-
-/**
- * Sends and receives files and buffers over any number of connections. It uses no threads, and
- * holds handles only during transfers.
- */
-export interface ShippingLane {
-  /** Accepts or rejects incoming offers. While it is null, all offers are rejected. */
-  onOffer: OfferHandler | null;
-  /**
-   * Sends a file in constant memory. Resolves once the peer has verified and published it. After
-   * `DISCONNECTED`, `TIMEOUT`, `CLOSED` or a crash, call it again to resume: chunks that the peer
-   * has saved are not resent.
-   * @throws {LaneError} See the README for the codes.
-   * @throws the signal's reason if it aborts.
-   */
-  sendFile(
-    connection: LaneConnection,
-    path: string,
-    options?: SendOptions,
-  ): Promise<TransferResult>;
-  /**
-   * Sends a buffer. Otherwise the same as {@link ShippingLane.sendFile}.
-   * @param bytes - Not copied: do not modify it until the promise settles.
-   */
-  sendBytes(
-    connection: LaneConnection,
-    bytes: Uint8Array,
-    options: SendOptions & { readonly name: string },
-  ): Promise<TransferResult>;
-  /**
-   * Receives a transfer on `stream` if it uses the shipping lane protocol. Call this from
-   * `onStream` when the connection carries several protocols.
-   * @returns false, without touching the stream, if it uses another protocol.
-   */
-  acceptStream(stream: Stream, connection: LaneConnection): boolean;
-  /**
-   * Receives transfers on a dedicated connection. Sets its `onStream` and rejects streams of other
-   * protocols.
-   */
-  serve(connection: Connection): void;
-  /**
-   * Removes the partial files of interrupted transfers from a directory, so that they cannot be
-   * resumed. Transfers in progress are not affected.
-   * @returns the number of files removed.
-   * @throws the file system's error if the directory cannot be read.
-   */
-  cleanUp(directory: string): Promise<number>;
-  stats(): ShippingLaneStats;
-  /**
-   * Aborts all transfers, notifies the peers, and resolves once all files are closed. Partial files
-   * are kept for resumption, and a file that is already being published is completed. Does not wait
-   * for offer handlers or close connections. Repeated calls return the same promise.
-   */
-  close(): Promise<void>;
-  [Symbol.asyncDispose](): Promise<void>;
-}
 
 /**
  * Creates a shipping lane. It is idle until it is given a connection.
@@ -152,6 +86,8 @@ class Lane implements ShippingLane {
   readonly #inbox: Inbox;
   readonly #budget: MemoryBudget;
   readonly #slots = new Map<LaneConnection, Semaphore>();
+  readonly #windows = new WeakMap<LaneConnection, CongestionWindow>();
+  readonly #rates: readonly RateLimit[];
   readonly #closing = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   readonly #receivingFrom = new Map<string, number>();
@@ -168,6 +104,7 @@ class Lane implements ShippingLane {
     this.#partials = new PartialFileStore(dependencies, config);
     this.#inbox = new Inbox(dependencies, this.#partials);
     this.#budget = new MemoryBudget(config.maxMemoryTotalBytes);
+    this.#rates = createRates(config.maxBytesPerSecond);
   }
 
   async sendFile(
@@ -202,6 +139,19 @@ class Lane implements ShippingLane {
       { name: options.name, open: async () => createMemorySource(bytes) },
       options,
     );
+  }
+
+  async sendStream(
+    connection: LaneConnection,
+    source: AsyncIterable<Uint8Array>,
+    options: SendOptions & { readonly name: string },
+  ): Promise<TransferResult> {
+    checkArgument("sendStream()", "connection", connection, aConnection);
+    checkArgument("sendStream()", "source", source, anAsyncIterable);
+    checkOptions("sendStream()", options, sendRules);
+    checkArgument("sendStream()", "options.name", options?.name, aString);
+    const open = async () => new StreamSource(source, this.#dependencies.scheduler);
+    return withStream(source, () => this.#send(connection, { name: options.name, open }, options));
   }
 
   acceptStream(stream: Stream, connection: LaneConnection): boolean {
@@ -337,6 +287,7 @@ class Lane implements ShippingLane {
         stream,
         source,
         transfer,
+        pacing: this.#getPacing(connection, options),
         noProgressTimeoutMs,
         onProgress,
       });
@@ -352,6 +303,12 @@ class Lane implements ShippingLane {
     if (active < maxSendingPerConnection || waiting < maxWaitingPerConnection) return;
     const message = `This connection has ${active} active and ${waiting} waiting transfers (maxWaitingPerConnection). Retry later.`;
     throw new LaneError("OCTOPII_LANE_BUSY", message);
+  }
+
+  #getPacing(connection: LaneConnection, { maxBytesPerSecond = 0 }: SendOptions): Pacing {
+    const window = this.#windows.get(connection) ?? new CongestionWindow();
+    this.#windows.set(connection, window);
+    return { window, rates: [...this.#rates, ...createRates(maxBytesPerSecond)] };
   }
 
   #getSlots(connection: LaneConnection): Semaphore {
@@ -454,6 +411,9 @@ function openStream(connection: LaneConnection, name: string): Stream {
     });
   }
 }
+
+const createRates = (bytesPerSecond: number): RateLimit[] =>
+  bytesPerSecond === 0 ? [] : [new RateLimit(bytesPerSecond)];
 
 const createClosedError = (): LaneError =>
   createLocalError(

@@ -13,7 +13,9 @@ export interface ShippingLaneOptions {
    * duration. Default: 30 s.
    */
   readonly noProgressTimeoutMs?: number;
-  /** The largest file to receive. `saveTo()` can override it. Default: 64 GiB. */
+  /** The rate limit for all outgoing transfers together. Default: 0, which means no limit. */
+  readonly maxBytesPerSecond?: number;
+  /** The largest file or stream to receive. `maxBytes` overrides it. Default: 64 GiB. */
   readonly maxFileBytes?: number;
   /** The largest transfer to receive into memory. `toMemory()` can override it. Default: 64 MiB. */
   readonly maxMemoryBytes?: number;
@@ -71,6 +73,8 @@ export const shippingLaneDefaults: ShippingLaneConfig = Object.freeze({
    * detects a dead link first.
    */
   noProgressTimeoutMs: 30_000,
+  /** Transfers already yield to other traffic on their connection. */
+  maxBytesPerSecond: 0,
   /**
    * Larger than typical snapshots and images, but small enough that one mistake does not fill a
    * disk.
@@ -99,6 +103,7 @@ export const shippingLaneDefaults: ShippingLaneConfig = Object.freeze({
 const rules: Rules<ShippingLaneConfig> = {
   chunkBytes: integer(1_024, maxChunkBytes),
   noProgressTimeoutMs: integer(1, maxTimerMs),
+  maxBytesPerSecond: integer(0),
   maxFileBytes: integer(0),
   maxMemoryBytes: integer(0, 4_294_967_296),
   maxMemoryTotalBytes: integer(0, 1_099_511_627_776),

@@ -4,7 +4,8 @@ import type { PeerIdentity } from "@octopii/interfaces";
 export interface TransferProgress {
   /** The bytes that the receiver has verified and written, including resumed bytes. */
   readonly transferredBytes: number;
-  readonly totalBytes: number;
+  /** Null for a stream, whose length is unknown. */
+  readonly totalBytes: number | null;
 }
 
 /** Called synchronously once per chunk. Exceptions are logged. */
@@ -29,7 +30,7 @@ export interface TransferResult {
   readonly durationMs: number;
 }
 
-/** Options of `sendFile()` and `sendBytes()`. */
+/** Options of `sendFile()`, `sendBytes()` and `sendStream()`. */
 export interface SendOptions {
   /** The name shown to the receiver: a single path component. Default: the file's base name. */
   readonly name?: string;
@@ -43,9 +44,30 @@ export interface SendOptions {
   readonly onProgress?: OnProgress;
   /** Default: the lane's `noProgressTimeoutMs`. */
   readonly noProgressTimeoutMs?: number;
+  /**
+   * A rate limit for this transfer, in addition to the lane's. Default: 0, which means no limit.
+   */
+  readonly maxBytesPerSecond?: number;
 }
 
-/** Options of {@link IncomingOffer.saveTo} and {@link IncomingOffer.toMemory}. */
+/**
+ * A sink that iterates over the content. The loop ends normally only if the content is complete and
+ * verified, and throws otherwise. The function owns the chunks and must read all of them.
+ */
+export type SinkFunction = (chunks: AsyncIterable<Uint8Array>) => Promise<unknown>;
+
+/** The part of a Node.js `Writable` that a transfer uses. */
+export interface NodeWritable {
+  write(chunk: Uint8Array, callback: (error?: unknown) => void): unknown;
+  end(callback: (error?: unknown) => void): unknown;
+  destroy(error: Error): unknown;
+  on(event: "error" | "close", listener: (error?: unknown) => void): unknown;
+}
+
+/** The destination of {@link IncomingOffer.pipeTo}: a function, or a Node.js or web stream. */
+export type Sink = SinkFunction | NodeWritable | WritableStream<Uint8Array>;
+
+/** Options of `saveTo()`, `toMemory()` and `pipeTo()`. */
 export interface ReceiveOptions {
   /** The largest size to accept. Overrides the lane's `maxFileBytes` or `maxMemoryBytes`. */
   readonly maxBytes?: number;
@@ -68,7 +90,7 @@ export interface SaveOptions extends ReceiveOptions {
 
 /**
  * A transfer offered by a peer. No content is sent until it is accepted. Call exactly one of
- * `saveTo()`, `toMemory()` and `reject()`.
+ * `saveTo()`, `toMemory()`, `pipeTo()` and `reject()`.
  */
 export interface IncomingOffer {
   readonly id: string;
@@ -77,8 +99,8 @@ export interface IncomingOffer {
    * characters, and never `..`.
    */
   readonly name: string;
-  /** The exact size of the content in bytes. */
-  readonly size: number;
+  /** The exact size of the content in bytes, or null for a stream, whose length is unknown. */
+  readonly size: number | null;
   readonly metadata: Readonly<Record<string, string>>;
   readonly peer: PeerIdentity;
   /**
@@ -105,6 +127,16 @@ export interface IncomingOffer {
    * {@link IncomingOffer.saveTo}.
    */
   toMemory(options?: ReceiveOptions): Promise<TransferResult & { readonly data: Uint8Array }>;
+  /**
+   * Receives the content into `sink`, in constant memory and at the sink's speed. The sink gets
+   * each chunk as it arrives, but is ended only after the whole content is verified. On failure it
+   * is destroyed or aborted with the error instead. The sender is notified once the sink has
+   * finished.
+   * @throws {LaneError} `SINK_FAILED` if the sink throws or closes early, `TIMEOUT` if it hangs,
+   *   and the errors of {@link IncomingOffer.saveTo}. If the sink fails after the end of the
+   *   content, the outcome is `unknown`.
+   */
+  pipeTo(sink: Sink, options?: ReceiveOptions): Promise<TransferResult>;
   /**
    * Rejects the offer.
    * @param reason - A message for the sender.

@@ -94,6 +94,7 @@ describe("corruption in transit", () => {
       const error = await captureError(
         harness.wait(harness.sender.sendBytes(connection, bytes, { name: "x" })),
       );
+      await harness.world.runFor(1_000);
       expect(how === "both").toBe(head !== null);
       codes.push([how, (error as LaneError).code, (received as LaneError).code]);
       expect(await harness.names()).toEqual([]);

@@ -46,7 +46,7 @@ describe("closing the sender's lane", () => {
       await harness.wait(closing);
       await harness.world.runFor(1_000);
       const outcome = error === null ? "done" : (error as LaneError).outcome;
-      if (outcome === "failed") expect([after, await harness.names()]).toEqual([after, []]);
+      if (outcome === "failed") expect([after, await harness.published()]).toEqual([after, []]);
       if (error !== null) expect(error).toMatchObject({ code: "OCTOPII_LANE_CLOSED" });
       outcomes.add(outcome);
     }

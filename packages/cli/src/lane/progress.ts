@@ -23,8 +23,12 @@ export class ProgressLine {
     const isTerminal = this.#stderr.isTTY === true;
     if (now - this.#printedAt < (isTerminal ? terminalIntervalMs : lineIntervalMs)) return;
     this.#printedAt = now;
-    const percent = totalBytes === 0 ? 100 : Math.floor((100 * transferredBytes) / totalBytes);
-    const line = `${name}  ${percent} %  ${formatSize(transferredBytes)} of ${formatSize(totalBytes)}`;
+    const size = formatSize(transferredBytes);
+    const percent = totalBytes ? Math.floor((100 * transferredBytes) / totalBytes) : 100;
+    const line =
+      totalBytes === null
+        ? `${name}  ${size}`
+        : `${name}  ${percent} %  ${size} of ${formatSize(totalBytes)}`;
     this.#stderr.write(
       isTerminal ? `\r\x1b[K${line.slice(0, (this.#stderr.columns ?? 80) - 1)}` : `${line}\n`,
     );

@@ -1,4 +1,12 @@
-import { anObject, aPath, aUint8Array, checkArgument, integer } from "@octopii/common";
+import {
+  anAsyncIterable,
+  anObject,
+  aPath,
+  aUint8Array,
+  checkArgument,
+  integer,
+  withStream,
+} from "@octopii/common";
 import type { Connection, NodeId } from "@octopii/interfaces";
 import type {
   SendOptions,
@@ -34,6 +42,15 @@ export interface NodeLane {
   sendBytes(
     member: NodeId,
     bytes: Uint8Array,
+    options: NodeSendOptions & { readonly name: string },
+  ): Promise<TransferResult>;
+  /**
+   * Like {@link NodeLane.sendFile}, for any async iterable of bytes, such as a Node.js or web
+   * stream; see `ShippingLane.sendStream`.
+   */
+  sendStream(
+    member: NodeId,
+    source: AsyncIterable<Uint8Array>,
     options: NodeSendOptions & { readonly name: string },
   ): Promise<TransferResult>;
   /**
@@ -87,6 +104,20 @@ export class MemberLane implements NodeLane {
     checkArgument("sendBytes()", "options", options, anObject);
     const { connectTimeoutMs, ...sendOptions } = options;
     return this.#lane.sendBytes(await this.#connectionTo(member, options), bytes, sendOptions);
+  }
+
+  async sendStream(
+    member: NodeId,
+    source: AsyncIterable<Uint8Array>,
+    options: NodeSendOptions & { readonly name: string },
+  ): Promise<TransferResult> {
+    checkArgument("sendStream()", "member", member, integer(1));
+    checkArgument("sendStream()", "source", source, anAsyncIterable);
+    checkArgument("sendStream()", "options", options, anObject);
+    const { connectTimeoutMs, ...sendOptions } = options;
+    return withStream(source, async () =>
+      this.#lane.sendStream(await this.#connectionTo(member, options), source, sendOptions),
+    );
   }
 
   cleanUp(directory: string): Promise<number> {

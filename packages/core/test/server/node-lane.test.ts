@@ -116,6 +116,51 @@ describe("a node's shipping lane", () => {
     expect(leader.status()).toMatchObject({ role: "leader", term });
   });
 
+  it.each([
+    { bytesPerSecond: 1_000_000, minDelayMs: 1, transfers: 1 },
+    { bytesPerSecond: 1_000_000, minDelayMs: 1, transfers: 16 },
+    { bytesPerSecond: 300_000, minDelayMs: 10, transfers: 1 },
+  ])("lets Raft traffic go first on a slow link: %o", async ({ transfers, ...link }) => {
+    const { world, nodes, wait } = await start(8);
+    world.network.configure(link);
+    const leader = nodes.find((one) => one.status().role === "leader") as Node;
+    const { term } = leader.status();
+    const kv = keyValueClient(leader);
+    const startedAt = world.now();
+    // Four seconds of data for each follower, so that every quorum includes a busy link.
+    const content = pattern((4 * link.bytesPerSecond) / transfers);
+    const sending = nodes
+      .filter((one) => one !== leader)
+      .flatMap(({ id }) =>
+        Array.from({ length: transfers }, (_, i) =>
+          leader.shippingLane.sendBytes(id, content, { name: `${i}` }),
+        ),
+      );
+    let slowestWriteMs = 0;
+    const write = async (): Promise<void> => {
+      while (world.now() < startedAt + 4_000) {
+        const before = world.now();
+        await kv.put("key", bytes("value"));
+        slowestWriteMs = Math.max(slowestWriteMs, world.now() - before);
+      }
+    };
+    await wait(Promise.all([write(), ...sending]));
+    expect(nodes.map((one) => one.status().term)).toEqual([term, term, term]);
+    // The election timeout is 200 ms.
+    expect(slowestWriteMs).toBeLessThan(150);
+    expect(world.now() - startedAt).toBeLessThan(5_500);
+  });
+
+  it("sends a stream to another member", async () => {
+    const { processes, node, wait } = await start(9);
+    async function* backup(): AsyncGenerator<Uint8Array> {
+      yield bytes("first ");
+      yield bytes("second");
+    }
+    await wait(node(1).shippingLane.sendStream(2, backup(), { name: "backup" }));
+    expect(text(processes[1]?.disk.readDurable("/inbox/backup") ?? null)).toBe("first second");
+  });
+
   it("resumes a transfer interrupted by a partition", async () => {
     const { world, processes, node, wait } = await start(7);
     const content = pattern(3 * MiB);

@@ -22,6 +22,7 @@ const numbers: Readonly<Record<LaneErrorCode, number>> = {
   OCTOPII_LANE_CLOSED: 14,
   OCTOPII_LANE_DISCONNECTED: 15,
   OCTOPII_LANE_SOURCE_MISSING: 16,
+  OCTOPII_LANE_SINK_FAILED: 17,
 };
 
 const codes = new Map(

@@ -16,6 +16,7 @@ export const frameKinds = {
   abort: 7,
   have: 8,
   copy: 9,
+  receipt: 10,
 } as const;
 
 /**
@@ -34,6 +35,9 @@ export const maxMetadataBytes = 16_384;
 export const maxMetadataFields = 64;
 /** The file name limit of common file systems. */
 export const maxNameBytes = 255;
+
+/** A sender may always have this many bytes in flight without a `receipt`. */
+export const minFlightBytes = 1024;
 
 export const idBytes = 16;
 export const digestBytes = 32;

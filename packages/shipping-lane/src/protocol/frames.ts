@@ -7,6 +7,8 @@ const prefixBytes = 4;
 const attributesBytes = 10;
 /** The range of a `Date`. */
 const maxTimeMs = 8.64e15;
+/** The size in the offer of a stream. */
+const unknownSize = 2n ** 64n - 1n;
 /** Abort reasons are peer-controlled text that ends up in logs and terminals. */
 const maxReasonChars = 512;
 
@@ -18,7 +20,8 @@ export interface Offer {
   /** 16 random bytes. */
   readonly id: Uint8Array;
   readonly name: string;
-  readonly size: number;
+  /** Null for a stream of unknown length. */
+  readonly size: number | null;
   /** The maximum length of a chunk. */
   readonly chunkBytes: number;
   /** The number of the hash that verifies the content. */
@@ -75,7 +78,7 @@ export function encodeOffer(offer: OfferToEncode): Uint8Array {
   view.setUint32(at, offer.features, true);
   view.setUint8(at + 4, offer.hash);
   view.setUint32(at + 5, offer.chunkBytes, true);
-  view.setBigUint64(at + 9, BigInt(offer.size), true);
+  view.setBigUint64(at + 9, BigInt(offer.size ?? unknownSize), true);
   whole.set(offer.id, at + 17);
   view.setUint16(at + 17 + idBytes, offer.fields.length, true);
   let position = at + 19 + idBytes;
@@ -97,7 +100,8 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
   const fixed = 1 + 19 + idBytes;
   if (bytes.length < fixed) return "it is too short";
   const size = view.getBigUint64(10, true);
-  if (size > BigInt(Number.MAX_SAFE_INTEGER)) return `the size ${size} is too large`;
+  if (size !== unknownSize && size > BigInt(Number.MAX_SAFE_INTEGER))
+    return `the size ${size} is too large`;
   const decoded = decodeTexts(bytes, fixed, 1 + 2 * view.getUint16(18 + idBytes, true));
   if (typeof decoded === "string") return decoded;
   const attributes = decodeAttributes(bytes.subarray(decoded.end));
@@ -110,7 +114,7 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
     features: view.getUint32(1, true),
     hash: view.getUint8(5),
     chunkBytes: view.getUint32(6, true),
-    size: Number(size),
+    size: size === unknownSize ? null : Number(size),
     id: bytes.slice(18, 18 + idBytes),
     name,
     metadata: Object.freeze(Object.fromEntries(metadata)),
@@ -184,8 +188,11 @@ export function decodeChunk(
   return { offset: view.getBigUint64(2, true), data };
 }
 
-/** Encodes `accept`, `ack` or `copy`: one u64. */
-export function encodeCount(kind: "accept" | "ack" | "copy", count: number): Uint8Array {
+/** Encodes `accept`, `ack`, `copy` or `receipt`: one u64. */
+export function encodeCount(
+  kind: "accept" | "ack" | "copy" | "receipt",
+  count: number,
+): Uint8Array {
   const { frame: whole, view, at } = frame(frameKinds[kind], 8);
   view.setBigUint64(at, BigInt(count), true);
   return whole;

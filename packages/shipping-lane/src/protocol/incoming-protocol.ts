@@ -102,7 +102,7 @@ export class IncomingProtocol {
    */
   accept(keptBytes: number): Uint8Array {
     const { features, size, chunkBytes } = this.#requireOffer();
-    if ((features & featureResume) !== 0)
+    if ((features & featureResume) !== 0 && size !== null)
       this.#kept = keptBytes >= size ? size : keptBytes - (keptBytes % chunkBytes);
     return encodeCount("accept", this.#kept);
   }
@@ -158,7 +158,7 @@ export class IncomingProtocol {
     const { data } = chunk;
     if (data.length > offer.chunkBytes)
       throw this.#error("OCTOPII_LANE_PROTOCOL", "a chunk exceeds the offered chunk size");
-    if (data.length > offer.size - this.#received)
+    if (offer.size !== null && data.length > offer.size - this.#received)
       throw this.#error("OCTOPII_LANE_PROTOCOL", "the content exceeds the offered size");
     this.#received += data.length;
     return { type: "chunk", data };
@@ -174,7 +174,7 @@ export class IncomingProtocol {
    * @throws `CORRUPT`, `PROTOCOL`
    */
   verify(digest: Uint8Array): Total {
-    const { size } = this.#requireOffer();
+    const size = this.#requireOffer().size ?? this.#received;
     if (this.#end === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "the end frame is missing");
     if (this.#received !== size)
       throw this.#error(

@@ -19,7 +19,8 @@ import {
 export interface OutgoingTransfer {
   readonly id: Uint8Array;
   readonly name: string;
-  readonly size: number;
+  /** Null for a stream of unknown length. */
+  readonly size: number | null;
   readonly chunkBytes: number;
   readonly attributes?: FileAttributes | undefined;
   readonly metadata: Readonly<Record<string, string>>;
@@ -32,6 +33,8 @@ export type ReceiverFrame =
   | { readonly type: "have" }
   /** The number of bytes that the receiver has verified and written. */
   | { readonly type: "ack"; readonly bytes: number }
+  /** The number of bytes that the receiver has read from the stream, including frame headers. */
+  | { readonly type: "receipt"; readonly bytes: number }
   /** The receiver has verified and published the content. */
   | { readonly type: "done" };
 
@@ -41,7 +44,7 @@ export type ReceiverFrame =
  */
 export class OutgoingProtocol {
   readonly #peer: string;
-  readonly #size: number;
+  readonly #size: number | null;
   #state: "offered" | "accepted" | "ended" | "done" = "offered";
   #sent = 0;
   #acked = 0;
@@ -52,7 +55,7 @@ export class OutgoingProtocol {
   readonly #haves: Uint8Array[] = [];
   #total: Total | null = null;
 
-  constructor(peer: string, size: number) {
+  constructor(peer: string, size: number | null) {
     this.#peer = peer;
     this.#size = size;
   }
@@ -138,9 +141,11 @@ export class OutgoingProtocol {
   handleFrame(frame: Uint8Array): ReceiverFrame {
     const kind = frame[0];
     if (kind === frameKinds.abort) throw this.#decodeAbort(frame);
+    const read = kind === frameKinds.receipt ? decodeCount(frame) : null;
+    if (read !== null) return { type: "receipt", bytes: Number(read) };
     if (kind === frameKinds.accept && this.#state === "offered") {
       const kept = decodeCount(frame);
-      if (kept !== null && kept <= BigInt(this.#size)) {
+      if (kept !== null && kept <= BigInt(this.#size ?? 0)) {
         this.#kept = Number(kept);
         this.#state = "accepted";
         return { type: "accepted" };

@@ -52,6 +52,11 @@ export class FileTarget implements Target {
   readonly #options: FileTargetOptions;
   #position = 0;
   #unsynced = 0;
+  /**
+   * The last periodic fsync, which runs while writes continue. It is always awaited before the next
+   * fsync, because the kernel reports a write error only once.
+   */
+  #syncing: Promise<void> = Promise.resolve();
   #isFinished = false;
   /** The last file operation, which must finish before the handle is closed. */
   #last: Promise<unknown> = Promise.resolve();
@@ -66,7 +71,7 @@ export class FileTarget implements Target {
 
   write(data: Uint8Array, isCopy: boolean): Promise<void> {
     return this.#run("write", async () => {
-      const { file, basis, directories, temporary } = this.#options;
+      const { file, basis } = this.#options;
       await file.write([data], this.#position);
       this.#position += data.length;
       this.#unsynced += data.length;
@@ -76,16 +81,24 @@ export class FileTarget implements Target {
       // Closing the unlinked basis frees its disk space.
       if (basis !== null && this.#position >= basis.size) await basis.close();
       if (this.#unsynced < maxUnsyncedBytes) return;
-      await file.sync();
-      // After the first fsync, persist the directory entry too, or a power failure loses the file.
-      if (this.#unsynced === this.#position) await directories.sync(dirName(temporary));
+      await this.#syncing;
+      this.#syncing = this.#sync(this.#unsynced === this.#position);
+      this.#syncing.catch(() => undefined);
       this.#unsynced = 0;
     });
+  }
+
+  async #sync(isFirst: boolean): Promise<void> {
+    const { file, directories, temporary } = this.#options;
+    await file.sync();
+    // After the first fsync, persist the directory entry too, or a power failure loses the file.
+    if (isFirst) await directories.sync(dirName(temporary));
   }
 
   async publish(): Promise<void> {
     const { file, fileSystem, directories, temporary, path, basis, partials, replace, unlock } =
       this.#options;
+    await this.#run("fsync", () => this.#syncing);
     const allowed = await checkDestination(fileSystem, path, replace);
     await this.#setAttributes(allowed);
     await this.#run("fsync", () => file.sync());
@@ -112,18 +125,19 @@ export class FileTarget implements Target {
     }
   }
 
-  async abandon(reason: unknown): Promise<void> {
+  async abandon(reason: unknown, canResume: boolean): Promise<void> {
     if (this.#isFinished) return;
     this.#isFinished = true;
     const { file, temporary, key, basis, partials, logger, unlock } = this.#options;
     await this.#last;
+    await this.#syncing.catch(() => undefined);
     try {
       await file.close();
     } catch (error) {
       logger.warn({ path: temporary, err: error }, "Failed to close a partial file");
     }
     await basis?.close();
-    if (reason instanceof LaneError && interruptions.includes(reason.code))
+    if (canResume && reason instanceof LaneError && interruptions.includes(reason.code))
       await partials.keep(temporary, key);
     else await this.#remove(reason);
     unlock();

@@ -30,9 +30,13 @@ import type {
   OnProgress,
   ReceiveOptions,
   SaveOptions,
+  Sink,
   TransferResult,
 } from "../transfer.js";
 import type { Inbox } from "./inbox.js";
+import { ReceiptSender } from "./receipt-sender.js";
+import { SinkTarget } from "./sink-target.js";
+import { aSink, createSinkWriter } from "./sink-writer.js";
 import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
 
 const receiveRules: Rules<ReceiveOptions> = {
@@ -82,7 +86,11 @@ export class Receiver {
     this.#watchdog = new ProgressWatchdog(dependencies, config.noProgressTimeoutMs, () =>
       this.#abort(this.#createTimeoutError()),
     );
-    this.#frames.onProgress = () => this.#watchdog.recordProgress();
+    const receipts = new ReceiptSender(this.#frames, dependencies.scheduler);
+    this.#frames.onProgress = () => {
+      this.#watchdog.recordProgress();
+      receipts.schedule();
+    };
     this.#frames.onClosed = (reason) => this.#abort(reason);
   }
 
@@ -164,7 +172,7 @@ export class Receiver {
       toMemory: (options: ReceiveOptions = {}) => {
         checkOptions("toMemory()", options, receiveRules);
         return this.#accept(async () => {
-          const open = async () => new MemoryTarget(offer.size, budget);
+          const open = async (maxBytes: number) => new MemoryTarget(offer.size, maxBytes, budget);
           const { result, target } = await this.#receive(
             offer,
             options,
@@ -174,12 +182,39 @@ export class Receiver {
           return { ...result, data: target.data };
         });
       },
+      pipeTo: (sink, options: ReceiveOptions = {}) => {
+        checkArgument("pipeTo()", "sink", sink, aSink);
+        checkOptions("pipeTo()", options, receiveRules);
+        this.#assertUndecided();
+        const target = this.#createSinkTarget(sink);
+        return this.#accept(() => this.#pipe(offer, target, options));
+      },
       reject: (reason) => {
         checkArgument("reject()", "reason", reason, aString);
         this.#assertUndecided();
         this.#reject(reason);
       },
     };
+  }
+
+  #createSinkTarget(sink: Sink): SinkTarget {
+    const { dependencies, config } = this.#options;
+    return new SinkTarget(createSinkWriter(sink), {
+      signal: this.#controller.signal,
+      scheduler: dependencies.scheduler,
+      timeoutMs: config.noProgressTimeoutMs,
+    });
+  }
+
+  async #pipe(offer: Offer, target: SinkTarget, options: ReceiveOptions): Promise<TransferResult> {
+    const { maxFileBytes } = this.#options.config;
+    try {
+      return (await this.#receive(offer, options, maxFileBytes, async () => target)).result;
+    } catch (error) {
+      // The transfer may have failed before it opened the target.
+      await target.abandon(error);
+      throw error;
+    }
   }
 
   #accept<Result>(receive: () => Promise<Result>): Promise<Result> {
@@ -194,7 +229,7 @@ export class Receiver {
   #assertUndecided(): void {
     if (this.#isDecided)
       throw new Error(
-        "This offer was already accepted or rejected. Call saveTo(), toMemory() or reject() only once.",
+        "This offer was already accepted or rejected. Call saveTo(), toMemory(), pipeTo() or reject() only once.",
       );
   }
 
@@ -213,7 +248,7 @@ export class Receiver {
     offer: Offer,
     options: ReceiveOptions,
     defaultMaxBytes: number,
-    open: () => Promise<Kind>,
+    open: (maxBytes: number) => Promise<Kind>,
   ): Promise<{ readonly result: TransferResult; readonly target: Kind }> {
     const { signal, maxBytes = defaultMaxBytes, onProgress } = options;
     const cancelled = (): void => this.#abort(signal?.reason);
@@ -223,17 +258,18 @@ export class Receiver {
       checkNumber("maxBytes", maxBytes, 0);
       if (signal?.aborted === true) cancelled();
       this.#controller.signal.throwIfAborted();
-      if (offer.size > maxBytes) throw createTooLargeError(offer, maxBytes);
-      target = await open();
+      if ((offer.size ?? 0) > maxBytes) throw createTooLargeError(offer, maxBytes);
+      target = await open(maxBytes);
       const digest = await this.#receiveContent(
         offer,
         target,
+        maxBytes,
         this.#options.guardCallback(onProgress),
       );
       return { result: await this.#publish(offer, target, digest), target };
     } catch (error) {
       this.#abort(error, true);
-      await target?.abandon(error);
+      await target?.abandon(error, offer.size !== null);
       throw withDetails(error, this.#getDetails(offer));
     } finally {
       unwatch();
@@ -242,21 +278,37 @@ export class Receiver {
   }
 
   /** Receives all chunks and returns the digest of the content. */
-  async #receiveContent(offer: Offer, target: Target, onProgress: OnProgress): Promise<Uint8Array> {
+  async #receiveContent(
+    offer: Offer,
+    target: Target,
+    maxBytes: number,
+    onProgress: OnProgress,
+  ): Promise<Uint8Array> {
     const hash = this.#options.dependencies.hasher.begin();
     await this.#frames.write([this.#protocol.accept(target.basis?.size ?? 0)]);
+    let writing = Promise.resolve();
     for (;;) {
+      // A write may close the basis file, so reads of it must not overlap with one.
+      if (target.basis !== null) await writing;
       await this.#sendHaves(target);
       const frame = this.#protocol.handleFrame(await this.#nextFrame());
       if (frame.type === "end") break;
+      const transferredBytes = this.#protocol.received;
+      if (transferredBytes > maxBytes) throw createTooLargeError(offer, maxBytes);
       const isCopy = frame.type === "copy";
       const data = isCopy ? await readBasis(target, frame) : frame.data;
-      await Promise.all([hash.update(data), target.write(data, isCopy)]);
+      await hash.update(data);
+      await writing;
       this.#controller.signal.throwIfAborted();
-      const transferredBytes = this.#protocol.received;
-      this.#frames.tryWrite(this.#protocol.ack(transferredBytes));
-      onProgress({ transferredBytes, totalBytes: offer.size });
+      // The next chunk is received and hashed while this one is written.
+      writing = target.write(data, isCopy).then(() => {
+        this.#controller.signal.throwIfAborted();
+        this.#frames.tryWrite(this.#protocol.ack(transferredBytes));
+        onProgress({ transferredBytes, totalBytes: offer.size });
+      });
+      writing.catch((error: unknown) => this.#abort(error));
     }
+    await writing;
     if ((await this.#frames.next()) !== null)
       throw new LaneError("OCTOPII_LANE_PROTOCOL", "Unexpected frame after the end frame.");
     return hash.digest();
@@ -339,11 +391,12 @@ function readBasis({ basis }: Target, { offset, length }: Span): Promise<Uint8Ar
 }
 
 function createTooLargeError({ name, size }: Offer, maxBytes: number): LaneError {
-  const message = `'${name}' is ${size} bytes, which exceeds the limit of ${maxBytes}. Raise maxBytes to accept it.`;
+  const bytes = size ?? `more than ${maxBytes}`;
+  const message = `'${name}' is ${bytes} bytes, which exceeds the limit of ${maxBytes}. Raise maxBytes to accept it.`;
   return createLocalError(
     "OCTOPII_LANE_TOO_LARGE",
     message,
-    `its size of ${size} bytes exceeds the limit of ${maxBytes}`,
+    `its size of ${bytes} bytes exceeds the limit of ${maxBytes}`,
     {
       details: { size, maxBytes },
     },

@@ -2,7 +2,7 @@ import { createLocalError } from "../error-details.js";
 import { LaneError } from "../errors.js";
 import type { BasisFile } from "./basis-file.js";
 
-/** The destination of an incoming transfer. Calls must not overlap. */
+/** The destination of an incoming transfer. Only `abandon()` may overlap with a write. */
 export interface Target {
   /** The partial file of an earlier attempt, or null. */
   readonly basis: BasisFile | null;
@@ -19,8 +19,9 @@ export interface Target {
   /**
    * Discards the received data, or keeps it for resumption if `reason` is an interruption. Never
    * rejects, and does nothing after {@link publish}.
+   * @param canResume - False for a stream, whose data is never kept.
    */
-  abandon(reason: unknown): Promise<void>;
+  abandon(reason: unknown, canResume: boolean): Promise<void>;
 }
 
 /** Limits the total size of concurrent transfers into memory. */
@@ -50,33 +51,32 @@ export class MemoryBudget {
   }
 }
 
-/** Receives a transfer into a buffer. */
+/** Receives a transfer into a buffer. The buffer of a stream grows as the content arrives. */
 export class MemoryTarget implements Target {
   readonly basis = null;
-  readonly data: Uint8Array;
   readonly #budget: MemoryBudget;
-  #randomView = 0;
+  readonly #maxBytes: number;
+  #buffer: Uint8Array = new Uint8Array(0);
+  #length = 0;
   #isFinished = false;
 
   /** @throws {LaneError} `BUSY`, `TOO_LARGE` */
-  constructor(size: number, budget: MemoryBudget) {
-    budget.reserve(size);
+  constructor(size: number | null, maxBytes: number, budget: MemoryBudget) {
     this.#budget = budget;
-    try {
-      this.data = new Uint8Array(size);
-    } catch (error) {
-      budget.release(size);
-      throw new LaneError(
-        "OCTOPII_LANE_TOO_LARGE",
-        `Failed to allocate ${size} bytes. Receive the transfer into a file instead.`,
-        { cause: error },
-      );
-    }
+    this.#maxBytes = maxBytes;
+    this.#grow(size ?? 0);
+  }
+
+  get data(): Uint8Array {
+    return this.#buffer.subarray(0, this.#length);
   }
 
   async write(data: Uint8Array): Promise<void> {
-    this.data.set(data, this.#randomView);
-    this.#randomView += data.length;
+    const length = this.#length + data.length;
+    if (length > this.#buffer.length)
+      this.#grow(Math.max(length, Math.min(2 * this.#buffer.length, this.#maxBytes)));
+    this.#buffer.set(data, this.#length);
+    this.#length = length;
   }
 
   async publish(): Promise<void> {
@@ -87,9 +87,25 @@ export class MemoryTarget implements Target {
     this.#release();
   }
 
+  #grow(size: number): void {
+    const old = this.#buffer;
+    this.#budget.reserve(size - old.length);
+    try {
+      this.#buffer = new Uint8Array(size);
+    } catch (error) {
+      this.#budget.release(size - old.length);
+      throw new LaneError(
+        "OCTOPII_LANE_TOO_LARGE",
+        `Failed to allocate ${size} bytes. Receive the transfer into a file instead.`,
+        { cause: error },
+      );
+    }
+    this.#buffer.set(old);
+  }
+
   #release(): void {
     if (this.#isFinished) return;
     this.#isFinished = true;
-    this.#budget.release(this.data.length);
+    this.#budget.release(this.#buffer.length);
   }
 }

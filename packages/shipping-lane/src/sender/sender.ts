@@ -10,6 +10,7 @@ import { OutgoingProtocol, type OutgoingTransfer } from "../protocol/outgoing-pr
 import { FrameStream } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type { OnProgress, TransferResult } from "../transfer.js";
+import { PacedWriter, type Pacing } from "./paced-writer.js";
 import type { Source } from "./source.js";
 
 /** Constructor options of {@link Sender}. */
@@ -19,6 +20,7 @@ export interface SenderOptions {
   readonly stream: Stream;
   readonly source: Source;
   readonly transfer: OutgoingTransfer;
+  readonly pacing: Pacing;
   readonly noProgressTimeoutMs: number;
   readonly onProgress: OnProgress;
 }
@@ -28,6 +30,7 @@ export class Sender {
   readonly #options: SenderOptions;
   readonly #protocol: OutgoingProtocol;
   readonly #frames: FrameStream;
+  readonly #writer: PacedWriter;
   readonly #startedAt: number;
   #hasFailed = false;
   #wake: () => void = () => undefined;
@@ -41,6 +44,7 @@ export class Sender {
     this.#frames = new FrameStream(stream, maxResponseBytes, (close) =>
       createStreamError(peer.name, close, this.#protocol.outcome),
     );
+    this.#writer = new PacedWriter(this.#frames, options.pacing, dependencies);
   }
 
   /**
@@ -48,13 +52,14 @@ export class Sender {
    * peer and rejects with the signal's reason.
    */
   async run(signal: AbortSignal): Promise<TransferResult> {
-    const { dependencies, noProgressTimeoutMs, transfer, peer } = this.#options;
+    const { dependencies, noProgressTimeoutMs, transfer, peer, pacing } = this.#options;
     const aborted = (): void => this.#abort(this.#withOutcome(signal.reason));
     signal.addEventListener("abort", aborted, { once: true });
     const watchdog = new ProgressWatchdog(dependencies, noProgressTimeoutMs, () =>
       this.#abort(this.#createTimeoutError()),
     );
     this.#frames.onProgress = () => watchdog.recordProgress();
+    pacing.window.transfers += 1;
     try {
       const digest = await this.#send();
       this.#frames.release(null);
@@ -63,7 +68,7 @@ export class Sender {
         id: toHex(transfer.id),
         name: transfer.name,
         peer,
-        bytes: transfer.size,
+        bytes: this.#protocol.acked,
         resumedBytes: this.#protocol.resumed,
         checksum: toHex(digest),
         durationMs,
@@ -72,6 +77,7 @@ export class Sender {
       this.#frames.release(toFailureNumber(error));
       throw withDetails(error, this.#getDetails());
     } finally {
+      pacing.window.transfers -= 1;
       watchdog.stop();
       signal.removeEventListener("abort", aborted);
     }
@@ -84,6 +90,7 @@ export class Sender {
     responses.catch((error: unknown) => {
       this.#frames.fail(error);
       this.#hasFailed = true;
+      this.#writer.stop();
       this.#wake();
     });
     await this.#write([this.#protocol.offer(this.#options.transfer)], responses);
@@ -92,17 +99,17 @@ export class Sender {
     await this.#write([this.#protocol.end(digest)], responses);
     this.#frames.end();
     await responses;
-    this.#report(this.#options.transfer.size);
+    this.#report(this.#protocol.acked);
     return digest;
   }
 
   async #sendContent(responses: Promise<void>): Promise<Uint8Array> {
     const { source, dependencies } = this.#options;
-    const { size } = source;
     const hash = dependencies.hasher.begin();
     let reading = this.#read(0);
-    for (let offset = 0; offset < size; ) {
-      const data = await reading;
+    for (let offset = 0; ; ) {
+      const data = await this.#waitForSource(reading, responses);
+      if (data.length === 0) break;
       offset += data.length;
       // Read the next chunk while this one is hashed and sent.
       reading = this.#read(offset);
@@ -111,6 +118,17 @@ export class Sender {
     }
     await source.assertUnchanged();
     return hash.digest();
+  }
+
+  /** Waits for `work`, or until the transfer fails, because a source may hang. */
+  #waitForSource<Value>(work: Promise<Value>, responses: Promise<void>): Promise<Value> {
+    return new Promise((resolve, reject) => {
+      this.#wake = () => {
+        if (this.#hasFailed) responses.catch(reject);
+      };
+      this.#wake();
+      work.then(resolve, reject);
+    });
   }
 
   async #buildFrame(data: Uint8Array, responses: Promise<void>): Promise<Uint8Array[]> {
@@ -135,7 +153,10 @@ export class Sender {
 
   #read(offset: number): Promise<Uint8Array> {
     const { source, transfer } = this.#options;
-    const length = Math.min(transfer.chunkBytes, source.size - offset);
+    const length = Math.min(
+      transfer.chunkBytes,
+      (source.size ?? Number.POSITIVE_INFINITY) - offset,
+    );
     if (length <= 0) return Promise.resolve(new Uint8Array(0));
     const reading = source.read(offset, length);
     // The transfer may fail before this promise is awaited.
@@ -145,7 +166,7 @@ export class Sender {
 
   async #write(parts: readonly Uint8Array[], responses: Promise<void>): Promise<void> {
     // If the peer has stopped reading, its response carries the reason.
-    if (!(await this.#frames.write(parts))) await responses;
+    if (!(await this.#writer.write(parts))) await responses;
   }
 
   /** Resolves once the peer has sent `done`. */
@@ -157,6 +178,7 @@ export class Sender {
       const response = this.#protocol.handleFrame(frame);
       if (response.type === "done") return;
       if (response.type === "ack") this.#report(response.bytes);
+      else if (response.type === "receipt") this.#writer.confirm(response.bytes);
       else this.#wake();
     }
   }

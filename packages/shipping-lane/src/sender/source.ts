@@ -2,10 +2,14 @@ import type { FileAttributes } from "@octopii/interfaces";
 
 /** The content of an outgoing transfer. */
 export interface Source {
-  readonly size: number;
+  /** Null for a stream, whose length is unknown. */
+  readonly size: number | null;
   /** Only files have attributes. */
   readonly attributes?: FileAttributes;
-  /** Reads exactly `length` bytes at `offset`, or throws. The caller must not modify them. */
+  /**
+   * Reads exactly `length` bytes at `offset`, or throws. A stream may return fewer, and returns
+   * none at its end. The caller must not modify them.
+   */
   read(offset: number, length: number): Promise<Uint8Array>;
   /**
    * @throws {LaneError} `SOURCE_CHANGED` if the content has changed since the source was opened.

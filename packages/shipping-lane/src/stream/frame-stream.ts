@@ -2,20 +2,25 @@ import { FrameReader } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 
+/** Enough for a final frame and the `receipt` and `ack` frames before it. */
+const maxEagerReads = 8;
+
 /**
  * Reads and writes frames with back-pressure in both directions. Unread bytes stay in the stream's
- * flow control window, and a writer waits for buffer space. Buffers at most one frame and one
- * stream read. Supports one reader and one writer concurrently.
+ * flow control window, and a writer waits for buffer space. Buffers at most one frame and a few
+ * stream reads. Supports one reader and one writer concurrently.
  */
 export class FrameStream {
   /** Called whenever bytes are sent or received. */
   onProgress: (() => void) | null = null;
   /** Called if the stream closes before it is released. */
   onClosed: ((reason: LaneError) => void) | null = null;
+  /** The bytes read from the stream so far. */
+  bytesRead = 0;
   readonly #stream: Stream;
   readonly #reader: FrameReader;
   readonly #createCloseError: (close: StreamClose["error"]) => LaneError;
-  #rest: Uint8Array | null = null;
+  readonly #rest: Uint8Array[] = [];
   #failure: { readonly reason: unknown } | null = null;
   #closure: { readonly reason: unknown } | null = null;
   /** Whether a write failed because the peer stopped reading. */
@@ -42,7 +47,11 @@ export class FrameStream {
       if (this.#wakeReader === null) return;
       // Read immediately. By the time the reader resumes, the connection may have closed and
       // discarded the peer's last frame.
-      this.#rest = this.#read();
+      for (let count = 0; count < maxEagerReads; count += 1) {
+        const bytes = this.#read();
+        if (bytes === null) break;
+        this.#rest.push(bytes);
+      }
       this.#wakeReader();
     };
     stream.onDrain = () => {
@@ -76,8 +85,7 @@ export class FrameStream {
         const message = `Invalid frame length ${this.#reader.invalidLength}: expected 1 to ${this.#reader.maxFrameBytes} bytes.`;
         throw new LaneError("OCTOPII_LANE_PROTOCOL", message);
       }
-      const bytes = this.#rest ?? this.#read();
-      this.#rest = null;
+      const bytes = this.#rest.shift() ?? this.#read();
       if (bytes !== null) this.#reader.push(bytes);
       else if (this.#stream.ended) return null;
       else if (this.#closure !== null) throw this.#closure.reason;
@@ -97,9 +105,11 @@ export class FrameStream {
     return true;
   }
 
-  /** Writes a frame if there is buffer space, and drops it otherwise. */
-  tryWrite(frame: Uint8Array): void {
-    if (this.#hasRoom && !this.#isStopped && this.#failure === null) this.#put([frame]);
+  /** Writes a frame if there is buffer space, and returns whether it did. */
+  tryWrite(frame: Uint8Array): boolean {
+    if (!this.#hasRoom || this.#isStopped || this.#failure !== null) return false;
+    this.#put([frame]);
+    return true;
   }
 
   /** Rejects all pending and future operations with `reason`. The first reason wins. */
@@ -150,7 +160,9 @@ export class FrameStream {
 
   #read(): Uint8Array | null {
     const bytes = this.#stream.read();
-    if (bytes !== null) this.onProgress?.();
+    if (bytes === null) return null;
+    this.bytesRead += bytes.length;
+    this.onProgress?.();
     return bytes;
   }
 

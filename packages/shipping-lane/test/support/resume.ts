@@ -19,10 +19,12 @@ export async function sendOnly(
 ) {
   const connection = await harness.connect();
   let passed = 0;
+  let leftInFrame = 0;
   const pass = (piece: Uint8Array, index: number): Uint8Array => {
     if (passed === chunks) return new Uint8Array(0);
-    const isChunkHeader = piece.length === 18;
-    if (index > 0 && !isChunkHeader) passed += 1;
+    if (leftInFrame === 0) leftInFrame = 4 + Buffer.from(piece).readUInt32LE();
+    leftInFrame -= piece.length;
+    if (index > 0 && leftInFrame === 0) passed += 1;
     return piece;
   };
   const cut = tampered(connection, pass, () => true);

@@ -1,0 +1,99 @@
+import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import type { FrameStream } from "../stream/frame-stream.js";
+import type { CongestionWindow, Flight } from "./congestion-window.js";
+import type { RateLimit } from "./rate-limit.js";
+
+/** What limits the speed of one transfer. */
+export interface Pacing {
+  readonly window: CongestionWindow;
+  readonly rates: readonly RateLimit[];
+}
+
+/** Writes the frames of one transfer in pieces, within its congestion window and rate limits. */
+export class PacedWriter {
+  readonly #frames: FrameStream;
+  readonly #pacing: Pacing;
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #flights: Flight[] = [];
+  /** The bytes written to the stream, and the total of those in {@link #flights}. */
+  #written = 0;
+  #inFlight = 0;
+  #timer: Timer | null = null;
+  #isStopped = false;
+  #wake: () => void = () => undefined;
+
+  constructor(frames: FrameStream, pacing: Pacing, time: { clock: Clock; scheduler: Scheduler }) {
+    this.#frames = frames;
+    this.#pacing = pacing;
+    this.#clock = time.clock;
+    this.#scheduler = time.scheduler;
+  }
+
+  /** Like {@link FrameStream.write}. The last part is paced; those before it are small headers. */
+  async write(parts: readonly Uint8Array[]): Promise<boolean> {
+    const { window, rates } = this.#pacing;
+    let headers = parts.slice(0, -1);
+    let rest = parts.at(-1) as Uint8Array;
+    while (rest.length > 0) {
+      while (this.#inFlight >= window.shareBytes && !this.#isStopped) await this.#sleep();
+      // Half of the share, so that one piece is in flight while the receipt of another returns.
+      let length = rest.length <= window.shareBytes ? rest.length : window.shareBytes >> 1;
+      for (const rate of rates) length = Math.min(length, rate.maxWriteBytes);
+      const bytes = headers.reduce((sum, header) => sum + header.length, length);
+      if (rates.length > 0) await this.#throttle(bytes);
+      this.#addFlight(bytes);
+      if (!(await this.#frames.write([...headers, rest.subarray(0, length)]))) return false;
+      if (this.#isStopped) return false;
+      headers = [];
+      rest = rest.subarray(length);
+    }
+    return true;
+  }
+
+  /** Records that the receiver has read the first `bytes` bytes of the stream. */
+  confirm(bytes: number): void {
+    const now = this.#clock.now();
+    for (let flight = this.#flights[0]; flight !== undefined; flight = this.#flights[0]) {
+      if (this.#written - this.#inFlight + flight.bytes > bytes) break;
+      this.#flights.shift();
+      this.#inFlight -= flight.bytes;
+      this.#pacing.window.update(flight, now);
+    }
+    if (this.#timer === null) this.#wake();
+  }
+
+  /** Ends all waiting, because the transfer has failed. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    this.#wake();
+  }
+
+  #addFlight(bytes: number): void {
+    const { window } = this.#pacing;
+    this.#written += bytes;
+    this.#inFlight += bytes;
+    this.#flights.push({
+      bytes,
+      sentAt: this.#clock.now(),
+      isProbe: window.isAtMinimum,
+      isWindowLimited: this.#inFlight >= window.shareBytes >> 1,
+    });
+  }
+
+  async #throttle(bytes: number): Promise<void> {
+    const now = this.#clock.now();
+    const delayMs = Math.max(...this.#pacing.rates.map((rate) => rate.reserve(bytes, now)));
+    if (delayMs <= 0 || this.#isStopped) return;
+    this.#timer = this.#scheduler.setTimer(delayMs, () => this.#wake());
+    await this.#sleep();
+    this.#timer = null;
+  }
+
+  #sleep(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+}

@@ -1,0 +1,91 @@
+import type { Connection, Stream } from "@octopii/interfaces";
+import type { LaneConnection } from "./dependencies.js";
+import type { OfferHandler, SendOptions, TransferResult } from "./transfer.js";
+
+/** Gauges and counters of a shipping lane. Counters start when the lane is created. */
+export interface ShippingLaneStats {
+  /** Outgoing transfers in progress. */
+  readonly sending: number;
+  /** Outgoing transfers queued behind `maxSendingPerConnection`. */
+  readonly waiting: number;
+  /** Incoming transfers in progress. */
+  readonly receiving: number;
+  /** Outgoing transfers that succeeded. */
+  readonly sent: number;
+  /** Outgoing transfers that failed or were cancelled. */
+  readonly sendFailures: number;
+  /**
+   * Incoming streams rejected without being read, because a limit was reached, `onOffer` was null
+   * or the lane was closed.
+   */
+  readonly rejectedStreams: number;
+}
+
+/**
+ * Sends and receives files, buffers and streams over any number of connections. It uses no threads,
+ * and holds handles only during transfers.
+ */
+export interface ShippingLane {
+  /** Accepts or rejects incoming offers. While it is null, all offers are rejected. */
+  onOffer: OfferHandler | null;
+  /**
+   * Sends a file in constant memory. Resolves once the peer has verified and published it. After
+   * `DISCONNECTED`, `TIMEOUT`, `CLOSED` or a crash, call it again to resume: chunks that the peer
+   * has saved are not resent.
+   * @throws {LaneError} See the README for the codes.
+   * @throws the signal's reason if it aborts.
+   */
+  sendFile(
+    connection: LaneConnection,
+    path: string,
+    options?: SendOptions,
+  ): Promise<TransferResult>;
+  /**
+   * Sends a buffer. Otherwise the same as {@link ShippingLane.sendFile}.
+   * @param bytes - Not copied: do not modify it until the promise settles.
+   */
+  sendBytes(
+    connection: LaneConnection,
+    bytes: Uint8Array,
+    options: SendOptions & { readonly name: string },
+  ): Promise<TransferResult>;
+  /**
+   * Sends a stream of unknown length in constant memory, reading it only as fast as the peer
+   * receives. It cannot be resumed. Otherwise the same as {@link ShippingLane.sendFile}.
+   * @param source - Any async iterable of bytes, such as a Node.js or web stream. Chunks are
+   *   copied, so it may reuse its buffer. It is closed when the transfer ends.
+   * @throws {LaneError} `SOURCE_FAILED` if the source throws, and `TIMEOUT` if it yields nothing
+   *   for the `noProgressTimeoutMs` of either side.
+   */
+  sendStream(
+    connection: LaneConnection,
+    source: AsyncIterable<Uint8Array>,
+    options: SendOptions & { readonly name: string },
+  ): Promise<TransferResult>;
+  /**
+   * Receives a transfer on `stream` if it uses the shipping lane protocol. Call this from
+   * `onStream` when the connection carries several protocols.
+   * @returns false, without touching the stream, if it uses another protocol.
+   */
+  acceptStream(stream: Stream, connection: LaneConnection): boolean;
+  /**
+   * Receives transfers on a dedicated connection. Sets its `onStream` and rejects streams of other
+   * protocols.
+   */
+  serve(connection: Connection): void;
+  /**
+   * Removes the partial files of interrupted transfers from a directory, so that they cannot be
+   * resumed. Transfers in progress are not affected.
+   * @returns the number of files removed.
+   * @throws the file system's error if the directory cannot be read.
+   */
+  cleanUp(directory: string): Promise<number>;
+  stats(): ShippingLaneStats;
+  /**
+   * Aborts all transfers, notifies the peers, and resolves once all files are closed. Partial files
+   * are kept for resumption, and a file that is already being published is completed. Does not wait
+   * for offer handlers or close connections. Repeated calls return the same promise.
+   */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
