@@ -1,11 +1,11 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { createShippingLane } from "@octopii/shipping-lane";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
-import { type InboxEvent, openInbox } from "../lane/inbox.js";
+import { type InboxEvent, openInbox, pipeFirstOffer } from "../lane/inbox.js";
 import { Interruption } from "../lane/interruption.js";
 import { formatSummary, ProgressLine } from "../lane/progress.js";
 import { toJson } from "./send.js";
@@ -16,6 +16,10 @@ Ctrl-C. A file appears only once it is complete, verified and synced to disk.
 An interrupted transfer is kept as .octopii-lane-* and can be resumed within
 three days.
 
+With --stdout, the first transfer is written to stdout as it arrives, and the
+command then exits. The output is complete and verified only if the exit code
+is 0.
+
 The configuration needs "cluster", "certificate", "privateKey", "authorities"
 and optionally "transport". The certificate must be a node certificate: see
 "octopii certs issue --node". A running node can receive files too: see
@@ -24,6 +28,7 @@ and optionally "transport". The certificate must be a node certificate: see
 Examples:
   octopii receive --config node-9.json --listen 0.0.0.0:7700 --directory inbox
   octopii receive --config node-9.json --listen 127.0.0.1:0 --count 1 --json
+  octopii receive --config node-9.json --listen 0.0.0.0:7700 --stdout | tar x
 
 Exit codes: 0 stopped on request or after --count files; 1 failure; 2 invalid
 input.`;
@@ -39,6 +44,7 @@ interface ReceiveOptions {
   readonly maxBytes?: number;
   readonly count?: number;
   readonly json?: boolean;
+  readonly stdout?: boolean;
 }
 
 export function addReceiveCommand(program: Command, { io }: CommandContext): void {
@@ -52,19 +58,29 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
     .option("--max-bytes <n>", "reject larger files (default: 64 GiB)", integerParser(0))
     .option("--count <n>", "exit after receiving this many files", integerParser(1))
     .option("--json", "print a JSON object per event instead of each file's SHA-256 and path")
+    .addOption(
+      new Option("--stdout", "write one transfer to stdout, then exit").conflicts([
+        "directory",
+        "replace",
+        "count",
+        "json",
+      ]),
+    )
     .addHelpText("after", help)
     .action((options: ReceiveOptions) => receive(options, io));
 }
 
 async function receive(options: ReceiveOptions, io: Io): Promise<void> {
-  const { config, listen, directory, count = Number.POSITIVE_INFINITY, json = false } = options;
+  const { config, listen, directory, stdout = false, json = false } = options;
+  const { count = stdout ? 1 : Number.POSITIVE_INFINITY } = options;
   const inbox = { replace: options.replace ?? false, maxBytes: options.maxBytes ?? null };
   const transport = openTransport(config, { mustListen: true });
   const lane = createShippingLane();
   const interruption = new Interruption();
   const line = new ProgressLine(io);
   const connections = new Set<Promise<unknown>>();
-  let received = 0;
+  let ended = 0;
+  let pipeError: unknown = null;
   let finish: () => void = () => undefined;
   const over = new Promise<void>((resolve) => {
     finish = resolve;
@@ -72,33 +88,34 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   });
   const onEvent = (update: InboxEvent): void => {
     const { aborted, reason } = interruption.signal;
-    report(
-      update.event === "failed" && aborted ? { ...update, error: reason } : update,
-      line,
-      json,
-      io,
-    );
-    if (update.event === "received") received += 1;
-    if (received >= count) finish();
+    const event = update.event === "failed" && aborted ? { ...update, error: reason } : update;
+    if (stdout && event.event === "failed") pipeError = event.error;
+    else report(event, line, options, io);
+    if (event.event === "received" || pipeError !== null) ended += 1;
+    if (ended >= count) finish();
   };
   try {
-    lane.onOffer = await openInbox(directory, inbox, onEvent);
+    lane.onOffer = stdout
+      ? pipeFirstOffer(io.stdout, inbox, onEvent)
+      : await openInbox(directory, inbox, onEvent);
     const { address } = await listenAt(transport, listen, (connection) => {
       connections.add(connection.closed);
       void connection.closed.then(() => connections.delete(connection.closed));
       lane.serve(connection);
     });
-    line.printLine(
-      `Listening on ${address} and storing files in ${directory}. Press Ctrl-C to stop.`,
-    );
+    const action = stdout ? "writing to stdout" : `storing files in ${directory}`;
+    line.printLine(`Listening on ${address} and ${action}. Press Ctrl-C to stop.`);
     if (json) io.stdout.write(`${JSON.stringify({ event: "listening", address })}\n`);
     await over;
     // The last sender still has to receive its acknowledgement, and then disconnects.
-    if (received >= count)
+    if (ended >= count)
       await Promise.race([
         Promise.all(connections),
         pause(disconnectTimeoutMs, null, { ref: false }),
       ]);
+    // Incomplete output must not exit with 0.
+    else if (stdout) interruption.signal.throwIfAborted();
+    if (pipeError !== null) throw pipeError;
   } finally {
     interruption.release();
     await lane.close();
@@ -106,7 +123,8 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   }
 }
 
-function report(update: InboxEvent, line: ProgressLine, json: boolean, io: Io): void {
+function report(update: InboxEvent, line: ProgressLine, options: ReceiveOptions, io: Io): void {
+  const { json = false, stdout = false } = options;
   if (update.event === "progress")
     return line.update(`${update.name} from ${update.peer}`, update.progress);
   if (update.event === "failed") {
@@ -122,6 +140,7 @@ function report(update: InboxEvent, line: ProgressLine, json: boolean, io: Io): 
   }
   const { result } = update;
   line.printLine(`Received ${result.name} from ${result.peer.name}: ${formatSummary(result)}`);
+  if (stdout) return;
   io.stdout.write(
     `${json ? JSON.stringify({ event: "received", ...toJson(result) }) : `${result.checksum}  ${result.path}`}\n`,
   );

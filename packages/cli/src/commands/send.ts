@@ -1,7 +1,13 @@
 import { accessSync, constants, type Stats, statSync } from "node:fs";
 import { basename } from "node:path";
-import { createShippingLane, isLaneError, type TransferResult } from "@octopii/shipping-lane";
+import {
+  createShippingLane,
+  isLaneError,
+  type OnProgress,
+  type TransferResult,
+} from "@octopii/shipping-lane";
 import type { Command } from "commander";
+import { integerParser } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { defaultClientConfigPath } from "../config/client-config.js";
 import { describeFileError } from "../config/config-file.js";
@@ -17,18 +23,23 @@ interrupted, run the command again to send only the missing part. A file that is
 too large, or whose name is taken or invalid, is skipped. Progress goes to
 stderr.
 
+The file "-" is stdin, which cannot be resumed. Its name at the receiver is
+"stdin" unless you pass --name.
+
 The configuration needs "cluster", "certificate", "privateKey", "authorities"
 and optionally "transport". Any node or client configuration works.
 
 Examples:
   octopii send report.pdf --to 10.0.0.2:7001
   octopii send *.png --to 127.0.0.1:7700 --config node-2.json --json
+  tar c photos | octopii send - --name photos.tar --to 10.0.0.2:7001
 
 Exit codes: 0 all files were sent; 1 a file was not sent; 2 invalid input.`;
 
 interface SendOptions {
   readonly to: string;
   readonly name?: string;
+  readonly maxBytesPerSecond?: number;
   readonly config: string;
   readonly json?: true;
 }
@@ -39,6 +50,7 @@ export function addSendCommand(program: Command, context: CommandContext): void 
     .description('Send files to a node or to "octopii receive"')
     .requiredOption("--to <address>", 'host:port of a node with an inbox, or of "octopii receive"')
     .option("--name <name>", "file name at the receiver; for a single file only")
+    .option("--max-bytes-per-second <n>", "rate limit (default: none)", integerParser(1))
     .option(
       "--config <file>",
       "configuration with the sender's credentials",
@@ -49,6 +61,8 @@ export function addSendCommand(program: Command, context: CommandContext): void 
     .action(async (files: string[], options: SendOptions) => {
       if (options.name !== undefined && files.length > 1)
         throw usageError("--name requires a single file");
+      if (files.includes("-") && files.length > 1)
+        throw usageError('"-" (stdin) cannot be combined with other files');
       context.exitCode = await send(files, options, context.io);
     });
 }
@@ -56,16 +70,16 @@ export function addSendCommand(program: Command, context: CommandContext): void 
 /** @returns The exit code. */
 async function send(
   files: readonly string[],
-  { to, name, config, json }: SendOptions,
+  { to, name, config, json, maxBytesPerSecond = 0 }: SendOptions,
   io: Io,
 ): Promise<0 | 1> {
   const remedies =
     config === defaultClientConfigPath
       ? { unreadable: 'Run "octopii dev" in this directory, or pass --config' }
       : {};
-  for (const file of files) assertRegularFile(file);
+  for (const file of files) if (file !== "-") assertRegularFile(file);
   const transport = openTransport(config, { remedies });
-  const lane = createShippingLane();
+  const lane = createShippingLane({}, { maxBytesPerSecond });
   const interruption = new Interruption();
   const { signal } = interruption;
   // Close the lane instead of cancelling the transfer, so that the receiver keeps the partial file.
@@ -76,10 +90,10 @@ async function send(
     let code: 0 | 1 = 0;
     for (const file of files) {
       try {
-        const result = await lane.sendFile(connection, file, {
-          ...(name !== undefined && { name }),
-          onProgress: (progress) => line.update(file, progress),
-        });
+        const onProgress: OnProgress = (progress) => line.update(file, progress);
+        const result = await (file === "-"
+          ? lane.sendStream(connection, io.stdin, { name: name ?? "stdin", onProgress })
+          : lane.sendFile(connection, file, { ...(name !== undefined && { name }), onProgress }));
         line.printLine(`Sent ${result.name} to ${result.peer.name}: ${formatSummary(result)}`);
         io.stdout.write(
           `${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`,

@@ -1,7 +1,12 @@
 import { access, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "@octopii/interfaces";
-import type { OfferHandler, TransferProgress, TransferResult } from "@octopii/shipping-lane";
+import type {
+  OfferHandler,
+  SinkFunction,
+  TransferProgress,
+  TransferResult,
+} from "@octopii/shipping-lane";
 import { describeFileError } from "../config/config-file.js";
 import { CliError } from "../errors.js";
 
@@ -54,6 +59,37 @@ export async function openInbox(
         onProgress: (progress) => onEvent({ event: "progress", name, peer, progress }),
       });
       onEvent({ event: "received", result });
+    } catch (error) {
+      onEvent({ event: "failed", name, peer, error });
+    }
+  };
+}
+
+/** Returns a handler that writes the first offer to `output` and rejects all later ones. */
+export function pipeFirstOffer(
+  output: NodeJS.WritableStream,
+  { maxBytes }: InboxOptions,
+  onEvent: (update: InboxEvent) => void,
+): OfferHandler {
+  let isTaken = false;
+  // The transfer does not own stdout, so it must neither end nor destroy it.
+  const sink: SinkFunction = async (chunks) => {
+    for await (const chunk of chunks)
+      await new Promise<void>((resolve, reject) => {
+        output.write(chunk, (error) => (error ? reject(error) : resolve()));
+      });
+  };
+  return async (offer) => {
+    if (isTaken) return offer.reject("this receiver accepts only one transfer.");
+    isTaken = true;
+    const { name } = offer;
+    const peer = offer.peer.name;
+    try {
+      const result = await offer.pipeTo(sink, {
+        ...(maxBytes !== null && { maxBytes }),
+        onProgress: (progress) => onEvent({ event: "progress", name, peer, progress }),
+      });
+      onEvent({ event: "received", result: { ...result, path: "-" } });
     } catch (error) {
       onEvent({ event: "failed", name, peer, error });
     }

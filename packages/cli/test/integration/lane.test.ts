@@ -196,3 +196,33 @@ describe("octopii send", () => {
     expect(readdirSync(inbox)).toEqual([partial]);
   });
 });
+
+describe("octopii send - and octopii receive --stdout", () => {
+  async function startReceiver() {
+    const config = node.configure("piper", { certificate: "other.pem", privateKey: "other.key" });
+    const run = start(["receive", "--config", config, "--listen", "127.0.0.1:0", "--stdout"]);
+    await run.seen(/Listening on \S+ and/);
+    const [, address = ""] = /Listening on (\S+)/.exec(run.output.stderr) ?? [];
+    return { run, send: ["send", "-", "--to", address, "--config", client] };
+  }
+  const input = "0123456789".repeat(30_000);
+
+  it("copy stdin to stdout within the rate limit", async () => {
+    const { run, send } = await startReceiver();
+    const sent = await start([...send, "--json", "--max-bytes-per-second", "600000"], input).ended;
+    const result = JSON.parse(sent.stdout) as { durationMs: number };
+    expect([sent.code, result]).toMatchObject([0, { name: "stdin", bytes: input.length }]);
+    expect(result.durationMs).toBeGreaterThan(400);
+    const { code, stdout } = await run.ended;
+    expect([code, stdout === input]).toEqual([0, true]);
+  });
+
+  it("both exit with 1 if the stream is interrupted", async () => {
+    const { run, send } = await startReceiver();
+    const sender = start([...send, "--max-bytes-per-second", "20000"], input.slice(0, 200_000));
+    sender.child.stdin?.on("error", () => undefined);
+    await run.seen(/0123456789/);
+    sender.child.kill("SIGINT");
+    expect([(await sender.ended).code, (await run.ended).code]).toEqual([1, 1]);
+  });
+});
