@@ -3,7 +3,7 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/inte
 
 /**
  * The codes of {@link CertificatesError}:
- * - `OCTOPII_CERTIFICATES_UNREADABLE`: a certificate or key cannot be parsed.
+ * - `OCTOPII_CERTIFICATES_UNREADABLE`: a certificate or key cannot be read or parsed.
  * - `OCTOPII_CERTIFICATES_KEY_MISMATCH`: a private key does not match its certificate.
  * - `OCTOPII_CERTIFICATES_NOT_AN_AUTHORITY`: the signing certificate is not an Octopii authority.
  * - `OCTOPII_CERTIFICATES_WRONG_CLUSTER`: the authority belongs to a different cluster.

@@ -4,6 +4,7 @@
  *
  * @packageDocumentation
  */
+export { loadDevCertificates, readCertificateDirectory } from "./adapters/certificate-files.js";
 export type { IssuedCertificate } from "./adapters/issue.js";
 export {
   type CertificateDependencies,

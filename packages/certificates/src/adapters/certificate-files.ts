@@ -1,0 +1,137 @@
+import { link, mkdir, open, readdir, readFile, rm } from "node:fs/promises";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import {
+  aPath,
+  checkArgument,
+  checkDependencies,
+  describeCause,
+  findPemCertificates,
+  findPemPrivateKey,
+  getErrorCode,
+  toHex,
+} from "@octopii/common";
+import type { TlsCredentials } from "@octopii/interfaces";
+import { systemClock, systemRandom } from "@octopii/system";
+import {
+  type CertificateDependencies,
+  createAuthority,
+  issueNodeCertificate,
+} from "../authority.js";
+import { readCertificate } from "../certificate-info.js";
+import { CertificatesError } from "../errors.js";
+
+/**
+ * Reads one identity from a directory in either of these layouts:
+ * - a Kubernetes TLS secret: `ca.crt`, `tls.crt` and `tls.key`;
+ * - the output of `octopii certs`: `authority.pem` or `authority/authority.pem`, and exactly one
+ *   pair of `NAME.pem` and `NAME.key`.
+ *
+ * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if a file is missing or unreadable,
+ *   or the directory holds several identities.
+ */
+export async function readCertificateDirectory(directory: string): Promise<TlsCredentials> {
+  checkArgument("readCertificateDirectory()", "directory", directory, aPath);
+  const read = (file: string) => readFile(join(directory, file), "utf8");
+  try {
+    const [authorities, certificate, privateKey] = selectFiles(await readdir(directory));
+    return {
+      authorities: await read(authorities),
+      certificate: await read(certificate),
+      privateKey: await read(privateKey),
+    };
+  } catch (cause) {
+    throw new CertificatesError(
+      "OCTOPII_CERTIFICATES_UNREADABLE",
+      `Failed to read the certificates in ${directory}: ${describeCause(cause)}. The directory must contain ca.crt, tls.crt and tls.key, or authority.pem and one pair of NAME.pem and NAME.key.`,
+      { cause },
+    );
+  }
+}
+
+function selectFiles(files: readonly string[]): [ca: string, certificate: string, key: string] {
+  if (files.includes("tls.crt")) return ["ca.crt", "tls.crt", "tls.key"];
+  const keys = files.filter((file) => file.endsWith(".key") && file !== "authority.key").sort();
+  const [key] = keys;
+  if (key === undefined || keys.length > 1)
+    throw new Error(`expected one private key, but found ${keys.join(", ") || "none"}`);
+  const isNested = files.includes("authority") && !files.includes("authority.pem");
+  return [isNested ? "authority/authority.pem" : "authority.pem", key.replace(/key$/, "pem"), key];
+}
+
+/**
+ * Returns credentials for development, and creates them on first use and after they expire. All
+ * processes that use the same directory share one identity and trust only each other. Processes may
+ * call this concurrently.
+ *
+ * @param directory - Default: `.octopii/dev-certificates` in the user's home directory.
+ * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if the directory is not writable,
+ *   or its file is corrupt or accessible to other users.
+ */
+export async function loadDevCertificates(
+  directory: string = join(homedir(), ".octopii", "dev-certificates"),
+  dependencies: CertificateDependencies = {},
+): Promise<TlsCredentials> {
+  checkArgument("loadDevCertificates()", "directory", directory, aPath);
+  checkDependencies("loadDevCertificates()", dependencies);
+  const now = (dependencies.clock ?? systemClock).wallTime();
+  // A renewal adds a file instead of replacing one, so concurrent renewals agree without a lock.
+  for (let generation = 1; ; generation++) {
+    const path = join(directory, `dev-${generation}.pem`);
+    try {
+      await mkdir(directory, { recursive: true, mode: 0o700 });
+      const pem = await readPrivateFile(path).catch(async (error: unknown) => {
+        if (getErrorCode(error) !== "ENOENT") throw error;
+        await createFileOnce(path, await issueDevPem(dependencies));
+        return readPrivateFile(path);
+      });
+      const [certificate = "", authorities = ""] = findPemCertificates(pem);
+      if (readCertificate(certificate).notAfterMs > now)
+        return { certificate, authorities, privateKey: findPemPrivateKey(pem) };
+    } catch (cause) {
+      throw new CertificatesError(
+        "OCTOPII_CERTIFICATES_UNREADABLE",
+        `Failed to load the development certificates in ${path}: ${describeCause(cause)}. Delete the file, or use a private, writable directory.`,
+        { cause },
+      );
+    }
+  }
+}
+
+/** The authority's key is discarded, so the authority can never sign another certificate. */
+async function issueDevPem(dependencies: CertificateDependencies): Promise<string> {
+  const cluster = "development";
+  const authority = await createAuthority({ cluster }, dependencies);
+  const options = { cluster, nodeId: 1, name: "developer" };
+  const own = await issueNodeCertificate(authority, options, dependencies);
+  return [own.certificate, authority.certificate, own.privateKey].join("\n");
+}
+
+async function readPrivateFile(path: string): Promise<string> {
+  const file = await open(path);
+  try {
+    const { mode, uid } = await file.stat();
+    // Windows has neither user IDs nor permission bits.
+    if (process.getuid !== undefined && (uid !== process.getuid() || (mode & 0o077) !== 0))
+      throw new Error("another user can access the private key");
+    return await file.readFile("utf8");
+  } finally {
+    await file.close();
+  }
+}
+
+/** Creates a file atomically, unless it exists. Unlike `rename`, `link` never replaces a file. */
+async function createFileOnce(path: string, text: string): Promise<void> {
+  const temporary = `${path}.${toHex(systemRandom.bytes(8))}.tmp`;
+  const file = await open(temporary, "wx", 0o600);
+  try {
+    await file.writeFile(text);
+    await file.sync();
+    await link(temporary, path);
+  } catch (error) {
+    if (getErrorCode(error) !== "EEXIST") throw error;
+  } finally {
+    await file.close();
+    await rm(temporary);
+  }
+}
