@@ -1,10 +1,13 @@
 import {
   aConnection,
+  aNumber,
   arrayOf,
   aStream,
   aString,
+  boolean,
   checkArgument,
   checkDependencies,
+  checkOptions,
   withMethods,
 } from "@octopii/common";
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
@@ -40,6 +43,15 @@ export interface RpcDependencies {
   readonly priorityMethods?: readonly string[];
 }
 
+/** Options of {@link Rpc.close}. */
+export interface RpcCloseOptions extends CloseOptions {
+  /**
+   * Also waits until the peers have read all responses. Set it if the connections are closed next,
+   * which discards the responses that are still in transit. Default: false.
+   */
+  readonly waitForPeers?: boolean;
+}
+
 /**
  * An RPC endpoint, which serves and makes calls on any number of connections. It holds one timer
  * and no threads or handles.
@@ -65,7 +77,7 @@ export interface Rpc {
    * Rejects new requests, ends streaming calls, waits for other handlers, then closes all clients.
    * Work that is unfinished at the timeout is aborted. Does not close connections. Idempotent.
    */
-  close(options?: CloseOptions): Promise<void>;
+  close(options?: RpcCloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -142,9 +154,11 @@ class RpcEndpoint implements Rpc {
     return { ...this.#endpoint.counters };
   }
 
-  async close(options: CloseOptions = {}): Promise<void> {
-    const deadline = getCloseDeadline(this.#endpoint, options);
-    this.#closed ??= this.#close(deadline);
+  async close(options: RpcCloseOptions = {}): Promise<void> {
+    checkOptions("close()", options, { timeoutMs: aNumber, waitForPeers: boolean });
+    const { waitForPeers = false, ...timeout } = options;
+    const deadline = getCloseDeadline(this.#endpoint, timeout);
+    this.#closed ??= this.#close(deadline, waitForPeers);
     await this.#closed;
   }
 
@@ -153,8 +167,8 @@ class RpcEndpoint implements Rpc {
   }
 
   /** Closes the clients last, because running handlers may still use them. */
-  async #close(deadline: number): Promise<void> {
-    await this.#server.close(deadline);
+  async #close(deadline: number, waitForPeers: boolean): Promise<void> {
+    await this.#server.close(deadline, waitForPeers);
     await Promise.all([...this.#clients].map((client) => client.closeBy(deadline)));
     this.#endpoint.deadlines.release();
   }

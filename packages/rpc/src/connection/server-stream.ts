@@ -241,6 +241,11 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       if (call.duplex !== null) this.fail(call, new RpcError("UNAVAILABLE", message));
   }
 
+  /** Ends the sending side after the queued responses. */
+  end(): void {
+    this.#frames.end();
+  }
+
   /** Ends the stream. Aborts running handlers and sends `UNAVAILABLE` to their callers. */
   close(): void {
     const error = new RpcError("UNAVAILABLE", "The server closed while the handler was running.");

@@ -73,13 +73,19 @@ export class RpcServer implements ServerStreamOwner {
   }
 
   /** Rejects new requests, ends streaming calls and waits for other handlers until `deadline`. */
-  close(deadline: number): Promise<void> {
+  close(deadline: number, waitForPeers: boolean): Promise<void> {
     for (const stream of this.#streams)
       stream.failStreams("The server is closing. Retry later or on another node.");
     this.#drain ??= new Drain(
       this.endpoint,
       deadline,
-      () => [...this.#streams].every((stream) => stream.idle),
+      () => {
+        if (![...this.#streams].every((stream) => stream.idle)) return false;
+        if (!waitForPeers) return true;
+        // A client ends its side after it has read ours to the end, which closes the stream.
+        for (const stream of this.#streams) stream.end();
+        return this.#streams.size === 0;
+      },
       () => {
         for (const stream of [...this.#streams]) stream.close();
       },
