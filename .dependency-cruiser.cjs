@@ -22,7 +22,10 @@ const allowedImports = {
   "transport-quic": { packages: ["transport-common"], npm: ["@matrixai/quic"] },
   "transport-tcp": { packages: ["transport-common"] },
   certificates: { npm: ["@peculiar/x509", "reflect-metadata"] },
-  rpc: { npm: ["cbor-x"] },
+  rpc: {
+    lazy: ["certificates", "transport-quic", "transport-tcp"],
+    npm: ["cbor-x", "@opentelemetry/api"],
+  },
   "shipping-lane": {},
   core: {
     packages: ["raft", "walrus", "rpc", "shipping-lane", "certificates"],
@@ -143,6 +146,18 @@ const coreRules = [
 const rules = [
   ...Object.keys(allowedImports).flatMap(createPackageRules),
   ...coreRules,
+  {
+    name: "rpc-optional-peers",
+    comment: "Only load-transport.ts may load the components that serve() and connect() use.",
+    from: { path: "^packages/rpc/src/", pathNot: "/service/adapters/load-transport\\.ts$" },
+    to: { path: matchSources(allowedImports.rpc.lazy) },
+  },
+  {
+    name: "rpc-opentelemetry",
+    comment: "Only the opentelemetry entry point of rpc may depend on OpenTelemetry.",
+    from: { path: "^packages/rpc/src/", pathNot: "^packages/rpc/src/opentelemetry/" },
+    to: { path: "(node_modules/@|^packages/rpc/src/)opentelemetry/" },
+  },
   {
     name: "known-package",
     comment: "Add the new package to allowedImports in .dependency-cruiser.cjs.",

@@ -8,8 +8,11 @@ catalog:
   "@arethetypeswrong/cli": 0.18.5
   "@biomejs/biome": 2.6.8
   "@changesets/cli": 2.31.1
+  "@grpc/grpc-js": 1.14.7
   "@matrixai/logger": 4.0.3
   "@matrixai/quic": 2.0.9
+  "@opentelemetry/api": 1.9.1
+  "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 2.2.0
   "@types/node": 20.19.43
   "@vitest/coverage-v8": 4.1.12
@@ -32,13 +35,16 @@ catalog:
   tsx: 4.23.15
   turbo: 2.11.11
   typescript: 6.0.3
+  valibot: 1.6.0
   vitest: 4.1.12
   xxhash-wasm: 1.1.0
+  zod: 4.6.7
 
 # These install scripts are not needed, because the binaries ship as separate packages.
 allowBuilds:
   cbor-extract: false
   esbuild: false
+  protobufjs: false
 
 # Lets `pnpm start` and `pnpm test` work on a fresh checkout by installing first.
 verifyDepsBeforeRun: install

@@ -76,6 +76,20 @@ describe("the README of @octopii/raft", () => {
   });
 });
 
+describe("the README of @octopii/rpc", () => {
+  it("runs the streaming example", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
+    try {
+      const code = readExamples("packages/rpc/README.md")
+        .find((example) => example.includes("bidiStream"))
+        ?.replaceAll("dev: true", `dev: true, certificates: ${JSON.stringify(directory)}`);
+      expect(await runExample(code ?? "", { "@octopii/rpc": rpc })).toEqual([12]);
+    } finally {
+      rmSync(directory, { recursive: true });
+    }
+  });
+});
+
 describe("the README of @octopii/walrus", () => {
   it("runs the example twice in the same directory", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));

@@ -1,28 +1,22 @@
 /** A client of the store. It makes calls and downloads a large file on the same connection. */
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
-import { createRpc, isRpcError } from "@octopii/rpc";
+import { identifyByName, loadDevCertificates } from "@octopii/certificates";
+import { createRpc, createServiceClient, isRpcError } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { createQuicTransport } from "@octopii/transport-quic";
-import { deliver, list } from "./methods.js";
+import { artifacts } from "./artifacts.js";
 import { openStore } from "./store.js";
 
-const authority = await createAuthority({ cluster: "factory" });
-const createTransport = async (nodeId: number, name: string) => {
-  const own = await issueNodeCertificate(authority, { cluster: "factory", nodeId, name });
-  return createQuicTransport({
-    credentials: { ...own, authorities: authority.certificate },
-    identify: identifyForCluster({ cluster: "factory" }),
-  });
-};
+const credentials = await loadDevCertificates();
+const createTransport = () => createQuicTransport({ credentials, identify: identifyByName() });
 
 for (const directory of ["artifacts", "downloads"]) mkdirSync(directory, { recursive: true });
 writeFileSync("artifacts/image.bin", new Uint8Array(16_000_000).fill(1));
 writeFileSync("artifacts/notes.txt", "what is new\n");
-const store = await openStore(await createTransport(1, "store"), "artifacts");
+const store = await openStore(createTransport(), "artifacts");
 
-const transport = await createTransport(2, "customer");
+const transport = createTransport();
 const connection = await transport.connect(store.address);
 const lane = createShippingLane();
 lane.onOffer = async (offer) => {
@@ -30,19 +24,19 @@ lane.onOffer = async (offer) => {
 };
 lane.serve(connection);
 const rpc = createRpc();
-const client = rpc.client(connection);
+const client = createServiceClient(rpc.client(connection), artifacts);
 
-for (const { name, bytes } of await client.call(list, undefined))
+for (const { name, bytes } of await client.list())
   console.log(`the store has ${name}, ${bytes} bytes`);
 
 // Calls on the same connection continue during the download.
 let isDownloaded = false;
-const delivery = client.call(deliver, "image.bin", { timeoutMs: 60_000 }).finally(() => {
+const delivery = client.deliver("image.bin", { timeoutMs: 60_000 }).finally(() => {
   isDownloaded = true;
 });
 let completedCalls = 0;
 while (!isDownloaded) {
-  await client.call(list, undefined);
+  await client.list();
   completedCalls += 1;
 }
 const checksum = await delivery;
@@ -53,7 +47,7 @@ console.log(
 console.log(`${completedCalls > 1 ? "calls" : "NO CALLS"} completed during the download`);
 
 try {
-  await client.call(deliver, "../../etc/passwd");
+  await client.deliver("../../etc/passwd");
 } catch (error) {
   if (!isRpcError(error, "OCTOPII_RPC_NOT_FOUND")) throw error;
   console.log(`the store returned an error: ${error.message}`);

@@ -5,28 +5,23 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Transport } from "@octopii/interfaces";
-import { createRpc, RpcError } from "@octopii/rpc";
+import { createRpc, RpcError, registerService } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
-import { deliver, list } from "./methods.js";
+import { artifacts } from "./artifacts.js";
 
 /** Serves the files of a directory. @returns The store's address and a function to close it. */
 export async function openStore(transport: Transport, directory: string) {
   const [rpc, lane] = [createRpc(), createShippingLane()];
   const names = () => readdirSync(directory).sort();
 
-  rpc.router.handle(list, () =>
-    names().map((name) => ({ name, bytes: statSync(join(directory, name)).size })),
-  );
-
-  rpc.router.handle(deliver, async (name, { connection, signal, peer }) => {
-    // Check the name against the listing, so that a caller cannot open an arbitrary path.
-    if (!names().includes(name))
-      throw new RpcError("NOT_FOUND", `Artifact "${name}" not found.`, { outcome: "failed" });
-    const { checksum } = await lane.sendFile(connection, join(directory, name), {
-      signal,
-      metadata: { for: peer.name },
-    });
-    return checksum;
+  registerService(rpc.router, artifacts, {
+    list: () => names().map((name) => ({ name, bytes: statSync(join(directory, name)).size })),
+    deliver: async (name, { connection, signal }) => {
+      // Check the name against the listing, so that a caller cannot open an arbitrary path.
+      if (!names().includes(name))
+        throw new RpcError("NOT_FOUND", `Artifact "${name}" not found.`, { outcome: "failed" });
+      return (await lane.sendFile(connection, join(directory, name), { signal })).checksum;
+    },
   });
 
   const listener = await transport.listen({

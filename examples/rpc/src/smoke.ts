@@ -1,6 +1,6 @@
 /**
  * Runs the example in a temporary directory. Exits with 0 if the client gets all responses and the
- * server gets the one-way message.
+ * server sees the cancellation.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -22,7 +22,7 @@ function run(name: string, ...args: string[]): ChildProcess {
     ["--import", loader, fileURLToPath(new URL(name, import.meta.url)), ...args],
     {
       cwd: directory,
-      env: { ...process.env, PORT: String(port) },
+      env: { ...process.env, PORT: String(port), HOME: directory },
       stdio: ["ignore", "pipe", "inherit"],
     },
   );
@@ -51,23 +51,21 @@ const limit = setTimeout(() => {
   for (const child of children) child.kill("SIGKILL");
 }, limitMs);
 try {
-  await once(run("./certificates.ts"), "exit");
   const server = run("./server.ts");
   await waitForOutput(server, "listening on");
-  const waved = waitForOutput(server, "visitor waves: see you");
+  const cancelled = waitForOutput(server, "the caller left the stream");
   const client = run("./client.ts", "Grace");
   const responses = Promise.all([
-    waitForOutput(client, "Hello, Grace! (said to visitor)"),
-    waitForOutput(client, "100 responses"),
-    waitForOutput(client, "DEADLINE_EXCEEDED, outcome unknown"),
-    waitForOutput(client, "A name is needed."),
+    waitForOutput(client, "Hello, Grace! (said to developer)"),
+    waitForOutput(client, "count 3"),
+    waitForOutput(client, "A name is needed. (outcome failed)"),
   ]);
-  await Promise.all([responses, waved]);
+  await Promise.all([responses, cancelled]);
   const ended = once(server, "exit");
   server.kill("SIGINT");
   const [code] = await ended;
   if (code !== 0) throw new Error(`The server exited with code ${String(code)}.`);
-  console.log("the client got all responses and the server got the message");
+  console.log("the client got all responses and the server saw the cancellation");
 } finally {
   clearTimeout(limit);
   for (const child of children) child.kill("SIGKILL");

@@ -10,5 +10,5 @@ it("runs as its README describes", { timeout: 90_000 }, async () => {
     import.meta.resolve("tsx"),
     smoke,
   ]);
-  expect(stdout).toContain("the client got all responses and the server got the message");
+  expect(stdout).toContain("the client got all responses and the server saw the cancellation");
 });

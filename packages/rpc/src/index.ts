@@ -38,6 +38,38 @@ export {
   type StreamHandler,
   type StreamRoute,
 } from "./router.js";
-export { createRpc, type Rpc, type RpcDependencies } from "./rpc.js";
+export { createRpc, type Rpc, type RpcCloseOptions, type RpcDependencies } from "./rpc.js";
+export type { TransportOptions } from "./service/adapters/load-transport.js";
+export { type ConnectedClient, type ConnectOptions, connect } from "./service/connect.js";
+export {
+  bidiStream,
+  clientStream,
+  defineService,
+  type MessageType,
+  type MethodFactory,
+  type MethodKind,
+  type MethodOptions,
+  type Received,
+  type Sent,
+  type Service,
+  type ServiceMethod,
+  type ServiceMethods,
+  serverStream,
+  unary,
+} from "./service/define-service.js";
+export type { InterceptedCall, Interceptor } from "./service/interceptor.js";
+export {
+  type MethodHandler,
+  registerService,
+  type ServiceHandlers,
+  type ServiceOptions,
+} from "./service/register-service.js";
+export type { StandardSchema } from "./service/schema.js";
+export { type ServeOptions, type ServiceServer, serve } from "./service/serve.js";
+export {
+  createServiceClient,
+  type MethodCaller,
+  type ServiceClient,
+} from "./service/service-client.js";
 export type { RpcStats } from "./stats.js";
 export { type RpcStatus, rpcStatusNumbers } from "./status.js";

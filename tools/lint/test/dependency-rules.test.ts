@@ -109,6 +109,17 @@ const fixtures: Record<string, Fixture> = {
     inline("@octopii/transport-quic") + value("@octopii/transport-quic"),
     "lazy-core",
   ),
+  "packages/rpc/src/service/adapters/load-transport.ts": allowed(lazy("@octopii/transport-tcp")),
+  "packages/rpc/src/to-peer.ts": forbidden(
+    value("@octopii/transport-tcp"),
+    "lazy-rpc",
+    "rpc-optional-peers",
+  ),
+  "packages/rpc/src/opentelemetry/index.ts": allowed("export const bridge = 1;\n"),
+  "packages/rpc/src/to-bridge.ts": forbidden(
+    value("./opentelemetry/index.js"),
+    "rpc-opentelemetry",
+  ),
   "packages/core/src/core-to-testing.ts": forbidden(value("@octopii/testing"), "packages-core"),
   "packages/core/src/core-to-simulator.ts": forbidden(value("@octopii/simulator"), "packages-core"),
   "packages/cli/src/cli-to-any.ts": allowed(value("@octopii/core") + lazy("@octopii/simulator")),

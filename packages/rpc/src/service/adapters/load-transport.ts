@@ -1,0 +1,66 @@
+/** The only file of this package that uses other components, all of which are optional peers. */
+import { describeCause } from "@octopii/common";
+import type { Logger, Transport } from "@octopii/interfaces";
+import { RpcError } from "../../errors.js";
+
+/** Selects and secures the transport of `serve()` and `connect()`. */
+export interface TransportOptions {
+  /**
+   * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
+   * one identity. Required unless `dev` is true or `transport` is an object.
+   */
+  readonly certificates?: string;
+  /**
+   * Creates and reuses development certificates, in the `certificates` directory if given and
+   * otherwise in `~/.octopii/dev-certificates`. Default: false.
+   */
+  readonly dev?: boolean;
+  /** A transport object has its own certificates, and `close()` closes it. Default: `tcp`. */
+  readonly transport?: "tcp" | "quic" | Transport;
+  /**
+   * The DNS name that a server's certificate must contain. Default: `node.octopii.internal`, the
+   * name that `octopii certs` issues.
+   */
+  readonly serverName?: string;
+  /** Default: errors, such as those thrown by handlers, are printed to stderr. */
+  readonly logger?: Logger;
+}
+
+const discard = (): void => undefined;
+
+/** Prints errors. The caller of a failed handler gets no details, so they must appear here. */
+export const errorLogger: Logger = {
+  trace: discard,
+  debug: discard,
+  info: discard,
+  warn: discard,
+  error: (fields, message) => console.error(message, fields),
+};
+
+/** Returns the transport that the options describe. */
+export async function loadTransport(options: TransportOptions): Promise<Transport> {
+  const { transport = "tcp", certificates, dev, serverName, logger = errorLogger } = options;
+  if (typeof transport !== "string") return transport;
+  const files = await load("certificates", () => import("@octopii/certificates"));
+  const create = await load(`transport-${transport}`, async () =>
+    transport === "tcp"
+      ? (await import("@octopii/transport-tcp")).createTcpTransport
+      : (await import("@octopii/transport-quic")).createQuicTransport,
+  );
+  const credentials = dev
+    ? await files.loadDevCertificates(certificates)
+    : await files.readCertificateDirectory(certificates ?? "");
+  const { cluster } = files.readCertificate(credentials.certificate);
+  const identify =
+    cluster === null ? files.identifyByName() : files.identifyForCluster({ cluster });
+  return create({ credentials, identify, ...(serverName && { serverName }) }, { logger });
+}
+
+async function load<Module>(name: string, importModule: () => Promise<Module>): Promise<Module> {
+  try {
+    return await importModule();
+  } catch (cause) {
+    const message = `Failed to load @octopii/${name}: ${describeCause(cause)}. Install it, or pass a transport object.`;
+    throw new RpcError("FAILED_PRECONDITION", message, { outcome: "failed", cause });
+  }
+}

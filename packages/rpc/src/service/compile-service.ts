@@ -1,0 +1,50 @@
+import { anObject, checkArgument, rule } from "@octopii/common";
+import { cborCodec } from "../codecs/cbor-codec.js";
+import type { Codec } from "../codecs/codec.js";
+import type { MessageType, MethodKind, Service } from "./define-service.js";
+import { createValidator, isSchema, type Validator } from "./schema.js";
+
+/** A service's method, resolved into the parts that both sides need on each call. */
+export interface CompiledMethod {
+  /** The property of the handlers and of the client. */
+  readonly key: string;
+  /** The name on the wire. */
+  readonly name: string;
+  readonly kind: MethodKind;
+  readonly idempotent: boolean;
+  readonly codecs: { readonly request: Codec<unknown>; readonly response: Codec<unknown> };
+  readonly validateRequest: Validator | null;
+  readonly validateResponse: Validator | null;
+}
+
+const cbor = cborCodec<unknown>();
+const aService = rule("the result of defineService()", (value) =>
+  anObject.accepts((value as Service | null)?.methods),
+);
+
+// Test for a schema first: zod schemas also have `encode` and `decode`.
+const selectCodec = (type: MessageType | undefined): Codec<unknown> =>
+  type === undefined || isSchema(type) ? cbor : type;
+
+/** @param call - The public function, for error messages. */
+export function compileService(call: string, service: Service): CompiledMethod[] {
+  checkArgument(call, "service", service, aService);
+  return Object.entries(service.methods).map(([key, { kind, request, response, idempotent }]) => {
+    const name = `${service.name}.${key}`;
+    // The handler of a request stream may have acted on earlier messages.
+    const outcome = kind === "unary" || kind === "serverStream" ? "failed" : "unknown";
+    return {
+      key,
+      name,
+      kind,
+      idempotent: idempotent ?? false,
+      codecs: { request: selectCodec(request), response: selectCodec(response) },
+      validateRequest: isSchema(request)
+        ? createValidator(request, `The request for "${name}"`, "INVALID_ARGUMENT", outcome)
+        : null,
+      validateResponse: isSchema(response)
+        ? createValidator(response, `The response of "${name}"`, "INTERNAL", "unknown")
+        : null,
+    };
+  });
+}

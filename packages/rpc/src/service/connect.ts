@@ -1,0 +1,46 @@
+import { arrayOf, aString, checkArgument } from "@octopii/common";
+import { createChannel } from "../channel/channel.js";
+import type { CloseOptions } from "../connection/client.js";
+import type { RpcOptions } from "../options.js";
+import { errorLogger, loadTransport, type TransportOptions } from "./adapters/load-transport.js";
+import type { Service } from "./define-service.js";
+import { checkEndpointOptions } from "./endpoint-rules.js";
+import type { ServiceOptions } from "./register-service.js";
+import { createServiceClient, type ServiceClient } from "./service-client.js";
+
+/** Options of {@link connect}. */
+export interface ConnectOptions extends TransportOptions, ServiceOptions {
+  /** The `host:port` of each server. The client uses one at a time and fails over to the next. */
+  readonly addresses: readonly string[];
+  /** Timeouts and resource limits. Default: `rpcDefaults`. */
+  readonly limits?: RpcOptions;
+}
+
+/** A {@link ServiceClient} that owns its connection. */
+export type ConnectedClient<Definition extends Service> = ServiceClient<Definition> & {
+  /** Waits for pending calls, then disconnects, so that the process can exit. Idempotent. */
+  close(options?: CloseOptions): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+};
+
+/**
+ * Creates a client of a service. It resolves once the certificates are loaded. The client connects
+ * on its first call, and reconnects and fails over when a connection is lost.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if an option is invalid.
+ * @throws {RpcError} `FAILED_PRECONDITION` if an optional peer dependency is not installed.
+ * @throws the error of the transport or of `@octopii/certificates` if the certificates are invalid.
+ */
+export async function connect<Definition extends Service>(
+  service: Definition,
+  options: ConnectOptions,
+): Promise<ConnectedClient<Definition>> {
+  checkEndpointOptions("connect()", options, { addresses: arrayOf(aString) });
+  const { addresses, interceptors = [], logger = errorLogger, limits } = options;
+  checkArgument("connect()", "options.addresses", addresses, arrayOf(aString));
+  // An unused transport holds no handles, so it needs no cleanup if the next lines throw.
+  const transport = await loadTransport(options);
+  const channel = createChannel({ ...limits, addresses }, { transport, logger });
+  const close = (closeOptions?: CloseOptions) => channel.close(closeOptions);
+  const client = createServiceClient(channel, service, { interceptors });
+  return { ...client, close, [Symbol.asyncDispose]: close };
+}

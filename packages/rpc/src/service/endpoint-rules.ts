@@ -1,0 +1,47 @@
+import {
+  aFunction,
+  anObject,
+  aPath,
+  arrayOf,
+  aString,
+  boolean,
+  checkArgument,
+  checkOptions,
+  type Rule,
+  rule,
+  systemRules,
+  withMethods,
+} from "@octopii/common";
+import type { TransportOptions } from "./adapters/load-transport.js";
+
+const aTransport = withMethods("a transport", "listen", "connect");
+const sharedRules = {
+  certificates: aPath,
+  dev: boolean,
+  transport: rule(
+    '"tcp", "quic" or a transport object',
+    (value) => value === "tcp" || value === "quic" || aTransport.accepts(value),
+  ),
+  serverName: aString,
+  logger: systemRules.logger,
+  interceptors: arrayOf(aFunction),
+  limits: anObject,
+};
+const aDirectory = rule("a directory (or set dev: true for development)", aPath.accepts);
+const unused = rule("omitted when transport is an object", (value) => !value);
+
+/** Checks the options of `serve()` or `connect()`, which differ only in the keys of `own`. */
+export function checkEndpointOptions(
+  call: string,
+  options: TransportOptions,
+  own: Readonly<Record<string, Rule>>,
+): void {
+  checkArgument(call, "options", options, anObject);
+  checkOptions(call, options, { ...own, ...sharedRules });
+  if (typeof options.transport === "object") {
+    for (const key of ["certificates", "dev", "serverName"] as const)
+      checkArgument(call, `options.${key}`, options[key], unused);
+  } else if (!options.dev) {
+    checkArgument(call, "options.certificates", options.certificates, aDirectory);
+  }
+}

@@ -1,0 +1,121 @@
+import { AsyncResource } from "node:async_hooks";
+import { tracingChannel } from "node:diagnostics_channel";
+import type { RpcContext } from "../context.js";
+import { RpcError } from "../errors.js";
+import type { MethodKind } from "./define-service.js";
+
+/** Describes a call to interceptors and to the subscribers of the tracing channels. */
+export interface InterceptedCall {
+  /** `SERVICE.METHOD`. */
+  readonly method: string;
+  readonly kind: MethodKind;
+  /** Changes made before `next()` are sent to the server, or passed to the handler. */
+  readonly metadata: Record<string, string>;
+  /** The handler's context on a server, and null on a client. */
+  readonly context: RpcContext | null;
+}
+
+/**
+ * Wraps a call of any kind, on a client or a server. It must either call `next()` once or throw,
+ * which rejects the call. `next()` resolves with the response, or with undefined when a stream of
+ * responses ends or is abandoned. An interceptor can replace an error by throwing another, but it
+ * can neither suppress an error nor replace a response.
+ */
+export type Interceptor = (call: InterceptedCall, next: () => Promise<unknown>) => Promise<unknown>;
+
+const channels = {
+  client: tracingChannel("octopii.rpc.client"),
+  server: tracingChannel("octopii.rpc.server"),
+};
+
+const ignore = (): void => undefined;
+
+/** Runs the calls of one side through its tracing channel and its interceptors. */
+export class InterceptorChain {
+  readonly #channel: (typeof channels)["client"];
+  readonly #interceptors: readonly Interceptor[];
+
+  constructor(side: "client" | "server", interceptors: readonly Interceptor[] = []) {
+    this.#channel = channels[side];
+    this.#interceptors = [...interceptors];
+  }
+
+  /** Whether anything observes calls. If not, callers skip the chain and allocate nothing. */
+  get active(): boolean {
+    return this.#interceptors.length > 0 || this.#channel.hasSubscribers;
+  }
+
+  /** Intercepts a call that has one response. */
+  async run(call: InterceptedCall, invoke: () => unknown): Promise<unknown> {
+    return this.#channel.tracePromise(() => this.#runFrom(0, call, invoke), call);
+  }
+
+  /** Intercepts a call that has a stream of responses. The chain stays pending until it ends. */
+  async *stream(call: InterceptedCall, open: () => AsyncIterable<unknown>): AsyncIterable<unknown> {
+    let end = ignore;
+    let fail: (error: unknown) => void = ignore;
+    let start: (scope: AsyncResource) => void = ignore;
+    const started = new Promise<AsyncResource>((resolve) => {
+      start = resolve;
+    });
+    const finished = this.run(
+      call,
+      () =>
+        new Promise<void>((resolve, reject) => {
+          [end, fail] = [resolve, reject];
+          start(new AsyncResource("OctopiiRpcStream"));
+        }),
+    );
+    try {
+      // `finished` settles first only by rejecting.
+      const scope = (await Promise.race([started, finished])) as AsyncResource;
+      yield* bindIterable(scope, open);
+    } catch (error) {
+      fail(error);
+    } finally {
+      end();
+      // Throws the stream's error, or the one with which an interceptor replaced it.
+      await finished;
+    }
+  }
+
+  async #runFrom(index: number, call: InterceptedCall, invoke: () => unknown): Promise<unknown> {
+    const interceptor = this.#interceptors[index];
+    if (interceptor === undefined) return invoke();
+    let result: Promise<unknown> | undefined;
+    try {
+      await interceptor(call, () => {
+        result ??= this.#runFrom(index + 1, call, invoke);
+        // The interceptor may not await the result, which is returned below in any case.
+        result.catch(ignore);
+        return result;
+      });
+    } finally {
+      // Prevents a late `next()` from starting a call that has already failed.
+      result ??= rejectSkippedCall(call);
+    }
+    return result;
+  }
+}
+
+function rejectSkippedCall({ method }: InterceptedCall): Promise<never> {
+  const message = `An interceptor of "${method}" returned without calling next(). Call it, or throw to reject the call.`;
+  const rejection = Promise.reject(new RpcError("INTERNAL", message, { outcome: "failed" }));
+  rejection.catch(ignore);
+  return rejection;
+}
+
+/** Runs each step in `scope`. A generator would otherwise resume in the context of its reader. */
+function bindIterable(
+  scope: AsyncResource,
+  open: () => AsyncIterable<unknown>,
+): AsyncIterable<unknown> {
+  const iterator = scope.runInAsyncScope(() => open()[Symbol.asyncIterator]());
+  return {
+    [Symbol.asyncIterator]: () => ({
+      next: () => scope.runInAsyncScope(() => iterator.next()),
+      return: async () =>
+        (await scope.runInAsyncScope(() => iterator.return?.())) ?? { done: true, value: null },
+    }),
+  };
+}

@@ -1,0 +1,150 @@
+import {
+  aFunction,
+  anObject,
+  arrayOf,
+  checkArgument,
+  checkOptions,
+  withMethods,
+} from "@octopii/common";
+import type { RpcContext } from "../context.js";
+import { RpcError } from "../errors.js";
+import { defineMethod, defineStream } from "../method.js";
+import type { RpcRouter } from "../router.js";
+import { isThenable } from "../thenable.js";
+import { type CompiledMethod, compileService } from "./compile-service.js";
+import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
+import { type InterceptedCall, type Interceptor, InterceptorChain } from "./interceptor.js";
+import { validateEach } from "./schema.js";
+
+/** The handler of one method. Write an `async function*` to return a stream. */
+export type MethodHandler<Method> =
+  Method extends ServiceMethod<infer Kind, infer Request, infer Response>
+    ? (
+        request: Kind extends "unary" | "serverStream"
+          ? Received<Request>
+          : AsyncIterable<Received<Request>>,
+        context: RpcContext,
+      ) => Kind extends "unary" | "clientStream"
+        ? Sent<Response> | Promise<Sent<Response>>
+        : AsyncIterable<Sent<Response>>
+    : never;
+
+/** The implementation of a service: an object or class instance with a handler for each method. */
+export type ServiceHandlers<Definition extends Service> = {
+  readonly [Key in keyof Definition["methods"]]: MethodHandler<Definition["methods"][Key]>;
+};
+
+/** Options of {@link registerService} and `createServiceClient()`. */
+export interface ServiceOptions {
+  /** The first interceptor is the outermost. Default: none. */
+  readonly interceptors?: readonly Interceptor[];
+}
+
+type Handler<Request = unknown, Result = unknown> = (
+  request: Request,
+  context: RpcContext,
+) => Result;
+type Messages = AsyncIterable<unknown>;
+
+/**
+ * Adds a service to an existing router, such as the `services` of an `@octopii/core` node.
+ * @throws {TypeError} if a handler is missing.
+ * @throws {RangeError} if a method is already registered.
+ */
+export function registerService<Definition extends Service>(
+  router: RpcRouter,
+  service: Definition,
+  handlers: NoInfer<ServiceHandlers<Definition>>,
+  options: ServiceOptions = {},
+): void {
+  const call = "registerService()";
+  checkArgument(call, "router", router, withMethods("a router", "handle", "handleStream"));
+  const methods = compileService(call, service);
+  checkArgument(call, "handlers", handlers, anObject);
+  checkOptions(call, options, { interceptors: arrayOf(aFunction) });
+  const table = handlers as Readonly<Record<string, unknown>>;
+  for (const { key } of methods) checkArgument(call, `handlers.${key}`, table[key], aFunction);
+  const chain = new InterceptorChain("server", options.interceptors);
+  for (const method of methods)
+    registerMethod(router, method, (table[method.key] as Handler).bind(handlers), chain);
+}
+
+function registerMethod(
+  router: RpcRouter,
+  method: CompiledMethod,
+  handler: Handler,
+  chain: InterceptorChain,
+): void {
+  const { name, kind, codecs } = method;
+  const validated = withValidation(method, handler);
+  const respond: Handler = (request, context) =>
+    chain.active
+      ? chain.run(describeCall(method, context), () => validated(request, context))
+      : validated(request, context);
+  if (kind === "unary") {
+    router.handle(defineMethod(name, codecs), respond);
+  } else if (kind === "clientStream") {
+    router.handleStream(defineStream(name, codecs), async function* (requests, context) {
+      yield respond(requests, context);
+    });
+  } else {
+    const open: Handler<Messages, Messages> =
+      kind === "bidiStream"
+        ? (validated as Handler<Messages, Messages>)
+        : (requests, context) =>
+            deferStream(async () => validated(await readRequest(name, requests), context));
+    router.handleStream(defineStream(name, codecs), (requests, context) =>
+      chain.active
+        ? chain.stream(describeCall(method, context), () => open(requests, context))
+        : open(requests, context),
+    );
+  }
+}
+
+function withValidation({ kind, validateRequest }: CompiledMethod, handler: Handler): Handler {
+  if (validateRequest === null) return handler;
+  if (kind === "clientStream" || kind === "bidiStream")
+    return (requests, context) =>
+      handler(validateEach(requests as Messages, validateRequest), context);
+  return (request, context) => {
+    const valid = validateRequest(request);
+    return isThenable(valid)
+      ? valid.then((value) => handler(value, context))
+      : handler(valid, context);
+  };
+}
+
+/** Makes the metadata writable, and shares it with the handler. Each call has its own context. */
+function describeCall({ name, kind }: CompiledMethod, context: RpcContext): InterceptedCall {
+  const metadata: Record<string, string> = Object.assign(Object.create(null), context.metadata);
+  Object.defineProperty(context, "metadata", { value: metadata });
+  return { method: name, kind, metadata, context };
+}
+
+/** Reads the only request of a server stream. */
+async function readRequest(method: string, requests: Messages): Promise<unknown> {
+  const iterator = requests[Symbol.asyncIterator]();
+  const first = await iterator.next();
+  if (!first.done && (await iterator.next()).done) return first.value;
+  const message = `"${method}" takes exactly one request. Use the same service definition on both sides.`;
+  throw new RpcError("INVALID_ARGUMENT", message, { outcome: "failed" });
+}
+
+/** Delegates to a stream that opens asynchronously. Unlike `yield*`, it is free per message. */
+function deferStream(open: () => Promise<unknown>): Messages {
+  let iterator: AsyncIterator<unknown> | undefined;
+  let isClosed = false;
+  const done = { done: true, value: undefined } as const;
+  const start = async (): Promise<IteratorResult<unknown>> => {
+    iterator = ((await open()) as Messages)[Symbol.asyncIterator]();
+    return isClosed ? close() : iterator.next();
+  };
+  const close = async (): Promise<IteratorResult<unknown>> => {
+    isClosed = true;
+    await iterator?.return?.();
+    return done;
+  };
+  return {
+    [Symbol.asyncIterator]: () => ({ next: () => iterator?.next() ?? start(), return: close }),
+  };
+}

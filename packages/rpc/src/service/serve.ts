@@ -1,0 +1,72 @@
+import { aString, between, checkArgument, checkOptions, maxTimerMs } from "@octopii/common";
+import type { CloseOptions } from "../connection/client.js";
+import type { RpcOptions } from "../options.js";
+import type { RpcRouter } from "../router.js";
+import { createRpc } from "../rpc.js";
+import type { RpcStats } from "../stats.js";
+import { errorLogger, loadTransport, type TransportOptions } from "./adapters/load-transport.js";
+import type { Service } from "./define-service.js";
+import { checkEndpointOptions } from "./endpoint-rules.js";
+import { registerService, type ServiceHandlers, type ServiceOptions } from "./register-service.js";
+
+/** Options of {@link serve}. */
+export interface ServeOptions extends TransportOptions, ServiceOptions {
+  /** The `host:port` to listen on. Port 0 selects a free port. */
+  readonly address: string;
+  /** Timeouts and resource limits. Default: `rpcDefaults`. */
+  readonly limits?: RpcOptions;
+}
+
+/** A listening server. */
+export interface ServiceServer {
+  /** The bound address, with the actual port. */
+  readonly address: string;
+  /** Accepts further services through `registerService()`, each with its own interceptors. */
+  readonly router: RpcRouter;
+  stats(): RpcStats;
+  /**
+   * Stops listening, waits until running calls have their responses, then closes the transport.
+   * Idempotent.
+   */
+  close(options?: CloseOptions): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/**
+ * Serves a service with mutual TLS, and resolves once it is listening.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if a handler is missing or an option is invalid.
+ * @throws {RpcError} `FAILED_PRECONDITION` if an optional peer dependency is not installed.
+ * @throws the error of the transport or of `@octopii/certificates`, for example if the address is
+ *   in use or the certificates are unreadable.
+ */
+export async function serve<Definition extends Service>(
+  service: Definition,
+  handlers: NoInfer<ServiceHandlers<Definition>>,
+  options: ServeOptions,
+): Promise<ServiceServer> {
+  checkEndpointOptions("serve()", options, { address: aString });
+  const { address, interceptors = [], logger = errorLogger, limits } = options;
+  checkArgument("serve()", "options.address", address, aString);
+  const rpc = createRpc({ logger }, limits);
+  registerService(rpc.router, service, handlers, { interceptors });
+  const transport = await loadTransport(options);
+  const listener = await transport
+    .listen({ address, onConnection: (connection) => rpc.serve(connection) })
+    .catch(async (error: unknown) => {
+      await transport.close();
+      throw error;
+    });
+  const close = async (closeOptions?: CloseOptions): Promise<void> => {
+    checkOptions("close()", closeOptions, { timeoutMs: between(0, maxTimerMs) });
+    await listener.close();
+    await rpc.close({ ...closeOptions, waitForPeers: true });
+    await transport.close();
+  };
+  return {
+    address: listener.address,
+    router: rpc.router,
+    stats: () => rpc.stats(),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}

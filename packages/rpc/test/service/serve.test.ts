@@ -1,0 +1,95 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  createAuthority,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { connect, defineService, serve, unary } from "../../src/index.js";
+
+const service = defineService("app", { whoami: unary<void, string>() });
+const address = "127.0.0.1:0";
+const handlers = { whoami: () => "anonymous" };
+
+function createDirectory(files: Record<string, string> = {}): string {
+  const directory = mkdtempSync(join(tmpdir(), "octopii-rpc-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  return directory;
+}
+
+function closeLater<T extends { close(): Promise<void> }>(resource: T): T {
+  onTestFinished(() => resource.close());
+  return resource;
+}
+
+describe.each(["tcp", "quic"] as const)("serve and connect on %s", (transport) => {
+  it("uses certificate directories, and finishes a running call on close", async () => {
+    const cluster = "shop";
+    const ca = await createAuthority({ cluster });
+    const node = await issueNodeCertificate(ca, { cluster, nodeId: 1, name: "server" });
+    const ada = await issueClientCertificate(ca, { cluster, name: "ada" });
+    const secret = {
+      "ca.crt": ca.certificate,
+      "tls.crt": node.certificate,
+      "tls.key": node.privateKey,
+    };
+    const issued = {
+      "authority.pem": ca.certificate,
+      "ada.pem": ada.certificate,
+      "ada.key": ada.privateKey,
+    };
+    const server = await serve(
+      service,
+      {
+        whoami: async (_, { peer }): Promise<string> => {
+          void server.close();
+          await new Promise((resolve) => setImmediate(resolve));
+          return peer.name.repeat(500_000);
+        },
+      },
+      { address, transport, certificates: createDirectory(secret) },
+    );
+    closeLater(server);
+    const options = {
+      addresses: [server.address],
+      transport,
+      certificates: createDirectory(issued),
+    };
+    const response = await closeLater(await connect(service, options)).whoami();
+    expect(response === "ada".repeat(500_000)).toBe(true);
+  });
+
+  it("trusts only the development certificates of the same directory", async () => {
+    const options = { transport, dev: true, certificates: createDirectory() };
+    const server = closeLater(await serve(service, handlers, { ...options, address }));
+    const call = async (certificates: string) => {
+      const addresses = [server.address];
+      return closeLater(await connect(service, { ...options, addresses, certificates })).whoami();
+    };
+    expect(await call(options.certificates)).toBe("anonymous");
+    await expect(call(createDirectory())).rejects.toMatchObject({ outcome: "failed" });
+  });
+});
+
+it("prints the error of a handler, which the caller does not get", async () => {
+  const print = vi.spyOn(console, "error").mockImplementation(() => undefined);
+  onTestFinished(() => print.mockRestore());
+  const err = new Error("secret");
+  const options = { dev: true, certificates: createDirectory() };
+  const failing = { whoami: () => Promise.reject(err) };
+  const server = closeLater(await serve(service, failing, { ...options, address }));
+  const client = closeLater(await connect(service, { ...options, addresses: [server.address] }));
+  await expect(client.whoami()).rejects.toMatchObject({ status: "INTERNAL" });
+  expect(print).toHaveBeenCalledWith("RPC handler failed", expect.objectContaining({ err }));
+});
+
+it("never falls back to development certificates", async () => {
+  await expect(serve(service, handlers, { address })).rejects.toThrow("or set dev: true");
+  await expect(connect(service, { addresses: [address] })).rejects.toThrow("or set dev: true");
+  await expect(
+    serve(service, handlers, { address, certificates: createDirectory() }),
+  ).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_UNREADABLE" });
+});
