@@ -15,6 +15,7 @@ Benchmarks (default: all):
     raft-speed        proposals per second, and heap size over ten million entries
     raft-allocations  bytes allocated per proposal, by location
   transport           QUIC and TCP: bulk, echo, one stream per call, memory of 10,000 streams
+  rpc                 unary calls and a server stream between two processes, against grpc-js
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     walrus-speed      appends and reads, compared with the raw disk and fio
     walrus-opening    opening, scanning and verifying a long log, and the memory of its index

@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import { benchRaftAllocations } from "./raft/allocations.js";
 import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
+import { benchRpc } from "./rpc/rpc.js";
 import { benchSimulator } from "./simulator/simulator.js";
 import { benchTransport } from "./transport/transport.js";
 import { benchWalrusChoices } from "./walrus/choices.js";
@@ -16,6 +17,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "raft-speed": benchRaft,
   "raft-allocations": benchRaftAllocations,
   transport: benchTransport,
+  rpc: benchRpc,
   simulator: benchSimulator,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,
