@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { captureError, content, LaneHarness } from "./support/harness.js";
+import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
 
 describe("the rate limit", () => {
   it.each([1_000, 1_000_000])("holds a transfer to %i bytes per second", async (rate) => {
@@ -59,5 +59,16 @@ describe("the congestion window", () => {
     await harness.world.runFor(1_000);
     const result = await harness.wait(harness.sender.sendBytes(connection, bytes, { name: "x" }));
     expect(result.durationMs).toBeLessThan(1_000);
+  });
+});
+
+describe("a file's read buffers", () => {
+  it("are not reused while a slow link still holds their chunks", async () => {
+    const harness = await LaneHarness.open(1, { chunkBytes: 1_024 });
+    harness.world.network.configure({ bytesPerSecond: 1_000_000 });
+    const bytes = content(200_500);
+    await harness.put("/out/x", bytes);
+    await harness.wait(harness.sender.sendFile(await harness.connect(), "/out/x"));
+    expect(fingerprint(harness.cached("/in/x"))).toBe(fingerprint(bytes));
   });
 });

@@ -3,6 +3,7 @@ import type { File, FileAttributes, FileStats } from "@octopii/interfaces";
 import type { ResolvedDependencies } from "../dependencies.js";
 import { getSystemCode } from "../error-details.js";
 import { LaneError } from "../errors.js";
+import { ChunkBuffers } from "./chunk-buffers.js";
 import type { Source } from "./source.js";
 
 /**
@@ -44,6 +45,7 @@ class FileSource implements Source {
   readonly #limits: SourceLimits;
   /** The operations that must finish before the handle is closed. */
   readonly #pending = new Set<Promise<unknown>>();
+  readonly #buffers = new ChunkBuffers();
   #file!: File;
   #version = "";
 
@@ -69,10 +71,14 @@ class FileSource implements Source {
   }
 
   async read(offset: number, length: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(length);
+    const bytes = this.#buffers.take(offset, length);
     const count = await this.#run("read", () => this.#file.read(bytes, offset));
     if (count < length) throw this.#createChangedError();
     return bytes;
+  }
+
+  release(offset: number): void {
+    this.#buffers.release(offset);
   }
 
   /** Checks the path, not the handle, so that a replaced or removed file is detected too. */

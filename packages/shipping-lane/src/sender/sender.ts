@@ -186,6 +186,7 @@ export class Sender {
   #report(transferredBytes: number): void {
     if (transferredBytes === this.#reported) return;
     this.#reported = transferredBytes;
+    this.#options.source.release?.(transferredBytes);
     this.#options.onProgress({ transferredBytes, totalBytes: this.#options.transfer.size });
   }
 

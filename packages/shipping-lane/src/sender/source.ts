@@ -11,6 +11,8 @@ export interface Source {
    * none at its end. The caller must not modify them.
    */
   read(offset: number, length: number): Promise<Uint8Array>;
+  /** Called once the receiver has acknowledged all content before `offset`. */
+  release?(offset: number): void;
   /**
    * @throws {LaneError} `SOURCE_CHANGED` if the content has changed since the source was opened.
    */
