@@ -28,6 +28,9 @@ try {
   const inbox = readdirSync(join(directory, "inbox"));
   if (inbox.join() !== "cargo.bin")
     throw new Error(`Unexpected files in the inbox: ${inbox.join()}.`);
+  const read = (path: string) => readFileSync(join(directory, path));
+  if (!read("cargo.bin").equals(read("inbox/cargo.bin")))
+    throw new Error("The received file differs from the original.");
   console.log("exactly the expected files arrived");
 } finally {
   rmSync(directory, { recursive: true, force: true });
