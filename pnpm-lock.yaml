@@ -197,6 +197,9 @@ importers:
       '@octopii/rpc':
         specifier: workspace:^
         version: link:../packages/rpc
+      '@octopii/shipping-lane':
+        specifier: workspace:^
+        version: link:../packages/shipping-lane
       '@octopii/simulator':
         specifier: workspace:^
         version: link:../packages/simulator

@@ -16,6 +16,7 @@ Benchmarks (default: all):
     raft-allocations  bytes allocated per proposal, by location
   transport           QUIC and TCP: bulk, echo, one stream per call, memory of 10,000 streams
   rpc                 unary calls and a server stream between two processes, against grpc-js
+  shipping-lane       a 1 GiB file over TCP and QUIC, compared with rsync over SSH
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     walrus-speed      appends and reads, compared with the raw disk and fio
     walrus-opening    opening, scanning and verifying a long log, and the memory of its index

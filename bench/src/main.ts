@@ -6,6 +6,7 @@ import { benchRaftAllocations } from "./raft/allocations.js";
 import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
 import { benchRpc } from "./rpc/rpc.js";
+import { benchShippingLane } from "./shipping-lane/shipping-lane.js";
 import { benchSimulator } from "./simulator/simulator.js";
 import { benchTransport } from "./transport/transport.js";
 import { benchWalrusChoices } from "./walrus/choices.js";
@@ -18,6 +19,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "raft-allocations": benchRaftAllocations,
   transport: benchTransport,
   rpc: benchRpc,
+  "shipping-lane": benchShippingLane,
   simulator: benchSimulator,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,

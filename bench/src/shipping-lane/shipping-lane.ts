@@ -1,0 +1,105 @@
+import { type ChildProcess, fork } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { createRow, type Row } from "../row.js";
+import { createIdentities, type Identities } from "../transport/credentials.js";
+import type { Job, Report } from "./lane-process.js";
+import { startRsync } from "./rsync.js";
+
+const mebibyte = 1024 * 1024;
+const fileMebibytes = Number(process.env.OCTOPII_BENCH_FILE_MIB ?? 1024);
+const rounds = 3;
+const toSpeed = (durationMs: number): number => (fileMebibytes * 1_000) / durationMs;
+
+/** Sends a file between two processes over TCP and QUIC, alternating with rsync over SSH. */
+export async function benchShippingLane(progress: (line: string) => void): Promise<Row[]> {
+  const parent =
+    process.env.OCTOPII_BENCH_DIRECTORY ?? fileURLToPath(new URL("../../.cache", import.meta.url));
+  mkdirSync(parent, { recursive: true });
+  const directory = mkdtempSync(join(parent, "shipping-lane-"));
+  const [from, to] = [join(directory, "source"), join(directory, "copy")];
+  const rsync = await startRsync(directory).catch((error: unknown) => {
+    progress(`shipping-lane: cannot run rsync over SSH: ${String(error)}`);
+    return null;
+  });
+  try {
+    for (let left = fileMebibytes; left > 0; left -= 1)
+      appendFileSync(from, randomBytes(mebibyte), { flush: left === 1 });
+    const identities = await createIdentities();
+    const reports = { tcp: [] as Report[][], quic: [] as Report[][] };
+    const peer: number[] = [];
+    for (let round = 1; round <= rounds; round += 1) {
+      progress(`shipping-lane: round ${round} of ${rounds}`);
+      for (const transport of ["quic", "tcp"] as const) {
+        reports[transport].push(await transfer(transport, identities, from, to));
+        rmSync(to);
+      }
+      if (rsync !== null) peer.push(toSpeed(await rsync.copy(from, to)));
+      rmSync(to, { force: true });
+    }
+    return [...createRows("tcp", reports.tcp, peer), ...createRows("quic", reports.quic, peer)];
+  } finally {
+    rsync?.close();
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** @returns The reports of the sender and the receiver. */
+async function transfer(
+  transport: Job["transport"],
+  { client, server }: Identities,
+  from: string,
+  to: string,
+): Promise<Report[]> {
+  const start = (): ChildProcess => fork(new URL("./lane-process.ts", import.meta.url));
+  const [sender, receiver] = [start(), start()];
+  try {
+    receiver.send({ transport, credentials: server, path: to } satisfies Job);
+    const address = await nextMessage<string>(receiver);
+    sender.send({ transport, credentials: client, path: from, address } satisfies Job);
+    return await Promise.all([sender, receiver].map(nextMessage<Report>));
+  } finally {
+    for (const child of [sender, receiver]) if (child.connected) child.disconnect();
+  }
+}
+
+function nextMessage<Message>(child: ChildProcess): Promise<Message> {
+  return new Promise((resolve, reject) => {
+    child.once("message", (message) => resolve(message as Message));
+    child.once("exit", (code) => reject(new Error(`A transfer process exited with ${code}.`)));
+  });
+}
+
+function createRows(transport: Job["transport"], reports: Report[][], rsync: number[]): Row[] {
+  const hasGoals = transport === "tcp";
+  const collect = (field: keyof Report, combine: (...values: number[]) => number): number[] =>
+    reports.map((sides) => combine(...sides.map((side) => side[field])));
+  return [
+    createRow({
+      name: `shipping-lane/${transport}-speed`,
+      unit: "MiB/s",
+      better: "more",
+      samples: collect("durationMs", Math.max).map(toSpeed),
+      peer: { name: "rsync --fsync over SSH, in this run", samples: rsync },
+      ...(hasGoals && { goalRatio: 1 }),
+    }),
+    createRow({
+      name: `shipping-lane/${transport}-extra-memory`,
+      unit: "MiB in the larger process",
+      better: "less",
+      samples: collect("extraBytes", Math.max).map((bytes) => bytes / mebibyte),
+      ...(hasGoals && { goal: 64 }),
+    }),
+    createRow({
+      name: `shipping-lane/${transport}-cpu`,
+      unit: "s/GiB in both processes",
+      better: "less",
+      samples: collect(
+        "cpuSeconds",
+        (sent, received) => ((sent + received) * 1024) / fileMebibytes,
+      ),
+    }),
+  ];
+}
