@@ -19,6 +19,8 @@ import {
 import { extractTarball, inspectContents } from "./tarball-contents.js";
 
 const timeoutMs = 2 * 60_000;
+/** Optional peers that have an entry point of their own, which cannot be imported without them. */
+const entryPeers = ["@opentelemetry/api"];
 
 /** Runs a command. Returns no problem if it succeeds, and its output otherwise. */
 async function runCheck(
@@ -41,7 +43,8 @@ async function checkPackage(pkg: WorkspacePackage, project: string): Promise<str
 
   const files = extractTarball(path, join(project, "node_modules", pkg.manifest.name));
   const manifest: Manifest = JSON.parse(String(files.get("package.json")));
-  for (const name of Object.keys(manifest.dependencies ?? {})) {
+  const peers = entryPeers.filter((name) => name in (manifest.peerDependencies ?? {}));
+  for (const name of [...Object.keys(manifest.dependencies ?? {}), ...peers]) {
     if (name.startsWith("@octopii/")) continue;
     const link = join(project, "node_modules", name);
     mkdirSync(dirname(link), { recursive: true });

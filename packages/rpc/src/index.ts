@@ -67,6 +67,7 @@ export {
 export type { StandardSchema } from "./service/schema.js";
 export { type ServeOptions, type ServiceServer, serve } from "./service/serve.js";
 export {
+  type CallTarget,
   createServiceClient,
   type MethodCaller,
   type ServiceClient,

@@ -1,4 +1,15 @@
-import { createRouter, defineMethod, defineStream, RpcError, textCodec } from "@octopii/rpc";
+import {
+  createRouter,
+  createServiceClient,
+  defineMethod,
+  defineService,
+  defineStream,
+  RpcError,
+  registerService,
+  serverStream,
+  textCodec,
+  unary,
+} from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, keyValueStore } from "../../src/index.js";
@@ -9,6 +20,10 @@ beforeAll(() => prepareWalrus());
 const codecs = { request: textCodec, response: textCodec };
 const whoami = defineMethod("app.whoami", codecs);
 const feed = defineStream("app.feed", codecs);
+const typed = defineService("typed", {
+  double: unary<number, number>({ idempotent: true }),
+  repeat: serverStream<string, string>({ idempotent: true }),
+});
 
 /** Starts a cluster with application methods, and a client that tries a follower first. */
 async function createHarness() {
@@ -21,6 +36,12 @@ async function createHarness() {
     services.handleStream(feed, async function* (_, { signal }) {
       yield `n${id}`;
       await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    });
+    registerService(services, typed, {
+      double: (value) => value * 2,
+      async *repeat(text) {
+        for (;;) yield text;
+      },
     });
     return { services };
   });
@@ -45,6 +66,15 @@ describe("a client that calls application methods", () => {
     world.process(leader).crash();
     await world.runFor(3_000);
     expect(await call()).not.toBe(leader);
+  });
+
+  it("calls a typed service on a node's port", async () => {
+    const { world, client } = await createHarness();
+    const { double, repeat } = createServiceClient(client, typed);
+    expect(await world.runUntilSettled(double(21))).toBe(42);
+    const stream = repeat("again")[Symbol.asyncIterator]();
+    expect((await world.runUntilSettled(stream.next())).value).toBe("again");
+    await stream.return?.();
   });
 
   it("returns a handler's error unchanged and stays on the member", async () => {

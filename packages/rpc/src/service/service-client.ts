@@ -9,10 +9,10 @@ import {
   validateOptions,
   withMethods,
 } from "@octopii/common";
-import type { Channel } from "../channel/types.js";
+import type { ChannelCallOptions } from "../channel/types.js";
 import type { CallOptions, RpcClient } from "../connection/client.js";
 import { RpcError } from "../errors.js";
-import { defineMethod, defineStream } from "../method.js";
+import { defineMethod, defineStream, type Method } from "../method.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
 import { InterceptorChain } from "./interceptor.js";
@@ -37,6 +37,15 @@ export type ServiceClient<Definition extends Service> = {
   readonly [Key in keyof Definition["methods"]]: MethodCaller<Definition["methods"][Key]>;
 };
 
+/** A channel, a connection-level client, or the client of `@octopii/core`. */
+export interface CallTarget extends Pick<RpcClient, "stream"> {
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options?: CallOptions,
+  ): Promise<Response>;
+}
+
 type Messages = AsyncIterable<unknown>;
 type Caller<Result> = (request: unknown, options?: CallOptions) => Result;
 
@@ -47,7 +56,7 @@ const callRules = { metadata: anObject, signal: aSignal, timeoutMs: aNumber };
  * can share. The caller remains responsible for closing `target`.
  */
 export function createServiceClient<Definition extends Service>(
-  target: Channel | RpcClient,
+  target: CallTarget,
   service: Definition,
   options: ServiceOptions = {},
 ): ServiceClient<Definition> {
@@ -82,25 +91,24 @@ function intercept(
   };
 }
 
-function createCaller(target: Channel | RpcClient, method: CompiledMethod): Caller<unknown> {
+function createCaller(target: CallTarget, method: CompiledMethod): Caller<unknown> {
   const { name, kind, codecs, validateResponse } = method;
   // Only a channel retries, so a connection-level client has no `idempotent` option.
   const defaults =
     method.idempotent && !("connection" in target) ? { idempotent: true } : undefined;
-  const complete = (options: CallOptions | undefined) =>
+  const complete = (options: CallOptions | undefined): ChannelCallOptions | undefined =>
     options && defaults ? { ...options, ...defaults } : (options ?? defaults);
-  const channel = target as Channel;
   if (kind === "unary") {
     const unary = defineMethod(name, codecs);
     return (request, options) => {
-      const response = channel.call(unary, request, complete(options));
+      const response = target.call(unary, request, complete(options));
       return validateResponse === null ? response : response.then(validateResponse);
     };
   }
   const stream = defineStream(name, codecs);
   const open: Caller<Messages> = (request, options) => {
     const requests = kind === "serverStream" ? [request] : (request as Messages);
-    const responses = channel.stream(stream, requests, complete(options));
+    const responses = target.stream(stream, requests, complete(options));
     return validateResponse === null ? responses : validateEach(responses, validateResponse);
   };
   if (kind !== "clientStream") return open;

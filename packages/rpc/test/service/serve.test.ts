@@ -1,3 +1,4 @@
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -72,6 +73,33 @@ describe.each(["tcp", "quic"] as const)("serve and connect on %s", (transport) =
     expect(await call(options.certificates)).toBe("anonymous");
     await expect(call(createDirectory())).rejects.toMatchObject({ outcome: "failed" });
   });
+});
+
+it("identifies peers of another authority by their DNS name", async ({ skip }) => {
+  const version = spawnSync("openssl", ["version"], { encoding: "utf8" }).stdout ?? "";
+  skip(!/^OpenSSL [3-9]/.test(version), "OpenSSL 3 is not installed");
+  const certificates = createDirectory();
+  const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc";
+  const issue = (...words: string[]) =>
+    execFileSync("openssl", [request, ...words].join(" ").split(" "), {
+      cwd: certificates,
+      stdio: "pipe",
+    });
+  issue("-subj /CN=ca -keyout ca.key -out ca.crt");
+  issue(
+    "-subj /CN=app -keyout tls.key -out tls.crt -CA ca.crt -CAkey ca.key",
+    "-addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:app.example",
+    "-addext extendedKeyUsage=serverAuth,clientAuth",
+  );
+  const server = closeLater(
+    await serve(service, { whoami: (_, { peer }) => peer.name }, { address, certificates }),
+  );
+  const call = async (serverName: string) =>
+    closeLater(
+      await connect(service, { addresses: [server.address], certificates, serverName }),
+    ).whoami();
+  expect(await call("app.example")).toBe("app.example");
+  await expect(call("other.example")).rejects.toMatchObject({ status: "UNAUTHENTICATED" });
 });
 
 it("prints the error of a handler, which the caller does not get", async () => {

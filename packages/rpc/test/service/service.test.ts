@@ -118,12 +118,10 @@ describe("a service", () => {
   it("rejects invalid definitions and missing handlers", () => {
     expect(() => defineService("app", { close: unary() })).toThrow("reserved");
     expect(() => defineService("my app", {})).toThrow(RangeError);
-    // @ts-expect-error The factory was not called.
-    expect(() => defineService("app", { run: unary })).toThrow("methods.run must be");
-    // @ts-expect-error A string is not a schema.
-    expect(() => unary({ request: "string" })).toThrow("a Standard Schema or a codec");
-    // @ts-expect-error The handlers are missing.
-    expect(() => registerService(createRouter(), numbers, {})).toThrow("handlers.double");
+    expect(() => defineService("app", { run: unary as never })).toThrow("methods.run must be");
+    expect(() => unary({ request: "string" as never })).toThrow("a Standard Schema or a codec");
+    expectTypeOf<Omit<typeof numberHandlers, "sum">>().not.toExtend<typeof numberHandlers>();
+    expect(() => registerService(createRouter(), numbers, {} as never)).toThrow("handlers.double");
   });
 });
 
