@@ -32,7 +32,8 @@ export async function benchShippingLane(progress: (line: string) => void): Promi
     const peer: number[] = [];
     for (let round = 1; round <= rounds; round += 1) {
       progress(`shipping-lane: round ${round} of ${rounds}`);
-      for (const transport of ["quic", "tcp"] as const) {
+      // QUIC has no goal and is much slower, so it runs only once.
+      for (const transport of round === 1 ? (["quic", "tcp"] as const) : (["tcp"] as const)) {
         reports[transport].push(await transfer(transport, identities, from, to));
         rmSync(to);
       }
@@ -82,7 +83,10 @@ function createRows(transport: Job["transport"], reports: Report[][], rsync: num
       unit: "MiB/s",
       better: "more",
       samples: collect("durationMs", Math.max).map(toSpeed),
-      peer: { name: "rsync --fsync over SSH, in this run", samples: rsync },
+      peer: {
+        name: "rsync --fsync over SSH, in this run",
+        samples: rsync.slice(0, reports.length),
+      },
       ...(hasGoals && { goalRatio: 1 }),
     }),
     createRow({
