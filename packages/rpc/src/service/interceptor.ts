@@ -1,8 +1,9 @@
 import { AsyncResource } from "node:async_hooks";
 import { tracingChannel } from "node:diagnostics_channel";
 import type { RpcContext } from "../context.js";
-import { RpcError } from "../errors.js";
+import { isRpcError, RpcError } from "../errors.js";
 import type { MethodKind } from "./define-service.js";
+import { wrapStream } from "./wrap-stream.js";
 
 /** Describes a call to interceptors and to the subscribers of the tracing channels. */
 export interface InterceptedCall {
@@ -47,11 +48,24 @@ export class InterceptorChain {
 
   /** Intercepts a call that has one response. */
   async run(call: InterceptedCall, invoke: () => unknown): Promise<unknown> {
-    return this.#channel.tracePromise(() => this.#runFrom(0, call, invoke), call);
+    try {
+      return await this.#channel.tracePromise(() => this.#runFrom(0, call, invoke), call);
+    } catch (error) {
+      throw call.context === null ? addMethod(error, call.method) : error;
+    }
   }
 
   /** Intercepts a call that has a stream of responses. The chain stays pending until it ends. */
-  async *stream(call: InterceptedCall, open: () => AsyncIterable<unknown>): AsyncIterable<unknown> {
+  stream(call: InterceptedCall, open: () => AsyncIterable<unknown>): AsyncIterable<unknown> {
+    return wrapStream((link) =>
+      this.#stream(call, (scope) => link(() => bindIterable(scope, open))),
+    );
+  }
+
+  async *#stream(
+    call: InterceptedCall,
+    open: (scope: AsyncResource) => AsyncIterable<unknown>,
+  ): AsyncGenerator<unknown, void> {
     let end = ignore;
     let fail: (error: unknown) => void = ignore;
     let start: (scope: AsyncResource) => void = ignore;
@@ -69,7 +83,7 @@ export class InterceptorChain {
     try {
       // `finished` settles first only by rejecting.
       const scope = (await Promise.race([started, finished])) as AsyncResource;
-      yield* bindIterable(scope, open);
+      yield* open(scope);
     } catch (error) {
       fail(error);
     } finally {
@@ -96,6 +110,21 @@ export class InterceptorChain {
     }
     return result;
   }
+}
+
+/**
+ * Marks the error of a client's interceptor as that of a call. A handler that rethrew it unmarked
+ * would report that it had no effect, and its caller could run it again.
+ */
+function addMethod(error: unknown, method: string): unknown {
+  if (!isRpcError(error) || error.method !== null || error.outcome !== "failed") return error;
+  const { status, message, outcome, details } = error;
+  return new RpcError(status, message, {
+    outcome,
+    method,
+    cause: error,
+    ...(details && { details }),
+  });
 }
 
 function rejectSkippedCall({ method }: InterceptedCall): Promise<never> {

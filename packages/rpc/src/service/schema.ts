@@ -2,6 +2,7 @@ import { sanitizeText } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
 import { RpcError } from "../errors.js";
 import { isThenable } from "../thenable.js";
+import { wrapStream } from "./wrap-stream.js";
 
 /** A validator that implements Standard Schema v1, such as a zod, valibot or ArkType schema. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -64,9 +65,11 @@ const shorten = (text: string): string =>
   sanitizeText(text, maxIssueChars).replace(/\p{Surrogate}/gu, "");
 
 /** Validates each message of a stream as it is read. */
-export async function* validateEach(
+export function validateEach(
   messages: AsyncIterable<unknown>,
   validate: Validator,
 ): AsyncIterable<unknown> {
-  for await (const message of messages) yield validate(message);
+  return wrapStream(async function* (link) {
+    for await (const message of link(() => messages)) yield validate(message);
+  });
 }
