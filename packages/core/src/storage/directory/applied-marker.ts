@@ -28,7 +28,11 @@ export class AppliedMarker {
     const file = await this.#fileSystem.open(this.#path, { mode: "read" }).catch(ifMissing(null));
     if (file === null) return 0;
     const bytes = new Uint8Array(markerBytes);
-    await file.read(bytes, 0).finally(() => file.close());
+    try {
+      await file.read(bytes, 0);
+    } finally {
+      await file.close();
+    }
     const index = readU64(bytes, 0);
     return readU32(bytes, 8) === hashText(`${scope} ${index}`) ? index : 0;
   }
@@ -40,6 +44,10 @@ export class AppliedMarker {
     const file =
       (await this.#fileSystem.open(this.#path, { mode: "readWrite" }).catch(ifMissing(null))) ??
       (await this.#fileSystem.open(this.#path, { mode: "create" }));
-    await file.write([bytes], 0).finally(() => file.close());
+    try {
+      await file.write([bytes], 0);
+    } finally {
+      await file.close();
+    }
   }
 }
