@@ -311,8 +311,10 @@ export class RaftNode<Result> {
     const { inbox, driver, dependencies } = this.#context;
     inbox.setRecovering = isRecovering;
     driver.wake();
-    await new Promise<void>((resolve) => dependencies.scheduler.nextTurn(resolve));
-    if (inbox.setRecovering === undefined) await driver.sync();
+    // The driver's turn may run after this one.
+    while (inbox.setRecovering !== undefined && !driver.isStopped)
+      await new Promise<void>((resolve) => dependencies.scheduler.nextTurn(resolve));
+    if (!driver.isStopped) await driver.sync();
     if (driver.isStopped) throw stoppedError(this.stoppedBy, "unknown");
   }
 
