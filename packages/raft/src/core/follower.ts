@@ -135,13 +135,14 @@ export function handleHeartbeat(raft: RaftState, message: Heartbeat): void {
   } as const;
   // A learner that replays the log may pass through old configurations in which its id was a voter.
   const mayBeLearner = !raft.isVoter || hasUnappliedChange(raft, raft.log.lastIndex);
-  raft.send(
-    mayBeLearner
-      ? Object.assign(response, {
-          applyProgress: { appliedIndex: raft.log.appliedIndex, steps: raft.applyReports },
-        })
-      : response,
-  );
+  if (mayBeLearner)
+    Object.assign(response, {
+      applyProgress: { appliedIndex: raft.log.appliedIndex, steps: raft.applyReports },
+    });
+  // The response lets the leader promote this node or rely on its vote, so a crash must not return
+  // the node to the recovering state.
+  if (raft.writes.isDurable(raft.recoveredSequence)) raft.send(response);
+  else raft.sendAfterAppend(response);
 }
 
 /**

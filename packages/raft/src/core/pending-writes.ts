@@ -27,6 +27,16 @@ export class PendingWrites {
     return this.#writes.length;
   }
 
+  /** The sequence number of the current step's write. */
+  get nextSequence(): number {
+    return this.#lastSequence + 1;
+  }
+
+  /** Whether the write with this sequence number is complete. True for 0. */
+  isDurable(sequence: number): boolean {
+    return sequence < (this.#writes[0]?.sequence ?? this.nextSequence);
+  }
+
   /** @returns the new write's sequence number. */
   add(lastIndex: Index, messages: readonly Message[], lazy: boolean): number {
     if (lazy && this.#writes.length >= maxPendingWrites) return this.#lastSequence;

@@ -135,6 +135,8 @@ export class RaftState {
   recoveryId = 0;
   /** The term whose leader has reset this node's progress for `recoveryId`; 0 for none. */
   recoveryTerm: Term = 0;
+  /** The sequence number of the write that ended the latest recovery; 0 for none. */
+  recoveredSequence = 0;
   /**
    * The last index at startup. Entries up to here may contain changes that `unappliedChangeIndexes`
    * does not list.

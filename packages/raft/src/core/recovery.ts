@@ -106,6 +106,7 @@ export function handleRecoverResponse(raft: RaftState, message: RecoverResponse)
     return raft.renewRecoveryId();
   raft.commitTo(index);
   raft.nonVotingUntilIndex = index;
+  raft.recoveredSequence = raft.writes.nextSequence;
   raft.recoveryId = 0;
   raft.recoveryTerm = 0;
   // This node may have voted in the current term, so it must not vote in it again.

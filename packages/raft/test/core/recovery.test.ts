@@ -98,6 +98,22 @@ describe("a follower that lost acknowledged entries", () => {
     expect(follower.sync()).toMatchObject([{ type: "Recover" }]);
   });
 
+  it("responds to heartbeats only after the end of the recovery is durable", () => {
+    const cluster = loseCommittedEntries();
+    const withheld: Message[] = [];
+    cluster.filter = (message) =>
+      message.type !== "RecoverResponse" || message.index === 0 || withheld.push(message) === 0;
+    cluster.restart(3);
+    cluster.tick(5);
+    const follower = cluster.at(2);
+    const envelope = { group: 0, from: 1, to: 2, term: 1 };
+    const heartbeat = { type: "Heartbeat", ...envelope, commitIndex: 5, readRound: 0 } as const;
+    follower.receive(withheld[0] as Message);
+    expect(follower.receive(heartbeat)).toEqual([]);
+    expect(follower.sync()).toMatchObject([{ type: "HeartbeatResponse" }]);
+    expect(follower.receive(heartbeat)).toMatchObject([{ type: "HeartbeatResponse" }]);
+  });
+
   it("does not request a read index", () => {
     const cluster = loseCommittedEntries();
     cluster.tick(3);
