@@ -11,7 +11,7 @@ describe("return() on an idle stream with a pending next()", () => {
   it.each([
     ["a client interceptor", plain, { client: [pass] }],
     ["a server interceptor", plain, { server: [pass] }],
-    ["a response schema", serverStream({ response: z.array(z.number()) }) as typeof plain, {}],
+    ["a response schema", serverStream({ response: z.array(z.number()) }) as never, {}],
   ])("returns the handler's iterator through %s", async (_name, watch, interceptors) => {
     const events = new EventEmitter();
     const handler = () => {
