@@ -1,10 +1,19 @@
 #!/usr/bin/env node
+import { createReadStream, fstatSync } from "node:fs";
 import { openStdout } from "./output.js";
 import { run } from "./program.js";
 
-const { stdin, stderr, env } = process;
+/** `process.stdin` is empty, without an error, if it is a block device or a directory. */
+function openStdin(): NodeJS.ReadStream {
+  // See `openStdout()` for why `bigint` is needed.
+  const stats = process.platform === "win32" ? null : fstatSync(0, { bigint: true });
+  if (!stats?.isBlockDevice() && !stats?.isDirectory()) return process.stdin;
+  return createReadStream("", { fd: 0 }) as unknown as NodeJS.ReadStream;
+}
+
+const { stderr, env } = process;
 process.exitCode = await run(process.argv.slice(2), {
-  stdin,
+  stdin: openStdin(),
   stdout: openStdout(),
   stderr,
   env,

@@ -5,7 +5,7 @@ import { issueNodeCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { findFreePorts } from "../../src/dev/ports.js";
 import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, eventually, octopii, start } from "../support/program.js";
+import { checkBuild, eventually, octopii, program, start } from "../support/program.js";
 import { createSingleNode, type SingleNode } from "../support/single-node.js";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
@@ -215,6 +215,14 @@ describe("octopii send - and octopii receive --stdout", () => {
     expect(result.durationMs).toBeGreaterThan(400);
     const { code, stdout } = await run.ended;
     expect([code, stdout === input]).toEqual([0, true]);
+  });
+
+  it("both fail if stdin is a directory, which Node.js reads as empty", async () => {
+    const { run, send } = await startReceiver();
+    const sent = await start(send, null, ["sh", "-c", '"$@" < .', "sh", process.execPath, program])
+      .ended;
+    expect([sent.code, (await run.ended).code]).toEqual([2, 1]);
+    expect(sent.stderr).toContain("EISDIR");
   });
 
   it("both exit with 1 if the stream is interrupted", async () => {
