@@ -1,5 +1,5 @@
-import { aNumber, anObject, checkArgument, checkOptions, integer } from "@octopii/common";
-import type { NodeId, TlsCredentials } from "@octopii/interfaces";
+import { aNumber, anObject, checkArgument, checkOptions, integer, rule } from "@octopii/common";
+import type { NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
@@ -14,6 +14,7 @@ import type { TaskContext } from "../runtime/task.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
 import type { NodeConfig, NodeOptions } from "../types/node-options.js";
+import type { Operation } from "../types/operation.js";
 import { validateAddressee } from "../types/state-machine-name.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { runOrForward } from "./admin/run-or-forward.js";
@@ -29,11 +30,13 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 import { NodeEventEmitter, type NodeEvents } from "./node-event-emitter.js";
 import { MemberLane, type NodeLane } from "./node-lane.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
-import { Permissions } from "./permissions/permissions.js";
+import { anOperation, Permissions } from "./permissions/permissions.js";
 import { resolveNodeOptions } from "./resolve-options.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
 import { QueryRunner } from "./rpc/query-runner.js";
 import { openNode } from "./start.js";
+
+const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 
 /**
  * Creates a node. It performs no I/O until {@link Node.start} is called.
@@ -227,6 +230,14 @@ class ClusterNode extends AdminBase implements Node {
     return this.#expectRunning().memberCalls.notify(member, method, message, options);
   }
 
+  checkPermission(peer: PeerIdentity, operation: Operation | "internal"): void {
+    checkArgument("checkPermission()", "peer", peer, aPeer);
+    checkArgument("checkPermission()", "operation", operation, anOperation);
+    this.#expectRunning();
+    const denial = this.#context.permissions.validate(peer, operation);
+    if (denial !== null) throw denial;
+  }
+
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     const { managedTransport } = this.#expectRunning();
     if (managedTransport === null)
@@ -251,6 +262,7 @@ class ClusterNode extends AdminBase implements Node {
     const { clientRetryMs: retryMs, maxEntryBytes } = this.#context.config;
     const served: ServedNode = {
       propose: async (data, options) => {
+        if (!this.#context.dependencies.remoteProposals) throw remoteProposalError();
         const rejection = validateEntry(data, maxEntryBytes);
         if (rejection !== null) throw rejection;
         return this.#proposeEntry(data, { ...options, retryMs });
@@ -351,6 +363,12 @@ const createWaitingError = (admission: Admission): CoreError =>
   new CoreError("OCTOPII_CORE_UNAVAILABLE", admission.describeWait());
 
 const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node is closed.");
+
+const remoteProposalError = (): CoreError =>
+  new CoreError(
+    "OCTOPII_CORE_PERMISSION_DENIED",
+    "Permission denied: this node accepts no proposals from clients. Use the client of the application that it runs.",
+  );
 
 /** Validates an entry proposed by a client. Returns the error, or null if it may be appended. */
 function validateEntry(data: Uint8Array, maxEntryBytes: number): Error | null {

@@ -61,7 +61,8 @@ export interface NodeDependencies {
   readonly onMessage?: MessageTap;
   /**
    * The application's RPC handlers, served on the node's port. Each must authorize its caller using
-   * `context.peer`. Method names starting with `octopii.` are reserved.
+   * `context.peer`, for example with `node.checkPermission`. Method names starting with `octopii.`
+   * are reserved.
    */
   readonly services?: RpcRouter;
   /**
@@ -78,6 +79,11 @@ export interface NodeDependencies {
    * It is not called for Raft traffic, `services`, or this node's own methods.
    */
   readonly authorize?: Authorize;
+  /**
+   * Whether clients may propose commands and open sessions. Set it to false if only the
+   * application's own code on the members may build commands. Default: true.
+   */
+  readonly remoteProposals?: boolean;
   /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
   readonly faults?: NetworkFaults;
   /**
@@ -104,6 +110,7 @@ export interface ResolvedDependencies {
   readonly services: RpcRouter | null;
   readonly onOffer: OfferHandler | null;
   readonly authorize: Authorize | null;
+  readonly remoteProposals: boolean;
   readonly faults: NetworkFaults | null;
   readonly background: Background;
 }
@@ -122,6 +129,7 @@ const dependencyNames: Record<keyof NodeDependencies, true> = {
   services: true,
   onOffer: true,
   authorize: true,
+  remoteProposals: true,
   faults: true,
   runtime: true,
   ownsRuntime: true,
@@ -156,6 +164,7 @@ export function validateDependencies(dependencies: NodeDependencies): void {
     onMessage: aFunction,
     onOffer: aFunction,
     authorize: aFunction,
+    remoteProposals: boolean,
     faults: withMethods("a fault table", "of"),
     runtime: withMethods("a runtime", "group"),
     ownsRuntime: boolean,
@@ -213,6 +222,7 @@ export function resolveDependencies(
     services: provided.services ?? null,
     onOffer: provided.onOffer ?? null,
     authorize: provided.authorize ?? null,
+    remoteProposals: provided.remoteProposals ?? true,
     faults: provided.faults ?? null,
     background,
   };

@@ -1,9 +1,10 @@
-import type { NodeId, TlsCredentials } from "@octopii/interfaces";
+import type { NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import type { Method, NotifyOptions, OneWayMethod, RpcMetadata } from "@octopii/rpc";
 import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { Operation } from "../types/operation.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeEvents } from "./node-event-emitter.js";
 import type { NodeLane } from "./node-lane.js";
@@ -95,6 +96,13 @@ export interface Node extends ClusterAdmin {
     message: Message,
     options?: NotifyOptions,
   ): boolean;
+  /**
+   * Checks the role of `peer` and calls `authorize`, as the node does for its built-in methods. Use
+   * it in a handler of `services`, with `context.peer`.
+   * @param operation - `internal` permits only voters and learners, and skips `authorize`.
+   * @throws {CoreError} `PERMISSION_DENIED`, or `NOT_RUNNING` while the membership is unknown.
+   */
+  checkPermission(peer: PeerIdentity, operation: Operation | "internal"): void;
   /** Bulk transfer to other members. */
   readonly shippingLane: NodeLane;
   /**

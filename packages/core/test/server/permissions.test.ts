@@ -186,6 +186,35 @@ describe("authorize", () => {
   });
 });
 
+describe("checkPermission", () => {
+  it("applies the role and authorize, and admits only members to internal operations", async () => {
+    const { leader } = await start({ authorize: (_peer, operation) => operation !== "offer" });
+    const check =
+      (...args: Parameters<Node["checkPermission"]>) =>
+      () =>
+        leader().checkPermission(...args);
+    expect(check(asClient("read-only"), "query")).not.toThrow();
+    expect(check(asClient("read-only"), "propose")).toThrow("role read-only");
+    expect(check(asClient(), "offer")).toThrow("authorize()");
+    expect(check(asNode(4), "internal")).not.toThrow();
+    expect(check(asNode(5), "internal")).toThrow("role removed");
+    expect(check(asClient("admin"), "internal")).toThrow("role admin");
+    expect(check(asClient(), "write" as never)).toThrow(TypeError);
+  });
+});
+
+it("denies the proposals of clients if remoteProposals is false", async () => {
+  const { world, run, leader } = await start({ remoteProposals: false });
+  const { lastIndex } = leader().status();
+  const client = connect(world, asClient("admin"));
+  for (const call of [client.propose(bytes("x")), client.openSession()].map(getOutcome))
+    expect(await world.runUntilSettled(call)).toMatchObject({
+      code: "OCTOPII_CORE_PERMISSION_DENIED",
+    });
+  expect(await run(client.status(address(1)))).toMatchObject({ id: 1 });
+  expect(leader().status().lastIndex).toBe(lastIndex);
+});
+
 describe("forwarding", () => {
   it.each([asClient(), asNode(4), asNode(5), asNode(6)])(
     "does not let $name name another caller",

@@ -1,3 +1,4 @@
+import { oneOf, type Rule } from "@octopii/common";
 import type { ClientRole, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import type { AdminMessage, AdminRequest } from "../../protocol/admin-request.js";
@@ -43,6 +44,9 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   skip: admins,
   internal: ["member", "learner"],
 };
+
+/** Accepts the name of an operation. */
+export const anOperation: Rule = oneOf(...Object.keys(permittedRoles));
 
 /** The changes that a learner may make to itself. Any node certificate can become a learner. */
 const learnerOperations: readonly Operation[] = ["addLearner", "updateAddress", "remove"];
