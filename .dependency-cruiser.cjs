@@ -32,6 +32,7 @@ const allowedImports = {
     lazy: ["transport-quic", "transport-tcp"],
     npm: ["piscina", "sorted-btree"],
   },
+  store: { packages: ["core", "rpc"], npm: ["sorted-btree"] },
   cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },
 };

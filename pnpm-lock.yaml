@@ -573,6 +573,37 @@ importers:
         specifier: workspace:*
         version: link:../common
 
+  packages/store:
+    dependencies:
+      '@octopii/core':
+        specifier: workspace:^
+        version: link:../core
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../interfaces
+      '@octopii/rpc':
+        specifier: workspace:^
+        version: link:../rpc
+      sorted-btree:
+        specifier: 'catalog:'
+        version: 2.1.0
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../system
+      '@octopii/testing':
+        specifier: workspace:*
+        version: link:../testing
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+
   packages/system:
     dependencies:
       '@octopii/interfaces':

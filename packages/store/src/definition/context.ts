@@ -1,0 +1,53 @@
+import type { StoreRejection } from "./errors.js";
+import type { ReadonlyTable, Table, TableDefinition } from "./table.js";
+
+/** Table definitions by name. */
+export type Tables = Readonly<Record<string, TableDefinition>>;
+
+/** The tables of a command. */
+export type Database<T> = {
+  readonly [Name in keyof T]: T[Name] extends TableDefinition<infer V, infer K>
+    ? Table<V, K>
+    : never;
+};
+
+/** The tables of a query. */
+export type ReadonlyDatabase<T> = {
+  readonly [Name in keyof T]: T[Name] extends TableDefinition<infer V, infer K>
+    ? ReadonlyTable<V, K>
+    : never;
+};
+
+/** The first argument of a query handler. It is valid only until the handler returns. */
+export interface QueryContext<T = Tables> {
+  readonly db: ReadonlyDatabase<T>;
+  /** The replicated store time, in milliseconds since the epoch. It never decreases. */
+  readonly now: number;
+  /** In a query, the revision of the last write. In a command, its own revision if it writes. */
+  readonly revision: number;
+  /**
+   * Creates a rejection. Return it or throw it to roll back and fail the call. TypeScript infers
+   * the code and data for the caller only from the rejections that a handler returns.
+   */
+  readonly reject: <Code extends string, Data = undefined>(
+    code: Code,
+    data?: Data,
+  ) => StoreRejection<Code, Data>;
+}
+
+/** The first argument of a command handler. It is valid only until the handler returns. */
+export interface CommandContext<T = Tables> extends QueryContext<T> {
+  readonly db: Database<T>;
+  /** Returns a number in [0, 1) from the node's random source, which a simulation seeds. */
+  readonly random: () => number;
+}
+
+/** The second argument of an effect. */
+export interface EffectContext {
+  /** The same on every attempt. Pass it to the other system as an idempotency key. */
+  readonly id: string;
+  /** Starts at 1. */
+  readonly attempt: number;
+  /** Aborted when this node stops running effects. */
+  readonly signal: AbortSignal;
+}

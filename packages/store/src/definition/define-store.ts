@@ -1,0 +1,212 @@
+import { formatValue } from "@octopii/common";
+import type { StandardSchema } from "@octopii/rpc";
+import type { CommandContext, QueryContext, Tables } from "./context.js";
+import type { Effect, Migration, ModuleDefinition, StoreDefinition } from "./definition.js";
+import { StoreError } from "./errors.js";
+import type { TypesOf } from "./store.js";
+
+type Empty = Record<never, never>;
+
+/** The intersection of one part of all included modules. */
+type Included<Modules, Part extends "tables" | "commands" | "queries"> = Modules extends readonly [
+  infer First extends ModuleDefinition,
+  ...infer Rest,
+]
+  ? TypesOf<First>[Part] & Included<Rest, Part>
+  : Empty;
+
+/** Gives each handler its context, and the output of its schema as its input. */
+type Handlers<Context, Schemas> = {
+  readonly [Name in keyof Schemas]:
+    | ((context: Context, input: never) => unknown)
+    | {
+        readonly input: Schemas[Name] & StandardSchema;
+        readonly run: (context: Context, input: OutputOf<Schemas[Name]>) => unknown;
+      };
+};
+
+type OutputOf<Schema> = Schema extends StandardSchema<unknown, infer Output> ? Output : never;
+
+type AsyncNames<H> = {
+  [Name in keyof H]: (H[Name] extends { run: infer Run } ? Run : H[Name]) extends (
+    ...args: never
+  ) => infer Result
+    ? 0 extends 1 & Result
+      ? never
+      : [Extract<Result, PromiseLike<unknown>>] extends [never]
+        ? never
+        : Name
+    : never;
+}[keyof H];
+
+/** Makes a definition with an `async` handler a type error that names the handler. */
+type Synchronous<C, Q> = [AsyncNames<C> | AsyncNames<Q>] extends [never]
+  ? unknown
+  : { readonly "handlers must not be async": AsyncNames<C> | AsyncNames<Q> };
+
+/** The argument of {@link defineModule}. TypeScript infers all type parameters. */
+export interface ModuleOptions<M, T, C, Q, CommandSchemas, QuerySchemas> {
+  /** Modules whose tables and handlers become part of this definition. Names must not clash. */
+  readonly include?: M;
+  /** Names have 1 to 64 letters, digits and `_.-`, and start with a letter. */
+  readonly tables?: T;
+  /**
+   * Transactions, which run on the leader. A handler must be synchronous. It may run more than
+   * once, so it must have no effect outside its context.
+   */
+  readonly commands?: C & Handlers<CommandContext<T & Included<M, "tables">>, CommandSchemas>;
+  /** Synchronous, read-only handlers, which run on any node. */
+  readonly queries?: Q & Handlers<QueryContext<T & Included<M, "tables">>, QuerySchemas>;
+  readonly effects?: Readonly<Record<string, Effect>>;
+  /** A transaction that each new leader commits before any timer or command. */
+  readonly onElected?: (context: CommandContext<T & Included<M, "tables">>) => void;
+}
+
+/** The argument of {@link defineStore}. */
+export interface StoreOptions<M, T, C, Q, CommandSchemas, QuerySchemas>
+  extends ModuleOptions<M, T, C, Q, CommandSchemas, QuerySchemas> {
+  /** Identifies the store, in 1 to 48 letters, digits and `_.-`. It cannot be changed later. */
+  readonly name: string;
+  /** The schema version, a positive integer. Default: 1. */
+  readonly version?: number;
+  /** For each version, the step that upgrades the data from the version before it. */
+  readonly migrations?: Readonly<Record<number, Migration<T & Included<M, "tables">>>>;
+}
+
+/** The types of a definition together with those of its includes. */
+export interface MergedTypes<M, T, C, Q> {
+  readonly tables: T & Included<M, "tables">;
+  readonly commands: C & Included<M, "commands">;
+  readonly queries: Q & Included<M, "queries">;
+}
+
+/**
+ * Defines a reusable part of a store, for `include`.
+ * @throws {StoreError} `INVALID_DEFINITION`, or `ASYNC_HANDLER`.
+ */
+export function defineModule<
+  const M extends readonly ModuleDefinition[] = [],
+  T extends Tables = Empty,
+  C = Empty,
+  Q = Empty,
+  CommandSchemas = Empty,
+  QuerySchemas = Empty,
+>(
+  options: ModuleOptions<M, T, C, Q, CommandSchemas, QuerySchemas> & NoInfer<Synchronous<C, Q>>,
+): ModuleDefinition<MergedTypes<M, T, C, Q>>;
+export function defineModule(options: object): ModuleDefinition {
+  return mergeModule(options, []);
+}
+
+/**
+ * Defines a store. Pass the result to `startNode`, and its type to `connect`.
+ * @throws {StoreError} `INVALID_DEFINITION`, or `ASYNC_HANDLER`.
+ */
+export function defineStore<
+  const M extends readonly ModuleDefinition[] = [],
+  T extends Tables = Empty,
+  C = Empty,
+  Q = Empty,
+  CommandSchemas = Empty,
+  QuerySchemas = Empty,
+>(
+  options: StoreOptions<M, T, C, Q, CommandSchemas, QuerySchemas> & NoInfer<Synchronous<C, Q>>,
+): StoreDefinition<MergedTypes<M, T, C, Q>>;
+export function defineStore(options: object): StoreDefinition {
+  const module = mergeModule(options, ["name", "version", "migrations"]);
+  const { name, version = 1, migrations = {} } = options as StoreDefinition;
+  if (typeof name !== "string" || !/^[\w.-]{1,48}$/.test(name))
+    throw invalid(`name must be 1 to 48 letters, digits and _.-, got ${formatValue(name)}`);
+  if (!Number.isSafeInteger(version) || version < 1)
+    throw invalid(`version must be a positive integer, got ${formatValue(version)}`);
+  for (const [key, migration] of getEntries("migrations", migrations)) {
+    if (!/^[1-9]\d*$/.test(key) || Number(key) < 2 || Number(key) > version)
+      throw invalid(`migrations.${key} must be for a version from 2 to version (${version})`);
+    checkSynchronous(`migrations.${key}`, migration);
+  }
+  return { ...module, name, version, migrations };
+}
+
+const checks = {
+  tables(path: string, value: unknown): void {
+    if (Object(value).kind !== "table") throw invalid(`${path} must be created by table()`);
+  },
+  commands: checkHandler,
+  queries: checkHandler,
+  effects: checkFunction,
+};
+
+function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefinition {
+  const known = [...otherKeys, "include", ...Object.keys(checks), "onElected"];
+  for (const [key] of getEntries("the definition", options))
+    if (!known.includes(key)) throw invalid(`${key} is not one of ${known.join(", ")}`);
+  const { include = [], onElected } = options as {
+    include?: ModuleDefinition[];
+    onElected?: never;
+  };
+  if (!Array.isArray(include) || !include.every((module) => Array.isArray(module?.onElected)))
+    throw invalid("include must be an array of modules created by defineModule()");
+  if (onElected !== undefined) checkSynchronous("onElected", onElected);
+  const merge = <Part extends keyof typeof checks>(part: Part): ModuleDefinition[Part] => {
+    const merged = Object.create(null);
+    for (const module of [...include, options as Partial<ModuleDefinition>]) {
+      for (const [name, value] of getEntries(part, module[part] ?? {})) {
+        const path = `${part}.${name}`;
+        // A `then` member would make `await store.commands` call the handler.
+        if (!/^[a-zA-Z][\w.-]{0,63}$/.test(name) || name === "then")
+          throw invalid(
+            `${path} must be a letter and up to 63 letters, digits and _.-, not "then"`,
+          );
+        if (name in merged) throw invalid(`${path} is defined twice. Rename one of them`);
+        checks[part](path, value);
+        merged[name] = value;
+      }
+    }
+    return merged;
+  };
+  return {
+    tables: merge("tables"),
+    commands: merge("commands"),
+    queries: merge("queries"),
+    effects: merge("effects"),
+    onElected: [
+      ...include.flatMap((module) => module.onElected),
+      ...(onElected ? [onElected] : []),
+    ],
+  };
+}
+
+function getEntries(path: string, value: unknown): [string, unknown][] {
+  if (typeof value === "object" && value !== null && !Array.isArray(value))
+    return Object.entries(value);
+  throw invalid(`${path} must be an object, got ${formatValue(value)}`);
+}
+
+function checkHandler(path: string, handler: unknown): void {
+  const { input, run } = Object(handler);
+  if (typeof handler !== "function" && typeof input?.["~standard"]?.validate !== "function")
+    throw invalid(`${path} must be a function, or { input, run } with a Standard Schema as input`);
+  if (typeof handler === "function") checkSynchronous(path, handler);
+  else checkSynchronous(`${path}.run`, run);
+}
+
+function checkFunction(path: string, value: unknown): void {
+  if (typeof value !== "function")
+    throw invalid(`${path} must be a function, got ${formatValue(value)}`);
+}
+
+function checkSynchronous(path: string, value: unknown): void {
+  checkFunction(path, value);
+  if (Object(value)[Symbol.toStringTag] === "AsyncFunction") throw createAsyncError(path);
+}
+
+/** The error for a handler that is `async` or returned a promise. */
+export function createAsyncError(subject: string): StoreError {
+  return new StoreError(
+    "OCTOPII_STORE_ASYNC_HANDLER",
+    `${subject} must be synchronous, but it returns a promise. Do asynchronous work before the call, or afterwards in an effect.`,
+  );
+}
+
+const invalid = (problem: string): StoreError =>
+  new StoreError("OCTOPII_STORE_INVALID_DEFINITION", `Invalid definition: ${problem}.`);

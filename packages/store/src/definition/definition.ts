@@ -1,0 +1,40 @@
+import type { StandardSchema } from "@octopii/rpc";
+import type { CommandContext, EffectContext, QueryContext, Tables } from "./context.js";
+
+/** A command or a query: a function, or a function with a schema for its input. */
+export type Handler<Context> =
+  | ((context: Context, input: never) => unknown)
+  | { readonly input: StandardSchema; readonly run: (context: Context, input: never) => unknown };
+
+/** Work outside the store, which the leader runs after the command that enqueued it commits. */
+export type Effect = (payload: never, context: EffectContext) => unknown;
+
+/** One bounded step of a migration. Returns the cursor of the next step, or undefined when done. */
+// biome-ignore lint/suspicious/noExplicitAny: each migration chooses the type of its cursor.
+export type Migration<T = Tables> = (context: CommandContext<T>, cursor: any) => unknown;
+
+/** The types that a definition carries: its tables, and its handlers as they were written. */
+export interface ModuleTypes {
+  readonly tables: object;
+  readonly commands: object;
+  readonly queries: object;
+}
+
+/** The result of `defineModule`, with its includes merged. The records have no prototype. */
+export interface ModuleDefinition<Types extends ModuleTypes = ModuleTypes> {
+  readonly tables: Tables;
+  readonly commands: Readonly<Record<string, Handler<CommandContext>>>;
+  readonly queries: Readonly<Record<string, Handler<QueryContext>>>;
+  readonly effects: Readonly<Record<string, Effect>>;
+  readonly onElected: readonly ((context: CommandContext) => unknown)[];
+  /** Carries the types. It does not exist at run time. */
+  readonly types?: Types;
+}
+
+/** The result of `defineStore`. */
+export interface StoreDefinition<Types extends ModuleTypes = ModuleTypes>
+  extends ModuleDefinition<Types> {
+  readonly name: string;
+  readonly version: number;
+  readonly migrations: Readonly<Record<number, Migration>>;
+}

@@ -1,0 +1,74 @@
+import type { Consistency } from "@octopii/core";
+import type { StandardSchema } from "@octopii/rpc";
+import type { ModuleDefinition } from "./definition.js";
+import type { StoreRejection } from "./errors.js";
+
+/** The deadline and cancellation of one call. */
+export interface CallOptions {
+  /** Includes elections and retries. Default: `requestTimeoutMs` of the node or client. */
+  readonly timeoutMs?: number;
+  /** Rejects the call with the signal's reason. A command may still be committed. */
+  readonly signal?: AbortSignal;
+}
+
+/** Options of a command. */
+export interface CommandOptions extends CallOptions {}
+
+/** Options of a query. */
+export interface QueryOptions extends CallOptions {
+  /** Default: `linearizable`. `stale` reads what the node has applied so far. */
+  readonly consistency?: Consistency;
+}
+
+/** The tables, commands and queries of a definition, as types. */
+export type TypesOf<D extends ModuleDefinition> = NonNullable<D["types"]>;
+
+type ReturnOf<H> = (H extends { run: infer Run } ? Run : H) extends (...args: never) => infer Result
+  ? Result
+  : never;
+
+/** The input parameter of a handler, as a tuple, so that it stays optional if it is. */
+type InputOf<H> = H extends { input: StandardSchema<infer Input, unknown> }
+  ? [input: Input]
+  : H extends (context: never, ...input: infer Input) => unknown
+    ? Input extends []
+      ? [input?: undefined]
+      : Input
+    : never;
+
+/** One asynchronous function for each handler. */
+export type Callers<Handlers, Options> = {
+  readonly [Name in keyof Handlers]: (
+    ...args: [...InputOf<Handlers[Name]>, options?: Options]
+  ) => Promise<Exclude<ReturnOf<Handlers[Name]>, StoreRejection>>;
+};
+
+type RejectionsIn<Handlers> = {
+  [Name in keyof Handlers]: Extract<ReturnOf<Handlers[Name]>, StoreRejection>;
+}[keyof Handlers];
+
+/** The union of the rejections that the handlers of a definition return. */
+export type RejectionOf<D extends ModuleDefinition> =
+  | RejectionsIn<TypesOf<D>["commands"]>
+  | RejectionsIn<TypesOf<D>["queries"]>;
+
+/** What a node and a remote client have in common. */
+export interface Store<D extends ModuleDefinition = ModuleDefinition> {
+  /** Each runs a command as a transaction, and resolves when a quorum has persisted its writes. */
+  readonly commands: Callers<TypesOf<D>["commands"], CommandOptions>;
+  readonly queries: Callers<TypesOf<D>["queries"], QueryOptions>;
+  /** Releases all resources. Pending calls reject. */
+  close(): Promise<void>;
+}
+
+/**
+ * Tests for a {@link StoreRejection}. With a definition's type, as in
+ * `isStoreRejection<typeof shop>(error)`, checking `error.code` then gives `error.data` its type.
+ */
+export function isStoreRejection(error: unknown): error is StoreRejection;
+export function isStoreRejection<D extends ModuleDefinition>(
+  error: unknown,
+): error is RejectionOf<D>;
+export function isStoreRejection(error: unknown): boolean {
+  return error instanceof Error && error.name === "StoreRejection";
+}

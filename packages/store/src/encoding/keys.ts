@@ -1,0 +1,107 @@
+import { formatValue } from "@octopii/common";
+import { StoreError } from "../definition/errors.js";
+import type { Key } from "../definition/table.js";
+
+// A row key is the table's name, a zero byte, and the key. Each part of the key starts with a tag:
+// - a number is 8 bytes of IEEE 754, transformed so that byte order is numeric order;
+// - a string is UTF-8 with 1 added to each byte (UTF-8 has no 0xff), and ends with a zero byte;
+// - a tuple is its parts, one after the other.
+const numberTag = "\x01";
+const stringTag = "\x02";
+const tupleTag = "\x03";
+
+/** The limit of a row key, including the name of its table. */
+export const maxKeyBytes = 1024;
+/** Sorts after every row key. */
+export const endOfKeys = "\xff";
+
+const float = new DataView(new ArrayBuffer(8));
+
+/**
+ * Returns the row key, a byte string that sorts like `key` within its table.
+ * @throws {StoreError} `INVALID_KEY` or `TOO_LARGE`.
+ */
+export function encodeKey(table: string, key: Key): string {
+  let encoded = `${table}\0`;
+  if (Array.isArray(key)) {
+    encoded += tupleTag;
+    for (const part of key) encoded += encodePart(table, part);
+  } else encoded += encodePart(table, key);
+  if (encoded.length > maxKeyBytes) throw createTooLargeError(table);
+  return encoded;
+}
+
+/** Returns the name of the table that a row key belongs to. */
+export const getTableName = (rowKey: string): string => rowKey.slice(0, rowKey.indexOf("\0"));
+
+/** Returns the key that {@link encodeKey} was given. */
+export function decodeKey(rowKey: string): Key {
+  let at = rowKey.indexOf("\0") + 1;
+  const isTuple = rowKey[at] === tupleTag;
+  if (isTuple) at++;
+  const parts: (string | number)[] = [];
+  while (at < rowKey.length) {
+    const isNumber = rowKey[at++] === numberTag;
+    const end = isNumber ? at + 8 : rowKey.indexOf("\0", at) + 1 || rowKey.length;
+    parts.push(isNumber ? decodeNumber(rowKey, at) : decodeString(rowKey, at, end - 1));
+    at = end;
+  }
+  return isTuple ? parts : (parts[0] as string | number);
+}
+
+/** Returns the bounds `from <= rowKey < to` of a table, or of its keys that have `prefix`. */
+export function getPrefixRange(table: string, prefix?: Key): [from: string, to: string] {
+  if (prefix === undefined) return [`${table}\0`, `${table}\x01`];
+  const encoded = encodeKey(table, prefix);
+  const from = typeof prefix === "string" ? encoded.slice(0, -1) : encoded;
+  return [from, from + endOfKeys];
+}
+
+function encodePart(table: string, part: unknown): string {
+  if (typeof part === "number" && !Number.isNaN(part)) return encodeNumber(part);
+  if (typeof part === "string" && part.length > maxKeyBytes) throw createTooLargeError(table);
+  if (typeof part === "string" && !/\p{Surrogate}/u.test(part)) return encodeString(part);
+  throw new StoreError(
+    "OCTOPII_STORE_INVALID_KEY",
+    `A key of table ${table} contains ${formatValue(part)}. Use a well-formed string, a number other than NaN, or an array of those.`,
+  );
+}
+
+function encodeString(text: string): string {
+  const bytes = /[^\0-\x7f]/.test(text) ? Buffer.from(text).toString("latin1") : text;
+  const codes = [stringTag.charCodeAt(0)];
+  for (let i = 0; i < bytes.length; i++) codes.push(bytes.charCodeAt(i) + 1);
+  codes.push(0);
+  return String.fromCharCode(...codes);
+}
+
+function decodeString(rowKey: string, start: number, end: number): string {
+  const bytes = Buffer.allocUnsafe(end - start);
+  for (let i = start; i < end; i++) bytes[i - start] = rowKey.charCodeAt(i) - 1;
+  return bytes.toString();
+}
+
+/** Flips the sign bit of a positive number, and every bit of a negative one. */
+function encodeNumber(value: number): string {
+  // Adding zero turns -0 into 0.
+  float.setFloat64(0, value + 0);
+  const codes = [numberTag.charCodeAt(0)];
+  for (let i = 0; i < 8; i++) codes.push(float.getUint8(i) ^ getMask(value < 0, i));
+  return String.fromCharCode(...codes);
+}
+
+function decodeNumber(rowKey: string, start: number): number {
+  const isNegative = rowKey.charCodeAt(start) < 0x80;
+  for (let i = 0; i < 8; i++)
+    float.setUint8(i, rowKey.charCodeAt(start + i) ^ getMask(isNegative, i));
+  return float.getFloat64(0);
+}
+
+const getMask = (isNegative: boolean, byte: number): number =>
+  isNegative ? 0xff : byte === 0 ? 0x80 : 0;
+
+const createTooLargeError = (table: string): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_TOO_LARGE",
+    `A key of table ${table} exceeds ${maxKeyBytes} bytes, including the table's name. Use a shorter key, such as a hash.`,
+  );

@@ -1,0 +1,22 @@
+import { describeCause } from "@octopii/common";
+import { type Codec, cborCodec } from "@octopii/rpc";
+import { StoreError } from "../definition/errors.js";
+
+const codec: Codec<unknown> = cborCodec();
+
+/**
+ * Encodes a value as CBOR.
+ * @param subject - Names the value in the error.
+ * @throws {StoreError} `UNENCODABLE`.
+ */
+export function encodeValue(value: unknown, subject = "The value"): Uint8Array {
+  try {
+    return codec.encode(value);
+  } catch (cause) {
+    const message = `${subject} cannot be encoded: ${describeCause(cause)}.`;
+    throw new StoreError("OCTOPII_STORE_UNENCODABLE", message, { cause });
+  }
+}
+
+/** Decodes a value. The result shares no memory with `bytes`. */
+export const decodeValue = (bytes: Uint8Array): unknown => codec.decode(bytes);

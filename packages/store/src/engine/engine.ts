@@ -1,0 +1,26 @@
+/**
+ * Reads one ordered keyspace. A key is a byte string: its code units are 0 to 255, so `<` is byte
+ * order. It has at most 1,024 bytes. Callers do not modify the values.
+ */
+export interface EngineReader {
+  get(key: string): Uint8Array | undefined;
+  /** Iterates lazily over `from <= key < to`. The caller does not write to it while iterating. */
+  range(from: string, to: string, reverse: boolean): Iterable<[string, Uint8Array]>;
+}
+
+/** A point-in-time view of an engine. */
+export interface EngineSnapshot extends EngineReader {
+  release(): void;
+}
+
+/** Stores the rows of one node. */
+export interface Engine extends EngineReader {
+  /** Takes ownership of `value`. Reads see the write immediately. */
+  put(key: string, value: Uint8Array): void;
+  delete(key: string): void;
+  /** Returns a view that later writes do not change, in O(1). */
+  snapshot(): EngineSnapshot;
+  /** Replaces all rows atomically. They arrive in ascending order. On failure, nothing changes. */
+  restore(rows: AsyncIterable<[string, Uint8Array][]>): Promise<void>;
+  close(): Promise<void>;
+}

@@ -1,0 +1,57 @@
+/**
+ * Replicated tables and transactions in ordinary TypeScript.
+ *
+ * @packageDocumentation
+ */
+
+export type {
+  CommandContext,
+  Database,
+  EffectContext,
+  QueryContext,
+  ReadonlyDatabase,
+  Tables,
+} from "./definition/context.js";
+export {
+  defineModule,
+  defineStore,
+  type MergedTypes,
+  type ModuleOptions,
+  type StoreOptions,
+} from "./definition/define-store.js";
+export type {
+  Effect,
+  Handler,
+  Migration,
+  ModuleDefinition,
+  ModuleTypes,
+  StoreDefinition,
+} from "./definition/definition.js";
+export {
+  isStoreError,
+  StoreError,
+  type StoreErrorCode,
+  StoreRejection,
+} from "./definition/errors.js";
+export {
+  type Callers,
+  type CallOptions,
+  type CommandOptions,
+  isStoreRejection,
+  type QueryOptions,
+  type RejectionOf,
+  type Store,
+  type TypesOf,
+} from "./definition/store.js";
+export {
+  type Key,
+  type KeyPrefix,
+  type Page,
+  type RangeOptions,
+  type ReadonlyTable,
+  type Table,
+  type TableDefinition,
+  table,
+} from "./definition/table.js";
+export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
+export { memoryEngine } from "./engine/memory-engine.js";
