@@ -88,7 +88,7 @@ export async function simulate<Input, Output>(
   };
   const plan = createPlan({ seed, plan: { ...given(options), ...options.plan } });
   return runService(run, plan, {
-    stateMachine,
+    source: () => stateMachine(),
     workload,
     comparesSnapshots,
     isGuarded: true,

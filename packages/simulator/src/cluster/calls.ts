@@ -15,7 +15,7 @@ import { chainHash } from "../oracles/entry-hash.js";
 const maxCheckedTimeoutMs = 1_000;
 
 /** Tracks the cluster calls of one operation. A workload may make several calls per operation. */
-export class Calls implements Replicated {
+export class Calls {
   /** Number of commands proposed. */
   proposals = 0;
   /** Whether any command took effect or may have. */
@@ -26,18 +26,29 @@ export class Calls implements Replicated {
   open = 0;
   /** Start time of the last call. Null if none is in flight or if it has a long timeout. */
   openSince: number | null = null;
-  readonly #cluster: Replicated;
   readonly #world: World;
 
-  constructor(cluster: Replicated, world: World) {
-    this.#cluster = cluster;
+  constructor(world: World) {
     this.#world = world;
   }
 
-  async propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
+  /** Returns a view of `cluster` whose calls are tracked. */
+  track(cluster: Replicated): Replicated {
+    return {
+      propose: (command, options) => this.write(() => cluster.propose(command, options), options),
+      query: (request, options) => this.read(cluster.query(request, options), options),
+    };
+  }
+
+  /** @param isFresh - whether a success implies that the called node is up to date. */
+  async write<Result>(
+    send: () => Promise<Result>,
+    options?: CallOptions,
+    isFresh = true,
+  ): Promise<Result> {
     this.proposals++;
     try {
-      const result = await this.#timed(this.#cluster.propose(command, options), options, true);
+      const result = await this.#timed(send(), options, isFresh);
       this.mayHaveHappened = true;
       return result;
     } catch (error) {
@@ -46,19 +57,15 @@ export class Calls implements Replicated {
     }
   }
 
-  query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array> {
-    return this.#timed(
-      this.#cluster.query(request, options),
-      options,
-      options?.consistency !== "stale",
-    );
+  read<Result>(result: Promise<Result>, options?: QueryOptions): Promise<Result> {
+    return this.#timed(result, options, options?.consistency !== "stale");
   }
 
-  async #timed(
-    result: Promise<Uint8Array>,
+  async #timed<Result>(
+    result: Promise<Result>,
     options: CallOptions | undefined,
     isFresh: boolean,
-  ): Promise<Uint8Array> {
+  ): Promise<Result> {
     this.open++;
     this.openSince = (options?.timeoutMs ?? 0) > maxCheckedTimeoutMs ? null : this.#world.now();
     try {

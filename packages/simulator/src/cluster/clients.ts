@@ -5,6 +5,7 @@ import { type ClusterPlan, isKept } from "../plan/plan.js";
 import type { Workload } from "../service/service.js";
 import type { Fleet } from "./fleet.js";
 import type { Operations, Target } from "./operations.js";
+import { type Endpoint, isEndpoint, type NodeSource } from "./service-host.js";
 import { SessionClient, sessionTimeoutMs } from "./session-client.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
@@ -24,6 +25,7 @@ const pauseMs = { underFaults: 16, afterwards: 1 };
 export interface ClientDependencies<Input, Output> {
   readonly world: World;
   readonly fleet: Fleet;
+  readonly source: NodeSource;
   readonly plan: ClusterPlan;
   readonly workload: Workload<Input, Output>;
   readonly operations: Operations<Input, Output>;
@@ -49,7 +51,7 @@ export class Clients<Input, Output> {
   unplanned = 0;
   readonly #deps: ClientDependencies<Input, Output>;
   readonly #scheduler: Scheduler;
-  readonly #remotes: Client[] = [];
+  readonly #remotes: (Client | Endpoint)[] = [];
   readonly #clients: ClientState[] = [];
   /**
    * The members to call in-process after the fault phase. Remote clients are not used then: they
@@ -118,14 +120,15 @@ export class Clients<Input, Output> {
   }
 
   /** Creates a client on its own machine, with the addresses of all members. */
-  connect(name: string, random: SeededRandom): Client {
+  connect(name: string, random: SeededRandom): Client | Endpoint {
     const process = this.#deps.world.process(name, {
       identity: { name, cluster: "simulated", nodeId: null },
     });
     const addresses = random.shuffle(this.#deps.fleet.members.map(({ address }) => address));
     const { transport, clock, scheduler } = process;
     const timing = { requestTimeoutMs: remoteTimeoutMs, connectTimeoutMs: 500 };
-    const remote = createClient(
+    const { source } = this.#deps;
+    const remote = (typeof source === "function" ? createClient : source.connect)(
       { addresses, ...timing },
       { transport, clock, scheduler, random: process.random },
     );
@@ -163,7 +166,7 @@ export class Clients<Input, Output> {
 
   #remote(number: number, random: SeededRandom): Target {
     const remote = this.connect(getClientHost(number), random);
-    if (random.chance(1, 2)) return createRemoteTarget(remote);
+    if (isEndpoint(remote) || random.chance(1, 2)) return createRemoteTarget(remote);
     const cluster = new SessionClient(remote, random.fork("sessions"));
     return { cluster, member: null, timeoutMs: sessionOperationTimeoutMs };
   }
@@ -261,7 +264,7 @@ export class Clients<Input, Output> {
 export const getClientHost = (number: number): string => `c${number}`;
 
 /** Creates a target that is called over the network. */
-export const createRemoteTarget = (cluster: Client): Target => ({
+export const createRemoteTarget = (cluster: Client | Endpoint): Target => ({
   cluster,
   member: null,
   timeoutMs: operationTimeoutMs,
@@ -273,7 +276,7 @@ export function pickTarget(
   random: SeededRandom,
 ): Target | null {
   const member = members.length === 0 ? null : random.pick(members);
-  return member === null || member.node === null
+  return member === null || member.service === null
     ? null
-    : { cluster: member.node, member, timeoutMs: operationTimeoutMs };
+    : { cluster: member.service, member, timeoutMs: operationTimeoutMs };
 }

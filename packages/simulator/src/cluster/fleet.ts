@@ -1,7 +1,8 @@
-import type { Member, NodeStatus, StateMachine } from "@octopii/core";
+import type { Member, NodeStatus } from "@octopii/core";
 import type { SeededRandom, World } from "@octopii/testing";
 import { drawLimits } from "../plan/draw.js";
 import type { ClusterPlan } from "../plan/plan.js";
+import type { NodeSource } from "./service-host.js";
 import {
   createInitialMembers,
   getAddress,
@@ -14,7 +15,7 @@ import {
 export interface FleetDependencies {
   readonly world: World;
   readonly plan: ClusterPlan;
-  readonly stateMachine: () => StateMachine;
+  readonly source: NodeSource;
   readonly observer: MemberObserver;
 }
 
@@ -79,7 +80,7 @@ export class Fleet {
   }
 
   #make(id: number, setup: Pick<MemberSetup, "members" | "join">): SimulatedMember {
-    const { world, plan, stateMachine, observer } = this.#deps;
+    const { world, plan, source, observer } = this.#deps;
     const random = this.#random.fork(String(id));
     const electionDelayTicks = random.pick(plan.electionDelays);
     const own = plan.mixed ? drawLimits(random.fork("limits")) : {};
@@ -92,7 +93,7 @@ export class Fleet {
       id,
       world,
       { ...plan.tuning, ...own, ...setup, ...timeouts },
-      stateMachine,
+      source,
       observer,
     );
     member.skew(random, plan.maxClockSkew);

@@ -19,6 +19,7 @@ import type { ClusterPlan } from "../plan/plan.js";
 import type { Workload } from "../service/service.js";
 import type { ServiceGuard } from "../service/service-guard.js";
 import { Calls, isDefiniteFailure } from "./calls.js";
+import { type Endpoint, isEndpoint } from "./service-host.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
 /** The dependencies of {@link Operations}. */
@@ -42,7 +43,7 @@ export interface OperationDependencies<Input, Output> {
 
 /** Where an operation is sent. `member` is null for a remote client. */
 export interface Target {
-  readonly cluster: Replicated;
+  readonly cluster: Replicated | Endpoint;
   readonly member: SimulatedMember | null;
   readonly timeoutMs: number;
 }
@@ -98,7 +99,8 @@ export class Operations<Input, Output> {
       return then(completion);
     }
     const committedIndex = this.#deps.committedIndex();
-    const calls = new Calls(this.#deps.guard?.cluster(target.cluster) ?? target.cluster, world);
+    const calls = new Calls(world);
+    const cluster = this.#track(target.cluster, calls);
     let over = false;
     const finish = (record: () => Completion): void => {
       if (over) return;
@@ -121,7 +123,7 @@ export class Operations<Input, Output> {
       );
     target.member?.exitListeners.add(onExit);
     const consistency = this.#consistency(random);
-    const call = async (): Promise<Output> => workload.call(calls, input, consistency);
+    const call = async (): Promise<Output> => workload.call(cluster, input, consistency);
     call().then(
       (output) =>
         finish(() => {
@@ -144,6 +146,12 @@ export class Operations<Input, Output> {
       "nothing acknowledged",
       `no ${what} succeeded, so this run tested nothing: ${this.#lastRejection}`,
     );
+  }
+
+  #track(cluster: Replicated | Endpoint, calls: Calls): Replicated {
+    // The workload of a hosted service expects the service's own API.
+    if (isEndpoint(cluster)) return cluster.track(calls) as Replicated;
+    return calls.track(this.#deps.guard?.cluster(cluster) ?? cluster);
   }
 
   /** Traces the most recent history event. */

@@ -4,6 +4,7 @@ import type { SeededRandom, World } from "@octopii/testing";
 import type { Workload } from "../service/service.js";
 import { type Clients, createRemoteTarget, pickTarget } from "./clients.js";
 import { type Completion, type Operations, show, type Target } from "./operations.js";
+import type { Endpoint } from "./service-host.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
 /** Mean delay before a retry. */
@@ -37,7 +38,7 @@ export class ServiceProbe<Input, Output> {
   readonly #deps: ProbeDependencies<Input, Output>;
   readonly #scheduler: Scheduler;
   readonly #unserved = new Set<ProbeRequest>();
-  #remote: Client | null = null;
+  #remote: Client | Endpoint | null = null;
   #draws = 0;
 
   constructor(deps: ProbeDependencies<Input, Output>) {

@@ -13,6 +13,7 @@ import type { Index, Message } from "@octopii/raft";
 import type { IncomingOffer } from "@octopii/shipping-lane";
 import type { DiskOptions, SeededRandom, SimulatedProcess, World } from "@octopii/testing";
 import { withApply } from "../service/guarded-machine.js";
+import type { HostedNode, NodeSource } from "./service-host.js";
 
 const clusterName = "simulated";
 
@@ -64,9 +65,15 @@ export type MemberSetup = Omit<NodeOptions, "id" | "cluster" | "directory">;
 interface NodeOverrides {
   readonly listenAddress?: string;
   readonly fileSystem?: FileSystem;
-  readonly stateMachine?: StateMachine;
+  readonly observe?: (machine: StateMachine) => StateMachine;
   readonly onEvent?: (event: NodeEvent) => void;
   readonly onMessage?: MessageTap;
+}
+
+/** A core node, and the object that starts, closes and serves it. */
+interface Instance {
+  readonly node: Node;
+  readonly service: Node | HostedNode;
 }
 
 /**
@@ -95,12 +102,12 @@ export class SimulatedMember {
   readonly #world: World;
   readonly #setup: MemberSetup;
   readonly #observer: MemberObserver;
-  readonly #newStateMachine: () => StateMachine;
+  readonly #source: NodeSource;
   #process: SimulatedProcess;
-  #node: Node | null = null;
+  #instance: Instance | null = null;
   #disturbedAt = 0;
   #failedSyncsAtBoot = 0;
-  #stateMachine: StateMachine;
+  #stateMachine: StateMachine | undefined;
   /** A second machine with this member's identity. `#runningTwin` is set while it runs. */
   #twin: SimulatedProcess | null = null;
   #runningTwin: SimulatedProcess | null = null;
@@ -109,7 +116,7 @@ export class SimulatedMember {
     id: number,
     world: World,
     setup: MemberSetup,
-    newStateMachine: () => StateMachine,
+    source: NodeSource,
     observer: MemberObserver,
   ) {
     this.id = id;
@@ -117,8 +124,7 @@ export class SimulatedMember {
     this.#world = world;
     this.#setup = setup;
     this.#observer = observer;
-    this.#newStateMachine = newStateMachine;
-    this.#stateMachine = newStateMachine();
+    this.#source = source;
     this.#process = world.process(this.host, {
       identity: { name: this.host, cluster: clusterName, nodeId: id },
     });
@@ -134,10 +140,16 @@ export class SimulatedMember {
 
   /** The node, if its process lives; it may still be starting. */
   get node(): Node | null {
-    return this.#process.state === "dead" ? null : this.#node;
+    return this.#process.state === "dead" ? null : (this.#instance?.node ?? null);
   }
 
-  get stateMachine(): StateMachine {
+  /** The object that clients call and that closes the node, if its process lives. */
+  get service(): Node | HostedNode | null {
+    return this.#process.state === "dead" ? null : (this.#instance?.service ?? null);
+  }
+
+  /** Undefined until the first start. */
+  get stateMachine(): StateMachine | undefined {
     return this.#stateMachine;
   }
 
@@ -218,11 +230,11 @@ export class SimulatedMember {
 
   /** Closes the node as an operator would, then ends its process. */
   leave(): void {
-    const { node } = this;
+    const { service } = this;
     const process = this.#process;
     this.disturb();
-    if (node === null) return this.kill();
-    void node.close().then(
+    if (service === null) return this.kill();
+    void service.close().then(
       () => {
         if (process === this.#process) this.kill();
       },
@@ -232,14 +244,15 @@ export class SimulatedMember {
 
   /** Starts a node in a new process. Does nothing if it is out of service or already running. */
   start(): void {
-    if (this.outOfService !== null || (this.#node !== null && this.#process.state !== "dead"))
-      return;
+    if (this.outOfService !== null || this.node !== null) return;
     this.disturb();
     if (this.#process.state === "dead") this.#process = this.#process.restart();
     const process = this.#process;
     this.hasFailed = false;
-    this.#stateMachine = this.#newStateMachine();
-    const stateMachine = this.#observeApply(this.#observer.guarded(this.id, this.#stateMachine));
+    const observe = (machine: StateMachine): StateMachine => {
+      this.#stateMachine = machine;
+      return this.#observeApply(this.#observer.guarded(this.id, machine));
+    };
     const onEvent = (event: NodeEvent): void => {
       this.#observer.event(this.id, event);
       for (const listener of this.listeners) listener(event);
@@ -250,9 +263,9 @@ export class SimulatedMember {
       this.#observer.sent(message);
       for (const listener of this.listeners) listener(message);
     };
-    const node = this.#make(process, { stateMachine, onEvent, onMessage });
-    this.#node = node;
-    node.start().then(
+    this.#instance = this.#make(process, { observe, onEvent, onMessage });
+    const { node, service } = this.#instance;
+    service.start().then(
       () => {
         this.#observer.started(this.id, node.status());
       },
@@ -271,7 +284,7 @@ export class SimulatedMember {
    */
   tryStart(settled: (error: unknown) => void): void {
     if (this.#process.state === "dead") this.#process = this.#process.restart();
-    this.#node = null;
+    this.#instance = null;
     this.#watch(this.#make(this.#process, {}), settled);
   }
 
@@ -282,8 +295,8 @@ export class SimulatedMember {
   createImpostor(onEvent: (event: NodeEvent) => void): { node: Node; process: SimulatedProcess } {
     const process = this.#process.restart();
     this.#process = process;
-    this.#node = null;
-    return { node: this.#make(process, { onEvent }), process };
+    this.#instance = null;
+    return { node: this.#make(process, { onEvent }).node, process };
   }
 
   /**
@@ -301,11 +314,11 @@ export class SimulatedMember {
       this.#stopTwin();
       settled(error);
     };
-    const node = this.#make(twin, {
+    const instance = this.#make(twin, {
       fileSystem: files,
       listenAddress: `${twin.name}:7000`,
     });
-    this.#watch(node, finish);
+    this.#watch(instance, finish);
   }
 
   /**
@@ -322,8 +335,8 @@ export class SimulatedMember {
     });
   }
 
-  #watch(node: Node, settled: (error: unknown) => void): void {
-    node.start().then(
+  #watch({ service }: Instance, settled: (error: unknown) => void): void {
+    service.start().then(
       () => settled(null),
       (error: unknown) => settled(error),
     );
@@ -342,8 +355,8 @@ export class SimulatedMember {
     this.#runningTwin = null;
   }
 
-  #make(process: SimulatedProcess, overrides: NodeOverrides): Node {
-    const { stateMachine = this.#newStateMachine(), onEvent = () => undefined } = overrides;
+  #make(process: SimulatedProcess, overrides: NodeOverrides): Instance {
+    const { observe = (machine) => machine, onEvent = () => undefined } = overrides;
     const { clock, scheduler, random, transport } = process;
     const fileSystem = overrides.fileSystem ?? process.fileSystem;
     const timing = {
@@ -355,27 +368,30 @@ export class SimulatedMember {
     const onOffer = (offer: IncomingOffer): Promise<void> => this.#observer.offered(this.id, offer);
     const listenAddress = overrides.listenAddress ?? this.address;
     const { onMessage = this.#observer.onMessage } = overrides;
-    return createNode(
-      {
-        ...timing,
-        ...this.#setup,
-        listenAddress,
-        id: this.id,
-        cluster: clusterName,
-        directory: dataDirectory,
-      },
-      {
-        stateMachine,
-        clock,
-        scheduler,
-        random,
-        fileSystem,
-        transport,
-        onEvent,
-        onOffer,
-        ...(onMessage && { onMessage }),
-      },
-    );
+    const options = {
+      ...timing,
+      ...this.#setup,
+      listenAddress,
+      id: this.id,
+      cluster: clusterName,
+      directory: dataDirectory,
+    };
+    const dependencies = {
+      clock,
+      scheduler,
+      random,
+      fileSystem,
+      transport,
+      onEvent,
+      onOffer,
+      ...(onMessage && { onMessage }),
+    };
+    if (typeof this.#source !== "function") {
+      const service = this.#source.createNode(options, dependencies, observe);
+      return { node: service.cluster, service };
+    }
+    const node = createNode(options, { ...dependencies, stateMachine: observe(this.#source()) });
+    return { node, service: node };
   }
 }
 

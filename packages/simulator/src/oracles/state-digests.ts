@@ -1,5 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
+import { describeDifference } from "./describe-difference.js";
 import { OracleViolation } from "./violation.js";
 
 /** Number of recent indexes to keep digests for. Older snapshots are not checked. */
@@ -22,7 +23,7 @@ export class StateDigests {
     else if (known !== state)
       throw new OracleViolation(
         "equal state",
-        `the state of node ${node} after entry ${index} differs from that of other nodes`,
+        `the state of node ${node} after entry ${index} differs from that of other nodes${describeDifference(known, state)}`,
       );
   }
 
@@ -36,7 +37,7 @@ export class StateDigests {
       if (known === state) return;
       throw new OracleViolation(
         "equal state",
-        `the state of node ${node} after restoring a snapshot of entry ${index} differs from that of other nodes`,
+        `the state of node ${node} after restoring a snapshot of entry ${index} differs from that of other nodes${describeDifference(known, state)}`,
       );
     }
   }

@@ -6,7 +6,7 @@ import {
   checkArgument,
   checkOptions,
 } from "@octopii/common";
-import { isCoreError, type StateMachine } from "@octopii/core";
+import { isCoreError } from "@octopii/core";
 import type { Configuration } from "@octopii/raft";
 import { createSimulation, isTestingError, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
@@ -143,7 +143,7 @@ class ClusterRun<Input, Output> {
       tracer === null ? options : { ...options, onTrace: tracer.forward },
       plan,
     );
-    const { workload } = service;
+    const { workload, source } = service;
     const oracle = new RaftOracle(createInitialConfiguration(plan.nodes), {
       holds: (id, bytes, index) => this.#isOnDisk(id, bytes, index),
     });
@@ -155,8 +155,7 @@ class ClusterRun<Input, Output> {
     this.#oracle = oracle;
     this.#ledger = ledger;
     this.#guard = guard;
-    const stateMachine = (): StateMachine => service.stateMachine();
-    const fleet = new Fleet({ world, plan, stateMachine, observer: this.#createObserver() });
+    const fleet = new Fleet({ world, plan, source, observer: this.#createObserver() });
     this.#fleet = fleet;
     this.#nemesis = new Nemesis(world, fleet, plan, oracle, violate, (name) =>
       this.#marks.sometimes(name),
@@ -180,7 +179,7 @@ class ClusterRun<Input, Output> {
     });
     const onOperation = (number: number): void => this.#nemesis.beforeOperation(number);
     const operations = this.#operations;
-    this.#clients = new Clients({ world, fleet, plan, workload, operations, onOperation });
+    this.#clients = new Clients({ world, fleet, source, plan, workload, operations, onOperation });
     const isUntrusted = (member: SimulatedMember): boolean => this.#isDiskExempt(member);
     this.#shipments = new Shipments({ world, fleet, plan, isUntrusted, violate });
   }
@@ -193,6 +192,7 @@ class ClusterRun<Input, Output> {
       guard: this.#guard,
       marks: this.#marks,
       digest: this.#service.digest ?? null,
+      checkState: this.#service.checkState ?? null,
       comparesSnapshots: this.#service.comparesSnapshots ?? false,
       record: (violation) => this.#record(violation),
       fleet: () => this.#fleet,
@@ -293,6 +293,7 @@ class ClusterRun<Input, Output> {
       ledger: this.#ledger,
       marks: this.#marks,
       digest: this.#service.digest ?? null,
+      findUnfinished: this.#service.findUnfinished ?? null,
       until: (what, goal, withinMs) => this.#until(what, goal, withinMs),
     });
   }

@@ -24,6 +24,7 @@ export interface ObserverDependencies {
   readonly guard: ServiceGuard | undefined;
   /** Null if states are not compared. */
   readonly digest: ((machine: StateMachine) => string) | null;
+  readonly checkState: ((machine: StateMachine) => void) | null;
   /** Whether equal states give equal snapshots. */
   readonly comparesSnapshots: boolean;
   /** Getters, because the fleet is constructed with the observer and so does not exist yet. */
@@ -62,6 +63,8 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
       runCheck(deps, () => {
         ledger.applied(id, command, index);
         withDigest(id, (state) => digests.applied(id, index, state));
+        const machine = fleet().find(id)?.stateMachine;
+        if (machine !== undefined) deps.checkState?.(machine);
       }),
     event: (id, event) => {
       if (event.type === "stopped") return handleFailure(deps, id, event.error, "stop");

@@ -8,6 +8,7 @@ import type { Shipments } from "../cluster/shipments.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import { isExpectedError } from "../nemesis/expected-errors.js";
 import type { Nemesis } from "../nemesis/nemesis.js";
+import { describeDifference } from "../oracles/describe-difference.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { OracleViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
@@ -56,6 +57,7 @@ export interface RecoveryDependencies {
   readonly ledger: WriteLedger;
   readonly marks: Marks;
   readonly digest: ((machine: StateMachine) => string) | null;
+  readonly findUnfinished: ((machine: StateMachine) => string | null) | null;
   /**
    * Waits for `goal`, which `what` names in the failure message.
    * @throws {OracleViolation} `liveness` on timeout, or the first violation that occurs meanwhile.
@@ -171,11 +173,26 @@ export class RecoveryPhase {
       this.#limitMs + plan.operations * operationLimitMs,
     );
     await this.#serve("service", members());
+    await this.#finishBackgroundWork(members);
     await this.#converge("convergence", members, fleet.members);
     this.#checkEqualStates(members());
     await this.#checkQueues();
     const { lost } = this.#deps.nemesis.atlas;
     ledger.check(listMembers(oracle.configuration.configuration).filter((id) => !lost.has(id)));
+  }
+
+  async #finishBackgroundWork(members: () => readonly SimulatedMember[]): Promise<void> {
+    const { world, findUnfinished, until } = this.#deps;
+    if (findUnfinished === null) return;
+    const describe = (): string =>
+      members()
+        .flatMap(({ host, stateMachine }) => {
+          const work = stateMachine && findUnfinished(stateMachine);
+          return work ? [`${work} on ${host}`] : [];
+        })
+        .join(", ");
+    const isFinished = (): boolean => world.events % eventsBetweenChecks === 0 && describe() === "";
+    await until(describe, isFinished, this.#limitMs);
   }
 
   async #shipments(): Promise<void> {
@@ -225,13 +242,13 @@ export class RecoveryPhase {
     if (digest === null) return;
     const [first, ...others] = members.map(({ id, stateMachine }) => ({
       id,
-      content: digest(stateMachine),
+      content: stateMachine === undefined ? "" : digest(stateMachine),
     }));
     for (const other of others) {
       if (other.content !== first?.content)
         throw new OracleViolation(
           "equal state",
-          `nodes ${String(first?.id)} and ${other.id} applied the same entries but have different states`,
+          `nodes ${String(first?.id)} and ${other.id} applied the same entries but have different states${describeDifference(first?.content ?? "", other.content)}`,
         );
     }
   }
@@ -260,10 +277,10 @@ export class RecoveryPhase {
     let areClientsOpen = true;
     let violation: OracleViolation | null = null;
     for (const member of fleet.members) {
-      const { id, node } = member;
-      if (node === null) continue;
+      const { id, service } = member;
+      if (service === null) continue;
       open.add(member);
-      node.close().then(
+      service.close().then(
         () => {
           open.delete(member);
           if (!member.hasFailed) this.#closed.add(member);

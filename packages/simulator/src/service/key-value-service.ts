@@ -31,7 +31,7 @@ export function keyValueService({
   const names = Array.from({ length: keys }, (_, i) => `key ${i}`);
   const padding = "-".repeat(valueBytes);
   return {
-    stateMachine: keyValueStore,
+    source: keyValueStore,
     comparesSnapshots: true,
     workload: workload(names, padding),
     digest: (machine) =>

@@ -1,5 +1,6 @@
 import type { Consistency, Rejection, Replicated, StateMachine } from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
+import type { NodeSource } from "../cluster/service-host.js";
 import type { Model } from "../linearizability/index.js";
 
 /** The argument of {@link Workload.next}. */
@@ -52,8 +53,8 @@ export interface Workload<Input, Output> {
 
 /** A state machine and its workload. */
 export interface SimulatedService<Input, Output> {
-  /** Creates a state machine each time a node starts. */
-  stateMachine(): StateMachine;
+  /** Used each time a node starts. */
+  readonly source: NodeSource;
   readonly workload: Workload<Input, Output>;
   /**
    * Converts a state to a string that is equal for equal states. Default: states are not compared.
@@ -65,4 +66,14 @@ export interface SimulatedService<Input, Output> {
   readonly comparesSnapshots?: boolean;
   /** Whether a `ServiceGuard` checks every proposal and state machine call. Default: false. */
   readonly isGuarded?: boolean;
+  /**
+   * Called after each command on each node.
+   * @throws {OracleViolation} if the state is invalid.
+   */
+  checkState?(machine: StateMachine): void;
+  /**
+   * Describes background work that a healed member has yet to finish, or returns null. The run
+   * waits for it. Default: none.
+   */
+  findUnfinished?(machine: StateMachine): string | null;
 }

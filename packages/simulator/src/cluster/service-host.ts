@@ -1,0 +1,41 @@
+import type {
+  ClientDependencies,
+  ClientOptions,
+  Node,
+  NodeDependencies,
+  NodeOptions,
+  Replicated,
+  StateMachine,
+} from "@octopii/core";
+import type { Calls } from "./calls.js";
+
+/** A node or client of a service that has its own API in place of `propose` and `query`. */
+export interface Endpoint {
+  /** Returns the first argument of `workload.call`. It reports each of its calls to `calls`. */
+  track(calls: Calls): unknown;
+  close(): Promise<void>;
+}
+
+/** A node of such a service. */
+export interface HostedNode extends Endpoint {
+  /** The core node, which faults, admin requests and oracles use. */
+  readonly cluster: Node;
+  start(): Promise<void>;
+}
+
+/** Creates the nodes and clients of a service that is built on top of core. */
+export interface ServiceHost {
+  /** @param observe - must wrap the service's state machine before the core node receives it. */
+  createNode(
+    options: NodeOptions,
+    dependencies: Omit<NodeDependencies, "stateMachine">,
+    observe: (machine: StateMachine) => StateMachine,
+  ): HostedNode;
+  connect(options: ClientOptions, dependencies: ClientDependencies): Endpoint;
+}
+
+/** A state machine factory for core's nodes, or a service that creates its own nodes. */
+export type NodeSource = (() => StateMachine) | ServiceHost;
+
+/** Whether `target` belongs to a {@link ServiceHost}. */
+export const isEndpoint = (target: Replicated | Endpoint): target is Endpoint => "track" in target;
