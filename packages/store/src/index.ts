@@ -55,3 +55,5 @@ export {
 } from "./definition/table.js";
 export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
 export { memoryEngine } from "./engine/memory-engine.js";
+export { createStoreNode } from "./node/create-store-node.js";
+export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";

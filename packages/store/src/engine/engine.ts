@@ -15,7 +15,7 @@ export interface EngineSnapshot extends EngineReader {
 
 /** Stores the rows of one node. */
 export interface Engine extends EngineReader {
-  /** Takes ownership of `value`. Reads see the write immediately. */
+  /** Reads see the write immediately. `value` is a view of a log entry: copy it to keep it. */
   put(key: string, value: Uint8Array): void;
   delete(key: string): void;
   /** Returns a view that later writes do not change, in O(1). */

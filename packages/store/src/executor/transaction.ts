@@ -1,12 +1,27 @@
-import type { Key, Table } from "../definition/table.js";
+import { StoreError } from "../definition/errors.js";
+import type { Key, ReadonlyTable, Table } from "../definition/table.js";
+import { measureRow, type Write } from "../encoding/rows.js";
+import type { EngineReader } from "../engine/engine.js";
+import type { Overlay } from "./overlay.js";
+import { type RowAccess, RowTable } from "./row-table.js";
 
-/** One serializable transaction. It and its tables are valid only until the work returns. */
-export interface Transaction {
+/** A consistent view of all tables. It and its tables are valid only until the work returns. */
+export interface ReadTransaction {
   /** The store time, in milliseconds since the epoch. */
   readonly now: number;
-  /** The revision that this transaction gets if it writes to a table of the application. */
   readonly revision: number;
   /** Returns any table. The names of system tables start with `$`. */
+  table<Value, K extends Key = string>(name: string): ReadonlyTable<Value, K>;
+  /** @throws {StoreError} `TRANSACTION_CLOSED` if the work has returned. */
+  checkOpen(): void;
+}
+
+/** One serializable transaction. */
+export interface Transaction extends ReadTransaction {
+  /** The revision that this transaction gets if it writes to a table of the application. */
+  readonly revision: number;
+  /** The writes so far, in order. */
+  readonly writes: readonly Write[];
   table<Value, K extends Key = string>(name: string): Table<Value, K>;
   /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
   attempt<T>(work: () => T): T;
@@ -20,4 +35,96 @@ export interface Submitter {
    * @throws {StoreError} `NOT_LEADER` or `BUSY` with outcome `failed`; `UNAVAILABLE` or `CLOSED`.
    */
   submit<T>(work: (tx: Transaction) => T): Promise<T>;
+}
+
+/** Reads rows until it is closed. */
+export class ReadView implements ReadTransaction, RowAccess {
+  readonly now: number;
+  readonly revision: number;
+  readonly #reader: EngineReader;
+  #isOpen = true;
+
+  constructor(reader: EngineReader, now: number, revision: number) {
+    this.#reader = reader;
+    this.now = now;
+    this.revision = revision;
+  }
+
+  get reader(): EngineReader {
+    this.checkOpen();
+    return this.#reader;
+  }
+
+  table<Value, K extends Key = string>(name: string): Table<Value, K> {
+    return new RowTable(name, this);
+  }
+
+  write(_key: string, _value: Uint8Array | undefined): void {
+    throw new TypeError("A query cannot write. Use a command.");
+  }
+
+  checkOpen(): void {
+    if (this.#isOpen) return;
+    throw new StoreError(
+      "OCTOPII_STORE_TRANSACTION_CLOSED",
+      "A context or table was used after its handler returned. Use it only synchronously, and do not keep it.",
+    );
+  }
+
+  close(): void {
+    this.#isOpen = false;
+  }
+}
+
+/** Writes directly to the overlay, and keeps an undo log. */
+export class OverlayTransaction extends ReadView implements Transaction {
+  readonly writes: Write[] = [];
+  /** The encoded size of the writes. */
+  bytes = 0;
+  /** For each write, the one that it hides in the overlay. */
+  readonly #hidden: (Write | undefined)[] = [];
+  readonly #overlay: Overlay;
+  readonly #maxBytes: number;
+
+  constructor(overlay: Overlay, now: number, revision: number, maxBytes: number) {
+    super(overlay, now, revision);
+    this.#overlay = overlay;
+    this.#maxBytes = maxBytes;
+  }
+
+  override write(key: string, value: Uint8Array | undefined): void {
+    this.checkOpen();
+    const write = { key, value };
+    const bytes = this.bytes + measureRow(write);
+    if (bytes > this.#maxBytes) {
+      throw new StoreError(
+        "OCTOPII_STORE_TOO_LARGE",
+        `The transaction writes at least ${bytes} bytes, but a log entry holds ${this.#maxBytes}. Write less in one command, or raise maxEntryBytes on every node.`,
+      );
+    }
+    this.bytes = bytes;
+    this.writes.push(write);
+    this.#hidden.push(this.#overlay.add(write));
+  }
+
+  attempt<T>(work: () => T): T {
+    const savepoint = this.writes.length;
+    try {
+      return work();
+    } catch (error) {
+      this.rollBack(savepoint);
+      throw error;
+    }
+  }
+
+  /** Undoes all but the first `count` writes. */
+  rollBack(count: number): void {
+    while (this.writes.length > count) {
+      const write = this.writes.pop() as Write;
+      const hidden = this.#hidden.pop();
+      this.bytes -= measureRow(write);
+      if (hidden === undefined) this.#overlay.remove(write);
+      else this.#overlay.add(hidden);
+    }
+  }
 }

@@ -1,0 +1,244 @@
+import { describeCause, toHex } from "@octopii/common";
+import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
+import { StoreError } from "../definition/errors.js";
+import { type Entry, type EntryTransaction, encodeEntry, maxEntryHeaderBytes, transactionHeaderBytes } from "../machine/entry.js";
+import { isDiscarded, type StoreMachine } from "../machine/store-machine.js";
+import { Overlay } from "./overlay.js";
+import { OverlayTransaction, type Submitter, type Transaction } from "./transaction.js";
+
+const maxQueuedJobs = 65_536;
+/** With `maxBatchBytes`, these bound the overlay. */
+const maxBatchesInFlight = 16;
+const maxBytesInFlight = 16 * 1024 * 1024;
+/** Keeps applying an entry short. Only an entry with a single transaction is larger. */
+const maxBatchBytes = 256 * 1024;
+const maxTurnMs = 10;
+
+/** What an {@link Executor} uses. */
+export interface ExecutorDependencies {
+  readonly machine: StoreMachine;
+  readonly propose: (entry: Uint8Array) => Promise<Uint8Array>;
+  readonly maxEntryBytes: number;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+}
+
+interface Job {
+  readonly work: (tx: Transaction) => unknown;
+  readonly resolve: (result: never) => void;
+  readonly reject: (error: unknown) => void;
+  /** The result of the latest run, or what it threw. */
+  result: unknown;
+  hasThrown: boolean;
+}
+
+/** An entry and the jobs that wait for it. */
+interface Batch extends Entry {
+  readonly transactions: EntryTransaction[];
+  readonly jobs: Job[];
+  revision: number;
+  bytes: number;
+}
+
+/**
+ * Runs transactions on the leader, and proposes the writes of each turn as one entry. The entries
+ * in flight form a chain that starts at the machine's head.
+ */
+export class Executor implements Submitter {
+  readonly #dependencies: ExecutorDependencies;
+  readonly #overlay: Overlay;
+  #queue: Job[] = [];
+  readonly #inFlight: Batch[] = [];
+  /** Null while this node does not execute. */
+  #idPrefix: string | null = null;
+  #sequence = 0;
+  #isScheduled = false;
+
+  constructor(dependencies: ExecutorDependencies) {
+    this.#dependencies = dependencies;
+    this.#overlay = new Overlay(dependencies.machine.engine);
+    dependencies.machine.subscribe({
+      onApplied: (entry) => this.#onApplied(entry),
+      onRestored: () => this.#abandon(0, "unknown", "the node installed a snapshot"),
+    });
+  }
+
+  /** Starts to accept work, as the leader of `term`. */
+  start(term: number): void {
+    this.#abandon(0, "unknown", "the leader changed");
+    // A term has one leader. The random part covers terms that repeat after a forced recovery.
+    this.#idPrefix = `${term.toString(36)}-${toHex(this.#dependencies.random.bytes(8))}-`;
+  }
+
+  /** Fails the work that has not run. Entries in flight may still be applied. */
+  stop(): void {
+    this.#idPrefix = null;
+    this.#failQueue(createNotLeaderError);
+  }
+
+  /** Fails all work. */
+  close(): void {
+    this.#idPrefix = null;
+    const createError = (outcome: Outcome): StoreError =>
+      new StoreError("OCTOPII_STORE_CLOSED", "The node is closed.", { outcome });
+    this.#failQueue(() => createError("failed"));
+    for (const job of this.#drop(0)) job.reject(createError("unknown"));
+  }
+
+  submit<T>(work: (tx: Transaction) => T): Promise<T> {
+    return new Promise((resolve, reject) => this.enqueue(work, resolve, reject));
+  }
+
+  /** Like {@link submit}, without a promise. The callbacks must not throw. */
+  enqueue<T>(work: (tx: Transaction) => T, resolve: (result: T) => void, reject: (error: unknown) => void): void {
+    if (this.#idPrefix === null) reject(createNotLeaderError());
+    else if (this.#queue.length >= maxQueuedJobs) {
+      const message = `${maxQueuedJobs} commands are waiting on the leader. Retry later.`;
+      reject(new StoreError("OCTOPII_STORE_BUSY", message));
+    } else {
+      this.#queue.push({ work, resolve, reject, result: undefined, hasThrown: false });
+      this.#schedule();
+    }
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#queue.length === 0) return;
+    this.#isScheduled = true;
+    this.#dependencies.scheduler.nextTurn(() => {
+      this.#isScheduled = false;
+      this.#runTurn();
+    });
+  }
+
+  #hasRoom(): boolean {
+    const bytes = this.#inFlight.reduce((sum, batch) => sum + batch.bytes, 0);
+    return this.#inFlight.length < maxBatchesInFlight && bytes < maxBytesInFlight;
+  }
+
+  #runTurn(): void {
+    if (this.#queue.length === 0 || !this.#hasRoom()) return;
+    const { clock, maxEntryBytes } = this.#dependencies;
+    const deadline = clock.now() + maxTurnMs;
+    const maxBytes = Math.min(maxEntryBytes, maxBatchBytes);
+    const jobs = this.#queue;
+    this.#queue = [];
+    const batches = [this.#openBatch()];
+    let batch = batches[0] as Batch;
+    let count = 0;
+    // A transaction that does not fit starts a second entry, which ends the turn.
+    do {
+      const job = jobs[count++] as Job;
+      const tx = this.#run(job, batch);
+      if (tx.writes.length > 0) {
+        const bytes = transactionHeaderBytes + tx.bytes;
+        if (batch.bytes + bytes > maxBytes && batch.jobs.length > 0) {
+          batch = this.#openBatch(batch.time);
+          batches.push(batch);
+        }
+        if (tx.writes.some(({ key }) => key[0] !== "$")) batch.revision = tx.revision;
+        batch.transactions.push({ revision: batch.revision, writes: tx.writes });
+        batch.bytes += bytes;
+      }
+      batch.jobs.push(job);
+    } while (count < jobs.length && batches.length === 1 && clock.now() < deadline);
+    // Also propose an entry without writes: applying it validates what its jobs read.
+    for (const one of batches) this.#propose(one);
+    this.#requeue(jobs.slice(count));
+  }
+
+  #openBatch(now = Math.floor(this.#dependencies.clock.wallTime())): Batch {
+    const last = this.#inFlight.at(-1) ?? this.#dependencies.machine.head;
+    const batch = {
+      id: `${this.#idPrefix}${(this.#sequence++).toString(36)}`,
+      predecessor: last.id,
+      time: Math.max(last.time, now),
+      revision: last.revision,
+      transactions: [],
+      jobs: [],
+      bytes: maxEntryHeaderBytes,
+    };
+    this.#inFlight.push(batch);
+    return batch;
+  }
+
+  #run(job: Job, { time, revision }: Batch): OverlayTransaction {
+    const maxBytes = this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+    const tx = new OverlayTransaction(this.#overlay, time, revision + 1, maxBytes);
+    try {
+      job.result = job.work(tx);
+      job.hasThrown = false;
+    } catch (error) {
+      tx.rollBack(0);
+      job.result = error;
+      job.hasThrown = true;
+    }
+    tx.close();
+    return tx;
+  }
+
+  #propose(batch: Batch): void {
+    this.#dependencies.propose(encodeEntry(batch)).then(
+      (result) => {
+        const index = this.#inFlight.indexOf(batch);
+        if (index >= 0 && isDiscarded(result)) this.#requeue(this.#drop(index));
+      },
+      (error: unknown) => {
+        const index = this.#inFlight.indexOf(batch);
+        const outcome = Object(error).outcome === "failed" ? "failed" : "unknown";
+        if (index >= 0) this.#abandon(index, outcome, error);
+      },
+    );
+  }
+
+  #onApplied(entry: Entry): void {
+    const batch = this.#inFlight[0];
+    if (batch === undefined) return;
+    if (batch.id !== entry.id) {
+      // Ids never repeat, so no entry in flight can pass the predecessor check any more.
+      this.#requeue(this.#drop(0));
+      return;
+    }
+    this.#inFlight.shift();
+    if (this.#inFlight.length === 0) this.#overlay.clear();
+    else for (const { writes } of batch.transactions) for (const write of writes) this.#overlay.remove(write);
+    for (const job of batch.jobs) {
+      if (job.hasThrown) job.reject(job.result);
+      else job.resolve(job.result as never);
+    }
+    this.#schedule();
+  }
+
+  /** Forgets the entries from `index` on, which build on each other, and returns their jobs. */
+  #drop(index: number): Job[] {
+    const jobs = this.#inFlight.splice(index).flatMap((batch) => batch.jobs);
+    this.#overlay.clear();
+    for (const { transactions } of this.#inFlight)
+      for (const { writes } of transactions) for (const write of writes) this.#overlay.add(write);
+    this.#schedule();
+    return jobs;
+  }
+
+  /** Puts jobs that are known to have had no effect at the front of the queue. */
+  #requeue(jobs: Job[]): void {
+    this.#queue = jobs.concat(this.#queue);
+    if (this.#idPrefix === null) this.#failQueue(createNotLeaderError);
+    this.#schedule();
+  }
+
+  /** Fails the jobs of the entries from `index` on. They are not run again. */
+  #abandon(index: number, outcome: Outcome, cause: unknown): void {
+    const advice = outcome === "failed" ? "Retry it." : "It may have been applied.";
+    const message = `The leader could not commit the command: ${describeCause(cause)}. ${advice}`;
+    for (const job of this.#drop(index))
+      job.reject(new StoreError("OCTOPII_STORE_UNAVAILABLE", message, { outcome, cause }));
+  }
+
+  #failQueue(createError: () => StoreError): void {
+    for (const job of this.#queue.splice(0)) job.reject(createError());
+  }
+}
+
+/** The error for work that did not run, because this node does not execute commands. */
+export const createNotLeaderError = (): StoreError =>
+  new StoreError("OCTOPII_STORE_NOT_LEADER", "This node does not execute commands now. Retry on the leader.");

@@ -1,0 +1,120 @@
+import { describeCause, sanitizeText } from "@octopii/common";
+import type { StandardSchema } from "@octopii/rpc";
+import type { CommandContext, QueryContext } from "../definition/context.js";
+import { createAsyncError } from "../definition/define-store.js";
+import type { Handler, ModuleDefinition } from "../definition/definition.js";
+import { isStoreError, StoreError, StoreRejection } from "../definition/errors.js";
+import { isStoreRejection } from "../definition/store.js";
+import type { ReadTransaction, Transaction } from "./transaction.js";
+
+/** Returns the members that a command's context has in addition to those of a query's. */
+export type CommandFeatures = (tx: Transaction) => Omit<CommandContext, keyof QueryContext>;
+
+const maxIssues = 10;
+const maxIssueChars = 200;
+const transactionOf = Symbol("transaction");
+
+const reject = ((code: string, data: unknown) => {
+  if (typeof code === "string") return new StoreRejection(code, data);
+  throw new TypeError(`reject(): code must be a string, not ${typeof code}.`);
+}) as QueryContext["reject"];
+
+/** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
+export class Handlers {
+  readonly #definition: ModuleDefinition;
+  readonly #features: CommandFeatures;
+  /** Has a getter for each table, so that a command pays only for the tables that it uses. */
+  readonly #database: new (tx: ReadTransaction) => object;
+
+  constructor(definition: ModuleDefinition, features: CommandFeatures) {
+    this.#definition = definition;
+    this.#features = features;
+    class Database {
+      readonly [transactionOf]: ReadTransaction;
+      constructor(tx: ReadTransaction) {
+        this[transactionOf] = tx;
+      }
+    }
+    for (const name of Object.keys(definition.tables)) {
+      Object.defineProperty(Database.prototype, name, {
+        enumerable: true,
+        get(this: Database) {
+          return this[transactionOf].table(name);
+        },
+      });
+    }
+    this.#database = Database;
+  }
+
+  /** Validates the input and runs a command. The caller rolls back if it throws. */
+  runCommand(tx: Transaction, name: string, input: unknown): unknown {
+    const handler = this.#definition.commands[name];
+    if (handler === undefined) throw createUnknownError("COMMAND", name);
+    return this.run(tx, `Command ${name}`, handler, input);
+  }
+
+  /** Runs any handler that takes a command's context. `subject` names it in errors. */
+  run(tx: Transaction, subject: string, handler: Handler<CommandContext>, input?: unknown): unknown {
+    const context = Object.assign(this.#createContext(tx), this.#features(tx));
+    return call(subject, handler, context as CommandContext, input);
+  }
+
+  runQuery(tx: ReadTransaction, name: string, input: unknown): unknown {
+    const handler = this.#definition.queries[name];
+    if (handler === undefined) throw createUnknownError("QUERY", name);
+    return call(`Query ${name}`, handler, this.#createContext(tx), input);
+  }
+
+  #createContext(tx: ReadTransaction): QueryContext {
+    const db = new this.#database(tx) as QueryContext["db"];
+    return { db, now: tx.now, revision: tx.revision, reject };
+  }
+}
+
+function call<Context>(subject: string, handler: Handler<Context>, context: Context, input: unknown): unknown {
+  try {
+    const result =
+      typeof handler === "function"
+        ? handler(context, input as never)
+        : handler.run(context, validate(subject, handler.input, input) as never);
+    if (isStoreRejection(result)) throw result;
+    return expectSynchronous(subject, result);
+  } catch (cause) {
+    if (isStoreRejection(cause) || (isStoreError(cause) && handlerCodes.test(cause.code))) throw cause;
+    const message = `${subject} threw, and changed nothing: ${describeCause(cause)}.`;
+    throw new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
+  }
+}
+
+/** The errors that a context throws. Any other code, such as NOT_LEADER, would cause a retry. */
+const handlerCodes = /_(INVALID_\w+|UNKNOWN_\w+|UNENCODABLE|TOO_LARGE|ASYNC_HANDLER|TRANSACTION_CLOSED)$/;
+
+function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return result as T;
+  // The rest of the handler fails on its closed context, which must not end the process.
+  Promise.resolve(result).catch(() => undefined);
+  throw createAsyncError(subject);
+}
+
+function validate(subject: string, schema: StandardSchema, input: unknown): unknown {
+  const pending = schema["~standard"].validate(input);
+  const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
+  if (!result.issues) return result.value;
+  const issues = result.issues.slice(0, maxIssues).map(({ message, path = [] }) => ({
+    path: shorten(path.map((at) => String(typeof at === "object" ? at.key : at)).join(".")),
+    message: shorten(message),
+  }));
+  const list = issues.map(({ path, message }) => (path ? `${path}: ${message}` : message));
+  const message = `${subject} got invalid input: ${list.slice(0, 3).join("; ")}`;
+  throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message, { details: { issues } });
+}
+
+/** Truncation may split a surrogate pair, which CBOR cannot encode. */
+const shorten = (text: string): string =>
+  sanitizeText(text, maxIssueChars).replace(/\p{Surrogate}/gu, "");
+
+const createUnknownError = (kind: "COMMAND" | "QUERY", name: string): StoreError =>
+  new StoreError(
+    `OCTOPII_STORE_UNKNOWN_${kind}`,
+    `This node has no ${kind.toLowerCase()} named "${shorten(String(name))}". Check the name, or finish deploying the code that defines it.`,
+  );

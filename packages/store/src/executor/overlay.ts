@@ -1,0 +1,51 @@
+import type { Write } from "../encoding/rows.js";
+import type { EngineReader } from "../engine/engine.js";
+import { createTree, scanTree, type Tree } from "../engine/tree.js";
+
+/** The committed rows, with the leader's writes that have not been applied yet on top. */
+export class Overlay implements EngineReader {
+  readonly #engine: EngineReader;
+  /** The latest write of each key. */
+  readonly #writes: Tree<Write> = createTree();
+
+  constructor(engine: EngineReader) {
+    this.#engine = engine;
+  }
+
+  get(key: string): Uint8Array | undefined {
+    const write = this.#writes.get(key);
+    return write === undefined ? this.#engine.get(key) : write.value;
+  }
+
+  *range(from: string, to: string, reverse: boolean): Generator<[string, Uint8Array], void, void> {
+    const writes = scanTree(this.#writes, from, to, reverse);
+    let write = writes.next().value?.[1];
+    for (const row of this.#engine.range(from, to, reverse)) {
+      let isReplaced = false;
+      while (write !== undefined && (reverse ? write.key >= row[0] : write.key <= row[0])) {
+        isReplaced = write.key === row[0];
+        if (write.value !== undefined) yield [write.key, write.value];
+        write = writes.next().value?.[1];
+      }
+      if (!isReplaced) yield row;
+    }
+    for (; write !== undefined; write = writes.next().value?.[1])
+      if (write.value !== undefined) yield [write.key, write.value];
+  }
+
+  /** Returns the write that this one hides. */
+  add(write: Write): Write | undefined {
+    const hidden = this.#writes.get(write.key);
+    this.#writes.set(write.key, write);
+    return hidden;
+  }
+
+  /** Removes a write, unless a later one hides it. */
+  remove(write: Write): void {
+    if (this.#writes.get(write.key) === write) this.#writes.delete(write.key);
+  }
+
+  clear(): void {
+    this.#writes.clear();
+  }
+}

@@ -1,0 +1,85 @@
+import { asBuffer, measureRow, readRow, type Write, writeRow } from "../encoding/rows.js";
+
+/** The writes of one transaction, in order. A key may occur more than once. */
+export interface EntryTransaction {
+  /** The store's revision after the transaction. Writes to system tables do not advance it. */
+  readonly revision: number;
+  readonly writes: readonly Write[];
+}
+
+/** One log entry: the writes of the transactions that a leader ran in one turn. */
+export interface Entry {
+  /** Never repeats. At most 64 ASCII characters. */
+  readonly id: string;
+  /** The id of the entry whose state the transactions read. */
+  readonly predecessor: string;
+  readonly time: number;
+  readonly transactions: readonly EntryTransaction[];
+}
+
+// The format: version (u8), id and predecessor (u8 length, text), time (f64), and for each
+// transaction its revision (f64), its number of rows (u32) and the rows.
+const formatVersion = 1;
+export const maxEntryHeaderBytes: number = 1 + 2 * 65 + 8;
+export const transactionHeaderBytes = 12;
+
+export function encodeEntry({ id, predecessor, time, transactions }: Entry): Uint8Array {
+  let size = 11 + id.length + predecessor.length;
+  for (const { writes } of transactions) {
+    size += transactionHeaderBytes;
+    for (const write of writes) size += measureRow(write);
+  }
+  const bytes = new Uint8Array(size);
+  const buffer = asBuffer(bytes);
+  let at = buffer.writeUInt8(formatVersion);
+  for (const text of [id, predecessor]) {
+    at = buffer.writeUInt8(text.length, at);
+    at += buffer.write(text, at, "latin1");
+  }
+  at = buffer.writeDoubleBE(time, at);
+  for (const { revision, writes } of transactions) {
+    at = buffer.writeUInt32BE(writes.length, buffer.writeDoubleBE(revision, at));
+    for (const write of writes) at = writeRow(buffer, at, write);
+  }
+  return bytes;
+}
+
+/**
+ * Decodes an entry. Its values are views of `bytes`.
+ * @throws {RangeError} if the entry is malformed.
+ */
+export function decodeEntry(bytes: Uint8Array): Entry {
+  const buffer = asBuffer(bytes);
+  if (buffer[0] !== formatVersion) throw new RangeError("unknown format");
+  let at = 1;
+  const readId = (): string => {
+    const length = buffer.readUInt8(at);
+    if (length > 64) throw new RangeError("an id is too long");
+    at += 1 + length;
+    return buffer.toString("latin1", at - length, at);
+  };
+  const readCounter = (): number => {
+    const value = buffer.readDoubleBE(at);
+    at += 8;
+    if (!Number.isSafeInteger(value) || value < 0 || Object.is(value, -0))
+      throw new RangeError("a time or revision is invalid");
+    return value;
+  };
+  const id = readId();
+  const predecessor = readId();
+  const time = readCounter();
+  const transactions: EntryTransaction[] = [];
+  while (at < buffer.length) {
+    const revision = readCounter();
+    const count = buffer.readUInt32BE(at);
+    at += 4;
+    const writes: Write[] = [];
+    while (writes.length < count) {
+      const write = readRow(buffer, at);
+      at += measureRow(write);
+      writes.push(write);
+    }
+    transactions.push({ revision, writes });
+  }
+  return { id, predecessor, time, transactions };
+}

@@ -1,0 +1,82 @@
+import type { Scheduler } from "@octopii/interfaces";
+import { endOfKeys } from "../encoding/keys.js";
+import { asBuffer, measureRow, measureRowAt, readRow, rowHeaderBytes, type Write, writeRow } from "../encoding/rows.js";
+import type { EngineSnapshot } from "../engine/engine.js";
+
+// A snapshot is all rows in key order.
+
+/** The work of one event-loop turn: a few thousand small rows. */
+const chunkBytes = 64 * 1024;
+
+const nextTurn = (scheduler: Scheduler): Promise<void> =>
+  new Promise((resolve) => scheduler.nextTurn(resolve));
+
+/** Streams a view, and releases it when the stream ends or is abandoned. */
+export function writeSnapshot(view: EngineSnapshot, scheduler: Scheduler): AsyncIterable<Uint8Array> {
+  let from: string | null = "";
+  const finish = async (): Promise<IteratorResult<Uint8Array>> => {
+    if (from !== null) view.release();
+    from = null;
+    return { done: true, value: undefined };
+  };
+  // Not a generator, whose `finally` does not run if it is abandoned before its first chunk.
+  const next = async (): Promise<IteratorResult<Uint8Array>> => {
+    if (from) await nextTurn(scheduler);
+    if (from === null) return finish();
+    const rows: Write[] = [];
+    let size = 0;
+    try {
+      for (const [key, value] of view.range(from, endOfKeys, false)) {
+        const row = { key, value };
+        rows.push(row);
+        size += measureRow(row);
+        if (size >= chunkBytes) break;
+      }
+    } catch (error) {
+      await finish();
+      throw error;
+    }
+    if (size === 0) return finish();
+    from = `${rows.at(-1)?.key}\0`;
+    const value = new Uint8Array(size);
+    const buffer = asBuffer(value);
+    rows.reduce((at, row) => writeRow(buffer, at, row), 0);
+    return { done: false, value };
+  };
+  return { [Symbol.asyncIterator]: () => ({ next, return: finish }) };
+}
+
+/** Parses a snapshot into small batches of rows, whatever the sizes of its chunks. */
+export async function* readSnapshot(
+  chunks: AsyncIterable<Uint8Array>,
+  scheduler: Scheduler,
+): AsyncGenerator<[string, Uint8Array][], void, void> {
+  let pending: Uint8Array[] = [];
+  let pendingBytes = 0;
+  let neededBytes = rowHeaderBytes;
+  for await (const chunk of chunks) {
+    pending.push(chunk);
+    pendingBytes += chunk.length;
+    if (pendingBytes < neededBytes) continue;
+    const buffer = Buffer.concat(pending);
+    let at = 0;
+    const hasRow = (): boolean => {
+      const left = buffer.length - at;
+      neededBytes = left < rowHeaderBytes ? rowHeaderBytes : measureRowAt(buffer, at);
+      return left >= neededBytes;
+    };
+    while (hasRow()) {
+      const batch: [string, Uint8Array][] = [];
+      for (const end = at + chunkBytes; at < end && hasRow(); at += neededBytes) {
+        const { key, value } = readRow(buffer, at);
+        if (value === undefined) throw new RangeError("The snapshot has a row without a value.");
+        batch.push([key, value]);
+      }
+      yield batch;
+      await nextTurn(scheduler);
+    }
+    pending = [buffer.subarray(at)];
+    pendingBytes = buffer.length - at;
+  }
+  if (pendingBytes > 0) throw new RangeError("The snapshot ends in the middle of a row.");
+}

@@ -1,0 +1,132 @@
+import { aFunction, anObject, checkArgument, noopLogger, optional, rule, withMethods } from "@octopii/common";
+import { createNode } from "@octopii/core";
+import type { Logger } from "@octopii/interfaces";
+import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import type { StoreDefinition } from "../definition/definition.js";
+import type { QueryOptions } from "../definition/store.js";
+import { decodeValue, encodeValue } from "../encoding/values.js";
+import { memoryEngine } from "../engine/memory-engine.js";
+import { createNotLeaderError, Executor } from "../executor/executor.js";
+import { Handlers } from "../executor/handlers.js";
+import { Reads } from "../executor/reads.js";
+import type { Transaction } from "../executor/transaction.js";
+import { StoreMachine } from "../machine/store-machine.js";
+import { Leadership } from "./leadership.js";
+import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
+
+/** The default of `core`. */
+const defaultMaxEntryBytes = 16 * 1024 * 1024;
+
+/**
+ * Creates a node without starting it.
+ * @throws {CoreError} `CONFIGURATION_INVALID`.
+ */
+export function createStoreNode<D extends StoreDefinition>(
+  definition: D,
+  options: StoreNodeOptions,
+  dependencies: StoreNodeDependencies = {},
+): StoreNode<D> {
+  const parts = createParts(definition, options, dependencies);
+  const { cluster, machine, executor, handlers, reads, leadership } = parts;
+  const command = async (name: string, input: unknown): Promise<unknown> => {
+    const bytes = encodeValue(input, "The input");
+    if (!leadership.isExecuting) throw createNotLeaderError();
+    const run = (tx: Transaction): Uint8Array =>
+      encodeValue(handlers.runCommand(tx, name, decodeValue(bytes)), "The result");
+    return decodeValue(await executor.submit(run));
+  };
+  const query = async (name: string, input: unknown, limits?: QueryOptions): Promise<unknown> => {
+    await reads.barrier(limits);
+    return reads.read((tx) => handlers.runQuery(tx, name, input));
+  };
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => {
+    leadership.close();
+    closing ??= cluster.close().finally(() => machine.engine.close());
+    return closing;
+  };
+  return {
+    cluster,
+    get isExecuting() {
+      return leadership.isExecuting;
+    },
+    commands: bindAll(definition.commands, command),
+    queries: bindAll(definition.queries, query),
+    start: () => cluster.start(),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+/** Creates the components of a node and connects them. */
+function createParts(definition: StoreDefinition, options: StoreNodeOptions, dependencies: StoreNodeDependencies) {
+  checkArguments(definition, options, dependencies);
+  const { engine = memoryEngine(), ...nodeOptions } = options;
+  const { runtime, logger = noopLogger, onEvent } = dependencies;
+  const clock = runtime?.clock ?? dependencies.clock ?? systemClock;
+  const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
+  const machine = new StoreMachine(definition.name, engine, scheduler);
+  const cluster = createNode(nodeOptions, {
+    ...dependencies,
+    stateMachine: machine,
+    onEvent(event) {
+      leadership.observe(event);
+      onEvent?.(event);
+    },
+  });
+  const random = (dependencies.random ?? systemRandom).fork("store");
+  const executor = new Executor({
+    machine,
+    propose: (entry) => cluster.propose(entry),
+    maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
+    clock,
+    scheduler,
+    random,
+  });
+  const handlers = new Handlers(definition, (tx) => ({
+    random() {
+      tx.checkOpen();
+      return random.uint32() / 2 ** 32;
+    },
+  }));
+  const reads = new Reads(machine, cluster, scheduler);
+  const leadership: Leadership = new Leadership({
+    executor,
+    scheduler,
+    logger,
+    catchUp: () => reads.barrier(),
+    async prepare() {
+      await executor.submit((tx) => runOnElected(tx, definition, handlers, logger));
+    },
+    lead: () => logger.debug({}, "Executing commands"),
+  });
+  return { cluster, machine, executor, handlers, reads, leadership };
+}
+
+/** A handler that throws is rolled back and logged. It must not keep the cluster from working. */
+function runOnElected(tx: Transaction, definition: StoreDefinition, handlers: Handlers, logger: Logger): void {
+  for (const handler of definition.onElected) {
+    try {
+      tx.attempt(() => handlers.run(tx, "onElected", handler));
+    } catch (error) {
+      logger.error({ error }, "onElected failed");
+    }
+  }
+}
+
+function bindAll(handlers: object, call: (name: string, input: unknown, options?: never) => Promise<unknown>): never {
+  const entries = Object.keys(handlers).map((name) => [name, call.bind(null, name)]);
+  return Object.fromEntries(entries) as never;
+}
+
+const aDefinition = rule("the result of defineStore()", (value) => Array.isArray(Object(value).onElected) && "name" in Object(value));
+const anEngine = withMethods("an engine", "get", "range", "put", "delete", "snapshot", "restore", "close");
+
+function checkArguments(definition: StoreDefinition, options: StoreNodeOptions, dependencies: StoreNodeDependencies): void {
+  const call = "createStoreNode()";
+  checkArgument(call, "definition", definition, aDefinition);
+  checkArgument(call, "options", options, anObject);
+  checkArgument(call, "options.engine", options.engine, optional(anEngine));
+  checkArgument(call, "dependencies", dependencies, anObject);
+  checkArgument(call, "dependencies.onEvent", dependencies.onEvent, optional(aFunction));
+}

@@ -1,0 +1,81 @@
+import type { NodeEvent } from "@octopii/core";
+import type { Logger, Scheduler } from "@octopii/interfaces";
+import type { Executor } from "../executor/executor.js";
+
+const retryDelayMs = 100;
+
+/** What {@link Leadership} uses. */
+export interface LeadershipDependencies {
+  readonly executor: Executor;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  /** Resolves when this node has applied the entries of earlier leaders. */
+  readonly catchUp: () => Promise<unknown>;
+  /** Commits what must precede every command of this leader. It is retried if it rejects. */
+  readonly prepare: (signal: AbortSignal) => Promise<void>;
+  /** Starts the leader's background work, which must end when `signal` aborts. */
+  readonly lead: (signal: AbortSignal) => void;
+}
+
+/** Starts and stops the executor as this node gains and loses leadership. */
+export class Leadership {
+  readonly #dependencies: LeadershipDependencies;
+  #controller: AbortController | null = null;
+  #isExecuting = false;
+  #isClosed = false;
+
+  constructor(dependencies: LeadershipDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Whether this node leads and is ready for commands. */
+  get isExecuting(): boolean {
+    return this.#isExecuting;
+  }
+
+  observe(event: NodeEvent): void {
+    if (event.type !== "role" && event.type !== "stopped") return;
+    this.#resign();
+    if (event.type !== "role" || event.role !== "leader" || this.#isClosed) return;
+    this.#controller = new AbortController();
+    const { signal } = this.#controller;
+    // Raft emits the event in the middle of a step, and must not be called from it.
+    this.#dependencies.scheduler.nextTurn(() => void this.#takeOver(event.term, signal));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#dependencies.executor.close();
+    this.#resign();
+  }
+
+  #resign(): void {
+    this.#isExecuting = false;
+    this.#controller?.abort();
+    this.#controller = null;
+    this.#dependencies.executor.stop();
+  }
+
+  async #takeOver(term: number, signal: AbortSignal): Promise<void> {
+    const { executor, scheduler, logger, catchUp, prepare, lead } = this.#dependencies;
+    try {
+      if (!signal.aborted) await catchUp();
+      if (signal.aborted) return;
+      executor.start(term);
+      await prepare(signal);
+    } catch (error) {
+      if (signal.aborted) return;
+      logger.warn({ error, term }, "New leader is not ready for commands; retrying");
+      const cancel = (): void => timer.cancel();
+      const timer = scheduler.setTimer(retryDelayMs, () => {
+        signal.removeEventListener("abort", cancel);
+        void this.#takeOver(term, signal);
+      });
+      signal.addEventListener("abort", cancel);
+      return;
+    }
+    if (signal.aborted) return;
+    this.#isExecuting = true;
+    lead(signal);
+  }
+}

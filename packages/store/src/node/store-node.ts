@@ -1,0 +1,24 @@
+import type { Node, NodeDependencies, NodeOptions } from "@octopii/core";
+import type { ModuleDefinition } from "../definition/definition.js";
+import type { Store } from "../definition/store.js";
+import type { Engine } from "../engine/engine.js";
+
+/** The options of `core`'s node, and the engine. */
+export interface StoreNodeOptions extends NodeOptions {
+  /** Stores this node's rows. The node closes it. Default: `memoryEngine()`. */
+  readonly engine?: Engine;
+}
+
+/** The dependencies of `core`'s node. The store supplies the state machine. */
+export type StoreNodeDependencies = Omit<NodeDependencies, "stateMachine">;
+
+/** A cluster member that runs a store inside your process. */
+export interface StoreNode<D extends ModuleDefinition = ModuleDefinition> extends Store<D> {
+  /** The underlying node, for status, events and membership changes. */
+  readonly cluster: Node;
+  /** Whether this node is the leader and is ready for commands. */
+  readonly isExecuting: boolean;
+  /** Starts a node from `createStoreNode`. Throws as `start()` of `core`'s node does. */
+  start(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
