@@ -55,5 +55,6 @@ export {
 } from "./definition/table.js";
 export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
 export { memoryEngine } from "./engine/memory-engine.js";
+export { decodeRow, readTables } from "./executor/inspect.js";
 export { createStoreNode } from "./node/create-store-node.js";
 export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";

@@ -1,4 +1,12 @@
-import { aFunction, anObject, checkArgument, noopLogger, optional, rule, withMethods } from "@octopii/common";
+import {
+  aFunction,
+  anObject,
+  checkArgument,
+  noopLogger,
+  optional,
+  rule,
+  withMethods,
+} from "@octopii/common";
 import { createNode } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
@@ -59,16 +67,21 @@ export function createStoreNode<D extends StoreDefinition>(
 }
 
 /** Creates the components of a node and connects them. */
-function createParts(definition: StoreDefinition, options: StoreNodeOptions, dependencies: StoreNodeDependencies) {
+function createParts(
+  definition: StoreDefinition,
+  options: StoreNodeOptions,
+  dependencies: StoreNodeDependencies,
+) {
   checkArguments(definition, options, dependencies);
   const { engine = memoryEngine(), ...nodeOptions } = options;
   const { runtime, logger = noopLogger, onEvent } = dependencies;
   const clock = runtime?.clock ?? dependencies.clock ?? systemClock;
   const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
   const machine = new StoreMachine(definition.name, engine, scheduler);
+  const { wrapStateMachine, ...coreDependencies } = dependencies;
   const cluster = createNode(nodeOptions, {
-    ...dependencies,
-    stateMachine: machine,
+    ...coreDependencies,
+    stateMachine: wrapStateMachine?.(machine) ?? machine,
     onEvent(event) {
       leadership.observe(event);
       onEvent?.(event);
@@ -104,7 +117,12 @@ function createParts(definition: StoreDefinition, options: StoreNodeOptions, dep
 }
 
 /** A handler that throws is rolled back and logged. It must not keep the cluster from working. */
-function runOnElected(tx: Transaction, definition: StoreDefinition, handlers: Handlers, logger: Logger): void {
+function runOnElected(
+  tx: Transaction,
+  definition: StoreDefinition,
+  handlers: Handlers,
+  logger: Logger,
+): void {
   for (const handler of definition.onElected) {
     try {
       tx.attempt(() => handlers.run(tx, "onElected", handler));
@@ -114,19 +132,44 @@ function runOnElected(tx: Transaction, definition: StoreDefinition, handlers: Ha
   }
 }
 
-function bindAll(handlers: object, call: (name: string, input: unknown, options?: never) => Promise<unknown>): never {
+function bindAll(
+  handlers: object,
+  call: (name: string, input: unknown, options?: never) => Promise<unknown>,
+): never {
   const entries = Object.keys(handlers).map((name) => [name, call.bind(null, name)]);
   return Object.fromEntries(entries) as never;
 }
 
-const aDefinition = rule("the result of defineStore()", (value) => Array.isArray(Object(value).onElected) && "name" in Object(value));
-const anEngine = withMethods("an engine", "get", "range", "put", "delete", "snapshot", "restore", "close");
+const aDefinition = rule(
+  "the result of defineStore()",
+  (value) => Array.isArray(Object(value).onElected) && "name" in Object(value),
+);
+const anEngine = withMethods(
+  "an engine",
+  "get",
+  "range",
+  "put",
+  "delete",
+  "snapshot",
+  "restore",
+  "close",
+);
 
-function checkArguments(definition: StoreDefinition, options: StoreNodeOptions, dependencies: StoreNodeDependencies): void {
+function checkArguments(
+  definition: StoreDefinition,
+  options: StoreNodeOptions,
+  dependencies: StoreNodeDependencies,
+): void {
   const call = "createStoreNode()";
   checkArgument(call, "definition", definition, aDefinition);
   checkArgument(call, "options", options, anObject);
   checkArgument(call, "options.engine", options.engine, optional(anEngine));
   checkArgument(call, "dependencies", dependencies, anObject);
+  checkArgument(
+    call,
+    "dependencies.wrapStateMachine",
+    dependencies.wrapStateMachine,
+    optional(aFunction),
+  );
   checkArgument(call, "dependencies.onEvent", dependencies.onEvent, optional(aFunction));
 }

@@ -1,4 +1,4 @@
-import type { Node, NodeDependencies, NodeOptions } from "@octopii/core";
+import type { Node, NodeDependencies, NodeOptions, StateMachine } from "@octopii/core";
 import type { ModuleDefinition } from "../definition/definition.js";
 import type { Store } from "../definition/store.js";
 import type { Engine } from "../engine/engine.js";
@@ -10,7 +10,10 @@ export interface StoreNodeOptions extends NodeOptions {
 }
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */
-export type StoreNodeDependencies = Omit<NodeDependencies, "stateMachine">;
+export interface StoreNodeDependencies extends Omit<NodeDependencies, "stateMachine"> {
+  /** Wraps the store's state machine, so that a simulator can observe its calls. */
+  readonly wrapStateMachine?: (machine: StateMachine) => StateMachine;
+}
 
 /** A cluster member that runs a store inside your process. */
 export interface StoreNode<D extends ModuleDefinition = ModuleDefinition> extends Store<D> {
