@@ -9,6 +9,7 @@
  * - `packages`: other workspace packages.
  * - `lazy`: workspace packages that may only be loaded with `import()` or imported as types.
  * - `npm`: packages from the registry.
+ * - `inTests`: workspace packages that only its tests may import.
  * - `system`: false if the package may not import `system`.
  */
 const allowedImports = {
@@ -32,7 +33,7 @@ const allowedImports = {
     lazy: ["transport-quic", "transport-tcp"],
     npm: ["piscina", "sorted-btree"],
   },
-  store: { packages: ["core", "rpc"], npm: ["sorted-btree"] },
+  store: { packages: ["core", "rpc"], inTests: ["walrus"], npm: ["sorted-btree"] },
   cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },
 };
@@ -67,7 +68,7 @@ const anyOf = (names) => `(${names.join("|")})`;
 const matchSources = (names) => `^packages/${anyOf(names)}/(src|dist)/`;
 
 function createPackageRules(name) {
-  const { packages = [], lazy = [], npm = [], system = true } = allowedImports[name];
+  const { packages = [], lazy = [], npm = [], inTests = [], system = true } = allowedImports[name];
   const shared = name === "interfaces" ? [] : ["interfaces", "common"];
   const others = [...shared, ...packages, ...lazy, ...(system ? ["system"] : [])];
   const allowed = [name, ...others];
@@ -95,7 +96,7 @@ function createPackageRules(name) {
       to: {
         path: "^packages/",
         pathNot: [
-          matchSources([...allowed, ...allowedInTests]),
+          matchSources([...allowed, ...inTests, ...allowedInTests]),
           `^packages/${name}/`,
           ...(packages.includes("transport-common") ? [transportTestSupport] : []),
         ],

@@ -597,6 +597,9 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+      '@octopii/walrus':
+        specifier: workspace:*
+        version: link:../walrus
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2

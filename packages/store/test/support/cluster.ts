@@ -1,4 +1,5 @@
 import { createSimulation, type World } from "@octopii/testing";
+import { prepareWalrus } from "@octopii/walrus";
 import { createStoreNode, type StoreDefinition, type StoreNode, type StoreNodeDependencies, type StoreNodeOptions } from "../../src/index.js";
 
 export const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
@@ -24,6 +25,7 @@ export async function startCluster<D extends StoreDefinition>(
   getDependencies: (id: number) => StoreNodeDependencies = () => ({}),
   seed = 1,
 ): Promise<TestCluster<D>> {
+  await prepareWalrus();
   const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
   const spawn = (id: number) =>
     world.process(`n${id}`, { identity: { name: `n${id}`, cluster: "test", nodeId: id } });
