@@ -53,6 +53,7 @@ export {
   type TableDefinition,
   table,
 } from "./definition/table.js";
+export type { DeadLetter, DeadLetters, ReadonlyDeadLetters, TaskOptions, TimerOptions } from "./definition/tasks.js";
 export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
 export { memoryEngine } from "./engine/memory-engine.js";
 export { decodeRow, readTables } from "./executor/inspect.js";

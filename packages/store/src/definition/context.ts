@@ -1,5 +1,6 @@
 import type { StoreRejection } from "./errors.js";
 import type { ReadonlyTable, Table, TableDefinition } from "./table.js";
+import type { DeadLetters, ReadonlyDeadLetters, TimerOptions } from "./tasks.js";
 
 /** Table definitions by name. */
 export type Tables = Readonly<Record<string, TableDefinition>>;
@@ -25,6 +26,8 @@ export interface QueryContext<T = Tables> {
   readonly now: number;
   /** In a query, the revision of the last write. In a command, its own revision if it writes. */
   readonly revision: number;
+  /** The timers and effects that are no longer retried. */
+  readonly deadLetters: ReadonlyDeadLetters;
   /**
    * Creates a rejection. Return it or throw it to roll back and fail the call. TypeScript infers
    * the code and data for the caller only from the rejections that a handler returns.
@@ -40,14 +43,27 @@ export interface CommandContext<T = Tables> extends QueryContext<T> {
   readonly db: Database<T>;
   /** Returns a number in [0, 1) from the node's random source, which a simulation seeds. */
   readonly random: () => number;
+  /**
+   * Stores a timer that runs `command` once, and replaces any timer with the same key.
+   * @throws {StoreError} `UNKNOWN_COMMAND`, `INVALID_INPUT`, `UNENCODABLE` or `TOO_LARGE`.
+   */
+  readonly schedule: (timer: TimerOptions, command: string, input?: unknown) => void;
+  /** Deletes a timer, and returns whether it existed. */
+  readonly cancel: (key: string) => boolean;
+  /**
+   * Stores an effect, which runs at least once after this command commits. Returns its id.
+   * @throws {StoreError} `UNKNOWN_EFFECT`, `UNENCODABLE` or `TOO_LARGE`.
+   */
+  readonly enqueue: (effect: string, payload?: unknown) => string;
+  readonly deadLetters: DeadLetters;
 }
 
 /** The second argument of an effect. */
 export interface EffectContext {
   /** The same on every attempt. Pass it to the other system as an idempotency key. */
   readonly id: string;
-  /** Starts at 1. */
+  /** Starts at 1. An attempt that a leader change interrupts is not counted. */
   readonly attempt: number;
-  /** Aborted when this node stops running effects. */
+  /** Aborted at the timeout, on loss of leadership, and when the node closes. */
   readonly signal: AbortSignal;
 }

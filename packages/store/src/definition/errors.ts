@@ -6,6 +6,7 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * - `INVALID_DEFINITION`: the argument of `defineStore` or `defineModule` is invalid.
  * - `INVALID_INPUT`: the input does not match the handler's schema. See `details.issues`.
  * - `UNKNOWN_COMMAND`, `UNKNOWN_QUERY`: the node's code has no handler with that name.
+ * - `UNKNOWN_EFFECT`: `enqueue` was called with a name that is not in `effects`.
  * - `INVALID_KEY`: a key is not a string, a number or a tuple of those.
  * - `UNENCODABLE`: a value, an input or a result cannot be encoded as CBOR.
  * - `TOO_LARGE`: a key exceeds 1,024 bytes, or a value or a transaction exceeds `maxEntryBytes`.
@@ -23,6 +24,7 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_INVALID_INPUT"
   | "OCTOPII_STORE_UNKNOWN_COMMAND"
   | "OCTOPII_STORE_UNKNOWN_QUERY"
+  | "OCTOPII_STORE_UNKNOWN_EFFECT"
   | "OCTOPII_STORE_INVALID_KEY"
   | "OCTOPII_STORE_UNENCODABLE"
   | "OCTOPII_STORE_TOO_LARGE"

@@ -13,6 +13,8 @@ const maxBytesInFlight = 16 * 1024 * 1024;
 /** Keeps applying an entry short. Only an entry with a single transaction is larger. */
 const maxBatchBytes = 256 * 1024;
 const maxTurnMs = 10;
+/** The speed of store time while it is ahead of the wall clock. */
+const slewRate = 0.9;
 
 /** What an {@link Executor} uses. */
 export interface ExecutorDependencies {
@@ -54,6 +56,9 @@ export class Executor implements Submitter {
   #idPrefix: string | null = null;
   #sequence = 0;
   #isScheduled = false;
+  /** The latest store time that was read, and the monotonic time of that reading. */
+  #time = -Infinity;
+  #timeReadAt = 0;
 
   constructor(dependencies: ExecutorDependencies) {
     this.#dependencies = dependencies;
@@ -62,6 +67,19 @@ export class Executor implements Submitter {
       onApplied: (entry) => this.#onApplied(entry),
       onRestored: () => this.#abandon(0, "unknown", "the node installed a snapshot"),
     });
+  }
+
+  /**
+   * Returns the store time. If the wall clock is behind it, store time runs slowly until the two
+   * meet. Stopping it would suspend every timer for as long as the clock was wrong.
+   */
+  now(): number {
+    const { clock, machine } = this.#dependencies;
+    const readAt = clock.now();
+    const slewed = this.#time + (readAt - this.#timeReadAt) * slewRate;
+    this.#time = Math.max(clock.wallTime(), (this.#inFlight.at(-1) ?? machine.head).time, slewed);
+    this.#timeReadAt = readAt;
+    return Math.floor(this.#time);
   }
 
   /** Starts to accept work, as the leader of `term`. */
@@ -147,12 +165,12 @@ export class Executor implements Submitter {
     this.#requeue(jobs.slice(count));
   }
 
-  #openBatch(now = Math.floor(this.#dependencies.clock.wallTime())): Batch {
+  #openBatch(now = this.now()): Batch {
     const last = this.#inFlight.at(-1) ?? this.#dependencies.machine.head;
     const batch = {
       id: `${this.#idPrefix}${(this.#sequence++).toString(36)}`,
       predecessor: last.id,
-      time: Math.max(last.time, now),
+      time: now,
       revision: last.revision,
       transactions: [],
       jobs: [],

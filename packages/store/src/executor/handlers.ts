@@ -7,8 +7,13 @@ import { isStoreError, StoreError, StoreRejection } from "../definition/errors.j
 import { isStoreRejection } from "../definition/store.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
-/** Returns the members that a command's context has in addition to those of a query's. */
-export type CommandFeatures = (tx: Transaction) => Omit<CommandContext, keyof QueryContext>;
+/** The members of a context that higher layers provide. */
+export interface ContextFeatures {
+  forQuery(tx: ReadTransaction): Omit<QueryContext, keyof BaseContext>;
+  forCommand(tx: Transaction): Omit<CommandContext, keyof BaseContext>;
+}
+
+type BaseContext = Pick<QueryContext, "db" | "now" | "revision" | "reject">;
 
 const maxIssues = 10;
 const maxIssueChars = 200;
@@ -22,11 +27,11 @@ const reject = ((code: string, data: unknown) => {
 /** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
 export class Handlers {
   readonly #definition: ModuleDefinition;
-  readonly #features: CommandFeatures;
+  readonly #features: ContextFeatures;
   /** Has a getter for each table, so that a command pays only for the tables that it uses. */
   readonly #database: new (tx: ReadTransaction) => object;
 
-  constructor(definition: ModuleDefinition, features: CommandFeatures) {
+  constructor(definition: ModuleDefinition, features: ContextFeatures) {
     this.#definition = definition;
     this.#features = features;
     class Database {
@@ -53,19 +58,27 @@ export class Handlers {
     return this.run(tx, `Command ${name}`, handler, input);
   }
 
+  /** Throws as {@link runCommand} would for the name and the input, without running the command. */
+  checkCommand(name: string, input: unknown): void {
+    const handler = typeof name === "string" ? this.#definition.commands[name] : undefined;
+    if (handler === undefined) throw createUnknownError("COMMAND", name);
+    if (typeof handler !== "function") validate(`Command ${name}`, handler.input, input);
+  }
+
   /** Runs any handler that takes a command's context. `subject` names it in errors. */
   run(tx: Transaction, subject: string, handler: Handler<CommandContext>, input?: unknown): unknown {
-    const context = Object.assign(this.#createContext(tx), this.#features(tx));
+    const context = Object.assign(this.#createContext(tx), this.#features.forCommand(tx));
     return call(subject, handler, context as CommandContext, input);
   }
 
   runQuery(tx: ReadTransaction, name: string, input: unknown): unknown {
     const handler = this.#definition.queries[name];
     if (handler === undefined) throw createUnknownError("QUERY", name);
-    return call(`Query ${name}`, handler, this.#createContext(tx), input);
+    const context = Object.assign(this.#createContext(tx), this.#features.forQuery(tx));
+    return call(`Query ${name}`, handler, context, input);
   }
 
-  #createContext(tx: ReadTransaction): QueryContext {
+  #createContext(tx: ReadTransaction): BaseContext {
     const db = new this.#database(tx) as QueryContext["db"];
     return { db, now: tx.now, revision: tx.revision, reject };
   }

@@ -15,10 +15,13 @@ import type { QueryOptions } from "../definition/store.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
 import { memoryEngine } from "../engine/memory-engine.js";
 import { createNotLeaderError, Executor } from "../executor/executor.js";
-import { Handlers } from "../executor/handlers.js";
+import type { Handlers } from "../executor/handlers.js";
 import { Reads } from "../executor/reads.js";
 import type { Transaction } from "../executor/transaction.js";
 import { StoreMachine } from "../machine/store-machine.js";
+import { resolveTaskOptions } from "../tasks/options.js";
+import { TaskRunner } from "../tasks/task-runner.js";
+import { createHandlers } from "./create-handlers.js";
 import { Leadership } from "./leadership.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
@@ -73,10 +76,11 @@ function createParts(
   dependencies: StoreNodeDependencies,
 ) {
   checkArguments(definition, options, dependencies);
-  const { engine = memoryEngine(), ...nodeOptions } = options;
+  const { engine = memoryEngine(), tasks, ...nodeOptions } = options;
   const { runtime, logger = noopLogger, onEvent } = dependencies;
   const clock = runtime?.clock ?? dependencies.clock ?? systemClock;
   const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
+  const taskOptions = resolveTaskOptions(tasks);
   const machine = new StoreMachine(definition.name, engine, scheduler);
   const { wrapStateMachine, ...coreDependencies } = dependencies;
   const cluster = createNode(nodeOptions, {
@@ -96,13 +100,9 @@ function createParts(
     scheduler,
     random,
   });
-  const handlers = new Handlers(definition, (tx) => ({
-    random() {
-      tx.checkOpen();
-      return random.uint32() / 2 ** 32;
-    },
-  }));
+  const handlers = createHandlers(definition, random);
   const reads = new Reads(machine, cluster, scheduler);
+  const taskHost = { definition, machine, executor, handlers, reads, scheduler, random, logger };
   const leadership: Leadership = new Leadership({
     executor,
     scheduler,
@@ -111,7 +111,7 @@ function createParts(
     async prepare() {
       await executor.submit((tx) => runOnElected(tx, definition, handlers, logger));
     },
-    lead: () => logger.debug({}, "Executing commands"),
+    lead: (signal) => new TaskRunner(taskHost, taskOptions, signal).start(),
   });
   return { cluster, machine, executor, handlers, reads, leadership };
 }

@@ -1,12 +1,15 @@
 import type { Node, NodeDependencies, NodeOptions, StateMachine } from "@octopii/core";
 import type { ModuleDefinition } from "../definition/definition.js";
 import type { Store } from "../definition/store.js";
+import type { TaskOptions } from "../definition/tasks.js";
 import type { Engine } from "../engine/engine.js";
 
 /** The options of `core`'s node, and the engine. */
 export interface StoreNodeOptions extends NodeOptions {
   /** Stores this node's rows. The node closes it. Default: `memoryEngine()`. */
   readonly engine?: Engine;
+  /** Retries, timeouts and concurrency of timers and effects. */
+  readonly tasks?: TaskOptions;
 }
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */

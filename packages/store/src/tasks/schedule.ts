@@ -1,0 +1,102 @@
+import { aString, checkArgument, checkOptions, formatValue, rule, toHex } from "@octopii/common";
+import type { Random } from "@octopii/interfaces";
+import type { ModuleDefinition } from "../definition/definition.js";
+import { StoreError } from "../definition/errors.js";
+import type { TimerOptions } from "../definition/tasks.js";
+import { encodeValue } from "../encoding/values.js";
+import type { Transaction } from "../executor/transaction.js";
+import {
+  inputsTable,
+  type Task,
+  type TaskKey,
+  tasksTable,
+  timerQueue,
+  timersTable,
+} from "./queue.js";
+
+const timerRules = {
+  key: aString,
+  afterMs: rule("a finite number", Number.isFinite),
+  at: rule("a Date or milliseconds since the epoch", (value) =>
+    Number.isFinite(value instanceof Date ? value.getTime() : value),
+  ),
+};
+const oneDueTime = rule("an object with a key and either afterMs or at", (value) => {
+  const { key, afterMs, at } = Object(value);
+  return key !== undefined && (afterMs === undefined) !== (at === undefined);
+});
+
+/** Stores a timer, replacing the one with the same key. The caller has validated the command. */
+export function scheduleTimer(
+  tx: Transaction,
+  random: Random,
+  timer: TimerOptions,
+  command: string,
+  input: unknown,
+): void {
+  checkOptions("schedule()", timer, timerRules, "timer");
+  checkArgument("schedule()", "timer", timer, oneDueTime);
+  const { key } = timer;
+  const dueAt = timer.at === undefined ? tx.now + timer.afterMs : Number(timer.at);
+  const taskKey: TaskKey = [timerQueue, Math.ceil(dueAt), createId(tx, random)];
+  // A handler that catches an error from here must not commit half of a timer.
+  tx.attempt(() => {
+    cancelTimer(tx, key);
+    tx.table<TaskKey>(timersTable).set(key, taskKey);
+    addTask(tx, taskKey, { name: command, key, attempts: 0 }, input);
+  });
+}
+
+/** Deletes a timer, and returns whether it existed. */
+export function cancelTimer(tx: Transaction, key: string): boolean {
+  checkArgument("cancel()", "key", key, aString);
+  const timers = tx.table<TaskKey>(timersTable);
+  const taskKey = timers.get(key);
+  if (taskKey === undefined) return false;
+  return tx.attempt(() => {
+tx.table<Task, TaskKey>(tasksTable).delete(taskKey);
+  tx.table(inputsTable).delete(taskKey[2]);
+  return timers.delete(key);
+});
+}
+
+/** Stores an effect in the outbox, and returns its id. */
+export function enqueueEffect(
+  tx: Transaction,
+  random: Random,
+  definition: ModuleDefinition,
+  name: string,
+  payload: unknown,
+): string {
+  getEffect(definition, name);
+  const id = createId(tx, random);
+  tx.attempt(() => addTask(tx, [name, tx.now, id], { name, attempts: 0 }, payload));
+  return id;
+}
+
+/** @throws {StoreError} `UNKNOWN_EFFECT`. */
+export function getEffect(
+  definition: ModuleDefinition,
+  name: string,
+): ModuleDefinition["effects"][string] {
+  const effect = typeof name === "string" ? definition.effects[name] : undefined;
+  if (effect !== undefined) return effect;
+  throw new StoreError(
+    "OCTOPII_STORE_UNKNOWN_EFFECT",
+    `The leader's code has no effect named ${formatValue(name)}. Add it to the store's effects.`,
+  );
+}
+
+function addTask(tx: Transaction, taskKey: TaskKey, task: Task, input: unknown): void {
+  const bytes = encodeValue(input, `The input of ${task.name}`);
+  tx.table<Uint8Array>(inputsTable).set(taskKey[2], bytes);
+  tx.table<Task, TaskKey>(tasksTable).set(taskKey, task);
+}
+
+/**
+ * Returns the time followed by 96 random bits. A counter would repeat after a backup is restored,
+ * and another system would then drop a new effect as a duplicate.
+ */
+function createId(tx: Transaction, random: Random): string {
+  return tx.now.toString(16).padStart(12, "0") + toHex(random.bytes(12));
+}
