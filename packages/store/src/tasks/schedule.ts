@@ -54,10 +54,10 @@ export function cancelTimer(tx: Transaction, key: string): boolean {
   const taskKey = timers.get(key);
   if (taskKey === undefined) return false;
   return tx.attempt(() => {
-tx.table<Task, TaskKey>(tasksTable).delete(taskKey);
-  tx.table(inputsTable).delete(taskKey[2]);
-  return timers.delete(key);
-});
+    tx.table<Task, TaskKey>(tasksTable).delete(taskKey);
+    tx.table(inputsTable).delete(taskKey[2]);
+    return timers.delete(key);
+  });
 }
 
 /** Stores an effect in the outbox, and returns its id. */

@@ -5,12 +5,12 @@ import { StoreError } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
 import type { ReadonlyTable } from "../definition/table.js";
 import type { TaskOptions } from "../definition/tasks.js";
+import type { Write } from "../encoding/rows.js";
 import { decodeValue } from "../encoding/values.js";
 import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
-import type { Write } from "../encoding/rows.js";
 import type { StoreMachine } from "../machine/store-machine.js";
 import { maxRetryDelayMs } from "./options.js";
 import {
@@ -89,7 +89,8 @@ export class TaskRunner {
     this.#isWaking = true;
     this.#host.scheduler.nextTurn(() => {
       this.#isWaking = false;
-      if (!this.#signal.aborted) this.#host.reads.read((view) => this.#scan(view.table(tasksTable)));
+      if (!this.#signal.aborted)
+        this.#host.reads.read((view) => this.#scan(view.table(tasksTable)));
     });
   }
 

@@ -20,7 +20,11 @@ export async function startCluster<D extends StoreDefinition>(
     const { clock, scheduler, random, fileSystem, transport } = world.process(`n${id}`);
     const options = { id, cluster: "test", directory: "/data", members, tickMs: 50, tasks };
     const dependencies = { clock, scheduler, random, fileSystem, transport, logger };
-    return createStoreNode(definition, { ...options, snapshotThreshold: 20, trailingEntries: 2 }, dependencies);
+    return createStoreNode(
+      definition,
+      { ...options, snapshotThreshold: 20, trailingEntries: 2 },
+      dependencies,
+    );
   };
   for (const { id } of members)
     world.process(`n${id}`, { identity: { name: `n${id}`, cluster: "test", nodeId: id } });

@@ -7,7 +7,9 @@ const aName = {
     version: 1,
     vendor: "test",
     validate: (value: unknown) =>
-      typeof value === "string" ? { value: `${value}!` } : { issues: [{ message: "not a string" }] },
+      typeof value === "string"
+        ? { value: `${value}!` }
+        : { issues: [{ message: "not a string" }] },
   },
 } as const;
 
@@ -157,9 +159,9 @@ describe("timers", () => {
     const now = await set([{ key: "a", afterMs: 1_000 }, "note", "a"]);
     const { commitIndex } = leader().cluster.status();
     leaderProcess().stepWallClock(-3_600_000);
- await world.runFor(990);
- expect(await fired()).toEqual([]);
- await world.runFor(200);
+    await world.runFor(990);
+    expect(await fired()).toEqual([]);
+    await world.runFor(200);
     expect(leader().cluster.status().commitIndex).toBe(commitIndex + 1);
     expect((await fired())[0]?.now).toBeGreaterThanOrEqual(now + 1_000);
   });
@@ -197,7 +199,8 @@ describe("timers", () => {
 
   it("ends a page of dead letters after 1 MiB of inputs", async () => {
     const { set, world, run, leader } = await start();
-    for (const key of ["a", "b", "c"]) await set([{ key, afterMs: 0 }, "refuse", "x".repeat(530_000)]);
+    for (const key of ["a", "b", "c"])
+      await set([{ key, afterMs: 0 }, "refuse", "x".repeat(530_000)]);
     await world.runFor(500);
     const { entries, cursor } = await run(leader().queries.dead());
     const rest = await run(leader().queries.dead({ limit: 9, cursor }));
