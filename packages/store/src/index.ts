@@ -53,7 +53,14 @@ export {
   type TableDefinition,
   table,
 } from "./definition/table.js";
-export type { DeadLetter, DeadLetters, ReadonlyDeadLetters, TaskOptions, TimerOptions } from "./definition/tasks.js";
+export type {
+  DeadLetter,
+  DeadLetters,
+  ReadonlyDeadLetters,
+  TaskOptions,
+  TimerOptions,
+} from "./definition/tasks.js";
+export type { Change, Watch, WatchOptions } from "./definition/watch.js";
 export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
 export { memoryEngine } from "./engine/memory-engine.js";
 export { decodeRow, readTables } from "./executor/inspect.js";

@@ -69,6 +69,8 @@ export interface StoreOptions<M, T, C, Q, CommandSchemas, QuerySchemas>
   readonly name: string;
   /** The schema version, a positive integer. Default: 1. */
   readonly version?: number;
+  /** How much history each table keeps for `watch`. Default: 16 MiB. */
+  readonly maxHistoryBytes?: number;
   /** For each version, the step that upgrades the data from the version before it. */
   readonly migrations?: Readonly<Record<number, Migration<T & Included<M, "tables">>>>;
 }
@@ -113,18 +115,23 @@ export function defineStore<
   options: StoreOptions<M, T, C, Q, CommandSchemas, QuerySchemas> & NoInfer<Synchronous<C, Q>>,
 ): StoreDefinition<MergedTypes<M, T, C, Q>>;
 export function defineStore(options: object): StoreDefinition {
-  const module = mergeModule(options, ["name", "version", "migrations"]);
+  const module = mergeModule(options, ["name", "version", "migrations", "maxHistoryBytes"]);
   const { name, version = 1, migrations = {} } = options as StoreDefinition;
   if (typeof name !== "string" || !/^[\w.-]{1,48}$/.test(name))
     throw invalid(`name must be 1 to 48 letters, digits and _.-, got ${formatValue(name)}`);
   if (!Number.isSafeInteger(version) || version < 1)
     throw invalid(`version must be a positive integer, got ${formatValue(version)}`);
+  const { maxHistoryBytes = 16 * 1024 * 1024 } = options as StoreDefinition;
+  if (!Number.isSafeInteger(maxHistoryBytes) || maxHistoryBytes < 1)
+    throw invalid(
+      `maxHistoryBytes must be a positive integer, got ${formatValue(maxHistoryBytes)}`,
+    );
   for (const [key, migration] of getEntries("migrations", migrations)) {
     if (!/^[1-9]\d*$/.test(key) || Number(key) < 2 || Number(key) > version)
       throw invalid(`migrations.${key} must be for a version from 2 to version (${version})`);
     checkSynchronous(`migrations.${key}`, migration);
   }
-  return { ...module, name, version, migrations };
+  return { ...module, name, version, migrations, maxHistoryBytes };
 }
 
 const checks = {

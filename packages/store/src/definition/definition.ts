@@ -36,5 +36,6 @@ export interface StoreDefinition<Types extends ModuleTypes = ModuleTypes>
   extends ModuleDefinition<Types> {
   readonly name: string;
   readonly version: number;
+  readonly maxHistoryBytes: number;
   readonly migrations: Readonly<Record<number, Migration>>;
 }

@@ -7,6 +7,10 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * - `INVALID_INPUT`: the input does not match the handler's schema. See `details.issues`.
  * - `UNKNOWN_COMMAND`, `UNKNOWN_QUERY`: the node's code has no handler with that name.
  * - `UNKNOWN_EFFECT`: `enqueue` was called with a name that is not in `effects`.
+ * - `UNKNOWN_TABLE`: the node's code has no table with the name that `watch` was given.
+ * - `REVISION_UNAVAILABLE`: a watch's revision has left the history, or does not exist.
+ * - `SCHEMA_MISMATCH`: no reachable voter has code that can use the stored schema version.
+ * - `MIGRATION_FAILED`: a migration threw the error in `cause`, and no node can serve.
  * - `INVALID_KEY`: a key is not a string, a number or a tuple of those.
  * - `UNENCODABLE`: a value, an input or a result cannot be encoded as CBOR.
  * - `TOO_LARGE`: a key exceeds 1,024 bytes, or a value or a transaction exceeds `maxEntryBytes`.
@@ -25,6 +29,10 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_UNKNOWN_COMMAND"
   | "OCTOPII_STORE_UNKNOWN_QUERY"
   | "OCTOPII_STORE_UNKNOWN_EFFECT"
+  | "OCTOPII_STORE_UNKNOWN_TABLE"
+  | "OCTOPII_STORE_REVISION_UNAVAILABLE"
+  | "OCTOPII_STORE_SCHEMA_MISMATCH"
+  | "OCTOPII_STORE_MIGRATION_FAILED"
   | "OCTOPII_STORE_INVALID_KEY"
   | "OCTOPII_STORE_UNENCODABLE"
   | "OCTOPII_STORE_TOO_LARGE"

@@ -2,6 +2,7 @@ import type { Consistency } from "@octopii/core";
 import type { StandardSchema } from "@octopii/rpc";
 import type { ModuleDefinition } from "./definition.js";
 import type { StoreRejection } from "./errors.js";
+import type { Watch } from "./watch.js";
 
 /** The deadline and cancellation of one call. */
 export interface CallOptions {
@@ -57,6 +58,13 @@ export interface Store<D extends ModuleDefinition = ModuleDefinition> {
   /** Each runs a command as a transaction, and resolves when a quorum has persisted its writes. */
   readonly commands: Callers<TypesOf<D>["commands"], CommandOptions>;
   readonly queries: Callers<TypesOf<D>["queries"], QueryOptions>;
+  /**
+   * Iterates over the committed changes of a table, in order, with no gap or duplicate. It starts
+   * with the first call of `next()`, and continues across failover.
+   * @throws {StoreError} `REVISION_UNAVAILABLE`, `UNKNOWN_TABLE` or `CLOSED`; `UNAVAILABLE` after
+   *   about `requestTimeoutMs` without contact to a quorum.
+   */
+  readonly watch: Watch<TypesOf<D>["tables"]>;
   /** Releases all resources. Pending calls reject. */
   close(): Promise<void>;
 }

@@ -18,11 +18,14 @@ import { createNotLeaderError, Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import { Reads } from "../executor/reads.js";
 import type { Transaction } from "../executor/transaction.js";
+import { setHistoryLimit } from "../feed/history.js";
+import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
 import { resolveTaskOptions } from "../tasks/options.js";
 import { TaskRunner } from "../tasks/task-runner.js";
 import { createHandlers } from "./create-handlers.js";
 import { Leadership } from "./leadership.js";
+import { createLocalFeed } from "./local-feed.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
 /** The default of `core`. */
@@ -53,6 +56,7 @@ export function createStoreNode<D extends StoreDefinition>(
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {
     leadership.close();
+    parts.feed.close();
     closing ??= cluster.close().finally(() => machine.engine.close());
     return closing;
   };
@@ -63,6 +67,7 @@ export function createStoreNode<D extends StoreDefinition>(
     },
     commands: bindAll(definition.commands, command),
     queries: bindAll(definition.queries, query),
+    watch: watch.bind(null, parts.feed) as StoreNode<D>["watch"],
     start: () => cluster.start(),
     close,
     [Symbol.asyncDispose]: close,
@@ -103,17 +108,27 @@ function createParts(
   const handlers = createHandlers(definition, random);
   const reads = new Reads(machine, cluster, scheduler);
   const taskHost = { definition, machine, executor, handlers, reads, scheduler, random, logger };
+  const feed = createLocalFeed(
+    definition,
+    machine,
+    cluster,
+    { clock, scheduler },
+    options.requestTimeoutMs,
+  );
   const leadership: Leadership = new Leadership({
     executor,
     scheduler,
     logger,
     catchUp: () => reads.barrier(),
     async prepare() {
-      await executor.submit((tx) => runOnElected(tx, definition, handlers, logger));
+      await executor.submit((tx) => {
+        setHistoryLimit(tx, definition.maxHistoryBytes);
+        runOnElected(tx, definition, handlers, logger);
+      });
     },
     lead: (signal) => new TaskRunner(taskHost, taskOptions, signal).start(),
   });
-  return { cluster, machine, executor, handlers, reads, leadership };
+  return { feed, cluster, machine, executor, handlers, reads, leadership };
 }
 
 /** A handler that throws is rolled back and logged. It must not keep the cluster from working. */

@@ -1,0 +1,31 @@
+import type { Key, KeyPrefix, TableDefinition } from "./table.js";
+
+/** One row that a command wrote. */
+export interface Change<Value = unknown, K extends Key = Key> {
+  /** The revision of the command. Its changes arrive together, in key order. */
+  readonly revision: number;
+  readonly key: K;
+  /** Undefined if the row was deleted. */
+  readonly value: Value | undefined;
+}
+
+/** Options of `watch`. */
+export interface WatchOptions<K extends Key = Key> {
+  /** Default: the whole table. */
+  readonly prefix?: KeyPrefix<K> | undefined;
+  /** Starts after this revision. Default: the revision that the serving node has applied. */
+  readonly afterRevision?: number | undefined;
+  /** Starts within `afterRevision`, after the change with this key. */
+  readonly afterKey?: K | undefined;
+  /** Ends the iteration by throwing the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+type KeyOf<T> = T extends TableDefinition<unknown, infer K> ? K : never;
+type ValueOf<T> = T extends TableDefinition<infer Value> ? Value : never;
+
+/** The `watch` method of a store with the tables `T`. */
+export type Watch<T> = <Name extends keyof T & string>(
+  table: Name,
+  options?: WatchOptions<KeyOf<T[Name]>>,
+) => AsyncIterableIterator<Change<ValueOf<T[Name]>, KeyOf<T[Name]>>>;
