@@ -33,7 +33,11 @@ const allowedImports = {
     lazy: ["transport-quic", "transport-tcp"],
     npm: ["piscina", "sorted-btree"],
   },
-  store: { packages: ["core", "rpc"], inTests: ["walrus"], npm: ["sorted-btree"] },
+  store: {
+    packages: ["core", "rpc", "certificates", "transport-tcp", "transport-quic"],
+    inTests: ["walrus"],
+    npm: ["sorted-btree"],
+  },
   cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },
 };

@@ -575,6 +575,9 @@ importers:
 
   packages/store:
     dependencies:
+      '@octopii/certificates':
+        specifier: workspace:^
+        version: link:../certificates
       '@octopii/core':
         specifier: workspace:^
         version: link:../core
@@ -584,6 +587,9 @@ importers:
       '@octopii/rpc':
         specifier: workspace:^
         version: link:../rpc
+      '@octopii/transport-tcp':
+        specifier: workspace:^
+        version: link:../transport-tcp
       sorted-btree:
         specifier: 'catalog:'
         version: 2.1.0
@@ -597,6 +603,9 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+      '@octopii/transport-quic':
+        specifier: workspace:*
+        version: link:../transport-quic
       '@octopii/walrus':
         specifier: workspace:*
         version: link:../walrus

@@ -4,6 +4,8 @@
  * @packageDocumentation
  */
 
+export type { CertificateOptions } from "./client/adapters/load-credentials.js";
+export { type ConnectOptions, connect } from "./client/connect.js";
 export type {
   CommandContext,
   Database,
@@ -65,4 +67,5 @@ export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
 export { memoryEngine } from "./engine/memory-engine.js";
 export { decodeRow, readTables } from "./executor/inspect.js";
 export { createStoreNode } from "./node/create-store-node.js";
+export { type StartOptions, startNode } from "./node/start-node.js";
 export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";

@@ -17,6 +17,9 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * - `ASYNC_HANDLER`: a handler or a schema returned a promise.
  * - `TRANSACTION_CLOSED`: a context or a table was used after its handler had returned.
  * - `HANDLER_FAILED`: a handler threw the error in `cause`. Its writes were rolled back.
+ * - `IDEMPOTENCY_KEY_REUSED`: the key was used with another command or input.
+ * - `REQUEST_EXPIRED`: a retry arrived too late to be recognized. `outcome` is `unknown`.
+ * - `WRONG_STORE`: the node runs another store than the client named, or none.
  * - `NOT_LEADER`: this node does not execute commands now.
  * - `BUSY`: too many commands are waiting. Retry later.
  * - `TIMEOUT`: the deadline passed. Check `outcome`.
@@ -39,6 +42,9 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_ASYNC_HANDLER"
   | "OCTOPII_STORE_TRANSACTION_CLOSED"
   | "OCTOPII_STORE_HANDLER_FAILED"
+  | "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED"
+  | "OCTOPII_STORE_REQUEST_EXPIRED"
+  | "OCTOPII_STORE_WRONG_STORE"
   | "OCTOPII_STORE_NOT_LEADER"
   | "OCTOPII_STORE_BUSY"
   | "OCTOPII_STORE_TIMEOUT"

@@ -13,7 +13,13 @@ export interface CallOptions {
 }
 
 /** Options of a command. */
-export interface CommandOptions extends CallOptions {}
+export interface CommandOptions extends CallOptions {
+  /**
+   * For 24 hours, a call with the same key returns the first call's result or rejection, and does
+   * not run. It has 1 to 256 characters. All callers and commands of a store share the keys.
+   */
+  readonly idempotencyKey?: string | undefined;
+}
 
 /** Options of a query. */
 export interface QueryOptions extends CallOptions {
@@ -67,6 +73,7 @@ export interface Store<D extends ModuleDefinition = ModuleDefinition> {
   readonly watch: Watch<TypesOf<D>["tables"]>;
   /** Releases all resources. Pending calls reject. */
   close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**

@@ -1,7 +1,13 @@
 import { describeCause, toHex } from "@octopii/common";
 import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
 import { StoreError } from "../definition/errors.js";
-import { type Entry, type EntryTransaction, encodeEntry, maxEntryHeaderBytes, transactionHeaderBytes } from "../machine/entry.js";
+import {
+  type Entry,
+  type EntryTransaction,
+  encodeEntry,
+  maxEntryHeaderBytes,
+  transactionHeaderBytes,
+} from "../machine/entry.js";
 import { isDiscarded, type StoreMachine } from "../machine/store-machine.js";
 import { Overlay } from "./overlay.js";
 import { OverlayTransaction, type Submitter, type Transaction } from "./transaction.js";
@@ -109,7 +115,11 @@ export class Executor implements Submitter {
   }
 
   /** Like {@link submit}, without a promise. The callbacks must not throw. */
-  enqueue<T>(work: (tx: Transaction) => T, resolve: (result: T) => void, reject: (error: unknown) => void): void {
+  enqueue<T>(
+    work: (tx: Transaction) => T,
+    resolve: (result: T) => void,
+    reject: (error: unknown) => void,
+  ): void {
     if (this.#idPrefix === null) reject(createNotLeaderError());
     else if (this.#queue.length >= maxQueuedJobs) {
       const message = `${maxQueuedJobs} commands are waiting on the leader. Retry later.`;
@@ -154,8 +164,10 @@ export class Executor implements Submitter {
           batch = this.#openBatch(batch.time);
           batches.push(batch);
         }
-        if (tx.writes.some(({ key }) => key[0] !== "$")) batch.revision = tx.revision;
-        batch.transactions.push({ revision: batch.revision, writes: tx.writes });
+        for (const transaction of tx.split()) {
+          batch.revision = transaction.revision;
+          batch.transactions.push(transaction);
+        }
         batch.bytes += bytes;
       }
       batch.jobs.push(job);
@@ -181,7 +193,8 @@ export class Executor implements Submitter {
   }
 
   #run(job: Job, { time, revision }: Batch): OverlayTransaction {
-    const maxBytes = this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+    const maxBytes =
+      this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
     const tx = new OverlayTransaction(this.#overlay, time, revision + 1, maxBytes);
     try {
       job.result = job.work(tx);
@@ -219,7 +232,9 @@ export class Executor implements Submitter {
     }
     this.#inFlight.shift();
     if (this.#inFlight.length === 0) this.#overlay.clear();
-    else for (const { writes } of batch.transactions) for (const write of writes) this.#overlay.remove(write);
+    else
+      for (const { writes } of batch.transactions)
+        for (const write of writes) this.#overlay.remove(write);
     for (const job of batch.jobs) {
       if (job.hasThrown) job.reject(job.result);
       else job.resolve(job.result as never);
@@ -259,4 +274,7 @@ export class Executor implements Submitter {
 
 /** The error for work that did not run, because this node does not execute commands. */
 export const createNotLeaderError = (): StoreError =>
-  new StoreError("OCTOPII_STORE_NOT_LEADER", "This node does not execute commands now. Retry on the leader.");
+  new StoreError(
+    "OCTOPII_STORE_NOT_LEADER",
+    "This node does not execute commands now. Retry on the leader.",
+  );

@@ -2,6 +2,7 @@ import { StoreError } from "../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../definition/table.js";
 import { measureRow, type Write } from "../encoding/rows.js";
 import type { EngineReader } from "../engine/engine.js";
+import { type EntryTransaction, transactionHeaderBytes } from "../machine/entry.js";
 import type { Overlay } from "./overlay.js";
 import { type RowAccess, RowTable } from "./row-table.js";
 
@@ -25,6 +26,11 @@ export interface Transaction extends ReadTransaction {
   table<Value, K extends Key = string>(name: string): Table<Value, K>;
   /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
   attempt<T>(work: () => T): T;
+  /**
+   * If the writes so far have used the revision, gives later writes the next one. All of them still
+   * commit together, so that one row can record a whole batch of commands.
+   */
+  endRevision(): void;
 }
 
 /** Runs transactions on the leader. */
@@ -40,7 +46,7 @@ export interface Submitter {
 /** Reads rows until it is closed. */
 export class ReadView implements ReadTransaction, RowAccess {
   readonly now: number;
-  readonly revision: number;
+  revision: number;
   readonly #reader: EngineReader;
   #isOpen = true;
 
@@ -83,6 +89,8 @@ export class OverlayTransaction extends ReadView implements Transaction {
   bytes = 0;
   /** For each write, the one that it hides in the overlay. */
   readonly #hidden: (Write | undefined)[] = [];
+  /** The number of writes at the end of each revision. */
+  readonly #revisionEnds: number[] = [];
   readonly #overlay: Overlay;
   readonly #maxBytes: number;
 
@@ -117,8 +125,34 @@ export class OverlayTransaction extends ReadView implements Transaction {
     }
   }
 
+  endRevision(): void {
+    const start = this.#revisionEnds.at(-1) ?? 0;
+    if (this.writes.findLastIndex(isApplicationWrite) < start) return;
+    this.#revisionEnds.push(this.writes.length);
+    this.revision++;
+    this.bytes += transactionHeaderBytes;
+  }
+
+  /** Returns the writes, split by revision. */
+  split(): EntryTransaction[] {
+    const ends = this.#revisionEnds;
+    const transactions = ends.map((end, index) => ({
+      revision: this.revision - ends.length + index,
+      writes: this.writes.slice(ends[index - 1] ?? 0, end),
+    }));
+    const writes = this.writes.slice(ends.at(-1) ?? 0);
+    const revision = writes.some(isApplicationWrite) ? this.revision : this.revision - 1;
+    if (writes.length > 0) transactions.push({ revision, writes });
+    return transactions;
+  }
+
   /** Undoes all but the first `count` writes. */
   rollBack(count: number): void {
+    while ((this.#revisionEnds.at(-1) ?? 0) > count) {
+      this.#revisionEnds.pop();
+      this.revision--;
+      this.bytes -= transactionHeaderBytes;
+    }
     while (this.writes.length > count) {
       const write = this.writes.pop() as Write;
       const hidden = this.#hidden.pop();
@@ -128,3 +162,5 @@ export class OverlayTransaction extends ReadView implements Transaction {
     }
   }
 }
+
+const isApplicationWrite = ({ key }: Write): boolean => key[0] !== "$";

@@ -9,27 +9,27 @@ import {
 } from "@octopii/common";
 import { createNode } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
+import { createRouter } from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { defaultMaxEntryBytes } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import type { QueryOptions } from "../definition/store.js";
-import { decodeValue, encodeValue } from "../encoding/values.js";
 import { memoryEngine } from "../engine/memory-engine.js";
-import { createNotLeaderError, Executor } from "../executor/executor.js";
+import { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import { Reads } from "../executor/reads.js";
 import type { Transaction } from "../executor/transaction.js";
 import { setHistoryLimit } from "../feed/history.js";
 import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
+import { addServices } from "../rpc/add-services.js";
 import { resolveTaskOptions } from "../tasks/options.js";
 import { TaskRunner } from "../tasks/task-runner.js";
 import { createHandlers } from "./create-handlers.js";
 import { Leadership } from "./leadership.js";
 import { createLocalFeed } from "./local-feed.js";
+import { serveCalls } from "./serve-calls.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
-
-/** The default of `core`. */
-const defaultMaxEntryBytes = 16 * 1024 * 1024;
 
 /**
  * Creates a node without starting it.
@@ -41,20 +41,15 @@ export function createStoreNode<D extends StoreDefinition>(
   dependencies: StoreNodeDependencies = {},
 ): StoreNode<D> {
   const parts = createParts(definition, options, dependencies);
-  const { cluster, machine, executor, handlers, reads, leadership } = parts;
-  const command = async (name: string, input: unknown): Promise<unknown> => {
-    const bytes = encodeValue(input, "The input");
-    if (!leadership.isExecuting) throw createNotLeaderError();
-    const run = (tx: Transaction): Uint8Array =>
-      encodeValue(handlers.runCommand(tx, name, decodeValue(bytes)), "The result");
-    return decodeValue(await executor.submit(run));
-  };
+  const { cluster, machine, handlers, reads, leadership } = parts;
+  const caller = serveCalls(definition, options, parts);
   const query = async (name: string, input: unknown, limits?: QueryOptions): Promise<unknown> => {
     await reads.barrier(limits);
     return reads.read((tx) => handlers.runQuery(tx, name, input));
   };
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {
+    caller.close();
     leadership.close();
     parts.feed.close();
     closing ??= cluster.close().finally(() => machine.engine.close());
@@ -65,7 +60,7 @@ export function createStoreNode<D extends StoreDefinition>(
     get isExecuting() {
       return leadership.isExecuting;
     },
-    commands: bindAll(definition.commands, command),
+    commands: bindAll(definition.commands, caller.command.bind(caller)),
     queries: bindAll(definition.queries, query),
     watch: watch.bind(null, parts.feed) as StoreNode<D>["watch"],
     start: () => cluster.start(),
@@ -88,14 +83,21 @@ function createParts(
   const taskOptions = resolveTaskOptions(tasks);
   const machine = new StoreMachine(definition.name, engine, scheduler);
   const { wrapStateMachine, ...coreDependencies } = dependencies;
-  const cluster = createNode(nodeOptions, {
-    ...coreDependencies,
-    stateMachine: wrapStateMachine?.(machine) ?? machine,
-    onEvent(event) {
-      leadership.observe(event);
-      onEvent?.(event);
+  const router = createRouter();
+  const cluster = createNode(
+    { ...nodeOptions, transport: options.transport ?? "tcp" },
+    {
+      ...coreDependencies,
+      stateMachine: wrapStateMachine?.(machine) ?? machine,
+      services: addServices(router, dependencies.services),
+      // A raw entry would bypass the handlers.
+      remoteProposals: false,
+      onEvent(event) {
+        leadership.observe(event);
+        onEvent?.(event);
+      },
     },
-  });
+  );
   const random = (dependencies.random ?? systemRandom).fork("store");
   const executor = new Executor({
     machine,
@@ -128,7 +130,19 @@ function createParts(
     },
     lead: (signal) => new TaskRunner(taskHost, taskOptions, signal).start(),
   });
-  return { feed, cluster, machine, executor, handlers, reads, leadership };
+  return {
+    feed,
+    cluster,
+    machine,
+    executor,
+    handlers,
+    reads,
+    leadership,
+    router,
+    clock,
+    scheduler,
+    random,
+  };
 }
 
 /** A handler that throws is rolled back and logged. It must not keep the cluster from working. */

@@ -6,6 +6,8 @@ import type { Engine } from "../engine/engine.js";
 
 /** The options of `core`'s node, and the engine. */
 export interface StoreNodeOptions extends NodeOptions {
+  /** The same on every node and client. `quic` needs `@octopii/transport-quic`. Default: `tcp`. */
+  readonly transport?: "tcp" | "quic";
   /** Stores this node's rows. The node closes it. Default: `memoryEngine()`. */
   readonly engine?: Engine;
   /** Retries, timeouts and concurrency of timers and effects. */
@@ -13,7 +15,8 @@ export interface StoreNodeOptions extends NodeOptions {
 }
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */
-export interface StoreNodeDependencies extends Omit<NodeDependencies, "stateMachine"> {
+export interface StoreNodeDependencies
+  extends Omit<NodeDependencies, "stateMachine" | "remoteProposals"> {
   /** Wraps the store's state machine, so that a simulator can observe its calls. */
   readonly wrapStateMachine?: (machine: StateMachine) => StateMachine;
 }
@@ -26,5 +29,4 @@ export interface StoreNode<D extends ModuleDefinition = ModuleDefinition> extend
   readonly isExecuting: boolean;
   /** Starts a node from `createStoreNode`. Throws as `start()` of `core`'s node does. */
   start(): Promise<void>;
-  [Symbol.asyncDispose](): Promise<void>;
 }

@@ -1,0 +1,26 @@
+import { loadDevCertificates, readCertificateDirectory } from "@octopii/certificates";
+import type { TlsCredentials } from "@octopii/interfaces";
+
+/** Where a node or a client finds its certificates. */
+export interface CertificateOptions {
+  /**
+   * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
+   * one identity.
+   */
+  readonly certificates?: string;
+  /**
+   * Creates and reuses the development certificates of a single local node and its clients, in the
+   * `certificates` directory if given and otherwise in `~/.octopii/dev-certificates`. Default:
+   * false.
+   */
+  readonly dev?: boolean;
+}
+
+/** Returns undefined if the options name no certificates. */
+export async function loadCredentials({
+  certificates,
+  dev,
+}: CertificateOptions): Promise<TlsCredentials | undefined> {
+  if (dev) return loadDevCertificates(certificates);
+  return certificates === undefined ? undefined : readCertificateDirectory(certificates);
+}

@@ -1,0 +1,255 @@
+import { getErrorCode, getErrorMessage, onAbort, toHex } from "@octopii/common";
+import { CoreError, isCoreError } from "@octopii/core/client";
+import type { Clock, CodedError, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
+import { isStoreError, StoreError } from "../definition/errors.js";
+import {
+  type Batch,
+  type BatchResponse,
+  type Call,
+  getSize,
+  isFailure,
+  maxBatchBytes,
+  maxBatchCalls,
+  type Result,
+  unpack,
+} from "../requests/batch.js";
+import { decodeError } from "../requests/wire-error.js";
+import { isTransient } from "../rpc/protocol.js";
+
+/** Makes one attempt. An error's `outcome` is `failed` only if the batch can no longer run. */
+export type SendBatch = (batch: Batch, timeoutMs: number) => Promise<BatchResponse>;
+
+export interface BatcherDependencies {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+}
+
+interface PendingCall {
+  readonly call: Call;
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  readonly stopListening: (() => void) | undefined;
+}
+
+/** Calls that share a deadline, from the turn in which they are made until they settle. */
+interface Group {
+  calls: PendingCall[];
+  /** What the group counts against the limits until it ends. */
+  count: number;
+  bytes: number;
+  readonly deadline: number;
+  timer: Timer | null;
+  retryTimer: Timer | null;
+  /** Null until `calls` have been sent. */
+  batch: Batch | null;
+  isSending: boolean;
+  /** Whether an earlier attempt of `batch` may have run, or may still run. */
+  mayHaveRun: boolean;
+  /** Doubles when it expires, so that a slow batch can finish. */
+  attemptTimeoutMs: number;
+  lastError: unknown;
+}
+
+const maxPendingCalls = 100_000;
+const maxPendingBytes = 256 * 1024 * 1024;
+/** Short compared with an election. */
+const retryDelayMs = 50;
+/** About one election. A node that has lost power closes no connections. */
+const firstAttemptTimeoutMs = 2_000;
+
+/** Sends the calls of each event-loop turn in batches, and retries a batch until its deadline. */
+export class Batcher {
+  readonly #send: SendBatch;
+  readonly #isReadOnly: boolean;
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #idPrefix: string;
+  /** The groups that still accept calls, by timeout. */
+  readonly #open = new Map<number, Group>();
+  readonly #groups = new Set<Group>();
+  #sequence = 0;
+  #pendingCalls = 0;
+  #pendingBytes = 0;
+  /** The store time minus the monotonic clock, as of the last response. */
+  #timeOffset: number;
+  #isClosed = false;
+
+  /** @param isReadOnly - Whether the calls are queries, whose outcome is never `unknown`. */
+  constructor(
+    send: SendBatch,
+    isReadOnly: boolean,
+    { clock, scheduler, random }: BatcherDependencies,
+  ) {
+    this.#send = send;
+    this.#isReadOnly = isReadOnly;
+    this.#clock = clock;
+    this.#scheduler = scheduler;
+    this.#idPrefix = toHex(random.bytes(12));
+    this.#timeOffset = clock.wallTime() - clock.now();
+  }
+
+  /** @throws {StoreError} `CLOSED` or `BUSY`, synchronously. */
+  add(call: Call, timeoutMs: number, signal: AbortSignal | undefined): Promise<unknown> {
+    if (this.#isClosed) throw createClosedError("failed");
+    if (this.#pendingCalls >= maxPendingCalls || this.#pendingBytes >= maxPendingBytes) {
+      const message = `${this.#pendingCalls} calls with ${this.#pendingBytes} bytes are pending. Wait for some of them, then retry.`;
+      throw new StoreError("OCTOPII_STORE_BUSY", message);
+    }
+    const group = this.#open.get(timeoutMs) ?? this.#openGroup(timeoutMs);
+    const bytes = getSize(call[1]) + call[0].length + (call[2]?.length ?? 0);
+    group.bytes += bytes;
+    this.#pendingBytes += bytes;
+    this.#pendingCalls++;
+    if (++group.count === maxBatchCalls || group.bytes >= maxBatchBytes)
+      this.#open.delete(timeoutMs);
+    return new Promise((resolve, reject) => {
+      const stopListening = signal && onAbort(signal, reject);
+      group.calls.push({ call, signal, resolve, reject, stopListening });
+    });
+  }
+
+  /** Rejects the pending calls and all later ones. */
+  close(): void {
+    this.#isClosed = true;
+    for (const group of this.#groups) this.#end(group, createClosedError(this.#getOutcome(group)));
+  }
+
+  #openGroup(timeoutMs: number): Group {
+    const group: Group = {
+      calls: [],
+      count: 0,
+      bytes: 0,
+      deadline: this.#clock.now() + timeoutMs,
+      timer: this.#scheduler.setTimer(timeoutMs, () => this.#timeOut(group, timeoutMs)),
+      retryTimer: null,
+      batch: null,
+      isSending: false,
+      mayHaveRun: false,
+      attemptTimeoutMs: firstAttemptTimeoutMs,
+      lastError: undefined,
+    };
+    this.#open.set(timeoutMs, group);
+    this.#groups.add(group);
+    this.#scheduler.nextTurn(() => {
+      if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
+      void this.#attempt(group);
+    });
+    return group;
+  }
+
+  async #attempt(group: Group): Promise<void> {
+    const startedAt = this.#clock.now();
+    if (!this.#groups.has(group) || startedAt >= group.deadline) return;
+    group.batch ??= this.#createBatch(group, startedAt);
+    if (group.calls.length === 0) return this.#end(group, null);
+    const timeoutMs = Math.min(group.attemptTimeoutMs, group.deadline - startedAt);
+    group.isSending = true;
+    try {
+      const response = await this.#send(group.batch, timeoutMs);
+      group.isSending = false;
+      if (this.#groups.has(group)) this.#receive(group, response);
+    } catch (error) {
+      group.isSending = false;
+      if (!this.#groups.has(group)) return;
+      group.mayHaveRun ||= (error as CodedError | null)?.outcome !== "failed";
+      if (!isTransient(error)) return this.#end(group, withOutcome(error, this.#getOutcome(group)));
+      if (this.#clock.now() - startedAt >= 0.75 * timeoutMs) group.attemptTimeoutMs *= 2;
+      group.lastError = error;
+      this.#retry(group);
+    }
+  }
+
+  #retry(group: Group): void {
+    // A batch that cannot have run is replaced, which drops aborted calls and renews its time.
+    if (!group.mayHaveRun) group.batch = null;
+    group.retryTimer = this.#scheduler.setTimer(retryDelayMs, () => void this.#attempt(group));
+  }
+
+  #createBatch(group: Group, now: number): Batch {
+    group.calls = group.calls.filter(({ signal }) => !signal?.aborted);
+    return {
+      id: this.#idPrefix + (this.#sequence++).toString(36),
+      time: Math.ceil(now + this.#timeOffset),
+      calls: group.calls.map(({ call }) => call),
+    };
+  }
+
+  #receive(group: Group, { time, results }: BatchResponse): void {
+    this.#timeOffset = time - this.#clock.now();
+    if (results === null) {
+      if (group.mayHaveRun) this.#end(group, createExpiredError(group.lastError));
+      else this.#retry(group);
+      return;
+    }
+    for (const [index, pending] of group.calls.splice(0, results.length).entries())
+      settle(pending, results[index]);
+    group.batch = null;
+    group.mayHaveRun = false;
+    if (group.calls.length === 0) this.#end(group, null);
+    else void this.#attempt(group);
+  }
+
+  #timeOut(group: Group, timeoutMs: number): void {
+    if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
+    const { lastError: cause } = group;
+    const outcome = this.#getOutcome(group);
+    const why = cause === undefined ? "" : ` The last attempt failed: ${getErrorMessage(cause)}`;
+    const remedy = outcome === "failed" ? "Nothing was changed." : mayHaveRunRemedy;
+    const message = `The call did not finish within ${timeoutMs} ms. ${remedy}${why}`;
+    this.#end(group, new StoreError("OCTOPII_STORE_TIMEOUT", message, { outcome, cause }));
+  }
+
+  #getOutcome({ isSending, mayHaveRun }: Group): Outcome {
+    return !this.#isReadOnly && (isSending || mayHaveRun) ? "unknown" : "failed";
+  }
+
+  /** Rejects the calls that are left with `error`. */
+  #end(group: Group, error: unknown): void {
+    this.#groups.delete(group);
+    this.#pendingCalls -= group.count;
+    this.#pendingBytes -= group.bytes;
+    group.timer?.cancel();
+    group.retryTimer?.cancel();
+    for (const { reject, stopListening } of group.calls) {
+      stopListening?.();
+      reject(error);
+    }
+  }
+}
+
+function settle({ resolve, reject, stopListening }: PendingCall, result: Result): void {
+  stopListening?.();
+  try {
+    if (isFailure(result)) reject(decodeError(result[0]));
+    else resolve(unpack(result));
+  } catch (error) {
+    reject(error);
+  }
+}
+
+/** The last attempt's error must also account for the earlier attempts. */
+function withOutcome(error: unknown, outcome: Outcome): unknown {
+  if ((error as CodedError | null)?.outcome === outcome) return error;
+  const options = { outcome, cause: error };
+  if (isStoreError(error))
+    return new StoreError(error.code, error.message, { ...options, details: error.details });
+  if (isCoreError(error))
+    return new CoreError(error.code, error.message, { ...options, details: error.details });
+  const message = `The call failed with ${String(getErrorCode(error) ?? "an error")}: ${getErrorMessage(error)}`;
+  return new StoreError("OCTOPII_STORE_UNAVAILABLE", message, options);
+}
+
+const mayHaveRunRemedy =
+  "The command may have been applied. Read the state, or use an idempotencyKey to retry safely.";
+
+const createExpiredError = (cause: unknown): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_REQUEST_EXPIRED",
+    `The retry arrived after the record of the request may have expired. ${mayHaveRunRemedy}`,
+    { outcome: "unknown", cause },
+  );
+
+const createClosedError = (outcome: Outcome): StoreError =>
+  new StoreError("OCTOPII_STORE_CLOSED", "The node or client is closed.", { outcome });

@@ -1,0 +1,113 @@
+import {
+  aSignal,
+  between,
+  checkOptions,
+  maxTimerMs,
+  oneOf,
+  type Rules,
+  rule,
+} from "@octopii/common";
+import type { Consistency } from "@octopii/core/client";
+import { StoreError } from "../definition/errors.js";
+import type { CommandOptions, QueryOptions } from "../definition/store.js";
+import { type BatchResponse, getSize, maxIdempotencyKeyChars, pack } from "../requests/batch.js";
+import type { BatchRequest } from "../rpc/protocol.js";
+import { Batcher, type BatcherDependencies } from "./batcher.js";
+
+/** The options that a node and a client share with core. */
+export interface CallerOptions {
+  readonly requestTimeoutMs?: number | undefined;
+  readonly maxEntryBytes?: number | undefined;
+}
+
+/** The defaults of core. */
+const defaultRequestTimeoutMs = 10_000;
+export const defaultMaxEntryBytes: number = 16 * 1024 * 1024;
+
+const callRules = { timeoutMs: between(0, Number.MAX_SAFE_INTEGER), signal: aSignal };
+const queryRules: Rules<QueryOptions> = {
+  ...callRules,
+  consistency: oneOf("linearizable", "lease", "stale"),
+};
+const commandRules: Rules<CommandOptions> = {
+  ...callRules,
+  idempotencyKey: rule(
+    `a well-formed string of 1 to ${maxIdempotencyKeyChars} characters`,
+    (key) =>
+      typeof key === "string" &&
+      key !== "" &&
+      key.length <= maxIdempotencyKeyChars &&
+      !/\p{Surrogate}/u.test(key),
+  ),
+};
+
+/** Validates and encodes the calls of one node or client, and batches those of each kind. */
+export class Caller {
+  readonly #batchers: Readonly<Record<Consistency | "command", Batcher>>;
+  readonly #requestTimeoutMs: number;
+  readonly #maxInputBytes: number;
+
+  constructor(
+    send: (request: BatchRequest, timeoutMs: number) => Promise<BatchResponse>,
+    options: CallerOptions,
+    dependencies: BatcherDependencies,
+  ) {
+    this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
+    this.#maxInputBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
+    const forQueries = (consistency: Consistency) =>
+      new Batcher(
+        (batch, timeoutMs) => send({ ...batch, consistency }, timeoutMs),
+        true,
+        dependencies,
+      );
+    this.#batchers = {
+      command: new Batcher(send, false, dependencies),
+      linearizable: forQueries("linearizable"),
+      lease: forQueries("lease"),
+      stale: forQueries("stale"),
+    };
+  }
+
+  command(name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
+    try {
+      if (options !== undefined) checkOptions(`commands.${name}()`, options, commandRules);
+      return this.#add(this.#batchers.command, name, input, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  query(name: string, input: unknown, options?: QueryOptions): Promise<unknown> {
+    try {
+      if (options !== undefined) checkOptions(`queries.${name}()`, options, queryRules);
+      return this.#add(
+        this.#batchers[options?.consistency ?? "linearizable"],
+        name,
+        input,
+        options,
+      );
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  close(): void {
+    for (const batcher of Object.values(this.#batchers)) batcher.close();
+  }
+
+  #add(batcher: Batcher, name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
+    options?.signal?.throwIfAborted();
+    const packed = pack(input, "The input");
+    if (getSize(packed) > this.#maxInputBytes) {
+      const message = `The input of ${name} is ${getSize(packed)} bytes, which exceeds maxEntryBytes (${this.#maxInputBytes}). Split it across several calls.`;
+      throw new StoreError("OCTOPII_STORE_TOO_LARGE", message);
+    }
+    const timeoutMs = Math.min(options?.timeoutMs ?? this.#requestTimeoutMs, maxTimerMs);
+    const key = options?.idempotencyKey;
+    return batcher.add(
+      key === undefined ? [name, packed] : [name, packed, key],
+      timeoutMs,
+      options?.signal,
+    );
+  }
+}

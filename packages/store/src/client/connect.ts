@@ -1,0 +1,149 @@
+import {
+  anObject,
+  aPath,
+  arrayOf,
+  between,
+  boolean,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  integer,
+  maxTimerMs,
+  oneOf,
+  parseAddress,
+  type Rules,
+  rule,
+  text,
+  withMethods,
+} from "@octopii/common";
+import {
+  type Client,
+  type ClientDependencies,
+  type ClientOptions,
+  createClient,
+} from "@octopii/core/client";
+import type { TlsCredentials } from "@octopii/interfaces";
+import { isRpcError } from "@octopii/rpc";
+import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import type { ModuleDefinition } from "../definition/definition.js";
+import { StoreError } from "../definition/errors.js";
+import type { Store } from "../definition/store.js";
+import { type BatchRequest, callMethod, fromReply } from "../rpc/protocol.js";
+import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
+import { loadTransport } from "./adapters/load-transport.js";
+import { Caller } from "./caller.js";
+
+/**
+ * Options of {@link connect}. One of `certificates`, `dev` and `credentials` is required, unless a
+ * transport is passed in.
+ */
+export interface ConnectOptions extends ClientOptions, CertificateOptions {
+  /** The store's name. Nodes of another store then fail calls with `WRONG_STORE`. Default: any. */
+  readonly name?: string;
+  /** The client's certificate, its private key and the authorities that it trusts. */
+  readonly credentials?: TlsCredentials;
+  /** The transport of the nodes. `quic` needs `@octopii/transport-quic`. Default: `tcp`. */
+  readonly transport?: "tcp" | "quic";
+}
+
+const addressList = arrayOf(
+  rule("host:port", (one) => typeof one === "string" && parseAddress(one, { minPort: 1 }) !== null),
+);
+const addresses = rule(
+  "an array of at least one host:port",
+  (value) => addressList.accepts(value) && (value as unknown[]).length > 0,
+);
+const optionRules: Rules<ConnectOptions> = {
+  addresses,
+  requestTimeoutMs: between(0, Number.MAX_SAFE_INTEGER),
+  connectTimeoutMs: between(1, maxTimerMs),
+  maxEntryBytes: integer(1),
+  name: text("the name of a store", /^[\w.-]{1,64}$/),
+  certificates: aPath,
+  dev: boolean,
+  credentials: anObject,
+  transport: oneOf("tcp", "quic"),
+};
+const aDirectory = rule("a directory (or set dev: true for a single local node)", aPath.accepts);
+const aTransport = withMethods("a transport", "connect", "close");
+
+/**
+ * Creates a client of a store. It needs only the definition's type: `connect<typeof shop>(...)`.
+ * It loads its certificates and connects on the first call, and fails over between `addresses`.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if an option is invalid.
+ */
+export function connect<D extends ModuleDefinition>(
+  options: ConnectOptions,
+  dependencies: Partial<ClientDependencies> = {},
+): Store<D> {
+  checkOptions("connect()", options, optionRules);
+  checkArgument("connect()", "options.addresses", options?.addresses, addresses);
+  checkDependencies("connect()", dependencies, { transport: aTransport });
+  if (!dependencies.transport && !options.dev && !options.credentials)
+    checkArgument("connect()", "options.certificates", options.certificates, aDirectory);
+  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
+  const system = { clock, scheduler, random };
+  const opening = openClient(options, { ...system, ...pickGiven(dependencies) });
+  // Each call reports a failure to load the certificates.
+  opening.catch(() => undefined);
+  const send = async (request: BatchRequest, timeoutMs: number) => {
+    const client = await opening;
+    const reply = client.call(callMethod, { ...request, store: options.name }, { timeoutMs });
+    return fromReply(await reply.catch(explainMissingMethod));
+  };
+  const caller = new Caller(send, options, system);
+  const close = (): Promise<void> => {
+    caller.close();
+    return opening.then(
+      (client) => client.close(),
+      () => undefined,
+    );
+  };
+  return {
+    commands: createCallers(caller.command.bind(caller)),
+    queries: createCallers(caller.query.bind(caller)),
+    close,
+    [Symbol.asyncDispose]: close,
+  } as Store<D>;
+}
+
+const pickGiven = ({ transport, logger }: Partial<ClientDependencies>) => ({
+  ...(transport && { transport }),
+  ...(logger && { logger }),
+});
+
+async function openClient(
+  options: ConnectOptions,
+  dependencies: Partial<ClientDependencies>,
+): Promise<Client> {
+  const { name, certificates, dev, credentials, transport: kind = "tcp", ...rest } = options;
+  try {
+    const transport =
+      dependencies.transport ??
+      (await loadTransport(
+        kind,
+        (credentials ?? (await loadCredentials(options))) as TlsCredentials,
+        dependencies.logger,
+      ));
+    return createClient(rest, { ...dependencies, transport });
+  } catch (error) {
+    throw Object.assign(error as Error, { outcome: "failed" });
+  }
+}
+
+function explainMissingMethod(cause: unknown): never {
+  if (!isRpcError(cause, "OCTOPII_RPC_UNIMPLEMENTED")) throw cause;
+  const message = "The node does not run a store. Check the addresses.";
+  throw new StoreError("OCTOPII_STORE_WRONG_STORE", message, { cause });
+}
+
+/** The client does not know the names of the handlers, so every property is one. */
+function createCallers(call: (name: string, input: unknown, options: never) => unknown): object {
+  return new Proxy(Object.create(null), {
+    // `await` and `JSON.stringify` look for these methods.
+    get: (_target, name) =>
+      typeof name === "symbol" || name === "then" || name === "toJSON"
+        ? undefined
+        : (input: unknown, options: never) => call(name, input, options),
+  });
+}

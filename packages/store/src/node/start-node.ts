@@ -1,0 +1,63 @@
+import { anObject, aPath, boolean, checkArgument, optional } from "@octopii/common";
+import type { Node } from "@octopii/core";
+import type { Scheduler } from "@octopii/interfaces";
+import { systemScheduler } from "@octopii/system";
+import { type CertificateOptions, loadCredentials } from "../client/adapters/load-credentials.js";
+import type { StoreDefinition } from "../definition/definition.js";
+import { completeOptions } from "./adapters/environment.js";
+import { createStoreNode } from "./create-store-node.js";
+import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
+
+/** Options of {@link startNode}. */
+export interface StartOptions extends Partial<StoreNodeOptions>, CertificateOptions {}
+
+const campaignIntervalMs = 10;
+/** After about one election timeout, the node campaigns by itself. */
+const maxCampaigns = 100;
+
+/**
+ * Creates and starts a node. Calls wait for a leader, so they can be made at once.
+ *
+ * Without the `members` option, missing options come from the variables `OCTOPII_ID`,
+ * `OCTOPII_CLUSTER`, `OCTOPII_MEMBERS`, `OCTOPII_DIRECTORY`, `OCTOPII_CERTIFICATES`,
+ * `OCTOPII_LISTEN_ADDRESS`, `OCTOPII_JOIN` and `OCTOPII_TRANSPORT`. If nothing describes a cluster,
+ * it starts a single node on 127.0.0.1:7001, with development certificates and its data in
+ * `.octopii/NAME` under the working directory.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.
+ */
+export async function startNode<D extends StoreDefinition>(
+  definition: D,
+  options: StartOptions = {},
+  dependencies: StoreNodeDependencies = {},
+): Promise<StoreNode<D>> {
+  checkArgument("startNode()", "options", options, anObject);
+  checkArgument("startNode()", "options.certificates", options.certificates, optional(aPath));
+  checkArgument("startNode()", "options.dev", options.dev, optional(boolean));
+  checkArgument("startNode()", "dependencies", dependencies, anObject);
+  const completed = await completeOptions(String(definition?.name), options, dependencies.logger);
+  const { certificates, dev, ...rest } = completed;
+  const credentials = rest.credentials ?? (await loadCredentials(completed));
+  const nodeOptions = { ...rest, ...(credentials && { credentials }) } as StoreNodeOptions;
+  const node = createStoreNode(definition, nodeOptions, dependencies);
+  try {
+    await node.start();
+    if (nodeOptions.members.length === 1 && !nodeOptions.join)
+      await campaignIfAlone(
+        node.cluster,
+        dependencies.runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler,
+      );
+  } catch (error) {
+    await node.close();
+    throw error;
+  }
+  return node;
+}
+
+/** The only member need not wait for an election timeout. It cannot campaign while it replays. */
+async function campaignIfAlone(cluster: Node, scheduler: Scheduler): Promise<void> {
+  for (let count = 0; count < maxCampaigns && !cluster.isLeader; count++) {
+    if (cluster.membership().some(({ id }) => id !== cluster.id)) return;
+    cluster.campaign();
+    await new Promise<void>((resolve) => scheduler.setTimer(campaignIntervalMs, resolve));
+  }
+}

@@ -1,0 +1,52 @@
+import { decodeValue, encodeValue } from "../encoding/values.js";
+
+/** A value in a batch: CBOR, or a primitive that needs no encoding of its own. */
+export type Packed = Uint8Array | number | boolean | null | undefined;
+
+/** A command or a query. Inputs are encoded one by one, so that a bad one fails only its call. */
+export type Call = readonly [name: string, input: Packed, idempotencyKey?: string];
+
+/** The value that a call returned, or its encoded error in an array. */
+export type Result = Packed | readonly [error: Uint8Array];
+
+/** The calls that one caller made in one event-loop turn. */
+export interface Batch {
+  /** With `time`, identifies the batch. Every retry has the same ID, time and calls. */
+  readonly id: string;
+  /** The caller's estimate of the store time. The batch's record expires relative to it. */
+  readonly time: number;
+  readonly calls: readonly Call[];
+}
+
+/** The response to a {@link Batch}. */
+export interface BatchResponse {
+  /** The store time. */
+  readonly time: number;
+  /**
+   * The results of the first calls, at least one. The other calls will never run in this batch.
+   * Null if the store keeps no records for the batch's time, and therefore did not run it now.
+   */
+  readonly results: readonly Result[] | null;
+}
+
+export const maxBatchCalls = 256;
+/** A batch ends with the input, and a response with the result, that reaches this size. */
+export const maxBatchBytes: number = 32 * 1024;
+export const maxIdempotencyKeyChars = 256;
+
+/** @throws {StoreError} `UNENCODABLE`. */
+export function pack(value: unknown, subject: string): Packed {
+  if (value === undefined || value === null || typeof value === "boolean") return value;
+  return typeof value === "number" && !Object.is(value, -0) ? value : encodeValue(value, subject);
+}
+
+export const unpack = (packed: Packed): unknown =>
+  packed instanceof Uint8Array ? decodeValue(packed) : packed;
+
+export const isFailure = (result: Result): result is readonly [Uint8Array] => Array.isArray(result);
+
+/** Returns an upper bound of the encoded size. */
+export function getSize(result: Result): number {
+  const bytes = isFailure(result) ? result[0] : result;
+  return 9 + (bytes instanceof Uint8Array ? bytes.length : 0);
+}

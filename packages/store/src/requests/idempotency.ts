@@ -1,0 +1,56 @@
+import { createHash } from "node:crypto";
+import { StoreError } from "../definition/errors.js";
+import { encodeValue } from "../encoding/values.js";
+import type { Transaction } from "../executor/transaction.js";
+import { type Call, type Result, unpack } from "./batch.js";
+
+/** How long a result stays stored under its idempotency key, in store time. */
+const keyRetentionMs = 24 * 60 * 60 * 1000;
+
+type KeyRecord = [expiresAt: number, fingerprint: string, result: Result];
+
+const getRecords = (tx: Transaction) => tx.table<KeyRecord>("$idempotencyKeys");
+const getExpiries = (tx: Transaction) => tx.table<true, [number, string]>("$idempotencyExpiries");
+
+/**
+ * Returns the result stored under `key`, or calls `run` and stores its result.
+ * @throws {StoreError} `IDEMPOTENCY_KEY_REUSED`, or the error of `run`, which is not stored.
+ */
+export function runWithKey(tx: Transaction, key: string, call: Call, run: () => Result): Result {
+  const fingerprint = getFingerprint(call);
+  const record = getRecords(tx).get(key);
+  if (record !== undefined && record[0] > tx.now) {
+    if (record[1] === fingerprint) return record[2];
+    const message = `The idempotency key ${JSON.stringify(key)} was used with another command or input. Use a new key for each request.`;
+    throw new StoreError("OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", message);
+  }
+  if (record !== undefined) getExpiries(tx).delete([record[0], key]);
+  const result = run();
+  const expiresAt = tx.now + keyRetentionMs;
+  getRecords(tx).set(key, [expiresAt, fingerprint, result]);
+  getExpiries(tx).set([expiresAt, key], true);
+  // Deleting more keys than are added lets a backlog shrink at any rate of commands.
+  deleteExpiredKeys(tx);
+  return result;
+}
+
+/** Deletes up to two expired keys. */
+export function deleteExpiredKeys(tx: Transaction): void {
+  for (const { key } of getExpiries(tx).range({ lt: [tx.now], limit: 2 }).entries) {
+    getExpiries(tx).delete(key);
+    getRecords(tx).delete(key[1]);
+  }
+}
+
+function getFingerprint([name, input]: Call): string {
+  const encoded = encodeValue(sortProperties(unpack(input)));
+  return createHash("sha256").update(`${name}\0`).update(encoded).digest("base64");
+}
+
+/** A caller that has restarted may build the same input in another order. */
+function sortProperties(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sortProperties);
+  if (Object(value) !== value || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  const entries = Object.entries(value as object).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(entries.map(([name, one]) => [name, sortProperties(one)]));
+}

@@ -1,0 +1,125 @@
+import type { Clock } from "@octopii/interfaces";
+import { isStoreError } from "../definition/errors.js";
+import { isStoreRejection } from "../definition/store.js";
+import type { Transaction } from "../executor/transaction.js";
+import {
+  type Batch,
+  type BatchResponse,
+  type Call,
+  getSize,
+  maxBatchBytes,
+  pack,
+  type Result,
+  unpack,
+} from "./batch.js";
+import { deleteExpiredKeys, runWithKey } from "./idempotency.js";
+import { encodeError } from "./wire-error.js";
+
+/** Runs the handler of a command in a transaction. */
+export type RunCommand = (tx: Transaction, name: string, input: unknown) => unknown;
+
+/** How far a batch's time may be from the store time, and so how long its record is kept. */
+const recordRetentionMs = 120_000;
+/** Beyond this total size, the oldest records expire early. */
+const maxRecordBytes = 64 * 1024 * 1024;
+/** Slow handlers must not delay heartbeats. The caller sends the remaining commands again. */
+const maxRunMs = 20;
+const rowOverheadBytes = 64;
+/** More than the one record that a batch adds, so that a backlog shrinks. */
+const expiredRecordsPerBatch = 4;
+
+/** The size of all records, and the latest time of a batch whose record has been deleted. */
+type Summary = [bytes: number, deletedUntil: number];
+
+const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>("$requests");
+const getSummaries = (tx: Transaction) => tx.table<Summary>("$requestSummary");
+
+/**
+ * Runs the commands of a batch at most once. One row records their results, in the same entry as
+ * their writes. A batch without a record runs only if no record of its time has been deleted, so
+ * safety depends on no clock.
+ */
+export function runBatch(
+  tx: Transaction,
+  batch: Batch,
+  run: RunCommand,
+  clock: Clock,
+): BatchResponse {
+  const { now: time } = tx;
+  const recorded = getRecords(tx).get([batch.time, batch.id]);
+  if (recorded !== undefined) return { time, results: recorded };
+  const summary = getSummaries(tx).get("") ?? [0, -1];
+  if (batch.time <= summary[1] || Math.abs(time - batch.time) > recordRetentionMs)
+    return { time: Math.max(time, summary[1] + 1), results: null };
+  const record = (getResults: () => Result[]): BatchResponse =>
+    tx.attempt(() => {
+      const results = getResults();
+      getRecords(tx).set([batch.time, batch.id], results);
+      deleteExpired(tx, [summary[0] + getRecordSize(results), summary[1]]);
+      return { time, results };
+    });
+  // The record may not fit beside the writes. The first command then runs alone, or fails.
+  for (let calls = batch.calls; ; calls = calls.slice(0, 1)) {
+    try {
+      return record(() => runCalls(tx, calls, run, clock));
+    } catch (error) {
+      if (calls.length === 1) return record(() => [[encodeError(error)]]);
+    }
+  }
+}
+
+function runCalls(
+  tx: Transaction,
+  calls: readonly Call[],
+  run: RunCommand,
+  clock: Clock,
+): Result[] {
+  const deadline = clock.now() + maxRunMs;
+  const results: Result[] = [];
+  let bytes = 0;
+  for (const call of calls) {
+    let result: Result;
+    try {
+      result = runCall(tx, call, run);
+    } catch (error) {
+      // The earlier commands may have used the space. This one gets a batch of its own.
+      if (results.length > 0 && isStoreError(error, "OCTOPII_STORE_TOO_LARGE")) break;
+      result = [encodeError(error)];
+    }
+    tx.endRevision();
+    results.push(result);
+    bytes += getSize(result);
+    if (bytes >= maxBatchBytes || clock.now() >= deadline) break;
+  }
+  return results;
+}
+
+function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
+  const execute = () => pack(run(tx, call[0], unpack(call[1])), "The result");
+  const key = call[2];
+  if (key === undefined) return tx.attempt(execute);
+  const executeOrReject = (): Result => {
+    try {
+      return tx.attempt(execute);
+    } catch (error) {
+      if (!isStoreRejection(error)) throw error;
+      return [encodeError(error)];
+    }
+  };
+  return tx.attempt(() => runWithKey(tx, key, call, executeOrReject));
+}
+
+function deleteExpired(tx: Transaction, [bytes, deletedUntil]: Summary): void {
+  const records = getRecords(tx);
+  const lt: [number] = [bytes > maxRecordBytes ? tx.now : tx.now - recordRetentionMs];
+  for (const { key, value } of records.range({ lt, limit: expiredRecordsPerBatch }).entries) {
+    records.delete(key);
+    bytes -= getRecordSize(value);
+    deletedUntil = Math.max(deletedUntil, key[0]);
+  }
+  getSummaries(tx).set("", [bytes, deletedUntil]);
+  deleteExpiredKeys(tx);
+}
+
+const getRecordSize = (results: readonly Result[]): number =>
+  results.reduce<number>((sum, result) => sum + getSize(result), rowOverheadBytes);

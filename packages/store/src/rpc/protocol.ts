@@ -1,0 +1,103 @@
+import { getErrorCode, getErrorMessage } from "@octopii/common";
+import type { Consistency } from "@octopii/core/client";
+import type { CodedError, PeerIdentity } from "@octopii/interfaces";
+import { cborCodec, defineMethod, isRpcError, type Method, RpcError } from "@octopii/rpc";
+import {
+  type Batch,
+  type BatchResponse,
+  maxBatchCalls,
+  maxIdempotencyKeyChars,
+} from "../requests/batch.js";
+import { decodeError, encodeError } from "../requests/wire-error.js";
+
+/** A batch on the wire. */
+export interface BatchRequest extends Batch {
+  /** The name of the store that the caller expects. */
+  readonly store?: string | undefined;
+  /** Set if the calls are queries. */
+  readonly consistency?: Consistency | undefined;
+  /** In a forwarded batch, the client that sent it. */
+  readonly caller?: PeerIdentity | undefined;
+}
+
+/** A response, or the encoded error of the whole batch. */
+export type BatchReply = BatchResponse | Uint8Array;
+
+const codecs = { request: cborCodec({ check: checkRequest }), response: cborCodec<BatchReply>() };
+
+/** Runs a client's batch. The node forwards it to the leader if necessary. */
+export const callMethod: Method<BatchRequest, BatchReply> = defineMethod(
+  "octopii-store.v1.call",
+  codecs,
+);
+
+/** Runs a batch that a member has authorized. It is never forwarded again. */
+export const forwardMethod: Method<BatchRequest, BatchReply> = defineMethod(
+  "octopii-store.v1.forward",
+  codecs,
+);
+
+const transientCodes: ReadonlySet<unknown> = new Set([
+  "OCTOPII_STORE_NOT_LEADER",
+  "OCTOPII_STORE_UNAVAILABLE",
+  "OCTOPII_STORE_BUSY",
+  "OCTOPII_STORE_TIMEOUT",
+  "OCTOPII_CORE_UNAVAILABLE",
+  "OCTOPII_CORE_BUSY",
+  "OCTOPII_CORE_TIMEOUT",
+  "OCTOPII_RPC_UNAVAILABLE",
+  "OCTOPII_RPC_DEADLINE_EXCEEDED",
+  "OCTOPII_RPC_RESOURCE_EXHAUSTED",
+  "OCTOPII_RPC_CANCELLED",
+]);
+
+/** Errors that are final on one node, while a remote caller can use another. */
+const nodeLocalCodes: ReadonlySet<unknown> = new Set([
+  "OCTOPII_STORE_CLOSED",
+  "OCTOPII_CORE_NOT_RUNNING",
+  "OCTOPII_CORE_NOT_MEMBER",
+  "OCTOPII_CORE_HALTED",
+]);
+
+/** Whether a later attempt may succeed. */
+export const isTransient = (error: unknown): boolean => transientCodes.has(getErrorCode(error));
+
+/**
+ * Encodes an error for a remote caller.
+ * @throws {RpcError} `UNAVAILABLE`, on which a client fails over, if another node may succeed.
+ */
+export function toErrorReply(error: unknown): Uint8Array {
+  if (isRpcError(error, "OCTOPII_RPC_PERMISSION_DENIED")) throw error;
+  if (!isTransient(error) && !nodeLocalCodes.has(getErrorCode(error))) return encodeError(error);
+  const { outcome = "unknown" } = error as CodedError;
+  throw new RpcError("UNAVAILABLE", getErrorMessage(error), { outcome, cause: error });
+}
+
+/** Returns the response, or throws the error in the reply. */
+export function fromReply<Response>(reply: Response | Uint8Array): Response {
+  if (reply instanceof Uint8Array) throw decodeError(reply);
+  return reply;
+}
+
+function checkRequest(value: unknown): BatchRequest {
+  const { id, time, calls, store, consistency } = Object(value) as BatchRequest;
+  const isValid =
+    isText(id, 64) &&
+    Number.isSafeInteger(time) &&
+    (store === undefined || isText(store, 64)) &&
+    [undefined, "linearizable", "lease", "stale"].includes(consistency) &&
+    Array.isArray(calls) &&
+    calls.length > 0 &&
+    calls.length <= maxBatchCalls &&
+    calls.every(isCall);
+  if (!isValid) throw new TypeError("The batch is malformed.");
+  return value as BatchRequest;
+}
+
+const isText = (value: unknown, maxChars: number): boolean =>
+  typeof value === "string" && value.length <= maxChars;
+
+const isCall = (call: unknown): boolean =>
+  Array.isArray(call) &&
+  typeof call[0] === "string" &&
+  (call[2] === undefined || isText(call[2], maxIdempotencyKeyChars));

@@ -1,0 +1,147 @@
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import { getPrefixRange } from "../../src/encoding/keys.js";
+import { memoryEngine } from "../../src/index.js";
+import { startCounter } from "./support.js";
+
+beforeAll(() => prepareWalrus());
+
+const dayMs = 24 * 60 * 60 * 1000;
+type Cluster = Awaited<ReturnType<typeof startCounter>>;
+
+function onNextAdd({ hooks }: Cluster, fault: () => void): void {
+  hooks.onAdd = () => {
+    delete hooks.onAdd;
+    fault();
+  };
+}
+
+function advanceTime({ processes }: Cluster, ms: number): void {
+  for (const process of processes) process.stepWallClock(ms);
+}
+
+describe("retries", () => {
+  it("returns the first result if the response is lost", async () => {
+    const cluster = await startCounter(1);
+    const { world, connect, run, leader } = cluster;
+    const { commands, host } = connect();
+    onNextAdd(cluster, () => world.network.isolate(host));
+    const calls = Promise.all([commands.add({ by: 1 }), commands.add({ by: 1 })]);
+    await world.runFor(3_000);
+    expect(await run(leader.node.commands.add({ by: 10 }))).toBe(12);
+    world.network.heal();
+    expect(await run(calls)).toEqual([1, 2]);
+    expect(await run(leader.node.queries.count())).toBe(12);
+  });
+
+  it.each([0, 1, 2, 3, 5, 8])(
+    "applies each command once if the leader dies %i ms after running one",
+    async (delayMs) => {
+      const cluster = await startCounter(20 + delayMs);
+      const { world, connect, run, leader, follower } = cluster;
+      const stores = [follower.node, connect([follower.id]), connect()];
+      const results: number[] = [];
+      onNextAdd(cluster, () => world.scheduler().setTimer(delayMs, () => leader.process.kill()));
+      const work = stores.map(async ({ commands }) => {
+        for (let round = 0; round < 10; round++)
+          results.push(...(await Promise.all([commands.add({ by: 1 }), commands.add({ by: 1 })])));
+      });
+      await world.runUntilSettled(Promise.all(work));
+      expect(results.sort((a, b) => a - b)).toEqual(
+        Array.from({ length: 60 }, (_, index) => index + 1),
+      );
+      expect(await run(follower.node.queries.count())).toBe(60);
+      expect(follower.node.cluster.leader).not.toBe(leader.id);
+    },
+  );
+
+  it("reports unknown for a retry whose record has expired, and deletes expired records", async () => {
+    const engine = memoryEngine();
+    const cluster = await startCounter(2, undefined, (id) => (id === 1 ? { engine } : {}));
+    const { world, connect, run, nodes, leader } = cluster;
+    const { commands, host } = connect();
+    onNextAdd(cluster, () => world.network.isolate(host));
+    const call = commands.add({ by: 1 }).catch((error: unknown) => error);
+    await world.runFor(3_000);
+    advanceTime(cluster, 121_000);
+    await run(leader.node.commands.add({ by: 10 }));
+    world.network.heal();
+    expect(await run(call)).toMatchObject({
+      code: "OCTOPII_STORE_REQUEST_EXPIRED",
+      outcome: "unknown",
+    });
+    expect(await run(nodes[0]?.queries.count() as Promise<number>)).toBe(11);
+    expect([...engine.range(...getPrefixRange("$requests"), false)]).toHaveLength(1);
+  });
+
+  it.each([-dayMs, dayMs])("serves a client whose clock is off by %i ms", async (skewMs) => {
+    const { connect, run } = await startCounter(3);
+    expect(await run(connect(undefined, undefined, {}, skewMs).commands.add({ by: 1 }))).toBe(1);
+  });
+
+  it("reports unknown if the deadline passes after a command was sent", async () => {
+    const cluster = await startCounter(4);
+    const { commands, host } = cluster.connect();
+    onNextAdd(cluster, () => cluster.world.network.isolate(host));
+    expect(await cluster.run(commands.add({ by: 1 }))).toMatchObject({
+      code: "OCTOPII_STORE_TIMEOUT",
+      outcome: "unknown",
+    });
+  });
+});
+
+describe("idempotencyKey", () => {
+  const key = { idempotencyKey: "order-1" };
+
+  it("returns the first result to another client, after a failover, for 24 hours", async () => {
+    const cluster = await startCounter(5);
+    const { connect, run, leader } = cluster;
+    const { commands } = connect();
+    const twice = [
+      commands.add({ by: 1, note: "a" }, key),
+      commands.add({ by: 1, note: "a" }, key),
+    ];
+    expect(await run(Promise.all(twice))).toEqual([1, 1]);
+    advanceTime(cluster, dayMs - 60_000);
+    await run(leader.node.commands.mark());
+    leader.process.kill();
+    const restarted = connect(undefined, undefined, {}, dayMs);
+    expect(await run(restarted.commands.add({ note: "a", by: 1 }, key))).toBe(1);
+    advanceTime(cluster, 60_000);
+    expect(await run(restarted.commands.add({ by: 1, note: "a" }, key))).toBe(2);
+  });
+
+  it("refuses a key with another command or input", async () => {
+    const { follower, run } = await startCounter(6);
+    const { commands, queries } = follower.node;
+    await run(commands.add({ by: 1 }, key));
+    const reused = { code: "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", outcome: "failed" };
+    expect(await run(commands.add({ by: 2 }, key))).toMatchObject(reused);
+    expect(await run(commands.take({ by: 1 } as never, key))).toMatchObject(reused);
+    expect(await run(queries.count())).toBe(1);
+  });
+
+  it("stores a rejection, but not an error", async () => {
+    const { leader, run } = await startCounter(7);
+    const { commands } = leader.node;
+    await run(commands.crash(undefined, key));
+    await run(commands.take(1, key));
+    await run(commands.add({ by: 5 }));
+    expect(await run(commands.take(1, key))).toMatchObject({
+      code: "TOO_FEW",
+      data: { available: 0 },
+    });
+  });
+
+  it("deletes expired keys", async () => {
+    const engine = memoryEngine();
+    const cluster = await startCounter(8, undefined, (id) => (id === 1 ? { engine } : {}));
+    const { commands, queries } = cluster.nodes[0] as Cluster["leader"]["node"];
+    const countRows = () => [...engine.range("$idempotency", "$idempotencz", false)].length;
+    await cluster.run(commands.mark(undefined, key).then(() => queries.count()));
+    expect(countRows()).toBe(2);
+    advanceTime(cluster, dayMs + 1_000);
+    await cluster.run(commands.mark().then(() => queries.count()));
+    expect(countRows()).toBe(0);
+  });
+});

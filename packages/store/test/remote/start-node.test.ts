@@ -1,0 +1,89 @@
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  createAuthority,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { connect, startNode } from "../../src/index.js";
+import { type Counter, defineCounter } from "./support.js";
+
+let root: string;
+beforeEach(async () => {
+  root = await mkdtemp(join(tmpdir(), "octopii-store-"));
+  vi.stubEnv("OCTOPII_DIRECTORY", join(root, "data"));
+});
+afterEach(async () => {
+  vi.unstubAllEnvs();
+  await rm(root, { recursive: true, force: true });
+});
+
+function findAddress(): Promise<string> {
+  return new Promise((resolve) => {
+    const server = createServer().listen(0, "127.0.0.1", () => {
+      const { port } = server.address() as { port: number };
+      server.close(() => resolve(`127.0.0.1:${port}`));
+    });
+  });
+}
+
+it("starts a local node that leads at once, keeps its data and serves a dev client", async () => {
+  const address = await findAddress();
+  vi.stubEnv("OCTOPII_LISTEN_ADDRESS", address);
+  const dev = { dev: true, certificates: join(root, "certificates") };
+  for (const count of [1, 2]) {
+    const node = await startNode(defineCounter(), dev);
+    const client = connect<Counter>({ addresses: [address], ...dev });
+    try {
+      expect(await client.commands.add({ by: 1 })).toBe(count);
+    } finally {
+      await Promise.all([client.close(), node.close()]);
+    }
+  }
+});
+
+it("takes its identity, members and certificates from the variables", async () => {
+  const address = await findAddress();
+  const authority = await createAuthority({ cluster: "shop" });
+  const issued = {
+    node: await issueNodeCertificate(authority, { cluster: "shop", nodeId: 7, name: "n7" }),
+    client: await issueClientCertificate(authority, { cluster: "shop", name: "web" }),
+  };
+  for (const [name, { certificate, privateKey }] of Object.entries(issued)) {
+    await mkdir(join(root, name));
+    const files = {
+      "ca.crt": authority.certificate,
+      "tls.crt": certificate,
+      "tls.key": privateKey,
+    };
+    for (const [file, text] of Object.entries(files)) await writeFile(join(root, name, file), text);
+  }
+  const variables = {
+    ID: "7",
+    CLUSTER: "shop",
+    MEMBERS: `7=${address}`,
+    CERTIFICATES: join(root, "node"),
+  };
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(`OCTOPII_${name}`, value);
+  const node = await startNode(defineCounter());
+  const client = connect<Counter>({ addresses: [address], certificates: join(root, "client") });
+  try {
+    expect(node.cluster.status()).toMatchObject({ id: 7, cluster: "shop", address });
+    expect(await client.commands.add({ by: 2 })).toBe(2);
+  } finally {
+    await Promise.all([client.close(), node.close()]);
+  }
+});
+
+it.each([
+  ["OCTOPII_ID", "2", "set OCTOPII_MEMBERS"],
+  ["OCTOPII_ID", "two", "OCTOPII_ID must be"],
+  ["OCTOPII_MEMBERS", "a:7001", "OCTOPII_MEMBERS must look like"],
+  ["OCTOPII_CERTIFICATES", "/certificates", "set OCTOPII_ID"],
+])("does not start alone if only %s is set, to %s", async (name, value, message) => {
+  vi.stubEnv(name, value);
+  await expect(startNode(defineCounter())).rejects.toThrow(message);
+});
