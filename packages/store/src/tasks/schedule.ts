@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { aString, checkArgument, checkOptions, formatValue, rule, toHex } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
@@ -18,7 +19,7 @@ const timerRules = {
   key: aString,
   afterMs: rule("a finite number", Number.isFinite),
   at: rule("a Date or milliseconds since the epoch", (value) =>
-    Number.isFinite(value instanceof Date ? value.getTime() : value),
+    Number.isFinite(types.isDate(value) ? value.getTime() : value),
   ),
 };
 const oneDueTime = rule("an object with a key and either afterMs or at", (value) => {
