@@ -10,6 +10,7 @@ import { decodeValue } from "../encoding/values.js";
 import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
+import { sleep } from "../executor/sleep.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import type { StoreMachine } from "../machine/store-machine.js";
 import { maxRetryDelayMs } from "./options.js";
@@ -147,7 +148,7 @@ export class TaskRunner {
       } catch (error) {
         if (this.#signal.aborted) return;
         this.#host.logger.debug({ id: key[2], error }, "Task transaction failed");
-        await this.#sleep(resubmitDelayMs);
+        await sleep(this.#host.scheduler, resubmitDelayMs, this.#signal);
       }
     }
   }
@@ -222,18 +223,6 @@ export class TaskRunner {
     const fields = { id, kind, task: task.name, key: task.key, attempts: task.attempts, error };
     if (isFinal) this.#host.logger.error(fields, "Task moved to the dead-letter table");
     else this.#host.logger.warn(fields, "Task failed and will be retried");
-  }
-
-  #sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        timer.cancel();
-        removeListener();
-        resolve();
-      };
-      const timer = this.#host.scheduler.setTimer(delayMs, finish);
-      const removeListener = onAbort(this.#signal, finish);
-    });
   }
 }
 
