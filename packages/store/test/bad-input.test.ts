@@ -1,0 +1,104 @@
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { defineModule, defineStore, type Table, table } from "../src/index.js";
+import { startCluster } from "./support/cluster.js";
+
+let leaked: Table<unknown> | undefined;
+
+const faults = {
+  UNENCODABLE: (rows) => rows.set("x", () => 1),
+  INVALID_KEY: (rows) => rows.set(null as never, 1),
+  "TOO_LARGE key": (rows) => rows.set("k".repeat(1_024), 1),
+  "TOO_LARGE value": (rows) => rows.set("x", new Uint8Array(70_000)),
+  "TOO_LARGE transaction": (rows) =>
+    [..."abcdefgh"].map((key) => rows.set(key, new Uint8Array(10_000))),
+  "UNENCODABLE result": () => Symbol("result"),
+  "UNENCODABLE undefined": (rows) => rows.set("x", undefined),
+  HANDLER_FAILED: () => JSON.parse("{"),
+  ASYNC_HANDLER: (rows) => Promise.resolve().then(() => rows.set("late", 1)),
+  TRANSACTION_CLOSED: () => leaked?.set("late", 1),
+} satisfies Record<string, (rows: Table<unknown>) => unknown>;
+
+const store = defineStore({
+  name: "bad",
+  tables: { rows: table<unknown>() },
+  commands: {
+    put: {
+      input: z.string(),
+      run({ db }, key) {
+        leaked = db.rows;
+        db.rows.set(key, 1);
+      },
+    },
+    fail({ db }, fault: keyof typeof faults): unknown {
+      db.rows.set("partial", 1);
+      return faults[fault](db.rows);
+    },
+  },
+  queries: {
+    keys: ({ db }) => db.rows.range().entries.map(({ key }) => key),
+    // @ts-expect-error A query's tables are read-only.
+    write: ({ db }): unknown => db.rows.set("query", 1),
+  },
+});
+
+describe("bad input", () => {
+  it("fails with a typed error, changes nothing, and spares the rest of the batch", async () => {
+    const { run, leader, follower } = await startCluster(store, () => ({ maxEntryBytes: 65_536 }));
+    const { commands, queries } = leader();
+    const names = Object.keys(faults) as (keyof typeof faults)[];
+    const calls = [
+      commands.put("first"),
+      ...names.map((name) => commands.fail(name)),
+      // @ts-expect-error The schema gives the input its type.
+      commands.put(1),
+      queries.write(),
+      commands.put("last"),
+    ];
+    const describeError = ({ code, outcome }: { code: string; outcome: string }) =>
+      `${code} ${outcome}`;
+    const results = await run(Promise.all(calls.map((call) => call.catch(describeError))));
+    const codes = [...names, "INVALID_INPUT", "HANDLER_FAILED"].map(
+      (name) => `OCTOPII_STORE_${name.split(" ")[0]} failed`,
+    );
+    expect(results).toEqual([undefined, ...codes, undefined]);
+    expect(await run(follower().queries.keys())).toEqual(["first", "last"]);
+  });
+
+  it("rejects a raw proposal and keeps running", async () => {
+    const { run, leader } = await startCluster(store);
+    await expect(run(leader().cluster.propose(Uint8Array.of(1, 2, 3)))).rejects.toMatchObject({
+      code: "OCTOPII_CORE_REJECTED",
+    });
+    await run(leader().commands.put("a"));
+    expect(await run(leader().queries.keys())).toEqual(["a"]);
+  });
+});
+
+describe("defineStore", () => {
+  it("rejects an async handler at compile time and at run time", () => {
+    // @ts-expect-error The command is async.
+    expect(() => defineStore({ name: "a", commands: { go: async ({ now }) => now } })).toThrow(
+      "commands.go must be synchronous",
+    );
+    const go = { input: z.string(), run: async () => 1 };
+    // @ts-expect-error The query is async.
+    expect(() => defineModule({ queries: { go } })).toThrow("queries.go.run must be synchronous");
+  });
+
+  it.each([
+    [{ name: "a b" }, "name must be"],
+    [{ version: 0 }, "version must be"],
+    [{ tabels: {} }, "tabels is not one of"],
+    [{ tables: { $head: table() } }, "tables.$head must be"],
+    [{ tables: { a: table } }, "created by table()"],
+    [{ commands: { a: { run: () => 1 } } }, "Standard Schema"],
+    [{ migrations: { 2: () => 1 } }, "migrations.2 must be"],
+    [
+      { include: [defineModule({ tables: { a: table() } })], tables: { a: table() } },
+      "tables.a is defined twice",
+    ],
+  ])("rejects invalid definition %#", (options, message) => {
+    expect(() => defineStore({ name: "a", ...options } as never)).toThrow(message);
+  });
+});

@@ -1,0 +1,66 @@
+import { systemScheduler } from "@octopii/system";
+import { describe, expect, it, vi } from "vitest";
+import { encodeKey } from "../src/encoding/keys.js";
+import { defineStore, type Engine, memoryEngine, table } from "../src/index.js";
+import { StoreMachine } from "../src/machine/store-machine.js";
+import { startCluster } from "./support/cluster.js";
+
+const dump = (engine: Engine) =>
+  [...engine.range("", "\xff", false)].map(([key, value]) => key + value.join());
+
+function createMachine(rows: number) {
+  const scheduler = { ...systemScheduler, nextTurn: vi.fn(setImmediate) };
+  const machine = new StoreMachine("test", memoryEngine(), scheduler);
+  for (let i = 0; i < rows; i++) machine.engine.put(encodeKey("t", i), new Uint8Array(100).fill(i));
+  return { machine, turns: scheduler.nextTurn.mock.calls };
+}
+
+async function collect(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const all: Uint8Array[] = [];
+  for await (const chunk of chunks) all.push(chunk);
+  return Buffer.concat(all);
+}
+
+async function* split(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
+}
+
+describe("snapshots", () => {
+  it.each([37, 1 << 20])(
+    "capture one point in time and restore from %d-byte chunks, over many turns",
+    async (size) => {
+      const [source, target] = [createMachine(3_000), createMachine(3_001)];
+      const expected = dump(source.machine.engine);
+      const chunks = source.machine.snapshot();
+      source.machine.engine.delete(encodeKey("t", 2_999));
+      await target.machine.restore(split(await collect(chunks), size));
+      expect(dump(target.machine.engine)).toEqual(expected);
+      expect(Math.min(source.turns.length, target.turns.length)).toBeGreaterThanOrEqual(5);
+    },
+  );
+
+  it("leave the rows unchanged if the stream is truncated", async () => {
+    const bytes = await collect(createMachine(5).machine.snapshot());
+    const { machine } = createMachine(2);
+    await expect(machine.restore(split(bytes.subarray(0, -1), 50))).rejects.toThrow(
+      "middle of a row",
+    );
+    expect(dump(machine.engine)).toHaveLength(2);
+  });
+
+  it("restore a restarted node, which then catches up", async () => {
+    const notes = defineStore({
+      name: "notes",
+      tables: { notes: table<string, number>() },
+      commands: { add: ({ db, revision }, text: string) => db.notes.set(revision, text) },
+      queries: { all: ({ db }) => db.notes.range().entries.map(({ value }) => value) },
+    });
+    const { run, leader, follower, restart } = await startCluster(notes);
+    await run(leader().commands.add("a"));
+    await run(follower().queries.all());
+    await run(follower().cluster.snapshot());
+    await run(leader().commands.add("b"));
+    const node = await restart(follower().cluster.id);
+    expect(await run(node.queries.all())).toEqual(["a", "b"]);
+  });
+});
