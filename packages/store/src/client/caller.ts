@@ -21,7 +21,7 @@ export interface CallerOptions {
 }
 
 /** The defaults of core. */
-const defaultRequestTimeoutMs = 10_000;
+export const defaultRequestTimeoutMs = 10_000;
 export const defaultMaxEntryBytes: number = 16 * 1024 * 1024;
 
 const callRules = { timeoutMs: between(0, Number.MAX_SAFE_INTEGER), signal: aSignal };

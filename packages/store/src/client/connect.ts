@@ -28,10 +28,12 @@ import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import type { Store } from "../definition/store.js";
+import { watch } from "../feed/watch.js";
 import { type BatchRequest, callMethod, fromReply } from "../rpc/protocol.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
 import { loadTransport } from "./adapters/load-transport.js";
 import { Caller } from "./caller.js";
+import { createRemoteFeed } from "./remote-feed.js";
 
 /**
  * Options of {@link connect}. One of `certificates`, `dev` and `credentials` is required, unless a
@@ -92,7 +94,9 @@ export function connect<D extends ModuleDefinition>(
     return fromReply(await reply.catch(explainMissingMethod));
   };
   const caller = new Caller(send, options, system);
+  const feed = createRemoteFeed(opening, options, system);
   const close = (): Promise<void> => {
+    feed.close();
     caller.close();
     return opening.then(
       (client) => client.close(),
@@ -102,6 +106,7 @@ export function connect<D extends ModuleDefinition>(
   return {
     commands: createCallers(caller.command.bind(caller)),
     queries: createCallers(caller.query.bind(caller)),
+    watch: watch.bind(null, feed) as Store<D>["watch"],
     close,
     [Symbol.asyncDispose]: close,
   } as Store<D>;

@@ -23,6 +23,7 @@ import { setHistoryLimit } from "../feed/history.js";
 import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
 import { addServices } from "../rpc/add-services.js";
+import { SchemaKeeper } from "../schema/schema-keeper.js";
 import { resolveTaskOptions } from "../tasks/options.js";
 import { TaskRunner } from "../tasks/task-runner.js";
 import { createHandlers } from "./create-handlers.js";
@@ -45,6 +46,7 @@ export function createStoreNode<D extends StoreDefinition>(
   const caller = serveCalls(definition, options, parts);
   const query = async (name: string, input: unknown, limits?: QueryOptions): Promise<unknown> => {
     await reads.barrier(limits);
+    if (!parts.schema.isMatching) return caller.query(name, input, limits);
     return reads.read((tx) => handlers.runQuery(tx, name, input));
   };
   let closing: Promise<void> | undefined;
@@ -117,21 +119,11 @@ function createParts(
     { clock, scheduler },
     options.requestTimeoutMs,
   );
-  const leadership: Leadership = new Leadership({
-    executor,
-    scheduler,
-    logger,
-    catchUp: () => reads.barrier(),
-    async prepare() {
-      await executor.submit((tx) => {
-        setHistoryLimit(tx, definition.maxHistoryBytes);
-        runOnElected(tx, definition, handlers, logger);
-      });
-    },
-    lead: (signal) => new TaskRunner(taskHost, taskOptions, signal).start(),
-  });
+  const schema = new SchemaKeeper({ ...taskHost, cluster, engine }, router);
+  const leadership: Leadership = createLeadership(taskHost, taskOptions, schema);
   return {
     feed,
+    schema,
     cluster,
     machine,
     executor,
@@ -143,6 +135,36 @@ function createParts(
     scheduler,
     random,
   };
+}
+
+/** Defines what a new leader does before its first command, and in the background afterwards. */
+function createLeadership(
+  host: ConstructorParameters<typeof TaskRunner>[0] & {
+    definition: StoreDefinition;
+    executor: Executor;
+  },
+  taskOptions: ReturnType<typeof resolveTaskOptions>,
+  schema: SchemaKeeper,
+): Leadership {
+  const { definition, executor, handlers, reads, scheduler, logger } = host;
+  return new Leadership({
+    executor,
+    scheduler,
+    logger,
+    catchUp: () => reads.barrier(),
+    async prepare(signal) {
+      await schema.prepare(signal);
+      if (signal.aborted) return;
+      await executor.submit((tx) => {
+        setHistoryLimit(tx, definition.maxHistoryBytes);
+        runOnElected(tx, definition, handlers, logger);
+      });
+    },
+    lead(signal) {
+      new TaskRunner(host, taskOptions, signal).start();
+      void schema.awaitUpgrade(signal);
+    },
+  });
 }
 
 /** A handler that throws is rolled back and logged. It must not keep the cluster from working. */

@@ -1,14 +1,12 @@
 import type { Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
+import { defaultRequestTimeoutMs } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { isStoreError, StoreError } from "../definition/errors.js";
 import { Feed } from "../feed/feed.js";
 import { recordChanges } from "../feed/history.js";
 import type { WatchSource } from "../feed/watch.js";
 import type { StoreMachine } from "../machine/store-machine.js";
-
-/** The default of `core`. */
-const defaultRequestTimeoutMs = 10_000;
 
 /** Records the history of a node's tables, and returns the source of its watches. */
 export function createLocalFeed(

@@ -7,8 +7,11 @@ import { createNotLeaderError } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Submitter } from "../executor/transaction.js";
+import type { WatchSource } from "../feed/watch.js";
 import { runBatch } from "../requests/run-batch.js";
 import { Gateway, type LocalStore } from "../rpc/gateway.js";
+import { serveFeed } from "../rpc/serve-feed.js";
+import type { SchemaKeeper } from "../schema/schema-keeper.js";
 import type { Leadership } from "./leadership.js";
 
 interface Parts extends BatcherDependencies {
@@ -18,6 +21,8 @@ interface Parts extends BatcherDependencies {
   readonly handlers: Handlers;
   readonly reads: Reads;
   readonly leadership: Leadership;
+  readonly schema: SchemaKeeper;
+  readonly feed: WatchSource;
 }
 
 /** Serves the calls of clients and other members, and returns the caller for this node's own. */
@@ -26,7 +31,7 @@ export function serveCalls(
   options: CallerOptions,
   parts: Parts,
 ): Caller {
-  const { cluster, executor, handlers, reads, leadership, clock } = parts;
+  const { cluster, executor, handlers, reads, leadership, schema, clock } = parts;
   const runCommand = handlers.runCommand.bind(handlers);
   const local: LocalStore = {
     name,
@@ -35,12 +40,16 @@ export function serveCalls(
     execute: (batch) =>
       leadership.isExecuting
         ? executor.submit((tx) => runBatch(tx, batch, runCommand, clock))
-        : Promise.reject(createNotLeaderError()),
-    async prepareQueries(consistency, timeoutMs) {
-      await reads.barrier({ consistency, timeoutMs });
-      return (query, input) => reads.read((tx) => handlers.runQuery(tx, query, input));
+        : Promise.reject(schema.explain() ?? createNotLeaderError()),
+    barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs }),
+    getQueryRunner() {
+      if (schema.isMatching)
+        return (query, input) => reads.read((tx) => handlers.runQuery(tx, query, input));
+      if (cluster.isLeader) throw schema.explain() ?? createNotLeaderError();
+      return null;
     },
   };
   const gateway = new Gateway(local, parts.router);
+  serveFeed(parts.router, parts.feed, (peer, store) => gateway.authorize(peer, "query", store));
   return new Caller((request, timeoutMs) => gateway.send(request, timeoutMs), options, parts);
 }

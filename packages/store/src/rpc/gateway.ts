@@ -31,8 +31,10 @@ export interface LocalStore {
   readonly maxEntryBytes: number;
   /** Runs commands. Rejects unless this node executes them. */
   execute(batch: Batch): Promise<BatchResponse>;
-  /** Waits until reads have the given consistency. Resolves with null if it cannot run queries. */
-  prepareQueries(consistency: Consistency, timeoutMs: number): Promise<RunQuery | null>;
+  /** Waits until reads have the given consistency. */
+  barrier(consistency: Consistency, timeoutMs: number): Promise<unknown>;
+  /** Returns null if this node's code does not match its rows. Valid until the next `await`. */
+  getQueryRunner(): RunQuery | null;
 }
 
 /** The remaining queries of a batch are sent again once a response has this size. */
@@ -131,7 +133,8 @@ export class Gateway {
     consistency: Consistency,
     timeoutMs: number,
   ): Promise<BatchResponse | null> {
-    const run = await this.#local.prepareQueries(consistency, timeoutMs);
+    await this.#local.barrier(consistency, timeoutMs);
+    const run = this.#local.getQueryRunner();
     if (run === null) return null;
     const results: Result[] = [];
     let bytes = 0;

@@ -1,0 +1,41 @@
+import type { NodeId } from "@octopii/interfaces";
+import { isMatching, type StoredSchema } from "./stored-schema.js";
+
+/** What a node's code can do with the stored data. */
+export interface CodeReport {
+  readonly id: NodeId;
+  readonly version: number;
+  /** The oldest version from which it has every migration. */
+  readonly migratesFrom: number;
+  /** Whether a migration has failed in this process since it last served. */
+  readonly hasFailed: boolean;
+}
+
+/**
+ * Returns the voters that should lead, or none if no reachable voter can use the data.
+ * @param reports - Those of the reachable voters.
+ */
+export function chooseLeaders(
+  stored: StoredSchema,
+  reports: readonly CodeReport[],
+  voters: number,
+): CodeReport[] {
+  const newer = reports.filter(
+    (one) => one.version > stored.version && one.migratesFrom <= stored.version,
+  );
+  const chooseUpgraders = (candidates: CodeReport[]): CodeReport[] => {
+    const groups = candidates.map(({ version }) =>
+      candidates.filter((one) => one.version === version),
+    );
+    const majority = groups.find((group) => group.length > voters / 2);
+    // A migration that has started must finish, also if some of the new nodes are down.
+    return majority ?? (stored.isMigrating ? candidates : []);
+  };
+  const preferences = [
+    chooseUpgraders(newer.filter((one) => !one.hasFailed)),
+    reports.filter((one) => isMatching(stored, one.version)),
+    // The failure may be temporary, and nothing else can serve.
+    chooseUpgraders(newer),
+  ];
+  return preferences.find((choice) => choice.length > 0) ?? [];
+}

@@ -1,0 +1,32 @@
+import { encodeKey } from "../encoding/keys.js";
+import { decodeValue } from "../encoding/values.js";
+import type { EngineReader } from "../engine/engine.js";
+import type { Transaction } from "../executor/transaction.js";
+
+/** The replicated schema state. A new store has none until its first leader writes it. */
+export interface StoredSchema {
+  /** The last version whose migration is complete. */
+  readonly version: number;
+  /** Set from the first step of an upgrade until a leader serves again. */
+  readonly isMigrating?: boolean;
+  /** Set while the data is partly migrated to the next version. */
+  readonly cursor?: unknown;
+}
+
+const rowKey = encodeKey("$settings", "schema");
+
+/** Whether the handlers of a version may use the data. */
+export const isMatching = (stored: StoredSchema, version: number): boolean =>
+  stored.version === version && stored.cursor === undefined;
+
+/** Returns the committed schema state. */
+export function readSchema(engine: EngineReader): StoredSchema | undefined {
+  const bytes = engine.get(rowKey);
+  return bytes && (decodeValue(bytes) as StoredSchema);
+}
+
+export const getSchema = (tx: Transaction): StoredSchema | undefined =>
+  tx.table<StoredSchema>("$settings").get("schema");
+
+export const setSchema = (tx: Transaction, schema: StoredSchema): void =>
+  tx.table<StoredSchema>("$settings").set("schema", schema);

@@ -1,0 +1,63 @@
+import { defineStore, type Migration, table } from "../../src/index.js";
+
+/** Each version multiplies the unit of `amount` by ten, so a repeated or missed step shows. */
+export interface Row {
+  readonly amount: number;
+  readonly version: number;
+  readonly noise: string;
+}
+
+const tables = { rows: table<Row>() };
+
+/** Upgrades five rows in each step. `onStep` may throw. */
+export function scale(
+  onStep: (cursor: string | undefined) => void = () => undefined,
+): Migration<typeof tables> {
+  return ({ db }, cursor: string | undefined) => {
+    const page = db.rows.range({ limit: 5, cursor });
+    for (const { key, value } of page.entries)
+      db.rows.set(key, {
+        amount: value.amount * 10,
+        version: value.version + 1,
+        noise: `${Math.random()}`,
+      });
+    onStep(cursor);
+    return page.cursor;
+  };
+}
+
+export function defineLedger(
+  version: number,
+  migrations: Record<number, Migration<typeof tables>> = {},
+) {
+  const unit = 10 ** (version - 1);
+  const check = (row: Row | undefined): number => {
+    if (row !== undefined && row.version !== version)
+      throw new Error(`Version ${version} read a row of version ${row.version}`);
+    return (row?.amount ?? 0) / unit;
+  };
+  return defineStore({
+    name: "ledger",
+    version,
+    migrations,
+    tables,
+    commands: {
+      add({ db }, key: string) {
+        const amount = (check(db.rows.get(key)) + 1) * unit;
+        db.rows.set(key, { amount, version, noise: `${Math.random()} ${Date.now()}` });
+        return version;
+      },
+      addLater: ({ schedule }, key: string) => schedule({ key, afterMs: 3_000 }, "add", key),
+    },
+    queries: {
+      total: ({ db }) => ({
+        version,
+        total: db.rows
+          .range({ limit: 1_000 })
+          .entries.reduce((sum, { value }) => sum + check(value), 0),
+      }),
+    },
+  });
+}
+
+export type Ledger = ReturnType<typeof defineLedger>;
