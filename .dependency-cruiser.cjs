@@ -149,9 +149,23 @@ const coreRules = [
   },
 ];
 
+/** The data layer of packages/store/src, lowest first. The features build on it. */
+const storeLayers = ["definition", "encoding", "engine", "machine", "executor"];
+
+const storeRules = storeLayers.map((folder, index) => ({
+  name: "store-layer",
+  comment: `Folders of store that ${folder}/ may import: ${storeLayers.slice(0, index).join(", ") || "none"}.`,
+  from: { path: `^packages/store/src/${folder}/` },
+  to: {
+    path: "^packages/store/src/",
+    pathNot: `^packages/store/src/${anyOf(storeLayers.slice(0, index + 1))}/`,
+  },
+}));
+
 const rules = [
   ...Object.keys(allowedImports).flatMap(createPackageRules),
   ...coreRules,
+  ...storeRules,
   {
     name: "rpc-optional-peers",
     comment: "Only load-transport.ts may load the components that serve() and connect() use.",

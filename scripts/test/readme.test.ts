@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import * as fsPromises from "node:fs/promises";
+import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -17,6 +18,7 @@ import * as raft from "../../packages/raft/src/index.js";
 import * as rpc from "../../packages/rpc/src/index.js";
 import * as shippingLane from "../../packages/shipping-lane/src/index.js";
 import * as simulator from "../../packages/simulator/src/index.js";
+import * as store from "../../packages/store/src/index.js";
 import * as transportQuic from "../../packages/transport-quic/src/index.js";
 import * as transportTcp from "../../packages/transport-tcp/src/index.js";
 import * as walrus from "../../packages/walrus/src/index.js";
@@ -101,6 +103,31 @@ describe("the README of @octopii/walrus", () => {
         });
         expect(printed, `run ${run}`).toEqual(["first", "second, corrected", 2]);
       }
+    } finally {
+      rmSync(directory, { recursive: true });
+    }
+  });
+});
+
+describe("the README of @octopii/store", () => {
+  const examples = readExamples("packages/store/README.md");
+
+  it("starts with a counter of at most 15 lines", () => {
+    expect(examples[0]?.trimEnd().split("\n").length).toBeLessThanOrEqual(15);
+  });
+
+  it.each([
+    ['name: "counter"', 1],
+    ["isStoreRejection<", 0],
+  ])("runs the example with %s", async (word, printed) => {
+    const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
+    const startNode = (definition: store.StoreDefinition) =>
+      store.startNode(definition, { directory, listenAddress: "127.0.0.1:0" });
+    const zod = createRequire(join(repositoryRoot, "packages/store/package.json"))("zod");
+    const modules = { "@octopii/store": { ...store, startNode }, zod };
+    try {
+      const code = examples.find((one) => one.includes(word)) ?? "";
+      expect(await runExample(code, modules)).toEqual([printed]);
     } finally {
       rmSync(directory, { recursive: true });
     }
