@@ -38,6 +38,7 @@ const allowedImports = {
     inTests: ["walrus"],
     npm: ["sorted-btree"],
   },
+  coordination: { packages: ["store"], inTests: ["walrus"], npm: ["croner"] },
   cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },
 };

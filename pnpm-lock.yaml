@@ -45,6 +45,9 @@ catalogs:
     commander:
       specifier: 14.0.3
       version: 14.0.3
+    croner:
+      specifier: 11.2.0
+      version: 11.2.0
     dependency-cruiser:
       specifier: 17.4.3
       version: 17.4.3
@@ -421,6 +424,28 @@ importers:
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../interfaces
+
+  packages/coordination:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../interfaces
+      '@octopii/store':
+        specifier: workspace:^
+        version: link:../store
+      croner:
+        specifier: 'catalog:'
+        version: 11.2.0
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../system
+      '@octopii/testing':
+        specifier: workspace:*
+        version: link:../testing
 
   packages/core:
     dependencies:
@@ -2522,6 +2547,10 @@ packages:
 
   convert-source-map@2.0.0:
     resolution: {integrity: sha512-Kvp459HrV2FEJ1CAsi1Ku+MY3kasH19TFykTz2xWmMeq6bk2NU3XXvfJ+Q61m0xktWwt+1HSYf3JZsTms3aRJg==}
+
+  croner@11.2.0:
+    resolution: {integrity: sha512-+Aq6/3KuXdJLKVS7sjykUMyqgfIOogCJwcaqhB/6QU/toTrOnEWNhr5EPblhms5Wx+rlOr63N9m7al6lQR0NrQ==}
+    engines: {node: '>=18.0'}
 
   cross-spawn@7.0.6:
     resolution: {integrity: sha512-uV2QOWP2nWzsy2aMp8aRibhi9dlzF5Hgh5SHaB9OiTGEyDTiJJyx0uy51QXdyWbtAHNua4XJzUKca3OzKUd3vA==}
@@ -5110,6 +5139,8 @@ snapshots:
   consola@3.4.2: {}
 
   convert-source-map@2.0.0: {}
+
+  croner@11.2.0: {}
 
   cross-spawn@7.0.6:
     dependencies:

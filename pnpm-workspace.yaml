@@ -18,6 +18,7 @@ catalog:
   "@vitest/coverage-v8": 4.1.12
   cbor-x: 1.6.9
   commander: 14.0.3
+  croner: 11.2.0
   dependency-cruiser: 17.4.3
   diff: 10.0.1
   fast-check: 4.10.2

@@ -1,0 +1,156 @@
+import {
+  aSignal,
+  boolean,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  maxTimerMs,
+  onAbort,
+  positive,
+  rule,
+} from "@octopii/common";
+import type { ModuleDefinition, Store } from "@octopii/store";
+import { systemClock, systemScheduler } from "@octopii/system";
+import { CoordinationError } from "../errors.js";
+import { aName, aTtl, aValue } from "../module/inputs.js";
+import type { CoordinationTypes, Leader, Value } from "../module/types.js";
+import { acquire } from "./acquire.js";
+import { type CoordinationStore, followClaim, type Host, linkSignals } from "./host.js";
+import { createKeyValue } from "./key-value.js";
+import { LeaseKeeper } from "./lease-keeper.js";
+import type {
+  AcquireOptions,
+  Coordinator,
+  CoordinatorDependencies,
+  Lease,
+  LeaseOptions,
+  Lock,
+} from "./types.js";
+
+const defaultTtlMs = 10_000;
+const acquireRules = { ttlMs: aTtl, timeoutMs: positive(maxTimerMs), signal: aSignal };
+const aStore = rule(
+  "a node or a client of a store that includes coordination()",
+  (store) => typeof Object(store).commands?.leaseGrant === "function",
+);
+
+/** Returns the key-value store, leases, locks and elections of a node or a remote client. */
+export function createCoordinator<D extends ModuleDefinition<CoordinationTypes>>(
+  store: Store<D>,
+  dependencies: CoordinatorDependencies = {},
+): Coordinator {
+  checkArgument("createCoordinator()", "store", store, aStore);
+  checkDependencies("createCoordinator()", dependencies);
+  const closing = new AbortController();
+  const host: Host = {
+    store: store as unknown as CoordinationStore,
+    clock: dependencies.clock ?? systemClock,
+    scheduler: dependencies.scheduler ?? systemScheduler,
+    closed: closing.signal,
+    revocations: new Set(),
+  };
+  const close = async (): Promise<void> => {
+    const message = "The coordinator is closed. Create a new one.";
+    closing.abort(new CoordinationError("OCTOPII_COORDINATION_CLOSED", message));
+    await Promise.all(host.revocations);
+  };
+  return {
+    kv: createKeyValue(host.store),
+    grantLease: (options) => grantLease(host, options),
+    lock: (name, options) => hold(host, "lock", name, "", options),
+    async campaign(name, value, options) {
+      const { release, ...leadership } = await hold(host, "campaign", name, value, options);
+      return { ...leadership, resign: release };
+    },
+    async getLeader(name, options) {
+      checkArgument("getLeader()", "name", name, aName);
+      return (await host.store.queries.lockHolder(`election/${name}`, options)).claim;
+    },
+    observe(name, options) {
+      checkArgument("observe()", "name", name, aName);
+      checkOptions("observe()", options, { signal: aSignal });
+      return observe(host, `election/${name}`, options?.signal);
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+async function grantLease(host: Host, options: LeaseOptions = {}): Promise<Lease> {
+  checkOptions("grantLease()", options, { ...acquireRules, keepAlive: boolean });
+  host.closed.throwIfAborted();
+  const { ttlMs = defaultTtlMs, keepAlive = true, ...callOptions } = options;
+  const keeper = await LeaseKeeper.grant(host, "The lease", ttlMs, callOptions);
+  keeper.enforceDeadline();
+  if (keepAlive) {
+    keeper.keepAlive();
+  } else {
+    // The keys of this lease outlive the coordinator, but its timer must not.
+    const unlink = onAbort(host.closed, () => keeper.end("released"));
+    onAbort(keeper.signal, unlink);
+    if (host.closed.aborted) keeper.end("released");
+  }
+  return {
+    id: keeper.id,
+    signal: keeper.signal,
+    assertHeld: () => keeper.assertHeld(),
+    revoke: () => keeper.revoke(),
+    [Symbol.asyncDispose]: () => keeper.release(),
+  };
+}
+
+async function hold(
+  host: Host,
+  method: "lock" | "campaign",
+  name: string,
+  value: Value,
+  options: AcquireOptions = {},
+): Promise<Lock> {
+  checkArgument(`${method}()`, "name", name, aName);
+  checkArgument(`${method}()`, "value", value, aValue);
+  checkOptions(`${method}()`, options, acquireRules);
+  const { keeper, token } = await acquire(host, {
+    ...options,
+    name: `${method === "lock" ? "lock" : "election"}/${name}`,
+    subject: `${method === "lock" ? "Lock" : "The leadership of"} ${JSON.stringify(name)}`,
+    value,
+    ttlMs: options.ttlMs ?? defaultTtlMs,
+  });
+  const release = (): Promise<void> => keeper.release();
+  return {
+    token,
+    signal: keeper.signal,
+    assertHeld: () => keeper.assertHeld(),
+    release,
+    [Symbol.asyncDispose]: release,
+  };
+}
+
+async function* observe(
+  host: Host,
+  name: string,
+  cancelled: AbortSignal | undefined,
+): AsyncGenerator<Leader | undefined> {
+  const { store } = host;
+  const controller = new AbortController();
+  const { signal } = controller;
+  const unlink = linkSignals(controller, cancelled, host.closed);
+  const leaders = followClaim(
+    host,
+    signal,
+    () => store.queries.lockHolder(name, { signal }),
+    (afterRevision) => store.watch("lockHolders", { prefix: [name], afterRevision, signal }),
+  );
+  let lastToken: number | undefined = -1;
+  try {
+    for await (const leader of leaders) {
+      if (leader?.token === lastToken) continue;
+      lastToken = leader?.token;
+      yield leader;
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    unlink();
+  }
+}

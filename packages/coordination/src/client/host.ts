@@ -1,0 +1,95 @@
+import { getErrorCode, onAbort } from "@octopii/common";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { ModuleDefinition, Store } from "@octopii/store";
+import type { Claim, CoordinationTypes } from "../module/types.js";
+
+export type CoordinationStore = Store<ModuleDefinition<CoordinationTypes>>;
+
+/** What the parts of a coordinator share. */
+export interface Host {
+  readonly store: CoordinationStore;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  /** Aborts when the coordinator is closed. */
+  readonly closed: AbortSignal;
+  /** The revocations that `close()` waits for. */
+  readonly revocations: Set<Promise<unknown>>;
+}
+
+export const retryDelayMs = 100;
+
+/** Whether repeating an idempotent call can succeed. */
+export function isTransient(error: unknown): boolean {
+  const code = String(getErrorCode(error));
+  if (Object(error).outcome === "unknown") return true;
+  return /^OCTOPII_[A-Z]+_(UNAVAILABLE|TIMEOUT|BUSY|NOT_LEADER|TOO_MANY_CLIENTS)$/.test(code);
+}
+
+export const isLeaseNotFound = (error: unknown): boolean =>
+  getErrorCode(error) === "LEASE_NOT_FOUND";
+
+/** Resolves after `delayMs`, or as soon as `signal` aborts. */
+export function sleep(scheduler: Scheduler, delayMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted) return resolve();
+    const finish = (): void => {
+      timer.cancel();
+      removeListener();
+      resolve();
+    };
+    const timer = scheduler.setTimer(delayMs, finish);
+    const removeListener = onAbort(signal, finish);
+  });
+}
+
+/** Repeats an idempotent call until it succeeds, fails permanently, or `signal` aborts. */
+export async function retry<T>(
+  host: Host,
+  signal: AbortSignal,
+  call: () => Promise<T>,
+): Promise<T> {
+  for (;;) {
+    signal.throwIfAborted();
+    try {
+      return await call();
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!isTransient(error)) throw error;
+    }
+    await sleep(host.scheduler, retryDelayMs, signal);
+  }
+}
+
+/** Aborts `controller` with the first of `signals`. Returns a function that unlinks them. */
+export function linkSignals(
+  controller: AbortController,
+  ...signals: readonly (AbortSignal | undefined)[]
+): () => void {
+  const removers = signals.map((signal) => {
+    if (signal?.aborted) controller.abort(signal.reason);
+    return onAbort(signal, (reason) => controller.abort(reason));
+  });
+  return () => {
+    for (const remove of removers) remove();
+  };
+}
+
+/** Yields a row and then its changes. Reads it again if the watch fails. Throws once aborted. */
+export async function* followClaim(
+  host: Host,
+  signal: AbortSignal,
+  read: () => Promise<{ claim: Claim | undefined; revision: number }>,
+  watch: (afterRevision: number) => AsyncIterable<{ readonly value: Claim | undefined }>,
+): AsyncGenerator<Claim | undefined> {
+  for (;;) {
+    const { claim, revision } = await retry(host, signal, read);
+    yield claim;
+    try {
+      for await (const { value } of watch(revision)) yield value;
+    } catch (error) {
+      const isCompacted = getErrorCode(error) === "OCTOPII_STORE_REVISION_UNAVAILABLE";
+      if (!isCompacted && !isTransient(error)) throw error;
+    }
+    await sleep(host.scheduler, retryDelayMs, signal);
+  }
+}

@@ -1,0 +1,27 @@
+import { toEntry } from "../module/keys.js";
+import type { CoordinationStore } from "./host.js";
+import type { KeyValue, KeyValueEvent } from "./types.js";
+
+/** The store validates the arguments, so a call adds no promise and no check of its own. */
+export function createKeyValue(store: CoordinationStore): KeyValue {
+  const { commands, queries } = store;
+  return {
+    get: (key, options) => queries.kvGet(key, options),
+    put(key, value, options) {
+      if (!("lease" in Object(options))) return commands.kvPut({ key, value }, options);
+      const { lease, ...rest } = options ?? {};
+      return commands.kvPut({ key, value, lease }, rest);
+    },
+    delete: (key, options) => commands.kvDelete(key, options),
+    range: (range = {}, options = undefined) => queries.kvRange(range, options),
+    deleteRange: (range, options) => commands.kvDeleteRange(range, options),
+    transaction: (transaction, options) => commands.kvTransaction(transaction, options),
+    watch(options) {
+      const changes = store.watch("kv", options);
+      return (async function* (): AsyncGenerator<KeyValueEvent> {
+        for await (const { revision, key, value } of changes)
+          yield { revision, key, entry: value && toEntry(key, value) };
+      })();
+    },
+  };
+}

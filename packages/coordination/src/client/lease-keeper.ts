@@ -1,0 +1,163 @@
+import { describeCause, onAbort } from "@octopii/common";
+import type { Timer } from "@octopii/interfaces";
+import type { CallOptions } from "@octopii/store";
+import { CoordinationError } from "../errors.js";
+import { type Host, isLeaseNotFound, isTransient, retryDelayMs, sleep } from "./host.js";
+
+const reasons = {
+  released: "it was released",
+  expired: "no keep-alive was acknowledged within its TTL",
+  revoked: "its lease expired or was revoked",
+  failed: "a keep-alive failed",
+};
+
+/**
+ * The holder trusts a lease for a little less than its TTL, because clocks run at different rates.
+ */
+const trustedFraction = 0.98;
+
+/** The client's side of a lease: its keep-alives, its deadline and its revocation. */
+export class LeaseKeeper {
+  readonly id: number;
+  readonly signal: AbortSignal;
+  /** Called after each acknowledged keep-alive, with the fencing token or 0. */
+  onRenewed: ((token: number) => void) | undefined;
+  readonly #host: Host;
+  readonly #subject: string;
+  readonly #ttlMs: number;
+  readonly #controller = new AbortController();
+  /** When the last acknowledged keep-alive or the grant was sent, on the monotonic clock. */
+  #sentAt: number;
+  /** Set while the deadline applies. A waiter has none, so it keeps its place during an outage. */
+  #deadlineTimer: Timer | undefined;
+  #removeCloseListener: (() => void) | undefined;
+  #revocation: Promise<void> | undefined;
+
+  private constructor(host: Host, subject: string, id: number, ttlMs: number, sentAt: number) {
+    this.id = id;
+    this.signal = this.#controller.signal;
+    this.#host = host;
+    this.#subject = subject;
+    this.#ttlMs = ttlMs;
+    this.#sentAt = sentAt;
+  }
+
+  /** @param subject - Starts an error message, such as `Lock "jobs"`. */
+  static async grant(
+    host: Host,
+    subject: string,
+    ttlMs: number,
+    options: CallOptions,
+  ): Promise<LeaseKeeper> {
+    const sentAt = host.clock.now();
+    const id = await host.store.commands.leaseGrant(ttlMs, options);
+    return new LeaseKeeper(host, subject, id, ttlMs, sentAt);
+  }
+
+  /** Whether at least a third of the TTL remains. */
+  get isFresh(): boolean {
+    return this.#getRemainingMs() >= this.#ttlMs / 3;
+  }
+
+  /** Renews the lease until it ends, and revokes it when the coordinator is closed. */
+  keepAlive(): void {
+    const { closed } = this.#host;
+    this.#removeCloseListener = onAbort(closed, () => void this.release());
+    if (closed.aborted) void this.release();
+    else void this.#renewRepeatedly();
+  }
+
+  /** Aborts `signal` at the deadline from now on. */
+  enforceDeadline(): void {
+    if (this.signal.aborted) return;
+    this.#deadlineTimer = this.#host.scheduler.setTimer(this.#getRemainingMs(), () => {
+      this.#checkDeadline();
+      this.enforceDeadline();
+    });
+  }
+
+  assertHeld(): void {
+    this.#checkDeadline();
+    this.signal.throwIfAborted();
+  }
+
+  /** Stops all timers and aborts `signal`. The lease stays on the cluster until it expires. */
+  end(reason: keyof typeof reasons, cause?: unknown): void {
+    if (this.signal.aborted) return;
+    this.#deadlineTimer?.cancel();
+    this.#removeCloseListener?.();
+    const detail = cause === undefined ? "" : ` (${describeCause(cause)})`;
+    const message = `${this.#subject} is no longer held: ${reasons[reason]}${detail}. Stop the work that depends on it, and acquire it again.`;
+    const options = { cause, details: { reason } };
+    this.#controller.abort(
+      new CoordinationError("OCTOPII_COORDINATION_NOT_HELD", message, options),
+    );
+  }
+
+  /** Aborts `signal` before it sends the revocation, so the next holder starts only afterwards. */
+  revoke(): Promise<void> {
+    this.end("released");
+    this.#revocation ??= this.#sendRevocation().catch((error: unknown) => {
+      this.#revocation = undefined;
+      throw error;
+    });
+    return this.#revocation;
+  }
+
+  /** Revokes the lease if possible. Otherwise it expires. */
+  async release(): Promise<void> {
+    const { revocations } = this.#host;
+    const done = this.revoke().catch(() => undefined);
+    revocations.add(done);
+    await done;
+    revocations.delete(done);
+  }
+
+  #getRemainingMs(): number {
+    return this.#sentAt + this.#ttlMs * trustedFraction - this.#host.clock.now();
+  }
+
+  #checkDeadline(): void {
+    if (this.#deadlineTimer !== undefined && this.#getRemainingMs() <= 0) this.end("expired");
+  }
+
+  async #renewRepeatedly(): Promise<void> {
+    const { store, clock, scheduler } = this.#host;
+    const { signal } = this;
+    const intervalMs = Math.floor(this.#ttlMs / 3);
+    let delayMs = this.#sentAt + intervalMs - clock.now();
+    while (!signal.aborted) {
+      await sleep(scheduler, delayMs, signal);
+      this.#checkDeadline();
+      if (signal.aborted) return;
+      const sentAt = clock.now();
+      try {
+        const options = { signal, timeoutMs: intervalMs };
+        const { token } = await store.commands.leaseKeepAlive(this.id, options);
+        this.#checkDeadline();
+        this.#sentAt = sentAt;
+        this.onRenewed?.(token);
+        delayMs = sentAt + intervalMs - clock.now();
+      } catch (error) {
+        if (isLeaseNotFound(error)) this.end("revoked");
+        else if (!isTransient(error)) this.end("failed", error);
+        delayMs = sentAt + Math.min(retryDelayMs, intervalMs) - clock.now();
+      }
+    }
+  }
+
+  async #sendRevocation(): Promise<void> {
+    const { store, clock, scheduler } = this.#host;
+    let deadline = clock.now() + this.#ttlMs;
+    for (;;) {
+      try {
+        const timeoutMs = Math.max(retryDelayMs, Math.floor(deadline - clock.now()));
+        if (!(await store.commands.leaseRevoke(this.id, { timeoutMs })).more) return;
+        deadline = clock.now() + this.#ttlMs;
+      } catch (error) {
+        if (!isTransient(error) || clock.now() + retryDelayMs >= deadline) throw error;
+        await sleep(scheduler, retryDelayMs);
+      }
+    }
+  }
+}

@@ -1,0 +1,151 @@
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { CallOptions, CommandOptions, QueryOptions } from "@octopii/store";
+import type {
+  Entry,
+  KeyPage,
+  KeyRange,
+  Leader,
+  Transaction,
+  TransactionResult,
+  Value,
+} from "../module/types.js";
+
+/** Replaces the real clock and timers, for example with those of a simulated process. */
+export interface CoordinatorDependencies {
+  readonly clock?: Clock;
+  readonly scheduler?: Scheduler;
+}
+
+/** Selects the events of {@link KeyValue.watch}. */
+export interface WatchOptions {
+  /** Default: all keys. */
+  readonly prefix?: string | undefined;
+  /** Starts with the changes after this revision. Default: the current revision. */
+  readonly afterRevision?: number | undefined;
+  /** Starts within `afterRevision`, after the change of this key. */
+  readonly afterKey?: string | undefined;
+  /** Ends the iteration by throwing the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A change of one key. */
+export interface KeyValueEvent {
+  readonly revision: number;
+  readonly key: string;
+  /** Undefined if the key was deleted. */
+  readonly entry: Entry | undefined;
+}
+
+/** A key-value store with etcd's data model. Keys are strings of 1 to 960 bytes. */
+export interface KeyValue {
+  get(key: string, options?: QueryOptions): Promise<Entry | undefined>;
+  /**
+   * Sets a key and returns the revision. With `lease`, the key is deleted when that lease ends.
+   * @throws {StoreRejection} `LEASE_NOT_FOUND`
+   */
+  put(
+    key: string,
+    value: Value,
+    options?: CommandOptions & { readonly lease?: number | undefined },
+  ): Promise<number>;
+  /** Deletes a key, and returns whether it existed. */
+  delete(key: string, options?: CommandOptions): Promise<boolean>;
+  /** Returns one page of keys, in order. */
+  range(range?: KeyRange, options?: QueryOptions): Promise<KeyPage>;
+  /** Atomically deletes up to one page of keys. Repeat the call while `more` is true. */
+  deleteRange(
+    range: KeyRange,
+    options?: CommandOptions,
+  ): Promise<{ deleted: number; more: boolean }>;
+  /**
+   * Compares keys and runs one of two lists of operations, atomically and with one revision.
+   * @throws {StoreRejection} `LEASE_NOT_FOUND`
+   */
+  transaction(transaction: Transaction, options?: CommandOptions): Promise<TransactionResult>;
+  /** Yields changes in order of revision, with the guarantees of the store's `watch`. */
+  watch(options?: WatchOptions): AsyncIterable<KeyValueEvent>;
+}
+
+interface Ownership extends AsyncDisposable {
+  /** Aborts with `NOT_HELD` when ownership is released or may be lost. It never resumes. */
+  readonly signal: AbortSignal;
+  /**
+   * Throws `NOT_HELD` if `signal` has aborted, or if the TTL has passed on the monotonic clock
+   * since the last acknowledged keep-alive was sent. Unlike `signal`, it needs no timer, so it also
+   * fails right after the event loop was blocked.
+   */
+  assertHeld(): void;
+}
+
+/** Options of {@link Coordinator.grantLease}. */
+export interface LeaseOptions extends CallOptions {
+  /** How long the lease lasts without a keep-alive, at least 100. Default: 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** Whether to renew the lease until it is revoked. Default: true. */
+  readonly keepAlive?: boolean | undefined;
+}
+
+/** A lease. Disposing of it revokes it, or lets it expire if the cluster is unreachable. */
+export interface Lease extends Ownership {
+  /** Pass it to `put` as `lease`. */
+  readonly id: number;
+  /** Ends the lease and deletes its keys. Retries for up to the TTL, and then rejects. */
+  revoke(): Promise<void>;
+}
+
+/** Options of {@link Coordinator.lock} and {@link Coordinator.campaign}. */
+export interface AcquireOptions {
+  /** How long ownership lasts without a keep-alive, at least 100. Default: 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** How long to wait before rejecting with `TIMEOUT`. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
+  /** Stops waiting, and rejects with the signal's reason. Has no effect once acquired. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A held lock. Disposing of it releases it. */
+export interface Lock extends Ownership {
+  /**
+   * The fencing token, which is higher than that of every earlier holder. Only a resource that
+   * rejects lower tokens guarantees exclusion, because a process can pause after any check.
+   */
+  readonly token: number;
+  /** Passes the lock on. Never rejects: if the cluster is unreachable, the lock expires. */
+  release(): Promise<void>;
+}
+
+/** A won election. Disposing of it resigns. */
+export interface Leadership extends Ownership {
+  /** The fencing token. See {@link Lock.token}. */
+  readonly token: number;
+  /** Passes the leadership on. Never rejects: if the cluster is unreachable, it expires. */
+  resign(): Promise<void>;
+}
+
+/** The result of `createCoordinator`. Names of locks and elections have 1 to 256 bytes. */
+export interface Coordinator extends AsyncDisposable {
+  readonly kv: KeyValue;
+  /** Creates a lease. */
+  grantLease(options?: LeaseOptions): Promise<Lease>;
+  /**
+   * Waits for a lock, first come, first served. A lock is not reentrant.
+   * @throws {CoordinationError} `TIMEOUT` or `CLOSED`.
+   */
+  lock(name: string, options?: AcquireOptions): Promise<Lock>;
+  /** Waits to lead an election, like {@link lock}. Observers see `value`, such as an address. */
+  campaign(name: string, value: Value, options?: AcquireOptions): Promise<Leadership>;
+  /** Returns the leader of an election, or undefined if it has none. */
+  getLeader(name: string, options?: QueryOptions): Promise<Leader | undefined>;
+  /**
+   * Yields the current leader of an election and then each change, with undefined for no leader.
+   * Ends when `signal` aborts or the coordinator is closed.
+   */
+  observe(
+    name: string,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): AsyncIterable<Leader | undefined>;
+  /**
+   * Releases all locks, leaderships and kept-alive leases, and rejects waiters. Keeps the store.
+   */
+  close(): Promise<void>;
+}

@@ -1,0 +1,34 @@
+/**
+ * A key-value store, leases, locks, leader election and cron jobs on `@octopii/store`.
+ *
+ * @packageDocumentation
+ */
+
+export { createCoordinator } from "./client/coordinator.js";
+export type {
+  AcquireOptions,
+  Coordinator,
+  CoordinatorDependencies,
+  KeyValue,
+  KeyValueEvent,
+  Leadership,
+  Lease,
+  LeaseOptions,
+  Lock,
+  WatchOptions,
+} from "./client/types.js";
+export { type CronJob, type CronJobs, type CronRun, withCron } from "./cron/with-cron.js";
+export { CoordinationError, type CoordinationErrorCode, isCoordinationError } from "./errors.js";
+export { coordination, coordinationStore } from "./module/coordination.js";
+export type {
+  Comparison,
+  CoordinationTypes,
+  Entry,
+  KeyPage,
+  KeyRange,
+  Leader,
+  Operation,
+  Transaction,
+  TransactionResult,
+  Value,
+} from "./module/types.js";

@@ -1,0 +1,91 @@
+import {
+  defineModule,
+  defineStore,
+  type ModuleDefinition,
+  type StoreDefinition,
+  table,
+} from "@octopii/store";
+import {
+  aClaimKey,
+  aKey,
+  aLeaseId,
+  aTtl,
+  checkBoundedRange,
+  checkClaim,
+  checkPut,
+  checkRange,
+  checkTransaction,
+  toSchema,
+} from "./inputs.js";
+import { deleteKey, deleteRange, getKey, getRange, putKey, runTransaction } from "./keys.js";
+import { expireLease, extendAllLeases, grantLease, renewLease, revokeLease } from "./leases.js";
+import { enqueueClaim } from "./locks.js";
+import type {
+  ClaimInput,
+  ClaimKey,
+  CoordinationTables,
+  CoordinationTypes,
+  KeyRange,
+  PutInput,
+  Transaction,
+} from "./types.js";
+
+/** The declared signatures, if the handlers have them. Otherwise using the result is an error. */
+type Checked<Types> = Types extends {
+  readonly [Part in "commands" | "queries"]: {
+    readonly [Name in keyof CoordinationTypes[Part]]: { run: CoordinationTypes[Part][Name] };
+  };
+}
+  ? ModuleDefinition<CoordinationTypes>
+  : unknown;
+
+/**
+ * Returns the tables and handlers of the key-value store, leases, locks and elections, for the
+ * `include` of a store. Their names start with `kv`, `lease` or `lock`.
+ */
+export function coordination(): ModuleDefinition<CoordinationTypes> {
+  const tables: CoordinationTables = {
+    kv: table(),
+    leases: table(),
+    leaseKeys: table(),
+    leaseEpoch: table(),
+    lockClaims: table(),
+    lockHolders: table(),
+  };
+  const key = toSchema<string>(aKey);
+  const lease = toSchema<number>(aLeaseId);
+  const module = defineModule({
+    tables,
+    commands: {
+      kvPut: { input: toSchema<PutInput>(checkPut), run: putKey },
+      kvDelete: { input: key, run: (context, name) => deleteKey(context, name) !== undefined },
+      kvDeleteRange: { input: toSchema<KeyRange>(checkBoundedRange), run: deleteRange },
+      kvTransaction: { input: toSchema<Transaction>(checkTransaction), run: runTransaction },
+      leaseGrant: { input: toSchema<number>(aTtl), run: grantLease },
+      leaseKeepAlive: { input: lease, run: renewLease },
+      leaseRevoke: { input: lease, run: revokeLease },
+      leaseExpire: { input: lease, run: expireLease },
+      lockEnqueue: { input: toSchema<ClaimInput>(checkClaim), run: enqueueClaim },
+    },
+    queries: {
+      kvGet: { input: key, run: getKey },
+      kvRange: { input: toSchema<KeyRange>(checkRange), run: getRange },
+      lockClaim: {
+        input: toSchema<ClaimKey>(aClaimKey),
+        run: ({ db, revision }, place) => ({ claim: db.lockClaims.get(place), revision }),
+      },
+      lockHolder: {
+        input: key,
+        run: ({ db, revision }, name) => ({ claim: db.lockHolders.get([name]), revision }),
+      },
+    },
+    onElected: extendAllLeases,
+  });
+  return module as unknown as Checked<NonNullable<typeof module.types>>;
+}
+
+/** A store with only {@link coordination}. `octopii node` and `octopii dev` run it. */
+export const coordinationStore: StoreDefinition<CoordinationTypes> = defineStore({
+  name: "coordination",
+  include: [coordination()],
+});

@@ -1,0 +1,155 @@
+import {
+  anObject,
+  aString,
+  aUint8Array,
+  boolean,
+  formatValue,
+  integer,
+  maxTimerMs,
+  oneOf,
+  optional,
+  type Rule,
+  rule,
+} from "@octopii/common";
+
+/** Returns what is wrong with a value, or undefined. */
+type Check = (value: unknown, path: string) => string | undefined;
+
+interface Schema<Input> {
+  readonly "~standard": {
+    readonly version: 1;
+    readonly vendor: string;
+    readonly validate: (value: unknown) => { value: Input } | { issues: { message: string }[] };
+    readonly types?: { readonly input: Input; readonly output: Input } | undefined;
+  };
+}
+
+/** Leaves room for the table name and a lease id within the store's limit of 1,024 bytes. */
+const maxKeyBytes = 960;
+/** The same as etcd's default `--max-txn-ops`. */
+const maxOperations = 128;
+
+const textOfBytes = (maxBytes: number): Rule =>
+  rule(
+    `a string of 1 to ${maxBytes} bytes`,
+    (value) => typeof value === "string" && value !== "" && Buffer.byteLength(value) <= maxBytes,
+  );
+
+export const aKey: Rule = textOfBytes(maxKeyBytes);
+export const aName: Rule = textOfBytes(256);
+export const aTtl: Rule = integer(100, maxTimerMs);
+export const aLeaseId: Rule = integer(1);
+export const aValue: Rule = rule(
+  "a string or a Uint8Array",
+  (value) => typeof value === "string" || aUint8Array.accepts(value),
+);
+const aRevision = optional(integer(0));
+
+/** Makes a Standard Schema, because a remote caller can send any input. */
+export function toSchema<Input>(expects: Rule | Check): Schema<Input> {
+  const check = toCheck(expects);
+  const validate = (value: unknown): { value: Input } | { issues: { message: string }[] } => {
+    const message = check(value, "input");
+    return message === undefined ? { value: value as Input } : { issues: [{ message }] };
+  };
+  return { "~standard": { version: 1, vendor: "octopii", validate } };
+}
+
+function toCheck(expects: Rule | Check): Check {
+  if (typeof expects === "function") return expects;
+  return (value, path) =>
+    expects.accepts(value)
+      ? undefined
+      : `${path} must be ${expects.expected}, not ${formatValue(value)}`;
+}
+
+function objectOf(fields: Readonly<Record<string, Rule | Check>>): Check {
+  const checks = Object.entries(fields).map(([name, field]) => ({ name, check: toCheck(field) }));
+  return (value, path) => {
+    if (!anObject.accepts(value)) return toCheck(anObject)(value, path);
+    const given = value as Record<string, unknown>;
+    for (const name in given)
+      if (!Object.hasOwn(fields, name))
+        return `${path}.${name} is unknown; the known keys are ${Object.keys(fields).join(", ")}`;
+    for (const { name, check } of checks) {
+      const problem = check(given[name], name);
+      if (problem !== undefined) return `${path}.${problem}`;
+    }
+    return undefined;
+  };
+}
+
+function optionalListOf(check: Check): Check {
+  return (value, path) => {
+    if (value === undefined) return undefined;
+    if (!Array.isArray(value) || value.length > maxOperations)
+      return `${path} must be an array of at most ${maxOperations} items`;
+    return value.map((item, index) => check(item, `${path}[${index}]`)).find(Boolean);
+  };
+}
+
+const comparedFields = {
+  value: optional(aValue),
+  version: aRevision,
+  createRevision: aRevision,
+  modRevision: aRevision,
+  lease: aRevision,
+};
+const checkComparisonFields = objectOf({
+  key: aKey,
+  operator: optional(oneOf("=", "!=", "<", ">")),
+  ...comparedFields,
+});
+
+/** Without a field, as in `{ key, version: entry?.version }`, a comparison would always be true. */
+const checkComparison: Check = (value, path) => {
+  const names = Object.keys(comparedFields);
+  const isEmpty = names.every((name) => Object(value)[name] === undefined);
+  const problem = checkComparisonFields(value, path);
+  return problem ?? (isEmpty ? `${path} must have one of ${names.join(", ")}` : undefined);
+};
+
+const operations = Object.entries({
+  get: objectOf({ get: aKey }),
+  put: objectOf({ put: aKey, value: aValue, lease: aRevision }),
+  delete: objectOf({ delete: aKey }),
+});
+
+const checkOperation: Check = (value, path) => {
+  const check = operations.find(([name]) => name in Object(value))?.[1];
+  return check === undefined ? `${path} must have one of get, put, delete` : check(value, path);
+};
+
+export const checkTransaction: Check = objectOf({
+  compare: optionalListOf(checkComparison),
+  success: optionalListOf(checkOperation),
+  failure: optionalListOf(checkOperation),
+});
+
+export const checkPut: Check = objectOf({ key: aKey, value: aValue, lease: aRevision });
+
+export const checkClaim: Check = objectOf({ name: aKey, lease: aLeaseId, value: aValue });
+
+export const aClaimKey: Rule = rule(
+  "a lock name and a position",
+  (key) => Array.isArray(key) && aKey.accepts(key[0]) && Number.isSafeInteger(key[1]),
+);
+
+const aBound = optional(aString);
+export const checkRange: Check = objectOf({
+  prefix: aBound,
+  gt: aBound,
+  gte: aBound,
+  lt: aBound,
+  lte: aBound,
+  cursor: aBound,
+  reverse: optional(boolean),
+  limit: optional(integer(1, 1_000)),
+});
+
+/** Keeps `{ prefix: undefined }` from deleting every key. */
+export const checkBoundedRange: Check = (value, path) => {
+  const { prefix, gt, gte, lt, lte } = Object(value);
+  if ((prefix ?? gt ?? gte ?? lt ?? lte) !== undefined) return checkRange(value, path);
+  return `${path} must have a prefix or a bound; the prefix "" selects all keys`;
+};

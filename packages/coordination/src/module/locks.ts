@@ -1,0 +1,40 @@
+import type { Context } from "./keys.js";
+import type { ClaimInput, ClaimKey, LeaseNotFound } from "./types.js";
+
+/** Appends a lease to the queue of a lock. Repeating the command returns the existing place. */
+export function enqueueClaim(
+  { db, revision, reject }: Context,
+  { name, lease, value }: ClaimInput,
+): { position: number; token: number } | LeaseNotFound {
+  const row = db.leases.get(lease);
+  if (row === undefined || row.ended) return reject("LEASE_NOT_FOUND", { lease });
+  if (row.claim !== undefined) {
+    const token = row.claim[0] === name ? db.lockClaims.get(row.claim)?.token : undefined;
+    if (token === undefined) throw new Error(`Lease ${lease} already belongs to another lock.`);
+    return { position: row.claim[1], token };
+  }
+  const token = db.lockHolders.get([name]) === undefined ? revision : 0;
+  db.leases.set(lease, { ...row, claim: [name, revision] });
+  db.lockClaims.set([name, revision], { value, token });
+  if (token !== 0) db.lockHolders.set([name], { value, token });
+  return { position: revision, token };
+}
+
+/**
+ * Removes a claim. If it held the lock, the same transaction grants the lock to the first waiter.
+ * Each waiter watches only its own row, so no other waiter wakes up.
+ */
+export function removeClaim({ db, revision }: Context, key: ClaimKey): void {
+  const [name] = key;
+  const claim = db.lockClaims.get(key);
+  db.lockClaims.delete(key);
+  if (claim === undefined || claim.token === 0) return;
+  const [next] = db.lockClaims.range({ prefix: [name], limit: 1 }).entries;
+  if (next === undefined) {
+    db.lockHolders.delete([name]);
+    return;
+  }
+  const holder = { value: next.value.value, token: revision };
+  db.lockClaims.set(next.key, holder);
+  db.lockHolders.set([name], holder);
+}

@@ -1,0 +1,170 @@
+import type { StoreRejection, TableDefinition } from "@octopii/store";
+
+/** The value of a key. It is read back as the type that was written. */
+export type Value = string | Uint8Array;
+
+/** A key with its value and metadata, as in etcd. */
+export interface Entry {
+  readonly key: string;
+  readonly value: Value;
+  /** The revision that created the key. */
+  readonly createRevision: number;
+  /** The revision of the key's last change. */
+  readonly modRevision: number;
+  /** 1 when the key is created, and one more after each put. */
+  readonly version: number;
+  /** The id of the lease whose end deletes the key, or 0. */
+  readonly lease: number;
+}
+
+/** Selects keys. A key must meet every condition. */
+export interface KeyRange {
+  readonly prefix?: string | undefined;
+  readonly gt?: string | undefined;
+  readonly gte?: string | undefined;
+  readonly lt?: string | undefined;
+  readonly lte?: string | undefined;
+  /** Whether to start with the highest key. Default: false. */
+  readonly reverse?: boolean | undefined;
+  /** The most keys in a page, from 1 to 1,000. Default: 100. A page also ends after 1 MiB. */
+  readonly limit?: number | undefined;
+  /** The `cursor` of the previous page. */
+  readonly cursor?: string | undefined;
+}
+
+/** One page of a range. */
+export interface KeyPage {
+  readonly entries: Entry[];
+  /** Pass it with the same range to get the next page. Undefined on the last page. */
+  readonly cursor: string | undefined;
+  /** The revision at which this page was read. Pass it to `watch` as `afterRevision`. */
+  readonly revision: number;
+}
+
+/** A condition on a key. Each given field is compared. For a missing key, all numbers are 0. */
+export interface Comparison {
+  readonly key: string;
+  /** Compares the key's field, on the left, with the given one. Default: `=`. */
+  readonly operator?: "=" | "!=" | "<" | ">" | undefined;
+  /** Compared as bytes, with strings in UTF-8. Never true for a missing key, as in etcd. */
+  readonly value?: Value | undefined;
+  readonly version?: number | undefined;
+  readonly createRevision?: number | undefined;
+  readonly modRevision?: number | undefined;
+  readonly lease?: number | undefined;
+}
+
+/** One step of a transaction. It sees the writes of the steps before it. */
+export type Operation =
+  | { readonly get: string }
+  | { readonly put: string; readonly value: Value; readonly lease?: number | undefined }
+  | { readonly delete: string };
+
+/** An atomic compare-and-swap. Each list has at most 128 items. */
+export interface Transaction {
+  readonly compare?: readonly Comparison[] | undefined;
+  /** Runs if every comparison is true. */
+  readonly success?: readonly Operation[] | undefined;
+  /** Runs otherwise. */
+  readonly failure?: readonly Operation[] | undefined;
+}
+
+/** The result of a {@link Transaction}. */
+export interface TransactionResult {
+  /** Whether every comparison was true. */
+  readonly succeeded: boolean;
+  /** The revision of the transaction's writes or, without writes, the revision that it read. */
+  readonly revision: number;
+  /** One item per operation: the entry that a `get` found, otherwise undefined. */
+  readonly results: (Entry | undefined)[];
+}
+
+/** The winner of an election. */
+export interface Leader {
+  /** The value that it passed to `campaign`. */
+  readonly value: Value;
+  /** Its fencing token. */
+  readonly token: number;
+}
+
+/** The stored form of an {@link Entry}. A tuple is smaller and faster to encode than an object. */
+export type EntryRow = readonly [
+  value: Value,
+  createRevision: number,
+  modRevision: number,
+  version: number,
+  lease: number,
+];
+
+/** A place in the queue of a lock: the lock's name and the revision at which it was requested. */
+export type ClaimKey = [name: string, position: number];
+
+/** A holder of a lock, or a waiter. */
+export interface Claim {
+  readonly value: Value;
+  /** The revision at which the lock was granted, or 0 while waiting. */
+  readonly token: number;
+}
+
+interface LeaseRow {
+  readonly ttlMs: number;
+  readonly renewedAt: number;
+  /** Each acquisition has its own lease, so a lease has at most one claim. */
+  readonly claim?: ClaimKey;
+  /** Set while the keys of an ended lease are being deleted. */
+  readonly ended?: true;
+}
+
+/** The tables of the module. */
+export type CoordinationTables = {
+  readonly kv: TableDefinition<EntryRow, string>;
+  readonly leases: TableDefinition<LeaseRow, number>;
+  readonly leaseKeys: TableDefinition<true, [lease: number, key: string]>;
+  readonly leaseEpoch: TableDefinition<number, "electedAt">;
+  readonly lockClaims: TableDefinition<Claim, ClaimKey>;
+  readonly lockHolders: TableDefinition<Claim, [name: string]>;
+};
+
+/** The rejection of a command that names an expired or revoked lease. */
+export type LeaseNotFound = StoreRejection<"LEASE_NOT_FOUND", { lease: number }>;
+
+/** The input of the `kvPut` command. */
+export interface PutInput {
+  readonly key: string;
+  readonly value: Value;
+  readonly lease?: number | undefined;
+}
+
+/** The input of the `lockEnqueue` command. */
+export interface ClaimInput {
+  readonly name: string;
+  readonly lease: number;
+  readonly value: Value;
+}
+
+type Signature<Input, Result> = (context: never, input: Input) => Result;
+
+/** The tables, commands and queries that `coordination()` adds to a store. */
+export interface CoordinationTypes {
+  readonly tables: CoordinationTables;
+  readonly commands: {
+    readonly kvPut: Signature<PutInput, number | LeaseNotFound>;
+    readonly kvDelete: Signature<string, boolean>;
+    readonly kvDeleteRange: Signature<KeyRange, { deleted: number; more: boolean }>;
+    readonly kvTransaction: Signature<Transaction, TransactionResult | LeaseNotFound>;
+    readonly leaseGrant: Signature<number, number>;
+    readonly leaseKeepAlive: Signature<number, { token: number } | LeaseNotFound>;
+    readonly leaseRevoke: Signature<number, { more: boolean }>;
+    readonly leaseExpire: Signature<number, void>;
+    readonly lockEnqueue: Signature<
+      ClaimInput,
+      { position: number; token: number } | LeaseNotFound
+    >;
+  };
+  readonly queries: {
+    readonly kvGet: Signature<string, Entry | undefined>;
+    readonly kvRange: Signature<KeyRange, KeyPage>;
+    readonly lockClaim: Signature<ClaimKey, { claim: Claim | undefined; revision: number }>;
+    readonly lockHolder: Signature<string, { claim: Claim | undefined; revision: number }>;
+  };
+}
