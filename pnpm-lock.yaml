@@ -587,6 +587,9 @@ importers:
       '@octopii/shipping-lane':
         specifier: workspace:^
         version: link:../shipping-lane
+      '@octopii/store':
+        specifier: workspace:^
+        version: link:../store
       '@octopii/testing':
         specifier: workspace:^
         version: link:../testing

@@ -241,8 +241,19 @@ describe("the READMEs of the transports and of @octopii/certificates", () => {
 });
 
 describe("the README of @octopii/simulator", () => {
-  const [counter = ""] = readExamples("packages/simulator/README.md");
+  const [bank = "", bankTest = "", counter = ""] = readExamples("packages/simulator/README.md");
   const modules = { "@octopii/core": core, "@octopii/simulator": simulator };
+
+  it("runs the store test, which has at most 15 lines", { timeout: 120_000 }, async () => {
+    expect(bankTest.trim().split("\n").length).toBeLessThanOrEqual(15);
+    const [definition] = await runExample(`${bank.replace("export ", "")}console.log(bank);`, {
+      "@octopii/store": store,
+    });
+    const tests: (() => Promise<void>)[] = [];
+    const test = (_name: string, _options: object, run: () => Promise<void>) => tests.push(run);
+    await runExample(bankTest, { ...modules, vitest: { test }, "./bank.js": { bank: definition } });
+    await expect(tests[0]?.()).resolves.toBeUndefined();
+  });
 
   it("finds the bug in the example, and passes once it is fixed", {
     timeout: 120_000,

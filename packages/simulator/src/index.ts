@@ -24,4 +24,5 @@ export {
 } from "./runner/shrink.js";
 export type { GeneratorContext, Workload } from "./service/service.js";
 export { type SimulateOptions, simulate } from "./simulate.js";
+export { type SimulateStoreOptions, simulateStore } from "./simulate-store.js";
 export { type PageContent, renderPage } from "./viewer/page.js";

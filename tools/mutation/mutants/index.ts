@@ -10,6 +10,7 @@ import { raftReadsMutants } from "./raft-reads.js";
 import { raftRecoveryMutants } from "./raft-recovery.js";
 import { rpcMutants } from "./rpc.js";
 import { shippingLaneMutants } from "./shipping-lane.js";
+import { storeMutants } from "./store.js";
 import { walrusMutants } from "./walrus.js";
 
 /** All mutants. */
@@ -26,4 +27,5 @@ export const mutants: readonly Mutant[] = [
   ...coreRecoveryMutants,
   ...rpcMutants,
   ...shippingLaneMutants,
+  ...storeMutants,
 ];

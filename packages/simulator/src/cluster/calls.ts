@@ -5,6 +5,7 @@ import {
   type QueryOptions,
   type Replicated,
 } from "@octopii/core";
+import { isStoreError, isStoreRejection } from "@octopii/store";
 import type { World } from "@octopii/testing";
 import { chainHash } from "../oracles/entry-hash.js";
 
@@ -88,4 +89,5 @@ export class Calls {
 
 /** Whether the error guarantees that the call had no effect and never will. */
 export const isDefiniteFailure = (error: unknown): boolean =>
-  isCoreError(error) && error.outcome === "failed";
+  (isCoreError(error) || isStoreError(error) || isStoreRejection(error)) &&
+  error.outcome === "failed";

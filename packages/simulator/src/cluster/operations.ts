@@ -178,6 +178,7 @@ export class Operations<Input, Output> {
   }
 
   #recordError(error: unknown, process: number, input: Input, calls: Calls): Completion {
+    if (error instanceof OracleViolation) this.#deps.record(error);
     // A run has too few sessions for eviction, and never closes one that is in use.
     if (isCoreError(error, "OCTOPII_CORE_SESSION_EXPIRED"))
       this.#deps.violate("session", `the session of process ${process} expired: ${error.message}`);

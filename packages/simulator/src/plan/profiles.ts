@@ -16,6 +16,8 @@ export interface Profile {
   readonly name: string;
   /** One line for `--help`. */
   readonly summary: string;
+  /** What the cluster runs. Default: `keyValue`, the key-value state machine of core. */
+  readonly service?: "keyValue" | "bank";
   readonly sizes: readonly number[];
   readonly faults: readonly FaultKind[];
   readonly changes: readonly ChangeKind[];
@@ -177,6 +179,27 @@ export const profiles: Readonly<Record<string, Profile>> = {
     operations: [50, 100],
     tuning: { snapshotThreshold: 3, snapshotBytesPerSecond: 64 * 1024 * 1024 },
     fixed: { keys: 5, valueBytes: 100_000, streamWindowBytes: 256 * 1024 },
+  },
+  store: {
+    ...everything,
+    name: "store",
+    summary: "@octopii/store under all faults: commands, timers, outbox, feeds",
+    service: "bank",
+    operations: [60, 200],
+  },
+  "store-leaders": {
+    ...everything,
+    name: "store-leaders",
+    summary: "the same store with frequent elections and lost responses",
+    service: "bank",
+    sizes: [3],
+    operations: [100, 200],
+    fixed: {
+      faults: ["lateLeader", "isolate", "pause", "powerAtCommit", "lostResponse"],
+      meanMsBetweenFaults: 200,
+      changes: ["transfer", "campaign"],
+      meanMsBetweenChanges: 300,
+    },
   },
   "no-faults": {
     ...everything,

@@ -35,6 +35,7 @@ import { getProfile } from "../plan/profiles.js";
 import { keyValueService } from "../service/key-value-service.js";
 import type { SimulatedService } from "../service/service.js";
 import { ServiceGuard } from "../service/service-guard.js";
+import { bankService } from "../store/bank-service.js";
 import { describeMember } from "./convergence.js";
 import { Marks } from "./marks.js";
 import { createMemberObserver } from "./member-observer.js";
@@ -55,6 +56,7 @@ const faultLimitEventsPerOperation = 60;
 /** More events than any run needs. */
 const maxEvents = 5_000_000;
 const defaultProfile = "swarm";
+const services = { keyValue: keyValueService, bank: bankService };
 
 /**
  * Returns the plan that a seed gives, with overrides applied, without running it.
@@ -68,7 +70,7 @@ export function createPlan(options: ClusterRunOptions): ClusterPlan {
 }
 
 /**
- * Runs a cluster of real nodes with the built-in key-value store on one thread, under the faults
+ * Runs a cluster of real nodes with the service of a profile on one thread, under the faults
  * and membership changes that the seed chooses. Then heals the cluster and checks that it
  * converges.
  *
@@ -85,7 +87,11 @@ export async function runCluster(options: ClusterRunOptions): Promise<ClusterRun
     onHistory: aFunction,
   });
   const plan = createPlan(options);
-  return runService(options, plan, keyValueService(plan));
+  return runService(
+    options,
+    plan,
+    services[getProfile(options.profile ?? defaultProfile).service ?? "keyValue"](plan),
+  );
 }
 
 /** Like {@link runCluster}, but with any state machine and workload. */
@@ -293,6 +299,7 @@ class ClusterRun<Input, Output> {
       ledger: this.#ledger,
       marks: this.#marks,
       digest: this.#service.digest ?? null,
+      checkFinalState: this.#service.checkFinalState ?? null,
       findUnfinished: this.#service.findUnfinished ?? null,
       until: (what, goal, withinMs) => this.#until(what, goal, withinMs),
     });

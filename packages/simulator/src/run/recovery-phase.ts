@@ -57,6 +57,7 @@ export interface RecoveryDependencies {
   readonly ledger: WriteLedger;
   readonly marks: Marks;
   readonly digest: ((machine: StateMachine) => string) | null;
+  readonly checkFinalState: ((machine: StateMachine) => void) | null;
   readonly findUnfinished: ((machine: StateMachine) => string | null) | null;
   /**
    * Waits for `goal`, which `what` names in the failure message.
@@ -176,6 +177,8 @@ export class RecoveryPhase {
     await this.#finishBackgroundWork(members);
     await this.#converge("convergence", members, fleet.members);
     this.#checkEqualStates(members());
+    for (const { stateMachine } of members())
+      if (stateMachine !== undefined) this.#deps.checkFinalState?.(stateMachine);
     await this.#checkQueues();
     const { lost } = this.#deps.nemesis.atlas;
     ledger.check(listMembers(oracle.configuration.configuration).filter((id) => !lost.has(id)));

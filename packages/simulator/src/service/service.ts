@@ -71,6 +71,8 @@ export interface SimulatedService<Input, Output> {
    * @throws {OracleViolation} if the state is invalid.
    */
   checkState?(machine: StateMachine): void;
+  /** The same for each member, after the healed cluster has converged. */
+  checkFinalState?(machine: StateMachine): void;
   /**
    * Describes background work that a healed member has yet to finish, or returns null. The run
    * waits for it. Default: none.

@@ -1,0 +1,181 @@
+import { defineStore, isStoreRejection, type Store, table } from "@octopii/store";
+import { sometimes } from "../adapters/current-run.js";
+import { isDefiniteFailure } from "../cluster/calls.js";
+import { type StoreInput, type StoreOutput, storeModel } from "../linearizability/index.js";
+import { OracleViolation } from "../oracles/violation.js";
+import type { KeyValueSizes } from "../service/key-value-service.js";
+import type { SimulatedService } from "../service/service.js";
+import { FeedChecker } from "./feed-checker.js";
+import { createStoreService, type TablesOf } from "./store-service.js";
+
+const accounts = 5;
+const initialBalance = 100;
+
+/** Sets or deletes a register. */
+interface Write {
+  readonly number: number;
+  readonly key: string;
+  readonly value: string | null;
+}
+
+/**
+ * Each write also transfers money, schedules a timer, enqueues an effect and feeds the watchers, so
+ * that a fault at any commit tests all of them.
+ */
+const defineBank = (deliver: (number: number, id: string) => void) =>
+  defineStore({
+    name: "bank",
+    tables: {
+      registers: table<string>(),
+      balances: table<number, number>(),
+      /** The effect ID of each committed write. */
+      writes: table<string, number>(),
+      /** The due time of each pending timer. */
+      timers: table<number, number>(),
+      journal: table<number>(),
+      /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
+      violations: table<string>(),
+    },
+    commands: {
+      write: ({ db, now, random, reject, schedule, cancel, enqueue }, write: Write) => {
+        const { number, key, value } = write;
+        if (db.writes.get(number) !== undefined)
+          return db.violations.set("exactly once", `write ${number} was committed twice`);
+        if (value !== null) db.registers.set(key, value);
+        else if (!db.registers.delete(key)) throw reject("NOT_FOUND");
+        const draw = (below: number): number => Math.floor(random() * below);
+        const amount = 1 + draw(20);
+        for (const change of [-amount, amount]) {
+          const account = draw(accounts);
+          db.balances.set(account, (db.balances.get(account) ?? initialBalance) + change);
+        }
+        const afterMs = draw(500);
+        db.timers.set(number, now + afterMs);
+        schedule({ key: `timer ${number}`, afterMs }, "fire", number);
+        if (draw(3) === 0 && db.timers.delete(number - 2)) cancel(`timer ${number - 2}`);
+        db.writes.set(number, enqueue("deliver", number));
+        const position = db.journal.get("second") ?? 0;
+        db.journal.set("first", position + 1);
+        db.journal.set("second", position + 2);
+      },
+      fire: ({ db, now }, number: number) => {
+        sometimes("timer fired");
+        const due = db.timers.get(number);
+        if (due === undefined || now < due)
+          db.violations.set("timer", `timer ${number} fired early, twice or after a cancellation`);
+        db.timers.delete(number);
+      },
+    },
+    queries: { read: ({ db }, key: string) => db.registers.get(key) ?? null },
+    effects: { deliver: async (number: number, { id }) => deliver(number, id) },
+  });
+
+type Bank = ReturnType<typeof defineBank>;
+type BankInput = StoreInput & { readonly number?: number };
+
+/** Creates the service of the `store` profiles. Its history is that of a key-value store. */
+export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, StoreOutput> {
+  const keys = Array.from({ length: sizes.keys }, (_, i) => `key ${i}`);
+  const padding = "-".repeat(sizes.valueBytes);
+  const audit = new Audit();
+  const feeds = new FeedChecker();
+  return createStoreService<Bank, BankInput, StoreOutput>({
+    definition: defineBank((number, id) => audit.deliver(number, id)),
+    workload: {
+      next: ({ random, number }) => {
+        const key = random.pick(keys);
+        const draw = random.below(10);
+        if (draw < 5) return { kind: "put", key, value: `${padding}v${number}`, number };
+        return draw < 8 ? { kind: "get", key } : { kind: "delete", key, number };
+      },
+      model: storeModel(),
+      finalReads: () => keys.map((key) => ({ kind: "get", key })),
+    },
+    call: async (store, input, consistency) =>
+      input.kind === "get"
+        ? { kind: "get", value: await store.queries.read(input.key, { consistency }) }
+        : audit.write(store, input),
+    onOpen: (store, scheduler) => feeds.watch(store, scheduler),
+    checkState: (db) => {
+      feeds.check();
+      checkInvariants(db);
+    },
+    checkFinalState: (db) => {
+      feeds.check();
+      audit.check(db);
+    },
+    findUnfinished: (db, node) => {
+      feeds.check();
+      const [timer] = db.timers.range({ limit: 1 }).entries;
+      if (timer !== undefined) return `timer ${timer.key}`;
+      return feeds.findLag(node, db.journal.get("second") ?? 0) ?? audit.findUndelivered(db);
+    },
+  });
+}
+
+function checkInvariants(db: TablesOf<Bank>): void {
+  const [violation] = db.violations.range().entries;
+  if (violation !== undefined) throw new OracleViolation(violation.key, violation.value);
+  const { entries } = db.balances.range();
+  const surplus = entries.reduce((sum, { value }) => sum + value - initialBalance, 0);
+  if (surplus !== 0) throw new OracleViolation("bank total", `the total is off by ${surplus}`);
+}
+
+/** Compares what clients and the receiver of effects have seen with the committed writes. */
+class Audit {
+  /** Whether each write was committed, according to its client. Unknown outcomes are missing. */
+  readonly #outcomes = new Map<number, boolean>();
+  readonly #started = new Set<number>();
+  /** The ID of each attempt to run each write's effect. */
+  readonly #attempts = new Map<number, string[]>();
+
+  async write(store: Store<Bank>, input: BankInput): Promise<StoreOutput> {
+    const { key, number = 0 } = input;
+    const value = input.kind === "put" ? input.value : null;
+    this.#started.add(number);
+    try {
+      const options = number % 3 === 0 ? { idempotencyKey: `write ${number}` } : {};
+      await store.commands.write({ number, key, value }, options);
+      this.#outcomes.set(number, true);
+      return value === null ? { kind: "delete", existed: true } : { kind: "put" };
+    } catch (error) {
+      if (isDefiniteFailure(error)) this.#outcomes.set(number, false);
+      if (isStoreRejection(error)) return { kind: "delete", existed: false };
+      throw error;
+    }
+  }
+
+  deliver(number: number, id: string): void {
+    const ids = [...(this.#attempts.get(number) ?? []), id];
+    this.#attempts.set(number, ids);
+    if (!this.#isDelivered(number)) throw new Error("The receiver is unavailable.");
+    sometimes(ids.length === 1 ? "effect delivered" : "effect retried");
+  }
+
+  findUndelivered(db: TablesOf<Bank>): string | null {
+    for (const number of this.#started)
+      if (!this.#isDelivered(number) && db.writes.get(number) !== undefined)
+        return `the effect of write ${number}`;
+    return null;
+  }
+
+  check(db: TablesOf<Bank>): void {
+    for (const [number, isCommitted] of this.#outcomes) {
+      if (isCommitted === (db.writes.get(number) !== undefined)) continue;
+      throw isCommitted
+        ? new OracleViolation("acknowledged write", `write ${number} was acknowledged but is lost`)
+        : new OracleViolation("failed write", `write ${number} failed but was committed`);
+    }
+    for (const [number, ids] of this.#attempts) {
+      const committed = db.writes.get(number);
+      if (ids.every((id) => id === committed)) continue;
+      const message = `the effect of write ${number} ran as ${ids.join(", ")}, but ${committed ?? "none"} was committed`;
+      throw new OracleViolation("effect", message);
+    }
+  }
+
+  /** The first attempt of one effect in five fails. */
+  #isDelivered(number: number): boolean {
+    return (this.#attempts.get(number)?.length ?? 0) > (number % 5 === 0 ? 1 : 0);
+  }
+}

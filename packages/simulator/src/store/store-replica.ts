@@ -1,0 +1,49 @@
+import { decodeRow, type EngineReader } from "@octopii/store";
+import { formatValue } from "../linearizability/format-value.js";
+import { describeDifference } from "../oracles/describe-difference.js";
+import { hashBytes } from "../oracles/entry-hash.js";
+
+const maxValueLength = 120;
+
+/** Formats the rows of one node, one per line, to compare them and to show what differs. */
+export class StoreReplica {
+  readonly #engine: EngineReader;
+  /** The line of each row, reused while the row keeps its value. */
+  readonly #lines = new Map<string, { readonly bytes: Uint8Array; readonly line: string }>();
+  #previous = "";
+  #current = "";
+
+  constructor(engine: EngineReader) {
+    this.#engine = engine;
+  }
+
+  digest(): string {
+    const lines: string[] = [];
+    for (const [key, bytes] of this.#engine.range("", "\xff", false)) {
+      let cached = this.#lines.get(key);
+      if (cached?.bytes !== bytes) {
+        cached = { bytes, line: formatRow(key, bytes) };
+        this.#lines.set(key, cached);
+      }
+      lines.push(cached.line);
+    }
+    this.#previous = this.#current;
+    this.#current = lines.join("\n");
+    return this.#current;
+  }
+
+  /** Lists the application's rows that changed between the last two digests. */
+  describeLastChange(): string {
+    const withoutSystemRows = (rows: string): string => rows.replace(/^\$.*$/gm, "");
+    return describeDifference(withoutSystemRows(this.#previous), withoutSystemRows(this.#current));
+  }
+}
+
+function formatRow(rowKey: string, bytes: Uint8Array): string {
+  if (rowKey.startsWith("$")) return `${JSON.stringify(rowKey).slice(1, -1)} #${hashBytes(bytes)}`;
+  const { table, key, value } = decodeRow(rowKey, bytes);
+  const text = formatValue(value);
+  const shown =
+    text.length > maxValueLength ? `${text.slice(0, maxValueLength)}… #${hashBytes(bytes)}` : text;
+  return `${table}[${formatValue(key)}] = ${shown}`;
+}

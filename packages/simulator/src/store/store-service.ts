@@ -1,0 +1,147 @@
+import { CoreError, Rejection, type StateMachine } from "@octopii/core";
+import type { Scheduler } from "@octopii/interfaces";
+import {
+  type CallOptions,
+  connect,
+  createStoreNode,
+  isStoreError,
+  isStoreRejection,
+  memoryEngine,
+  type ReadonlyDatabase,
+  readTables,
+  type Store,
+  type StoreDefinition,
+  type TypesOf,
+} from "@octopii/store";
+import type { Calls } from "../cluster/calls.js";
+import type { Endpoint, ServiceHost } from "../cluster/service-host.js";
+import { getStack, OracleViolation } from "../oracles/violation.js";
+import type { SimulatedService, Workload } from "../service/service.js";
+import { StoreReplica } from "./store-replica.js";
+
+/** The tables of one replica. */
+export type TablesOf<D extends StoreDefinition> = ReadonlyDatabase<TypesOf<D>["tables"]>;
+
+/** A store, its workload and its checks. Each check throws an {@link OracleViolation} to fail. */
+export interface StoreScenario<D extends StoreDefinition, Input, Output> {
+  readonly definition: D;
+  readonly workload: Omit<Workload<Input, Output>, "call">;
+  call(
+    store: Store<D>,
+    input: Input,
+    consistency: Parameters<Workload<Input, Output>["call"]>[2],
+  ): Promise<Output>;
+  /** Called after each entry on each replica. The changed rows are added to the message. */
+  checkState?(db: TablesOf<D>): void;
+  /** Called for each member, after the cluster has converged. */
+  checkFinalState?(db: TablesOf<D>): void;
+  /** See {@link SimulatedService.findUnfinished}. */
+  findUnfinished?(db: TablesOf<D>, node: Store<D>): string | null;
+  /** Called for each new client, and for each node that has started. */
+  onOpen?(store: Store<D>, scheduler: Scheduler): void;
+}
+
+/** Errors that no fault can explain. */
+const bugCodes = /_(INVALID_\w+|UNKNOWN_(COMMAND|QUERY)|UNENCODABLE|TOO_LARGE|\w*HANDLER\w*)$/;
+
+interface Replica<D extends StoreDefinition> {
+  readonly rows: StoreReplica;
+  readonly db: TablesOf<D>;
+  readonly node: () => Store<D>;
+}
+
+/** Creates the service that runs a store's own nodes and clients. Use it for one run only. */
+export function createStoreService<D extends StoreDefinition, Input, Output>(
+  scenario: StoreScenario<D, Input, Output>,
+): SimulatedService<Input, Output> {
+  const replicas = new WeakMap<StateMachine, Replica<D>>();
+  const find = (machine: StateMachine): Replica<D> => replicas.get(machine) as Replica<D>;
+  return {
+    source: createHost(scenario, replicas),
+    workload: {
+      ...scenario.workload,
+      call: async (store, input, consistency) => {
+        try {
+          return await scenario.call(store as unknown as Store<D>, input, consistency);
+        } catch (error) {
+          throw toCoreError(error);
+        }
+      },
+    },
+    digest: (machine) => find(machine).rows.digest(),
+    checkState: (machine) => {
+      const { db, rows } = find(machine);
+      try {
+        scenario.checkState?.(db);
+      } catch (error) {
+        if (!(error instanceof OracleViolation)) throw error;
+        const changes = rows.describeLastChange() || " none";
+        const message = `${error.message}\nRows that the entry changed:${changes}`;
+        throw new OracleViolation(error.oracle, message);
+      }
+    },
+    checkFinalState: (machine) => scenario.checkFinalState?.(find(machine).db),
+    findUnfinished: (machine) =>
+      scenario.findUnfinished?.(find(machine).db, find(machine).node()) ?? null,
+  };
+}
+
+function createHost<D extends StoreDefinition>(
+  { definition, onOpen }: Pick<StoreScenario<D, unknown, unknown>, "definition" | "onOpen">,
+  replicas: WeakMap<StateMachine, Replica<D>>,
+): ServiceHost {
+  return {
+    createNode: (options, dependencies, observe) => {
+      const engine = memoryEngine();
+      const wrapStateMachine = (machine: StateMachine): StateMachine => {
+        const db = readTables(definition, engine);
+        replicas.set(machine, { rows: new StoreReplica(engine), db, node: () => node });
+        return observe(machine);
+      };
+      const node = createStoreNode(
+        definition,
+        { ...options, engine },
+        { ...dependencies, wrapStateMachine },
+      );
+      const start = async (): Promise<void> => {
+        await node.start();
+        onOpen?.(node, dependencies.scheduler as Scheduler);
+      };
+      return { ...createEndpoint(node), cluster: node.cluster, start };
+    },
+    connect: (options, dependencies) => {
+      const client = connect<D>(options, dependencies);
+      onOpen?.(client, dependencies.scheduler as Scheduler);
+      return createEndpoint(client);
+    },
+  };
+}
+
+type Caller = (input: unknown, options?: CallOptions) => Promise<unknown>;
+
+function createEndpoint<D extends StoreDefinition>(store: Store<D>): Endpoint {
+  const intercept = (callers: object, wrap: (call: Caller) => Caller): object =>
+    new Proxy({}, { get: (_, name) => wrap(Reflect.get(callers, name)) });
+  const track = (calls: Calls): object => ({
+    // A follower forwards commands, and may respond before it has applied them.
+    commands: intercept(
+      store.commands,
+      (call) => (input, options) => calls.write(() => call(input, options), options, false),
+    ),
+    queries: intercept(
+      store.queries,
+      (call) => (input, options) => calls.read(call(input, options), options),
+    ),
+  });
+  return { track, close: () => store.close() };
+}
+
+/** Converts the expected errors of a store to those that `Operations` understands. */
+function toCoreError(error: unknown): unknown {
+  if (isStoreRejection(error)) return new Rejection(error.message);
+  if (!isStoreError(error)) return error;
+  if (bugCodes.test(error.code))
+    return new OracleViolation("store error", `${error.code}: ${getStack(error.cause ?? error)}`);
+  const message = `${error.code}: ${error.message}`;
+  return new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { outcome: error.outcome });
+}

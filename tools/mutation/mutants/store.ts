@@ -1,0 +1,57 @@
+import type { Mutant } from "../mutant.js";
+
+/** Mutants of @octopii/store. */
+export const storeMutants: readonly Mutant[] = [
+  {
+    name: "apply an entry without the predecessor check",
+    file: "packages/store/src/machine/store-machine.ts",
+    patches: [{ find: "entry.predecessor !== head.id", replace: "false" }],
+    profile: "store-leaders",
+  },
+  {
+    name: "release a command's result before its entry commits",
+    file: "packages/store/src/executor/executor.ts",
+    patches: [
+      {
+        find: "job.hasThrown = false;",
+        replace: "job.hasThrown = false; job.resolve(job.result as never);",
+      },
+    ],
+    profile: "store-leaders",
+  },
+  {
+    name: "run a retried batch of commands again",
+    file: "packages/store/src/requests/run-batch.ts",
+    patches: [{ find: "if (recorded !== undefined)", replace: "if (false)" }],
+    profile: "store-leaders",
+  },
+  {
+    name: "fire a timer that is no longer queued",
+    file: "packages/store/src/tasks/task-runner.ts",
+    patches: [
+      { find: "(tasksTable).get(key) === undefined ?", replace: "(tasksTable) === undefined ?" },
+      {
+        find: "const input = readInput(tx, key[2]);",
+        replace: "const input = this.#host.reads.read((view) => readInput(view, key[2]));",
+      },
+    ],
+    profile: "store",
+  },
+  {
+    name: "remove a failed effect from the outbox",
+    file: "packages/store/src/tasks/task-runner.ts",
+    patches: [
+      {
+        find: "this.#recordFailure(tx, key, task, error, false)",
+        replace: "void completeTask(tx, key, task)",
+      },
+    ],
+    profile: "store",
+  },
+  {
+    name: "resume a feed at its first position after a failure",
+    file: "packages/store/src/feed/watch.ts",
+    patches: [{ find: "source.open({ ...request, after },", replace: "source.open(request," }],
+    profile: "store",
+  },
+];
