@@ -1,7 +1,4 @@
 import { anObject, aPath, boolean, checkArgument, optional } from "@octopii/common";
-import type { Node } from "@octopii/core";
-import type { Scheduler } from "@octopii/interfaces";
-import { systemScheduler } from "@octopii/system";
 import { type CertificateOptions, loadCredentials } from "../client/adapters/load-credentials.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { completeOptions } from "./adapters/environment.js";
@@ -10,10 +7,6 @@ import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store
 
 /** Options of {@link startNode}. */
 export interface StartOptions extends Partial<StoreNodeOptions>, CertificateOptions {}
-
-const campaignIntervalMs = 10;
-/** After about one election timeout, the node campaigns by itself. */
-const maxCampaigns = 100;
 
 /**
  * Creates and starts a node. Calls wait for a leader, so they can be made at once.
@@ -41,23 +34,9 @@ export async function startNode<D extends StoreDefinition>(
   const node = createStoreNode(definition, nodeOptions, dependencies);
   try {
     await node.start();
-    if (nodeOptions.members.length === 1 && !nodeOptions.join)
-      await campaignIfAlone(
-        node.cluster,
-        dependencies.runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler,
-      );
   } catch (error) {
     await node.close();
     throw error;
   }
   return node;
-}
-
-/** The only member need not wait for an election timeout. It cannot campaign while it replays. */
-async function campaignIfAlone(cluster: Node, scheduler: Scheduler): Promise<void> {
-  for (let count = 0; count < maxCampaigns && !cluster.isLeader; count++) {
-    if (cluster.membership().some(({ id }) => id !== cluster.id)) return;
-    cluster.campaign();
-    await new Promise<void>((resolve) => scheduler.setTimer(campaignIntervalMs, resolve));
-  }
 }

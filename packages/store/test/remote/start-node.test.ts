@@ -30,7 +30,7 @@ function findAddress(): Promise<string> {
   });
 }
 
-it("starts a local node that leads at once, keeps its data and serves a dev client", async () => {
+it("starts a local node that keeps its data and serves a dev client", async () => {
   const address = await findAddress();
   vi.stubEnv("OCTOPII_LISTEN_ADDRESS", address);
   const dev = { dev: true, certificates: join(root, "certificates") };

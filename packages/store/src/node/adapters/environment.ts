@@ -8,7 +8,13 @@ type Options = Partial<NodeOptions> & CertificateOptions;
 
 const localAddress = "127.0.0.1:7001";
 /** The identity in the development certificate. */
-const localNode = { id: 1, cluster: "development", members: [{ id: 1, address: localAddress }] };
+const localNode = {
+  id: 1,
+  cluster: "development",
+  members: [{ id: 1, address: localAddress }],
+  // A new node waits for three election timeouts, and this one has no network to allow for.
+  tickMs: 20,
+};
 
 /**
  * Completes options that list no `members` from the `OCTOPII_*` variables. If neither describes a
