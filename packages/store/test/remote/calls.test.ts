@@ -190,6 +190,14 @@ describe("permissions", () => {
     expect(await run(follower.node.commands.add({ by: 1 }))).toBe(2);
   });
 
+  it("lets a removed node run no commands of its own or of its clients", async () => {
+    const { leader, follower, connect, run } = await startCounter(15);
+    await run(leader.node.cluster.remove(follower.id));
+    for (const { commands } of [follower.node, connect([follower.id])])
+      expect(await run(commands.add({ by: 1 }, { timeoutMs: 500 }))).toBeInstanceOf(Error);
+    expect(await run(connect().commands.add({ by: 1 }))).toBe(1);
+  });
+
   it("lets no client propose an entry, forward a batch or name another caller", async () => {
     const { leader, createHost, run } = await startCounter(12);
     const dial = (role: string) =>

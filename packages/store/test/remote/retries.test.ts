@@ -1,7 +1,10 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { getPrefixRange } from "../../src/encoding/keys.js";
+import { Overlay } from "../../src/executor/overlay.js";
+import { OverlayTransaction } from "../../src/executor/transaction.js";
 import { memoryEngine } from "../../src/index.js";
+import { runBatch } from "../../src/requests/run-batch.js";
 import { startCounter } from "./support.js";
 
 beforeAll(() => prepareWalrus());
@@ -72,6 +75,27 @@ describe("retries", () => {
     });
     expect(await run(nodes[0]?.queries.count() as Promise<number>)).toBe(11);
     expect([...engine.range(...getPrefixRange("$requests"), false)]).toHaveLength(1);
+  });
+
+  it("deletes the oldest records early beyond the size limit, and never runs their batches again", () => {
+    const overlay = new Overlay(memoryEngine());
+    let runs = 0;
+    const run = () => {
+      runs++;
+      return new Uint8Array(1024 * 1024);
+    };
+    const send = (time: number, now: number) => {
+      const tx = new OverlayTransaction(overlay, now, 1, 2 ** 24);
+      const batch = { id: "a", time, calls: [["big", null]] as const };
+      return runBatch(tx, batch, run, { now: () => 0, wallTime: () => 0 }).results;
+    };
+    for (let time = 1; time <= 70; time++) send(time, time);
+    expect([...overlay.range(...getPrefixRange("$requests"), false)].length).toBeLessThanOrEqual(
+      64,
+    );
+    expect(send(1, 71)).toBeNull();
+    expect(send(70, 71)).toHaveLength(1);
+    expect(runs).toBe(70);
   });
 
   it.each([-dayMs, dayMs])("serves a client whose clock is off by %i ms", async (skewMs) => {
