@@ -14,7 +14,8 @@ const shop = defineStore({
   include: [audit],
   tables: { stock: table<number>() },
   commands: {
-    restock: ({ db }, input: { sku: string; quantity: number }) => db.stock.set(input.sku, input.quantity),
+    restock: ({ db }, input: { sku: string; quantity: number }) =>
+      db.stock.set(input.sku, input.quantity),
     reserve: {
       input: z.object({ sku: z.string(), quantity: z.number().positive().default(1) }),
       run({ db, reject }, { sku, quantity }) {
@@ -36,12 +37,18 @@ describe("commands", () => {
     const left = await run(leader().commands.reserve({ sku: "tea" }));
     expectTypeOf(left).toEqualTypeOf<number>();
     expect(left).toBe(2);
-    expect(await run(Promise.all(nodes.map((node) => node.queries.available("tea"))))).toEqual([2, 2, 2]);
+    expect(await run(Promise.all(nodes.map((node) => node.queries.available("tea"))))).toEqual([
+      2, 2, 2,
+    ]);
   });
 
   it("roll back a rejection, which has a typed code and data", async () => {
     const { run, leader } = await startCluster(shop);
-    const error = await run(leader().commands.reserve({ sku: "tea" }).catch((one: unknown) => one));
+    const error = await run(
+      leader()
+        .commands.reserve({ sku: "tea" })
+        .catch((one: unknown) => one),
+    );
     if (!isStoreRejection<typeof shop>(error)) throw error;
     expectTypeOf(error.code).toEqualTypeOf<"OUT_OF_STOCK">();
     expectTypeOf(error.data).toEqualTypeOf<{ available: number }>();

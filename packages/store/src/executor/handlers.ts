@@ -29,7 +29,9 @@ export class Handlers {
   readonly #definition: ModuleDefinition;
   readonly #features: ContextFeatures;
   /** Has a getter for each table, so that a command pays only for the tables that it uses. */
-  readonly #database: new (tx: ReadTransaction) => object;
+  readonly #database: new (
+    tx: ReadTransaction,
+  ) => object;
 
   constructor(definition: ModuleDefinition, features: ContextFeatures) {
     this.#definition = definition;
@@ -66,7 +68,12 @@ export class Handlers {
   }
 
   /** Runs any handler that takes a command's context. `subject` names it in errors. */
-  run(tx: Transaction, subject: string, handler: Handler<CommandContext>, input?: unknown): unknown {
+  run(
+    tx: Transaction,
+    subject: string,
+    handler: Handler<CommandContext>,
+    input?: unknown,
+  ): unknown {
     const context = Object.assign(this.#createContext(tx), this.#features.forCommand(tx));
     return call(subject, handler, context as CommandContext, input);
   }
@@ -84,7 +91,12 @@ export class Handlers {
   }
 }
 
-function call<Context>(subject: string, handler: Handler<Context>, context: Context, input: unknown): unknown {
+function call<Context>(
+  subject: string,
+  handler: Handler<Context>,
+  context: Context,
+  input: unknown,
+): unknown {
   try {
     const result =
       typeof handler === "function"
@@ -93,14 +105,16 @@ function call<Context>(subject: string, handler: Handler<Context>, context: Cont
     if (isStoreRejection(result)) throw result;
     return expectSynchronous(subject, result);
   } catch (cause) {
-    if (isStoreRejection(cause) || (isStoreError(cause) && handlerCodes.test(cause.code))) throw cause;
+    if (isStoreRejection(cause) || (isStoreError(cause) && handlerCodes.test(cause.code)))
+      throw cause;
     const message = `${subject} threw, and changed nothing: ${describeCause(cause)}.`;
     throw new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
   }
 }
 
 /** The errors that a context throws. Any other code, such as NOT_LEADER, would cause a retry. */
-const handlerCodes = /_(INVALID_\w+|UNKNOWN_\w+|UNENCODABLE|TOO_LARGE|ASYNC_HANDLER|TRANSACTION_CLOSED)$/;
+const handlerCodes =
+  /_(INVALID_\w+|UNKNOWN_\w+|UNENCODABLE|TOO_LARGE|ASYNC_HANDLER|TRANSACTION_CLOSED)$/;
 
 function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
   if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return result as T;

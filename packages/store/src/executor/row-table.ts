@@ -47,7 +47,10 @@ export class RowTable<Value, K extends Key> implements Table<Value, K> {
       const message = `A value of table ${this.#name} is undefined. Store null, or call delete().`;
       throw new StoreError("OCTOPII_STORE_UNENCODABLE", message);
     }
-    this.#access.write(encodeKey(this.#name, key), encodeValue(value, `A value of table ${this.#name}`));
+    this.#access.write(
+      encodeKey(this.#name, key),
+      encodeValue(value, `A value of table ${this.#name}`),
+    );
   }
 
   delete(key: K): boolean {

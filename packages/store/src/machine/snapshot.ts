@@ -1,6 +1,14 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { endOfKeys } from "../encoding/keys.js";
-import { asBuffer, measureRow, measureRowAt, readRow, rowHeaderBytes, type Write, writeRow } from "../encoding/rows.js";
+import {
+  asBuffer,
+  measureRow,
+  measureRowAt,
+  readRow,
+  rowHeaderBytes,
+  type Write,
+  writeRow,
+} from "../encoding/rows.js";
 import type { EngineSnapshot } from "../engine/engine.js";
 
 // A snapshot is all rows in key order.
@@ -12,7 +20,10 @@ const nextTurn = (scheduler: Scheduler): Promise<void> =>
   new Promise((resolve) => scheduler.nextTurn(resolve));
 
 /** Streams a view, and releases it when the stream ends or is abandoned. */
-export function writeSnapshot(view: EngineSnapshot, scheduler: Scheduler): AsyncIterable<Uint8Array> {
+export function writeSnapshot(
+  view: EngineSnapshot,
+  scheduler: Scheduler,
+): AsyncIterable<Uint8Array> {
   let from: string | null = "";
   const finish = async (): Promise<IteratorResult<Uint8Array>> => {
     if (from !== null) view.release();

@@ -1,6 +1,12 @@
 import { createSimulation, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
-import { createStoreNode, type StoreDefinition, type StoreNode, type StoreNodeDependencies, type StoreNodeOptions } from "../../src/index.js";
+import {
+  createStoreNode,
+  type StoreDefinition,
+  type StoreNode,
+  type StoreNodeDependencies,
+  type StoreNodeOptions,
+} from "../../src/index.js";
 
 export const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
 
