@@ -446,6 +446,9 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+      '@octopii/walrus':
+        specifier: workspace:*
+        version: link:../walrus
 
   packages/core:
     dependencies:

@@ -13,7 +13,7 @@ export function createKeyValue(store: CoordinationStore): KeyValue {
       return commands.kvPut({ key, value, lease }, rest);
     },
     delete: (key, options) => commands.kvDelete(key, options),
-    range: (range = {}, options = undefined) => queries.kvRange(range, options),
+    range: (range, options) => queries.kvRange(range ?? {}, options),
     deleteRange: (range, options) => commands.kvDeleteRange(range, options),
     transaction: (transaction, options) => commands.kvTransaction(transaction, options),
     watch(options) {

@@ -1,0 +1,97 @@
+import { defineStore, table } from "@octopii/store";
+import { expect, it } from "vitest";
+import { Schedule } from "../src/cron/schedule.js";
+import { type CronJob, type CronRun, withCron } from "../src/index.js";
+import { startCluster } from "./support/cluster.js";
+
+const epoch = Date.UTC(2030, 0, 1);
+const effects = new Set<string>();
+const app = defineStore({
+  name: "app",
+  tables: { runs: table<number, number>() },
+  commands: {
+    job({ db, revision, enqueue }, { scheduledAt }: CronRun) {
+      db.runs.set(revision, (scheduledAt - epoch) / 1_000);
+      enqueue("notify", scheduledAt);
+    },
+    flaky({ db, revision }, { scheduledAt }: CronRun) {
+      db.runs.set(revision, (scheduledAt - epoch) / 1_000);
+      if (scheduledAt === epoch + 2_000) throw new Error("bug");
+    },
+  },
+  queries: { runs: ({ db }) => db.runs.range().entries.map(({ value }) => value) },
+  effects: { notify: (time: number, { id }) => void effects.add(`${time} ${id}`) },
+});
+
+async function start(definition: typeof app) {
+  const cluster = await startCluster(definition, epoch);
+  const getRunsAt = async (timeMs: number) => {
+    await cluster.world.runUntil(timeMs);
+    return cluster.run(cluster.leader().queries.runs());
+  };
+  return { ...cluster, getRunsAt };
+}
+
+it("commits each time once across failovers, with one effect id", async () => {
+  effects.clear();
+  const { world, isolateLeader, getRunsAt } = await start(
+    withCron(app, { job: { schedule: "*/2 * * * * *", missed: "all" } }),
+  );
+  for (const timeMs of [2_001, 5_900]) {
+    await world.runUntil(timeMs);
+    isolateLeader();
+    await world.runFor(2_500);
+    world.network.heal();
+  }
+  expect(await getRunsAt(11_000)).toEqual([2, 4, 6, 8, 10]);
+  expect(effects.size).toBe(5);
+});
+
+it.each<[CronJob["missed"] & string, number[]]>([
+  ["latest", [120]],
+  ["all", [30, 60, 90, 120]],
+  ["skip", [90, 120]],
+])("applies the policy %s to missed times", async (missed, expected) => {
+  const cluster = await start(withCron(app, { job: { schedule: "*/30 * * * * *", missed } }));
+  await cluster.restart(125_000);
+  expect(await cluster.getRunsAt(130_000)).toEqual(expected);
+});
+
+it("follows deploys that add, change and remove a job", async () => {
+  const { restart, getRunsAt } = await start(app);
+  await restart(4_000, withCron(app, { job: { schedule: "*/4 * * * * *" } }));
+  expect(await getRunsAt(8_500)).toEqual([8]);
+  await restart(0, withCron(app, { job: { schedule: "8,11,17 * * * * *" } }));
+  expect(await getRunsAt(13_000)).toEqual([8, 11]);
+  await restart(0, withCron(app, {}));
+  expect(await getRunsAt(18_000)).toEqual([8, 11]);
+});
+
+it("rolls back a run that throws and continues the schedule", async () => {
+  const { getRunsAt } = await start(withCron(app, { flaky: { schedule: "*/2 * * * * *" } }));
+  expect(await getRunsAt(7_000)).toEqual([4, 6]);
+});
+
+it("runs a daily job once on the days when daylight saving time changes", () => {
+  const list = (expression: string, from: string): string[] => {
+    const schedule = new Schedule(expression, "America/New_York");
+    const first = schedule.getNext(Date.parse(from)) ?? 0;
+    const second = schedule.getNext(first) ?? 0;
+    expect(schedule.getLatest(first, second + 7_200_000)).toBe(second);
+    return [first, second].map((time) => new Date(time).toISOString().slice(5, 16));
+  };
+  expect(list("30 2 * * *", "2027-03-14T05:00Z")).toEqual(["03-14T07:00", "03-15T06:30"]);
+  expect(list("30 1 * * *", "2027-11-07T04:00Z")).toEqual(["11-07T05:30", "11-08T06:30"]);
+});
+
+it("rejects an invalid job when the store is defined", () => {
+  const invalid = expect.objectContaining({ code: "OCTOPII_STORE_INVALID_DEFINITION" });
+  for (const job of [
+    { schedule: "often" },
+    { schedule: "0 0 31 2 *" },
+    { schedule: "* * * * *", timeZone: "Mars/Olympus" },
+  ])
+    expect(() => withCron(app, { job })).toThrow(invalid);
+  // @ts-expect-error: the store has no such command.
+  expect(() => withCron(app, { typo: { schedule: "* * * * *" } })).toThrow(invalid);
+});

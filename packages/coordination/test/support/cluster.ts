@@ -1,0 +1,56 @@
+import { connect, createStoreNode, type StoreDefinition, type StoreNode } from "@octopii/store";
+import { createSimulation } from "@octopii/testing";
+import { prepareWalrus } from "@octopii/walrus";
+import { type coordinationStore, createCoordinator } from "../../src/index.js";
+
+const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
+
+/** Starts three nodes in a simulated world, and waits for a leader. */
+export async function startCluster<D extends StoreDefinition>(
+  definition: D,
+  startWallTime = Date.UTC(2030, 0, 1),
+) {
+  await prepareWalrus();
+  const world = createSimulation({ seed: 1, startWallTime, transport: { idleTimeoutMs: 1_000 } });
+  for (const { id } of members)
+    world.process(`n${id}`, { identity: { name: `n${id}`, cluster: "test", nodeId: id } });
+  const run = <T>(promise: Promise<T>): Promise<T> =>
+    world.runUntilSettled(promise, { withinMs: 60_000 });
+  const create = (id: number, code: D): StoreNode<D> => {
+    const { clock, scheduler, random, fileSystem, transport } = world.process(`n${id}`);
+    const options = { id, cluster: "test", directory: "/data", members, tickMs: 20 };
+    return createStoreNode(code, options, { clock, scheduler, random, fileSystem, transport });
+  };
+  const start = async (code: D): Promise<StoreNode<D>[]> => {
+    const started = members.map(({ id }) => create(id, code));
+    await run(Promise.all(started.map((node) => node.start())));
+    await world.runUntil(() => started.some((node) => node.isExecuting));
+    return started;
+  };
+  let nodes = await start(definition);
+  const leader = () => nodes.find((node) => node.isExecuting) as StoreNode<D>;
+  return {
+    world,
+    run,
+    leader,
+    isolateLeader: () => world.network.isolate(`n${nodes.indexOf(leader()) + 1}`),
+    /** Crashes every node, and starts them again after `downMs`, optionally with other code. */
+    async restart(downMs: number, code = definition): Promise<void> {
+      for (const { id } of members) world.process(`n${id}`).crash();
+      await world.runFor(downMs);
+      for (const { id } of members) world.process(`n${id}`).restart();
+      nodes = await start(code);
+    },
+    /** Starts a remote client in its own process. */
+    connect(name: string) {
+      const identity = { name, cluster: "test", nodeId: null, role: "admin" } as const;
+      const process = world.process(name, { identity });
+      const { clock, scheduler, random, transport } = process;
+      const store = connect<typeof coordinationStore>(
+        { addresses: members.map(({ address }) => address) },
+        { clock, scheduler, random, transport },
+      );
+      return { ...createCoordinator(store, { clock, scheduler }), store, process };
+    },
+  };
+}
