@@ -1,6 +1,6 @@
 import { defineStore, table } from "@octopii/store";
 import { expect, it } from "vitest";
-import { Schedule } from "../src/cron/schedule.js";
+import { Schedule } from "../src/adapters/schedule.js";
 import { type CronJob, type CronRun, withCron } from "../src/index.js";
 import { startCluster } from "./support/cluster.js";
 
@@ -92,6 +92,5 @@ it("rejects an invalid job when the store is defined", () => {
     { schedule: "* * * * *", timeZone: "Mars/Olympus" },
   ])
     expect(() => withCron(app, { job })).toThrow(invalid);
-  // @ts-expect-error: the store has no such command.
-  expect(() => withCron(app, { typo: { schedule: "* * * * *" } })).toThrow(invalid);
+  expect(() => withCron(app, { typo: { schedule: "* * * * *" } } as never)).toThrow(invalid);
 });

@@ -70,7 +70,9 @@ it("rejects invalid input", async () => {
     () => kv.transaction({ compare: [{ key: "k", version: undefined }] }),
     () => kv.transaction({ success: [{ set: "k" } as never] }),
   ])
-    await expect(run(call())).rejects.toMatchObject({ code: "OCTOPII_STORE_INVALID_INPUT" });
+    await expect(run<unknown>(call())).rejects.toMatchObject({
+      code: "OCTOPII_STORE_INVALID_INPUT",
+    });
 });
 
 it("deletes the keys of an expired lease and reports that to a watch", async () => {

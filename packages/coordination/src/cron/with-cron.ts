@@ -16,7 +16,7 @@ import {
   type TypesOf,
   table,
 } from "@octopii/store";
-import { Schedule } from "./schedule.js";
+import { Schedule } from "../adapters/schedule.js";
 
 /** When a command runs. */
 export interface CronJob {

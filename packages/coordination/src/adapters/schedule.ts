@@ -1,12 +1,11 @@
 import { Cron } from "croner";
 
-/** The times of a cron expression, in milliseconds since the epoch. */
+/** Adapts croner to milliseconds since the epoch. No result depends on the current time. */
 export class Schedule {
   readonly #cron: Cron;
 
   /** Throws if the expression or the time zone is invalid, or if no time matches. */
   constructor(expression: string, timeZone: string) {
-    new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions();
     // Without a callback, croner starts no timer.
     this.#cron = new Cron(expression, { timezone: timeZone });
     if (this.getNext(0) === null) throw new RangeError("no date matches the expression");
