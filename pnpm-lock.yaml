@@ -578,6 +578,9 @@ importers:
 
   packages/simulator:
     dependencies:
+      '@octopii/coordination':
+        specifier: workspace:^
+        version: link:../coordination
       '@octopii/core':
         specifier: workspace:^
         version: link:../core

@@ -181,6 +181,8 @@ function validateArguments(
     );
   if (seed !== null && given.includes("watchdog") && report === null && shrinkSeconds === 0)
     throw new RangeError("--watchdog with --seed requires --shrink or --report");
+  if ((edn ?? history) !== null && getProfile(profile).service === "locks")
+    throw new RangeError(`--edn and --history cannot be used with --profile ${profile}`);
   if (seed !== null) createPlan({ seed, profile, plan });
   for (const path of [json === standardOutput ? null : json, trace, view, edn, history])
     if (path !== null) checkFile(path);

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterPlan } from "../plan/plan.js";
+import { getProfile } from "../plan/profiles.js";
 import { createPlan } from "../run/cluster-run.js";
 import { describeSize } from "../run/describe-size.js";
 import type { ClusterRunResult } from "../run/options.js";
@@ -139,7 +140,7 @@ async function writeTrace(
     plan,
     trace: `${name}.ndjson`,
     view: `${name}.html`,
-    edn: `${name}.edn`,
+    edn: getProfile(profile).service === "locks" ? null : `${name}.edn`,
   });
   printLine(
     typeof outcome === "string" ? `  no trace written: ${outcome}` : `  page: ${name}.html`,

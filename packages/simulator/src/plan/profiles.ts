@@ -17,7 +17,7 @@ export interface Profile {
   /** One line for `--help`. */
   readonly summary: string;
   /** What the cluster runs. Default: `keyValue`, the key-value state machine of core. */
-  readonly service?: "keyValue" | "bank";
+  readonly service?: "keyValue" | "bank" | "locks";
   readonly sizes: readonly number[];
   readonly faults: readonly FaultKind[];
   readonly changes: readonly ChangeKind[];
@@ -186,6 +186,13 @@ export const profiles: Readonly<Record<string, Profile>> = {
     summary: "@octopii/store under all faults: commands, timers, outbox, feeds",
     service: "bank",
     operations: [60, 200],
+  },
+  "store-locks": {
+    ...everything,
+    name: "store-locks",
+    summary: "locks and leases of @octopii/coordination under all faults",
+    service: "locks",
+    operations: [40, 100],
   },
   "store-leaders": {
     ...everything,

@@ -31,11 +31,12 @@ import { WriteLedger } from "../oracles/write-ledger.js";
 import { drawPlan } from "../plan/draw.js";
 import { getHealthyDiskConfig } from "../plan/healthy-disk.js";
 import type { ClusterPlan } from "../plan/plan.js";
-import { getProfile } from "../plan/profiles.js";
+import { getProfile, type Profile } from "../plan/profiles.js";
 import { keyValueService } from "../service/key-value-service.js";
 import type { SimulatedService } from "../service/service.js";
 import { ServiceGuard } from "../service/service-guard.js";
 import { bankService } from "../store/bank-service.js";
+import { lockService } from "../store/lock-service.js";
 import { describeMember } from "./convergence.js";
 import { Marks } from "./marks.js";
 import { createMemberObserver } from "./member-observer.js";
@@ -56,7 +57,10 @@ const faultLimitEventsPerOperation = 60;
 /** More events than any run needs. */
 const maxEvents = 5_000_000;
 const defaultProfile = "swarm";
-const services = { keyValue: keyValueService, bank: bankService };
+const services: Record<
+  NonNullable<Profile["service"]>,
+  (plan: ClusterPlan) => SimulatedService<unknown, unknown>
+> = { keyValue: keyValueService, bank: bankService, locks: lockService };
 
 /**
  * Returns the plan that a seed gives, with overrides applied, without running it.

@@ -4,16 +4,16 @@ import { runCluster } from "../../src/index.js";
 const plan = { operations: 60, meanMsBetweenFaults: 200 };
 
 it.each([
-  ["store", 1],
-  ["store", 2],
-  ["store-leaders", 1],
+  ["store", 1, ["timer fired", "effect retried"]],
+  ["store-leaders", 1, ["timer fired", "effect retried"]],
+  ["store-locks", 2, ["lock granted"]],
 ])(
-  "passes every check of the profile %s (seed %i)",
+  "passes the checks of the profile %s (seed %i)",
   { timeout: 120_000 },
-  async (profile, seed) => {
+  async (profile, seed, marks) => {
     const { failure, reached, faults } = await runCluster({ profile, seed, plan });
     expect(failure).toBeNull();
     expect(faults).not.toEqual({});
-    expect(Object.keys(reached)).toEqual(expect.arrayContaining(["timer fired", "effect retried"]));
+    expect(Object.keys(reached)).toEqual(expect.arrayContaining(marks));
   },
 );
