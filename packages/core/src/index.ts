@@ -82,5 +82,6 @@ export {
   isRejection,
   Rejection,
   type StateMachine,
+  type StatePersistence,
 } from "./types/state-machine.js";
 export type { MemberStatus, NodeRole, NodeStatus, PeerProgress } from "./types/status.js";

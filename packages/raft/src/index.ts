@@ -33,6 +33,7 @@ export type {
   LogStorage,
   PeerNetwork,
   PeerReceiver,
+  ResumePoint,
   SnapshotStorage,
   SnapshotWriter,
   StateMachine,

@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { InstallSnapshot, Message } from "./messages.js";
-import type { Entry, GroupId, HardState, Index, SnapshotMetadata, TermRun } from "./types.js";
+import type { Entry, GroupId, HardState, Index, SnapshotMetadata, Term, TermRun } from "./types.js";
 
 /** One group's stored log, fully read and verified before the node starts. */
 export interface StoredLog {
@@ -166,4 +166,23 @@ export interface StateMachine<Result> {
    * restore that consumes no chunk for `stallTimeouts` is reported as stalled.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  /**
+   * Called after each batch of entries of any kind, and after a snapshot from the leader has been
+   * restored. The state now matches the entry at `index`, which is durable in the local log.
+   */
+  onApplied?(index: Index, term: Term): void;
+  /**
+   * For a state machine that persists its state. Called once, after the log has been loaded. The
+   * node continues after the returned point without restoring a snapshot. With null, or a point
+   * before the newest snapshot, it restores that snapshot as usual.
+   */
+  resume?(): ResumePoint | null;
+}
+
+/** The position in the log that a persisted state matches. */
+export interface ResumePoint {
+  /** An index that was passed to {@link StateMachine.onApplied}. */
+  readonly index: Index;
+  /** The log's membership entries, in order: at least those between the snapshot and `index`. */
+  readonly membershipEntries: readonly Entry[];
 }

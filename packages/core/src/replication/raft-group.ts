@@ -20,9 +20,10 @@ import { AddressBook } from "./address-book.js";
 import { Alarms } from "./alarms.js";
 import type { ApplyResult } from "./apply-result.js";
 import { unwrapResult } from "./apply-result.js";
+import { Checkpointer } from "./checkpointer.js";
 import { type LogEntriesOptions, type LogEntry, readCommittedEntries } from "./log-entries.js";
-import { LoggedSkips } from "./logged-skips.js";
 import { ReplicatedStateMachine, type StateMachineObserver } from "./replicated-state-machine.js";
+import { StateLoader } from "./state-loader.js";
 
 /** A node runs one group, under Raft's default group ID. */
 const groupId: GroupId = 0;
@@ -55,6 +56,10 @@ export interface RaftGroupHost {
    * Awaited before the group can vote.
    */
   recordLog(lastIndex: number): Promise<void>;
+  /** Where a state machine with `persistence` keeps its state. */
+  readonly stateDirectory: string;
+  /** Identifies the cluster, the data directory and the log. */
+  readonly getLogScope: () => string;
 }
 
 /** Receives a group's events, synchronously. */
@@ -75,6 +80,7 @@ export class RaftGroup {
   readonly addressBook: AddressBook;
   readonly alarms: Alarms;
   readonly #log: LogStorage;
+  readonly #checkpointer: Checkpointer | null;
 
   private constructor(
     raft: RaftNode<ApplyResult>,
@@ -82,7 +88,9 @@ export class RaftGroup {
     addressBook: AddressBook,
     alarms: Alarms,
     log: LogStorage,
+    checkpointer: Checkpointer | null,
   ) {
+    this.#checkpointer = checkpointer;
     this.raft = raft;
     this.stateMachine = stateMachine;
     this.addressBook = addressBook;
@@ -102,15 +110,10 @@ export class RaftGroup {
       withCompactionHook(host.snapshots, (index) => machine.compact?.(index)),
     );
     const alarms = new Alarms(logger, (event) => observer.onEvent(event));
-    const skips = new LoggedSkips();
+    const loader = new StateLoader(host, groupId);
     const storage = new WalrusLogStorage(host.wal, {
-      onEntry: (entry) => skips.read(entry),
-      onLoaded: async ({ hardState, lastIndex }) => {
-        await verifySnapshot(host.snapshots, lastIndex);
-        for (const index of skips.committedBy(hardState?.commitIndex ?? 0))
-          replicated.expectSkipped(index);
-        return host.recordLog(lastIndex);
-      },
+      onEntry: (entry) => loader.read(entry),
+      onLoaded: (stored) => loader.load(stored, replicated, checkpointer),
     });
     let raft: RaftNode<ApplyResult> | null = null;
     const history = {
@@ -122,9 +125,24 @@ export class RaftGroup {
     };
     const addressBook = new AddressBook(config.members);
     const events = forwardEvents(observer, addressBook, logger);
-    const replicated = new ReplicatedStateMachine(machine, addressBook, history, events);
-    await replicated.initialize();
-    const stateMachine = replicated.forRaft();
+    const checkpointer: Checkpointer | null =
+      machine.persistence === undefined
+        ? null
+        : new Checkpointer(machine.persistence, {
+            scheduler,
+            getScope: host.getLogScope,
+            encodeState: () => replicated.encodeOwnState(),
+            fail: (error) => raft?.fail(error),
+          });
+    const replicated = new ReplicatedStateMachine(
+      machine,
+      addressBook,
+      history,
+      events,
+      checkpointer,
+    );
+    await (checkpointer?.open(host.stateDirectory) ?? replicated.initialize());
+    const stateMachine = { ...replicated.forRaft(), resume: () => loader.resumePoint };
     let onEvent = (event: NodeEvent): void => {
       observer.onEvent(event);
       if (event.type === "logDiverged") checkDivergence(raft, alarms);
@@ -134,11 +152,15 @@ export class RaftGroup {
       { storage, snapshots, network, stateMachine, clock, scheduler, random, logger },
       config.raft,
       (event) => onEvent(event),
-    );
+    ).catch(async (error: unknown) => {
+      // Report the original error, not a failure to close.
+      await checkpointer?.close(false).catch(() => undefined);
+      throw error;
+    });
     // Only now, because a failed attempt to open must leave no task behind.
     onEvent = background.trackReplica(onEvent);
     checkDivergence(raft, alarms);
-    return new RaftGroup(raft, replicated, addressBook, alarms, storage);
+    return new RaftGroup(raft, replicated, addressBook, alarms, storage, checkpointer);
   }
 
   get isLogEmpty(): boolean {
@@ -171,7 +193,9 @@ export class RaftGroup {
   }
 
   close(): Promise<void> {
-    return this.raft.close();
+    const closed = this.raft.close();
+    if (this.#checkpointer === null) return closed;
+    return closed.finally(() => this.#checkpointer?.close(this.raft.stoppedBy === null));
   }
 }
 
@@ -181,15 +205,6 @@ function checkDivergence(raft: RaftNode<ApplyResult> | null, alarms: Alarms): vo
   const { id, commitIndex: index } = status;
   const message = `The committed log of node ${id} contradicts the leader's at or before entry ${index}, so the node has stopped serving. The other members lost data or were forcibly recovered without it. Stop the node and keep its data directory, which may hold the only copy of acknowledged writes. Then replace the node.`;
   alarms.raise({ type: "logDiverged", index, message });
-}
-
-/**
- * Reads the snapshot that Raft will restore. Corruption must be found before the state machine has
- * received a part of it.
- */
-async function verifySnapshot(snapshots: SnapshotStorage, lastIndex: number): Promise<void> {
-  const newest = (await snapshots.list(groupId)).findLast(({ index }) => index <= lastIndex);
-  if (newest !== undefined) for await (const _ of snapshots.read(groupId, newest.index));
 }
 
 function createInitialConfiguration({ members, join }: RaftGroupConfig) {

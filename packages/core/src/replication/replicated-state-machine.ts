@@ -8,6 +8,7 @@ import { isRejection, type Restorable, type StateMachine } from "../types/state-
 import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
 import { captureInitialState } from "./capture-initial-state.js";
+import type { Checkpointer } from "./checkpointer.js";
 import { describeForStatus } from "./describe-for-status.js";
 import { DigestSamples } from "./divergence/digest-samples.js";
 import type { ReplicaHashes } from "./divergence/divergence-detector.js";
@@ -65,6 +66,7 @@ export class ReplicatedStateMachine {
   readonly #skipped = new SkippedEntries();
   readonly #results = new ResultHashes();
   readonly #digests: DigestSamples;
+  readonly #checkpointer: Checkpointer | null;
   /** Resets the state machine to its initial state; null if only a restart can do that. */
   #reset: (() => void | Promise<void>) | null = null;
   #halt: Halt | null = null;
@@ -76,7 +78,9 @@ export class ReplicatedStateMachine {
     addressBook: AddressBook,
     history: History,
     events: StateMachineObserver,
+    checkpointer: Checkpointer | null = null,
   ) {
+    this.#checkpointer = checkpointer;
     this.#machine = machine;
     this.#addressBook = addressBook;
     this.#history = history;
@@ -117,7 +121,20 @@ export class ReplicatedStateMachine {
       machine.reset === undefined
         ? await captureInitialState(machine, maxInitialStateBytes)
         : () => machine.reset?.();
+    await this.#checkpointer?.discardStored();
     await machine.reset?.();
+  }
+
+  /** Continues from a persisted state, in place of {@link initialize}. */
+  async resume(state: Uint8Array): Promise<void> {
+    this.#reset = () => this.#machine.reset?.();
+    await this.#restoreOwnState(new ChunkReader(concatChunks([], [state])), this.#addressBook);
+    this.#events.addressesChanged();
+  }
+
+  /** Encodes the state that this class replicates; null if the state machine has halted. */
+  encodeOwnState(): Uint8Array[] | null {
+    return this.#halt === null ? this.#encodeOwnState() : null;
   }
 
   /**
@@ -145,7 +162,10 @@ export class ReplicatedStateMachine {
   /** Returns the state machine interface that `@octopii/raft` drives. */
   forRaft(): RaftStateMachine<ApplyResult> {
     const machine: RaftStateMachine<ApplyResult> = {
-      apply: (commands) => this.#apply(commands, 0, []),
+      apply: (commands) =>
+        this.#checkpointer?.beforeApply(commands)?.then(() => this.#apply(commands, 0, [])) ??
+        this.#apply(commands, 0, []),
+      onApplied: (index, term) => this.#checkpointer?.afterApply(index, term),
       membershipApplied: (entries) => {
         if (this.#addressBook.applyChanges(entries)) this.#events.addressesChanged();
       },
@@ -288,6 +308,7 @@ export class ReplicatedStateMachine {
       const message = `Cannot skip entry ${index}: this node has applied it and has no earlier snapshot. Remove the node and add a new one with a different ID.`;
       throw new Error(message);
     }
+    if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     if (snapshotIndex > 0) {
       // Keep the current member addresses, which are newer than those in the snapshot.
       await this.#restore(this.#history.snapshot(snapshotIndex), new AddressBook([]));
@@ -318,24 +339,31 @@ export class ReplicatedStateMachine {
           this.#applyOne(entry, decodeEnvelope(entry.data));
       }
       next += entries.length;
+      // Empties the state machine's write buffer.
+      if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     }
     return true;
   }
 
   #snapshot(machine: Restorable): AsyncIterable<Uint8Array> {
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");
-    const head = [
+    const chunks = concatChunks(this.#encodeOwnState(), machine.snapshot());
+    return this.#checkpointer === null ? chunks : endAfter(chunks, this.#checkpointer.flush());
+  }
+
+  #encodeOwnState(): Uint8Array[] {
+    return [
       this.#addressBook.encode(),
       this.#skipped.encode(),
       ...this.#sessions.encode(),
       this.#results.encode(),
     ];
-    return concatChunks(head, machine.snapshot());
   }
 
   /** Replaces the state with a snapshot, loaded at startup or sent by the leader. */
   async #install(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#isRestoring = true;
+    if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     await this.#restore(chunks, this.#addressBook);
     this.#isRestoring = false;
     const wasHalted = this.#halt !== null;
@@ -347,15 +375,31 @@ export class ReplicatedStateMachine {
   async #restore(chunks: AsyncIterable<Uint8Array>, addressBook: AddressBook): Promise<void> {
     const reader = new ChunkReader(chunks);
     try {
-      await addressBook.restore(reader);
-      await this.#skipped.restore(reader);
-      await this.#sessions.restore(reader);
-      await this.#results.restore(reader);
-      this.#digests.restart(this.#results.count);
+      await this.#restoreOwnState(reader, addressBook);
       await restoreMachine(this.#machine, reader.remaining());
     } finally {
       // The state machine may stop reading early, which would leave the snapshot file open.
       await reader.end();
     }
   }
+
+  async #restoreOwnState(reader: ChunkReader, addressBook: AddressBook): Promise<void> {
+    await addressBook.restore(reader);
+    await this.#skipped.restore(reader);
+    await this.#sessions.restore(reader);
+    await this.#results.restore(reader);
+    this.#digests.restart(this.#results.count);
+  }
+}
+
+/** Keeps a snapshot incomplete, and so the log uncompacted, until the state is durable too. */
+function endAfter(
+  chunks: AsyncIterable<Uint8Array>,
+  persisted: Promise<void>,
+): AsyncIterable<Uint8Array> {
+  persisted.catch(() => undefined);
+  return (async function* (): AsyncGenerator<Uint8Array, void, void> {
+    yield* chunks;
+    await persisted;
+  })();
 }

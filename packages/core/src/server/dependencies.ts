@@ -184,6 +184,12 @@ function validateStateMachine(machine: Partial<StateMachine>): string[] {
     .map((method) => `stateMachine.${method} must be a function, got ${typeof machine[method]}`);
   if ((machine.snapshot === undefined) !== (machine.restore === undefined))
     problems.push("stateMachine must have both snapshot() and restore(), or neither");
+  const { persistence } = machine;
+  const methods = [persistence?.open, persistence?.persist, persistence?.close, machine.reset];
+  if (persistence !== undefined && methods.some((method) => typeof method !== "function"))
+    problems.push(
+      "stateMachine.persistence needs open(), persist() and close(), and stateMachine.reset()",
+    );
   if (machine.name !== undefined && !isStateMachineName(machine.name)) {
     problems.push(
       `stateMachine.name must be 1 to 64 letters, digits and ._-/@: characters, got "${String(machine.name)}"`,

@@ -165,6 +165,8 @@ async function openGroup(
     random,
     logger,
     background,
+    stateDirectory: `${config.directory}/state`,
+    getLogScope: () => directory.logScope,
     recordLog: async (lastIndex: number) => {
       await directory.verifyLogEnd(lastIndex);
       await directory.record(wal.status().logId);

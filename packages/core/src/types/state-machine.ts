@@ -79,6 +79,37 @@ export interface StateMachine {
    * the snapshot and replays the log.
    */
   reset?(): void | Promise<void>;
+  /**
+   * Keeps the state on disk, so that a restart continues from it instead of restoring a snapshot
+   * and replaying the log. Requires `reset`, which is then not called at a start that resumes.
+   */
+  readonly persistence?: StatePersistence;
+}
+
+/**
+ * The storage of a state machine that keeps its state on disk. `apply` writes to a buffer that
+ * `apply`, `query` and `snapshot` can read, and `persist` commits that buffer in the background.
+ */
+export interface StatePersistence {
+  /**
+   * Opens the storage. Called at startup before any other method, and again after `close` if the
+   * node quarantines its log. A rejection fails `start()`.
+   * @param directory - A path in the node's data directory for this state. It may not exist yet.
+   * @returns The checkpoint of the last `persist` that was committed; null if there is none.
+   */
+  open(directory: string): Promise<Uint8Array | null>;
+  /**
+   * Commits the writes buffered before this call together with `checkpoint`, atomically and
+   * durably. Take the buffer before the first `await`: later commands are applied while the promise
+   * is pending, and belong to the next call. Calls never overlap. A rejection stops the node.
+   *
+   * The node persists an empty checkpoint before it calls `restore` or `reset` on a checkpointed
+   * state. Those may therefore write to disk directly, in several steps.
+   * @param checkpoint - Opaque bytes: the applied index and the node's own replicated state.
+   */
+  persist(checkpoint: Uint8Array): Promise<void>;
+  /** Closes the storage and drops the buffer. Called after the last `persist` has settled. */
+  close(): Promise<void>;
 }
 
 /** A state machine that supports snapshots. */

@@ -1,6 +1,12 @@
 import { createSimulation, type DiskImage, type World } from "@octopii/testing";
 import { expect } from "vitest";
-import { keyValueClient, keyValueStore, type Node, type NodeOptions } from "../../src/index.js";
+import {
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type NodeOptions,
+  type StateMachine,
+} from "../../src/index.js";
 import { bytes, createIdentity, createTestNode, text } from "./cluster.js";
 
 /** Simulated nodes that can be crashed, tampered with and restarted by ID. */
@@ -10,6 +16,8 @@ export class RestartableCluster {
   readonly nodes: Map<number, Node> = new Map();
   /** The warnings and errors of all nodes, as `ID LEVEL MESSAGE`. */
   readonly logs: string[] = [];
+  /** Creates the state machine for each start of a node. */
+  createMachine: (id: number) => StateMachine = () => keyValueStore();
   readonly #options: Partial<NodeOptions>;
   readonly #ownOptions = new Map<number, Partial<NodeOptions>>();
   readonly #keys: string[] = [];
@@ -34,7 +42,7 @@ export class RestartableCluster {
       void this.logs.push(`${id} ${level} ${message}`);
     const logger = { trace: noop, debug: noop, info: noop, warn: log("warn"), error: log("error") };
     const all = { ...this.#options, ...options };
-    const node = createTestNode(process, id, keyValueStore(), [], all, { logger });
+    const node = createTestNode(process, id, this.createMachine(id), [], all, { logger });
     this.nodes.set(id, node);
     return node;
   }

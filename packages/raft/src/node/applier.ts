@@ -121,6 +121,7 @@ export class Applier<Result> {
         );
       await this.#stateMachine.restore(this.#reported(chunks));
       this.#appliedIndex = snapshot.index;
+      this.#stateMachine.onApplied?.(snapshot.index, snapshot.term);
       if (!this.#stopped) this.#events.restored(snapshot);
     });
   }
@@ -198,7 +199,11 @@ export class Applier<Result> {
     }
     if (commands.length < entries.length && entries.some(changesMembership))
       this.#stateMachine.membershipApplied?.(entries.filter(changesMembership));
-    this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
+    const last = entries.at(-1);
+    if (last !== undefined) {
+      this.#appliedIndex = last.index;
+      this.#stateMachine.onApplied?.(last.index, last.term);
+    }
     if (!this.#stopped) this.#events.applied(entries, results);
   }
 }

@@ -1,6 +1,6 @@
 import { unknownIndex } from "../core/joining.js";
 import { RaftError } from "../errors.js";
-import type { StoredLog } from "../interfaces.js";
+import type { ResumePoint, StateMachine, StoredLog } from "../interfaces.js";
 import type { LogStart } from "../log/raft-log.js";
 import {
   type GroupId,
@@ -11,6 +11,7 @@ import {
 } from "../types.js";
 import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-dependencies.js";
 import { orAborted, untilAborted } from "./or-aborted.js";
+import { replayMembership } from "./replay-membership.js";
 import { validateArguments } from "./validate-arguments.js";
 
 /** A node's initial state, loaded from storage. */
@@ -62,7 +63,8 @@ export async function loadNodeStart<Result>(
     const message = `The log starts after entry ${compactedIndex}, but no snapshot covers the earlier entries: ${dependencies.snapshots === undefined ? "provide the snapshots dependency" : "restore the snapshot"}, or replace this node with a new one.`;
     throw inconsistent(message, { compactedIndex });
   }
-  if (snapshot !== null && dependencies.snapshots !== undefined) {
+  const resumed = getResumePoint(dependencies.stateMachine, snapshot?.index ?? 0, lastIndex);
+  if (resumed === null && snapshot !== null && dependencies.snapshots !== undefined) {
     if (dependencies.stateMachine.restore === undefined)
       throw inconsistent(
         "Cannot load the stored snapshot: the state machine has no restore() method.",
@@ -76,9 +78,12 @@ export async function loadNodeStart<Result>(
     );
     signal.throwIfAborted();
   }
-  const appliedIndex = snapshot?.index ?? 0;
+  const appliedIndex = resumed?.index ?? snapshot?.index ?? 0;
   const commitIndex = Math.max(hardState.commitIndex, appliedIndex);
-  const configuration = snapshot?.configuration ?? identity.configuration;
+  const configuration = replayMembership(
+    snapshot?.configuration ?? identity.configuration,
+    resumed?.membershipEntries ?? [],
+  );
   return {
     group,
     hardState,
@@ -86,6 +91,24 @@ export async function loadNodeStart<Result>(
     configuration,
     log: { compactedIndex, lastIndex, terms, commitIndex, appliedIndex },
   };
+}
+
+/** Returns the state machine's resume point, with only the entries that follow the snapshot. */
+function getResumePoint(
+  stateMachine: StateMachine<unknown>,
+  snapshotIndex: number,
+  lastIndex: number,
+): ResumePoint | null {
+  const point = stateMachine.resume?.() ?? null;
+  if (point === null || point.index < snapshotIndex) return null;
+  const { index } = point;
+  if (index > lastIndex) {
+    const message = `The log ends at ${lastIndex}, but the state machine has applied entry ${index}: acknowledged entries are missing from this disk.`;
+    throw inconsistent(message, { appliedIndex: index, lastIndex });
+  }
+  const isNeeded = (entry: { index: number }): boolean =>
+    entry.index > snapshotIndex && entry.index <= index;
+  return { index, membershipEntries: point.membershipEntries.filter(isNeeded) };
 }
 
 /**

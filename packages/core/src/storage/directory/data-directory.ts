@@ -153,7 +153,7 @@ export class DataDirectory {
 
   /** @throws {CoreError} `LOG_MISSING` if the log ends before an entry that was applied. */
   async verifyLogEnd(lastIndex: number): Promise<void> {
-    this.#appliedIndex = await this.#appliedMarker.read(this.#markerScope);
+    this.#appliedIndex = await this.#appliedMarker.read(this.logScope);
     if (lastIndex >= this.#appliedIndex) return;
     const message = `The log in ${this.logPath} ends at entry ${lastIndex}, but this node had applied entry ${this.#appliedIndex}. Restore the log, or start the node so that the leader repairs it.`;
     throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
@@ -161,11 +161,11 @@ export class DataDirectory {
 
   /** Records, without an fsync, an index that is applied and durable in the log. */
   recordAppliedIndex(index: number): Promise<void> {
-    return this.#enqueue(() => this.#appliedMarker.write(this.#markerScope, index));
+    return this.#enqueue(() => this.#appliedMarker.write(this.logScope, index));
   }
 
   /** Changes whenever the log may legitimately shrink: after a quarantine or a forced recovery. */
-  get #markerScope(): string {
+  get logScope(): string {
     return `${this.state.clusterId} ${this.state.storageId} ${this.expectedLogId}`;
   }
 

@@ -70,6 +70,11 @@ export class Snapshots {
     });
   }
 
+  /** Counts the entries that a resumed state machine applied before the restart. */
+  resumedAt(appliedIndex: Index): void {
+    this.#entriesSince = appliedIndex - this.#lastIndex;
+  }
+
   /**
    * Counts an applied batch.
    * @returns whether a snapshot threshold is reached.

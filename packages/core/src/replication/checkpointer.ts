@@ -1,0 +1,196 @@
+import { concatBytes, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
+import type { Scheduler } from "@octopii/interfaces";
+import type { Entry, Index, Term } from "@octopii/raft";
+import type { StatePersistence } from "../types/state-machine.js";
+import { hashBytes, hashText } from "./divergence/hash.js";
+
+/** Applied commands are persisted after this delay, or once they reach `batchBytes`. */
+const delayMs = 100;
+const batchBytes = 1024 * 1024;
+/** Applying pauses while this much waits for a running `persist()`. */
+const maxPendingBytes = 4 * batchBytes;
+/** `checksum u32, index u64, term u64`, little-endian. Core's replicated state follows. */
+const headerBytes = 20;
+const formatVersion = 1;
+
+/** A checkpoint that this node wrote for its current log. */
+export interface StoredCheckpoint {
+  readonly index: Index;
+  readonly term: Term;
+  /** Core's replicated state, encoded as in a snapshot. */
+  readonly state: Uint8Array;
+}
+
+/** What a {@link Checkpointer} needs from its node. */
+export interface CheckpointerHost {
+  readonly scheduler: Scheduler;
+  /** Identifies the cluster, the data directory and the log. The checksum covers it. */
+  getScope(): string;
+  /** Encodes core's replicated state; null if the state may be half modified. */
+  encodeState(): Uint8Array[] | null;
+  /** Stops the node. */
+  fail(error: unknown): void;
+}
+
+/**
+ * Decides when a state machine persists its state. It calls `persist()` one at a time, and only
+ * between two batches of entries, when the state matches an index.
+ */
+export class Checkpointer {
+  readonly #persistence: StatePersistence;
+  readonly #host: CheckpointerHost;
+  #stored: Uint8Array | null = null;
+  #hasCheckpoint = false;
+  #index: Index = 0;
+  #term: Term = 0;
+  /** The index in the latest call of `persist()`. */
+  #submittedIndex: Index = 0;
+  #pendingBytes = 0;
+  /** The state is changing and matches no index. */
+  #isApplying = false;
+  #isDue = false;
+  #timer: ReturnType<Scheduler["setTimer"]> | null = null;
+  /** The running `persist()`. It stays set after a failure, so that no other call follows. */
+  #persisting: Promise<void> | null = null;
+  /** Called with the next `persist()`, which covers everything applied so far. */
+  #waiters: ((persisting: Promise<void>) => void)[] = [];
+  #isClosed = false;
+
+  constructor(persistence: StatePersistence, host: CheckpointerHost) {
+    this.#persistence = persistence;
+    this.#host = host;
+  }
+
+  async open(directory: string): Promise<void> {
+    this.#stored = await this.#persistence.open(directory);
+    this.#hasCheckpoint = this.#stored?.length !== 0 && this.#stored !== null;
+  }
+
+  /** Returns the checkpoint found by {@link open}; null if it is corrupt or has another scope. */
+  takeStored(): StoredCheckpoint | null {
+    const bytes = this.#stored;
+    this.#stored = null;
+    if (!(bytes instanceof Uint8Array) || bytes.length < headerBytes) return null;
+    if (readU32(bytes, 0) !== this.#computeChecksum(bytes)) return null;
+    const state = bytes.subarray(headerBytes);
+    return { index: readU64(bytes, 4), term: readU64(bytes, 12), state };
+  }
+
+  /** Records that the node continues from a stored checkpoint. */
+  resumeAt({ index, term }: StoredCheckpoint): void {
+    this.#index = this.#submittedIndex = index;
+    this.#term = term;
+  }
+
+  /** Call before a batch is applied. Returns a promise if the batch must wait for the disk. */
+  beforeApply(commands: readonly Entry[]): Promise<void> | null {
+    const running = this.#pendingBytes >= maxPendingBytes ? this.#persisting : null;
+    if (running !== null) return running.then(() => this.beforeApply(commands) ?? undefined);
+    this.#isApplying = true;
+    for (const { data } of commands) this.#pendingBytes += data.length;
+    return null;
+  }
+
+  /** Call when the state matches the entry at `index`. */
+  afterApply(index: Index, term: Term): void {
+    this.#index = index;
+    this.#term = term;
+    this.#isApplying = false;
+    if (this.#pendingBytes >= batchBytes) this.#isDue = true;
+    if (this.#isDue) this.#persistIfIdle();
+    else if (!this.#isClosed)
+      this.#timer ??= this.#host.scheduler.setTimer(delayMs, () => {
+        this.#timer = null;
+        this.#isDue = true;
+        this.#persistIfIdle();
+      });
+  }
+
+  /**
+   * Persists the buffered writes with an empty checkpoint. Call it before the state is replaced: a
+   * node that crashes before the next checkpoint then rebuilds the state instead of trusting it.
+   */
+  async invalidate(): Promise<void> {
+    this.#isApplying = true;
+    await this.#persisting;
+    await this.#persist(new Uint8Array(0));
+    this.#submittedIndex = 0;
+    this.#isDue = true;
+  }
+
+  /** Like {@link invalidate}, at startup, when there may be nothing to invalidate. */
+  async discardStored(): Promise<void> {
+    if (this.#hasCheckpoint) await this.invalidate();
+    this.#isApplying = false;
+  }
+
+  /** Resolves when everything applied so far is durable. */
+  flush(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiters.push(resolve);
+      this.#isDue = true;
+      this.#persistIfIdle();
+    });
+  }
+
+  /**
+   * Closes the state machine's storage. Raft must have stopped.
+   * @param isHealthy - Persist the remaining writes first.
+   */
+  async close(isHealthy: boolean): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    try {
+      // A failure has already stopped the node.
+      await this.#persisting?.catch(() => undefined);
+      const state = isHealthy && !this.#isApplying ? this.#host.encodeState() : null;
+      if (state !== null && this.#persisting === null) await this.#submit(state);
+    } finally {
+      await this.#persistence.close();
+    }
+  }
+
+  #persistIfIdle(): void {
+    if (this.#isApplying || this.#persisting !== null || this.#isClosed) return;
+    this.#isDue = false;
+    const state = this.#host.encodeState();
+    const persisting =
+      state === null
+        ? Promise.reject(new Error("The state machine halted before its state was persisted."))
+        : this.#submit(state);
+    persisting.catch(() => undefined);
+    for (const resolve of this.#waiters.splice(0)) resolve(persisting);
+  }
+
+  #submit(state: readonly Uint8Array[]): Promise<void> {
+    if (this.#index === this.#submittedIndex) return Promise.resolve();
+    const bytes = concatBytes([new Uint8Array(headerBytes), ...state]);
+    writeU64(bytes, 4, this.#index);
+    writeU64(bytes, 12, this.#term);
+    writeU32(bytes, 0, this.#computeChecksum(bytes));
+    this.#submittedIndex = this.#index;
+    return this.#persist(bytes);
+  }
+
+  #persist(checkpoint: Uint8Array): Promise<void> {
+    this.#pendingBytes = 0;
+    const call = async (): Promise<void> => this.#persistence.persist(checkpoint);
+    this.#persisting = call().then(
+      () => {
+        this.#persisting = null;
+        if (this.#isDue) this.#persistIfIdle();
+      },
+      (error: unknown) => {
+        this.#host.fail(error);
+        for (const resolve of this.#waiters.splice(0)) resolve(Promise.reject(error));
+        throw error;
+      },
+    );
+    return this.#persisting;
+  }
+
+  #computeChecksum(bytes: Uint8Array): number {
+    return hashBytes(hashText(formatVersion, this.#host.getScope()), bytes.subarray(4)) >>> 0;
+  }
+}

@@ -1,0 +1,222 @@
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, expect, it } from "vitest";
+import { recoverCluster, type StateMachine } from "../../src/index.js";
+import { bytes, members, text } from "../support/cluster.js";
+import { RestartableCluster } from "../support/restartable-cluster.js";
+
+/** A list of commands on a disk that survives crashes, with counters for the current run. */
+class Disk {
+  rows: string[] = [];
+  checkpoint: Uint8Array | null = null;
+  applies = 0;
+  rebuilds = 0;
+  /** Awaited before each commit. */
+  delay: () => Promise<void> = async () => undefined;
+  onRestore: () => Promise<void> = async () => undefined;
+
+  createMachine(): StateMachine {
+    let rows: string[] = [];
+    this.applies = this.rebuilds = 0;
+    return {
+      apply: (command) => {
+        this.applies++;
+        const length = rows.push(text(command.subarray(0, 20)) ?? "");
+        if (text(command) === "poison") throw new Error("poisoned");
+        return bytes(String(length));
+      },
+      query: () => bytes(rows.join()),
+      snapshot: () => [bytes(JSON.stringify(rows))],
+      restore: async (chunks) => {
+        this.rebuilds++;
+        this.rows = ["partial"];
+        await this.onRestore();
+        let json = "";
+        for await (const chunk of chunks) json += text(chunk);
+        rows = JSON.parse(json);
+      },
+      reset: () => {
+        this.rebuilds++;
+        rows = [];
+        this.rows = [];
+      },
+      persistence: {
+        open: async () => {
+          rows = [...this.rows];
+          return this.checkpoint;
+        },
+        persist: async (checkpoint) => {
+          const committed = { rows: [...rows], checkpoint };
+          await this.delay();
+          Object.assign(this, committed);
+        },
+        close: async () => undefined,
+      },
+    };
+  }
+}
+
+beforeAll(() => prepareWalrus());
+
+const never = (): Promise<void> => new Promise(() => undefined);
+
+async function setUp(seed = 1) {
+  const cluster = new RestartableCluster(seed, { snapshotThreshold: 10, trailingEntries: 2 });
+  const { world } = cluster;
+  const disks = [0, 1, 2, 3, 4].map(() => new Disk());
+  const disk = (id: number): Disk => disks[id] as Disk;
+  cluster.createMachine = (id) => disk(id).createMachine();
+  await cluster.start(1, 2, 3);
+  const written: string[] = [];
+  const write = async (count: number): Promise<void> => {
+    for (let i = 0; i < count; i++) {
+      const row = `row ${written.length}`;
+      await world.runUntilSettled((await cluster.leader()).propose(bytes(row)));
+      written.push(row);
+    }
+  };
+  const expectRows = async (id: number): Promise<void> =>
+    expect(text(await world.runUntilSettled(cluster.node(id).query(bytes(""))))).toBe(
+      written.join(),
+    );
+  const leader = await cluster.leader();
+  const follower = (leader.status().id % 3) + 1;
+  return { cluster, world, disk, write, expectRows, leader, follower };
+}
+
+it("resumes with its members and sessions, without restoring or applying anything", async () => {
+  const { cluster, world, disk, write, leader, follower } = await setUp();
+  const session = await world.runUntilSettled(leader.openSession());
+  await write(21);
+  await cluster.join(4);
+  await world.runFor(500);
+  const { appliedIndex } = cluster.node(follower).status();
+  cluster.crash(follower);
+  await cluster.start(follower);
+  const restarted = cluster.node(follower);
+  expect(restarted.status().appliedIndex).toBe(appliedIndex);
+  expect(restarted.membership()).toEqual(
+    leader.membership().map((member) => ({ ...member, matchIndex: null })),
+  );
+  await world.runUntilSettled(session.propose(bytes("last")));
+  expect(text(await world.runUntilSettled(restarted.query(bytes(""))))).toMatch(/row 20,last$/);
+  expect(disk(follower)).toMatchObject({ applies: 1, rebuilds: 0 });
+});
+
+it("persists the last commands when the node closes", async () => {
+  const { world, disk, write, leader } = await setUp();
+  await write(3);
+  await world.runUntilSettled(leader.close());
+  expect(disk(leader.status().id).rows).toHaveLength(3);
+});
+
+it.each([1, 2, 3, 4])("applies each command once across random crashes (seed %i)", async (seed) => {
+  const { cluster, world, disk, write, expectRows } = await setUp(seed);
+  for (const id of [1, 2, 3])
+    disk(id).delay = () =>
+      new Promise((resolve) => void world.process(`n${id}`).scheduler.setTimer(30, resolve));
+  for (let round = 1; round <= 8; round++) {
+    const id = ((round * seed) % 3) + 1;
+    await write((round * 5 + seed) % 7);
+    await world.runFor((round * seed * 37) % 150);
+    cluster.crash(id);
+    await write((round * seed * 11) % 16);
+    await cluster.start(id);
+  }
+  for (const id of [1, 2, 3]) await expectRows(id);
+});
+
+it("does not compact the log past the persisted state", async () => {
+  const { cluster, world, disk, write, follower, leader } = await setUp();
+  disk(follower).delay = never;
+  await write(25);
+  await world.runFor(300);
+  expect(leader.status().snapshotIndex).toBeGreaterThan(0);
+  expect(cluster.node(follower).status().snapshotIndex).toBe(0);
+});
+
+it("pauses applying while the disk is behind", async () => {
+  const { world, disk, follower, leader } = await setUp();
+  disk(follower).delay = never;
+  for (let i = 0; i < 14; i++)
+    await world.runUntilSettled(leader.propose(new Uint8Array(512 * 1024)));
+  await world.runFor(300);
+  expect(disk(follower).applies).toBeLessThan(12);
+});
+
+it("rebuilds the state after a crash during a snapshot install", async () => {
+  const { cluster, world, disk, write, expectRows, follower } = await setUp();
+  await write(3);
+  await world.runFor(300);
+  cluster.crash(follower);
+  await write(40);
+  disk(follower).onRestore = never;
+  void cluster.create(follower).start();
+  await world.runUntil(() => disk(follower).rows[0] === "partial");
+  expect(disk(follower).checkpoint).toHaveLength(0);
+  cluster.crash(follower);
+  disk(follower).onRestore = async () => undefined;
+  await cluster.start(follower);
+  await expectRows(follower);
+});
+
+it("stops the node with the cause if persist() fails", async () => {
+  const { cluster, world, disk, write, follower } = await setUp();
+  const error = new Error("ENOSPC");
+  const stops: unknown[] = [];
+  cluster.node(follower).events.on("node:stopped", (event) => stops.push(event.error));
+  disk(follower).delay = () => Promise.reject(error);
+  await write(1);
+  await world.runUntil(() => stops.length > 0);
+  expect(stops).toEqual([error]);
+});
+
+it("never persists the half-modified state of a halted replica", async () => {
+  const { cluster, world, disk, write, expectRows, leader, follower } = await setUp();
+  await write(2);
+  await expect(world.runUntilSettled(leader.propose(bytes("poison")))).rejects.toThrow("poisoned");
+  await world.runFor(500);
+  expect(disk(follower).rows).not.toContain("poison");
+  await world.runUntilSettled(leader.skipEntry(leader.status().halted?.index ?? 0));
+  await world.runFor(500);
+  cluster.crash(follower);
+  await cluster.start(follower);
+  await expectRows(follower);
+});
+
+it.each(["wiped", "quarantined", "foreign", "corrupt", "ahead"])(
+  "does not trust the checkpoint of a %s directory",
+  async (kind) => {
+    const { cluster, world, disk, write, expectRows, leader, follower } = await setUp();
+    await write(2);
+    const older = cluster.image(follower);
+    await write(3);
+    await world.runFor(300);
+    cluster.crash(follower);
+    const own = disk(follower);
+    own.rows = ["wrong"];
+    if (kind === "foreign") own.checkpoint = disk(leader.status().id).checkpoint;
+    if (kind === "corrupt") own.checkpoint?.fill(9, 30, 31);
+    if (kind === "ahead") world.process(`n${follower}`).disk.restore(older);
+    if (kind === "wiped") cluster.tamper(follower, (image) => image.clear());
+    if (kind === "quarantined")
+      cluster.tamper(follower, (image) => image.set("/data/node.json", bytes("damaged")));
+    await cluster.start(follower);
+    await world.runFor(2_000);
+    await expectRows(follower);
+    if (kind === "ahead") expect(cluster.logs.join()).toContain("quarantined");
+  },
+);
+
+it("rebuilds the state after recoverCluster()", async () => {
+  const { cluster, world, disk, write, expectRows } = await setUp();
+  await write(15);
+  await world.runFor(300);
+  cluster.crash(1, 2, 3);
+  disk(1).rows = ["wrong"];
+  const { fileSystem, clock, scheduler, random } = world.process("n1").restart();
+  const options = { id: 1, cluster: "test", directory: "/data", members };
+  await world.runUntilSettled(recoverCluster(options, { fileSystem, clock, scheduler, random }));
+  cluster.crash(1);
+  await cluster.start(1);
+  await expectRows(1);
+});
