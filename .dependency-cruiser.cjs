@@ -39,6 +39,7 @@ const allowedImports = {
     npm: ["sorted-btree"],
   },
   coordination: { packages: ["store"], inTests: ["walrus"], npm: ["croner"] },
+  "store-lmdb": { packages: ["store"], npm: ["lmdb", "sorted-btree"] },
   cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },
 };

@@ -23,6 +23,7 @@ catalog:
   diff: 10.0.1
   fast-check: 4.10.2
   knip: 6.44.2
+  lmdb: 3.5.9
   oxlint: 1.94.0
   oxlint-tsgolint: 7.0.2007
   piscina: 5.3.2
@@ -45,6 +46,8 @@ catalog:
 allowBuilds:
   cbor-extract: false
   esbuild: false
+  lmdb: false
+  msgpackr-extract: false
   protobufjs: false
 
 # Lets `pnpm start` and `pnpm test` work on a fresh checkout by installing first.

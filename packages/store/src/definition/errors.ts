@@ -3,6 +3,7 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
 
 /**
  * The codes of {@link StoreError}:
+ * - `ENGINE_FAILED`: the storage engine is not open, or failed with the error in `cause`.
  * - `INVALID_DEFINITION`: the argument of `defineStore` or `defineModule` is invalid.
  * - `INVALID_INPUT`: the input does not match the handler's schema. See `details.issues`.
  * - `UNKNOWN_COMMAND`, `UNKNOWN_QUERY`: the node's code has no handler with that name.
@@ -27,6 +28,7 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * - `CLOSED`: the node or client is closed. Check `outcome`.
  */
 export type StoreErrorCode =
+  | "OCTOPII_STORE_ENGINE_FAILED"
   | "OCTOPII_STORE_INVALID_DEFINITION"
   | "OCTOPII_STORE_INVALID_INPUT"
   | "OCTOPII_STORE_UNKNOWN_COMMAND"

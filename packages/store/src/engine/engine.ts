@@ -1,3 +1,5 @@
+import type { StatePersistence } from "@octopii/core";
+
 /**
  * Reads one ordered keyspace. A key is a byte string: its code units are 0 to 255, so `<` is byte
  * order. It has at most 1,024 bytes. Callers do not modify the values.
@@ -23,4 +25,9 @@ export interface Engine extends EngineReader {
   /** Replaces all rows atomically. They arrive in ascending order. On failure, nothing changes. */
   restore(rows: AsyncIterable<[string, Uint8Array][]>): Promise<void>;
   close(): Promise<void>;
+  /**
+   * Present if the engine keeps its rows on disk. `put` and `delete` then write to a buffer, which
+   * `persist` commits. The rows are available from `open` until either `close`.
+   */
+  readonly persistence?: StatePersistence;
 }

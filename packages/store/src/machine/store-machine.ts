@@ -1,5 +1,5 @@
 import { describeCause } from "@octopii/common";
-import { Rejection, type StateMachine } from "@octopii/core";
+import { Rejection, type StateMachine, type StatePersistence } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import { encodeKey } from "../encoding/keys.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
@@ -33,6 +33,8 @@ export const isDiscarded = (result: Uint8Array): boolean => result[0] === 0;
 export class StoreMachine implements StateMachine {
   readonly name: string;
   readonly engine: Engine;
+  readonly persistence?: StatePersistence;
+  readonly reset?: () => Promise<void>;
   readonly #scheduler: Scheduler;
   readonly #listeners = new Set<MachineListener>();
   #head: Head | null = null;
@@ -43,6 +45,21 @@ export class StoreMachine implements StateMachine {
     this.name = `store/${storeName}`;
     this.engine = engine;
     this.#scheduler = scheduler;
+    const { persistence } = engine;
+    if (persistence === undefined) return;
+    // The engine has no rows to read until it is open.
+    this.#head = emptyHead;
+    this.reset = () => this.restore(noChunks());
+    this.persistence = {
+      open: async (directory) => {
+        const checkpoint = await persistence.open(directory);
+        this.#head = readHead(engine);
+        for (const listener of this.#listeners) listener.onRestored();
+        return checkpoint;
+      },
+      persist: (checkpoint) => persistence.persist(checkpoint),
+      close: () => persistence.close(),
+    };
   }
 
   get head(): Head {
@@ -100,6 +117,10 @@ export class StoreMachine implements StateMachine {
     }
     for (const listener of this.#listeners) listener.onRestored();
   }
+}
+
+async function* noChunks(): AsyncGenerator<Uint8Array, void, void> {
+  yield* [];
 }
 
 function readHead(reader: EngineReader): Head {
