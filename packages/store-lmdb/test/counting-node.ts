@@ -26,10 +26,11 @@ const store = defineStore({
 
 const node = await startNode(store, {
   id: 1,
-  cluster: "test",
+  cluster: "development",
   directory: process.argv[2] as string,
   members: [{ id: 1, address: `127.0.0.1:${process.argv[3]}` }],
   transport: "tcp",
+  dev: true,
   tickMs: 10,
   snapshotThreshold: 40,
   trailingEntries: 5,

@@ -1,13 +1,15 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 
+const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 const resolve = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 async function findPort(): Promise<number> {
@@ -36,8 +38,9 @@ it("loses nothing and applies nothing twice across kill -9", { timeout: 120_000 
   let acknowledged = 0;
   for (let round = 0; round < 4; round++) {
     const args = [resolve("counting-node.ts"), join(root, "data"), String(await findPort())];
-    const child = spawn(process.execPath, ["--import", "tsx", ...args], {
+    const child = spawn(process.execPath, ["--import", tsx, ...args], {
       env,
+      cwd: root,
       stdio: ["ignore", "pipe", "inherit"],
     });
     onTestFinished(() => void child.kill("SIGKILL"));

@@ -146,11 +146,11 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "do not record the log id in the data directory",
-    file: "packages/core/src/replication/raft-group.ts",
+    file: "packages/core/src/replication/state-loader.ts",
     patches: [
       {
-        find: "return host.recordLog(lastIndex);",
-        replace: "return Promise.resolve(void host.recordLog);",
+        find: "await this.#host.recordLog(log.lastIndex);",
+        replace: "void this.#host.recordLog;",
       },
     ],
     profile: "disks",
