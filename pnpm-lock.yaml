@@ -18,6 +18,9 @@ catalogs:
     '@grpc/grpc-js':
       specifier: 1.14.7
       version: 1.14.7
+    '@hono/node-server':
+      specifier: 2.1.13
+      version: 2.1.13
     '@matrixai/logger':
       specifier: 4.0.3
       version: 4.0.3
@@ -57,6 +60,9 @@ catalogs:
     fast-check:
       specifier: 4.10.2
       version: 4.10.2
+    hono:
+      specifier: 4.13.28
+      version: 4.13.28
     knip:
       specifier: 6.44.2
       version: 6.44.2
@@ -225,6 +231,19 @@ importers:
         specifier: 'catalog:'
         version: 1.1.0
 
+  examples/cron:
+    dependencies:
+      '@octopii/coordination':
+        specifier: workspace:^
+        version: link:../../packages/coordination
+      '@octopii/store':
+        specifier: workspace:^
+        version: link:../../packages/store
+    devDependencies:
+      tsx:
+        specifier: 'catalog:'
+        version: 4.23.15
+
   examples/custom-state-machine:
     dependencies:
       '@octopii/certificates':
@@ -253,6 +272,28 @@ importers:
       '@octopii/testing':
         specifier: workspace:^
         version: link:../../packages/testing
+      tsx:
+        specifier: 'catalog:'
+        version: 4.23.15
+
+  examples/inventory:
+    dependencies:
+      '@hono/node-server':
+        specifier: 'catalog:'
+        version: 2.1.13(hono@4.13.28)
+      '@octopii/certificates':
+        specifier: workspace:^
+        version: link:../../packages/certificates
+      '@octopii/store':
+        specifier: workspace:^
+        version: link:../../packages/store
+      hono:
+        specifier: 'catalog:'
+        version: 4.13.28
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
       tsx:
         specifier: 'catalog:'
         version: 4.23.15
@@ -1311,6 +1352,12 @@ packages:
 
   '@harperfast/extended-iterable@1.0.5':
     resolution: {integrity: sha512-4ScXlphaKEa49RpHmqwATq9QI9aUTdWVYDlJkzxhsD7ShJP+pHCYLznMO9n/wREY8jPjRZ59wLJY6HM5yB5Gkw==}
+
+  '@hono/node-server@2.1.13':
+    resolution: {integrity: sha512-/GunSCimhJKMmv3jREzs5qk1DlWxjETtyxlqsQBSEsG7LUUeVpD2VEwrDsCqU4jdedRodnhJpOHW/64iugnQiw==}
+    engines: {node: '>=20'}
+    peerDependencies:
+      hono: ^4 || ^5.0.0-0
 
   '@infisical/quic-linux-x64@1.0.8':
     resolution: {integrity: sha512-YE4xk5xv2oAiqZwVqNhC9AUnuFj1Q0cUiZmxih0RqfO51sr1BCgqmSBRWRykrdL8oyPmQduSNWKN7FcckPhYVQ==}
@@ -2826,6 +2873,10 @@ packages:
   highlight.js@10.7.3:
     resolution: {integrity: sha512-tzcUFauisWKNHaRkN4Wjl/ZA07gENAjFl3J/c480dprkGTg5EQstgaNFqBfUqCq54kZRIEcreTsAgF/m2quD7A==}
 
+  hono@4.13.28:
+    resolution: {integrity: sha512-LasKPaq2ZPkVTAOZj374th7lD1UXJx3Pl6dBmGzMi1KAoLd9JIiRABP8mlA3oKKF5JQmVD3EtBMUjVY6CtCwtw==}
+    engines: {node: '>=16.9.0'}
+
   html-escaper@2.0.2:
     resolution: {integrity: sha512-H2iMtd0I4Mt5eYiapRdIDjp+XzelXQ0tFE4JS7YFwFevXXMmOp9myNrUvCg0D6ws8iqkRPBfKHgbwig1SmlLfg==}
 
@@ -4253,6 +4304,10 @@ snapshots:
 
   '@harperfast/extended-iterable@1.0.5': {}
 
+  '@hono/node-server@2.1.13(hono@4.13.28)':
+    dependencies:
+      hono: 4.13.28
+
   '@infisical/quic-linux-x64@1.0.8':
     optional: true
 
@@ -5531,6 +5586,8 @@ snapshots:
       function-bind: 1.1.2
 
   highlight.js@10.7.3: {}
+
+  hono@4.13.28: {}
 
   html-escaper@2.0.2: {}
 

@@ -9,6 +9,7 @@ catalog:
   "@biomejs/biome": 2.6.8
   "@changesets/cli": 2.31.1
   "@grpc/grpc-js": 1.14.7
+  "@hono/node-server": 2.1.13
   "@matrixai/logger": 4.0.3
   "@matrixai/quic": 2.0.9
   "@opentelemetry/api": 1.9.1
@@ -22,6 +23,7 @@ catalog:
   dependency-cruiser: 17.4.3
   diff: 10.0.1
   fast-check: 4.10.2
+  hono: 4.13.28
   knip: 6.44.2
   lmdb: 3.5.9
   oxlint: 1.94.0
