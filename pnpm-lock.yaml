@@ -200,6 +200,9 @@ importers:
       '@octopii/certificates':
         specifier: workspace:^
         version: link:../packages/certificates
+      '@octopii/core':
+        specifier: workspace:^
+        version: link:../packages/core
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../packages/interfaces
@@ -215,6 +218,12 @@ importers:
       '@octopii/simulator':
         specifier: workspace:^
         version: link:../packages/simulator
+      '@octopii/store':
+        specifier: workspace:^
+        version: link:../packages/store
+      '@octopii/store-lmdb':
+        specifier: workspace:^
+        version: link:../packages/store-lmdb
       '@octopii/testing':
         specifier: workspace:^
         version: link:../packages/testing

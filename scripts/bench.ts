@@ -17,6 +17,10 @@ Benchmarks (default: all):
   transport           QUIC and TCP: bulk, echo, one stream per call, memory of 10,000 streams
   rpc                 unary calls and a server stream between two processes, against grpc-js
   shipping-lane       a 1 GiB file over TCP and QUIC, compared with rsync over SSH
+  store               the store; needs 12 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
+    store-large       heap and restart time with 2 GiB in LMDB
+    store-speed       single-row commands with each engine, against core's key-value machine
+    store-blocking    the longest event-loop block in a snapshot, a scan and a restore
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     walrus-speed      appends and reads, compared with the raw disk and fio
     walrus-opening    opening, scanning and verifying a long log, and the memory of its index

@@ -8,6 +8,9 @@ import type { Row } from "./row.js";
 import { benchRpc } from "./rpc/rpc.js";
 import { benchShippingLane } from "./shipping-lane/shipping-lane.js";
 import { benchSimulator } from "./simulator/simulator.js";
+import { benchStoreBlocking } from "./store/blocking.js";
+import { benchStoreLarge } from "./store/large.js";
+import { benchStoreSpeed } from "./store/speed.js";
 import { benchTransport } from "./transport/transport.js";
 import { benchWalrusChoices } from "./walrus/choices.js";
 import { benchWalrusOpening } from "./walrus/open-log.js";
@@ -21,6 +24,10 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   rpc: benchRpc,
   "shipping-lane": benchShippingLane,
   simulator: benchSimulator,
+  // First of its group, because the others grow the heap that it measures.
+  "store-large": benchStoreLarge,
+  "store-speed": benchStoreSpeed,
+  "store-blocking": benchStoreBlocking,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,
   "walrus-choices": benchWalrusChoices,

@@ -1,0 +1,65 @@
+import { monitorEventLoopDelay } from "node:perf_hooks";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { NodeOptions } from "@octopii/core";
+import { createRow, type Row } from "../row.js";
+import { planCluster, readSize, withDirectory } from "./cluster.js";
+import { type EngineName, fill, type RowsNode, scan, startRowsNode, toKey } from "./rows-store.js";
+
+const timeoutMs = 120_000;
+
+/** Measures the longest event-loop block during a snapshot, a scan and a restore. */
+export async function benchStoreBlocking(progress: (line: string) => void): Promise<Row[]> {
+  const count = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
+  const rows: Row[] = [];
+  for (const engine of ["lmdb", "memory"] as const) {
+    progress(`store-blocking: ${count} rows in ${engine}`);
+    const blocks = await withDirectory((directory) => measureEngine(directory, engine, count));
+    for (const [operation, ms] of Object.entries(blocks)) {
+      const name = `store/longest-block-${operation}-${engine}`;
+      rows.push(createRow({ name, unit: "ms", better: "less", samples: [ms], goal: 50 }));
+    }
+  }
+  return rows;
+}
+
+async function measureEngine(
+  directory: string,
+  engine: EngineName,
+  count: number,
+): Promise<Record<string, number>> {
+  const [first, second] = (await planCluster(directory, 2)) as [NodeOptions, NodeOptions];
+  // Without trailing entries, a new member can catch up only from the snapshot.
+  const alone = { ...first, members: first.members.slice(0, 1), trailingEntries: 0 };
+  const leader = await startRowsNode(alone, engine);
+  let learner: RowsNode | undefined;
+  try {
+    await fill(leader, count, 64);
+    const snapshot = await measureLongestBlock(() => leader.cluster.snapshot({ timeoutMs }));
+    const scanned = await measureLongestBlock(() => scan(leader, count));
+    const join = first.members[0]?.address as string;
+    const restore = await measureLongestBlock(async () => {
+      learner = await startRowsNode({ ...second, members: second.members.slice(1), join }, engine);
+      while (learner.cluster.status().appliedIndex < leader.cluster.status().commitIndex)
+        await sleep(20);
+      if (!(await learner.queries.has(toKey(count - 1), { timeoutMs })))
+        throw new Error("The new member did not receive the last row.");
+    });
+    return { snapshot, scan: scanned, restore };
+  } finally {
+    await learner?.close();
+    await leader.close();
+  }
+}
+
+async function measureLongestBlock(run: () => Promise<unknown>): Promise<number> {
+  // Otherwise the garbage of the previous step would be counted.
+  globalThis.gc?.();
+  const delays = monitorEventLoopDelay({ resolution: 1 });
+  delays.enable();
+  // The histogram records the time between two ticks, so it needs one before and one after.
+  await sleep(5);
+  await run();
+  await sleep(5);
+  delays.disable();
+  return delays.max / 1e6;
+}
