@@ -165,7 +165,7 @@ export class Gateway {
     const causes = members.flatMap((member) =>
       member.connectionError === null
         ? []
-        : ` Node ${member.id} is unreachable: ${member.connectionError}`,
+        : ` Node ${id} cannot reach node ${member.id} at ${member.address}: ${member.connectionError}`,
     );
     const message = `Node ${id} knows no leader that can run the call. Check that a majority of the nodes is running.${causes.join("")}`;
     return new StoreError("OCTOPII_STORE_NOT_LEADER", message);
