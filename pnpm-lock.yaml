@@ -440,6 +440,9 @@ importers:
       '@octopii/certificates':
         specifier: workspace:^
         version: link:../certificates
+      '@octopii/coordination':
+        specifier: workspace:^
+        version: link:../coordination
       '@octopii/core':
         specifier: workspace:^
         version: link:../core
@@ -452,6 +455,9 @@ importers:
       '@octopii/simulator':
         specifier: workspace:^
         version: link:../simulator
+      '@octopii/store':
+        specifier: workspace:^
+        version: link:../store
       '@octopii/transport-quic':
         specifier: workspace:^
         version: link:../transport-quic

@@ -1,4 +1,3 @@
-import type { KeyValueClient } from "../../packages/core/dist/index.js";
 import type { TrackedFile } from "./tracked-files.js";
 
 /** The result of comparing the stored files with the originals. */
@@ -9,26 +8,27 @@ export interface Comparison {
   readonly differences: readonly string[];
 }
 
-const concurrency = 16;
-const timeoutMs = 30_000;
+/** Reads one node's local state, without contacting other nodes. */
+export interface NodeReader {
+  keys(signal: AbortSignal): Promise<string[]>;
+  get(key: string, signal: AbortSignal): Promise<Uint8Array | null>;
+}
 
-/**
- * Checks that one node stores exactly the given files.
- * @param kv - reads that node's local state, without contacting other nodes.
- */
+const concurrency = 16;
+
+/** Checks that one node stores exactly the given files. */
 export async function compareNode(
   files: readonly TrackedFile[],
-  kv: Pick<KeyValueClient, "get" | "keys">,
+  kv: NodeReader,
   id: number,
   signal: AbortSignal,
 ): Promise<Comparison> {
-  const options = { consistency: "stale", timeoutMs, signal } as const;
-  const differences = compareKeys(files, await kv.keys("", options), id);
+  const differences = compareKeys(files, await kv.keys(signal), id);
   let next = 0;
   let compared = 0;
   const worker = async (): Promise<void> => {
     for (let file = files[next++]; file !== undefined; file = files[next++]) {
-      const found = await kv.get(file.path, options);
+      const found = await kv.get(file.path, signal);
       compared += 1;
       if (found === null) differences.push(`node ${id} has no ${file.path}`);
       else if (Buffer.compare(found, file.bytes) !== 0)

@@ -2,15 +2,15 @@ import { setMaxListeners } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type DevCluster, openDevCluster, retry } from "../../packages/cli/dist/index.js";
 import {
-  type Client,
-  type KeyValueClient,
-  keyValueClient,
-} from "../../packages/core/dist/index.js";
-import { type Comparison, compareNode } from "./compare-node.js";
+  type CoordinationClient,
+  connectStore,
+  type DevCluster,
+  openDevCluster,
+} from "../../packages/cli/dist/index.js";
+import { type Comparison, compareNode, type NodeReader } from "./compare-node.js";
 import { formatNumber, Progress } from "./progress.js";
-import { type RetryCounts, storeAll } from "./store-all.js";
+import { storeAll } from "./store-all.js";
 import { readTrackedFiles, type TrackedFile } from "./tracked-files.js";
 
 /** The result of the demo. */
@@ -83,11 +83,10 @@ class Demo {
   async run(): Promise<DemoOutcome> {
     const startedAt = performance.now();
     await this.#waitForFirstLeader();
-    const { failover, retries } = await this.#storeThroughFailover();
+    const failover = await this.#storeThroughFailover();
     const catchUpMs = await this.#restart(failover.killed);
     const comparison = await this.#compare();
     return this.#summarize(failover, comparison, {
-      ...retries,
       catchUpMs,
       elapsedMs: performance.now() - startedAt,
     });
@@ -103,7 +102,7 @@ class Demo {
     this.#progress.line(`node ${leader} is the leader in term ${this.#getTerm(leader)}`);
   }
 
-  async #storeThroughFailover(): Promise<{ failover: Failover; retries: RetryCounts }> {
+  async #storeThroughFailover(): Promise<Failover> {
     const count = this.#files.length;
     this.#progress.line(`storing ${formatNumber(count)} files, ${formatNumber(this.#bytes)} bytes`);
     const killer = new LeaderKiller(this.#cluster, this.#progress, this.#signal);
@@ -114,25 +113,13 @@ class Demo {
       killer.onWrite(startedAt);
       if (stored >= count / 2) killer.start(stored);
     };
-    const retries: RetryCounts = { repeated: 0, unknown: 0 };
-    await storeAll(this.#files, this.#cluster.client, onStored, retries, this.#signal);
-    const { repeated, unknown } = retries;
-    const unknownNote =
-      unknown === 0 ? "" : ` (${formatNumber(unknown)} of them after an unknown outcome)`;
-    this.#progress.line(
-      `all ${formatNumber(count)} files are acknowledged; ${formatNumber(repeated)} attempts were retried${unknownNote}`,
-    );
+    await storeAll(this.#files, this.#cluster.store, onStored, this.#signal);
+    this.#progress.line(`all ${formatNumber(count)} files are acknowledged`);
     // With very few files, every write may have started before the leader exited.
     const again = this.#files.slice(0, 1);
     while (!killer.isDone)
-      await storeAll(
-        again,
-        this.#cluster.client,
-        (at) => killer.onWrite(at),
-        retries,
-        this.#signal,
-      );
-    return { failover: await killer.done, retries };
+      await storeAll(again, this.#cluster.store, (at) => killer.onWrite(at), this.#signal);
+    return killer.done;
   }
 
   async #restart(id: number): Promise<number> {
@@ -140,13 +127,8 @@ class Demo {
     const startedAt = performance.now();
     await this.#cluster.start(id);
     // After a linearizable read, the leader's commit index covers every acknowledged write.
-    const kv = keyValueClient(this.#cluster.client);
-    const read = (timeoutMs: number) =>
-      kv.get(this.#files[0]?.path ?? "", { timeoutMs, signal: this.#signal });
-    await retry(read, {
+    await this.#cluster.store.queries.kvGet("any", {
       timeoutMs: stepTimeoutMs,
-      attemptTimeoutMs: 1_000,
-      effect: "none",
       signal: this.#signal,
     });
     const deadline = startedAt + stepTimeoutMs;
@@ -174,15 +156,14 @@ class Demo {
 
   async #compare(): Promise<Comparison> {
     this.#progress.line("comparing every file on every node, byte for byte");
-    const { members, client } = this.#cluster;
+    const { members, clientConfig } = this.#cluster;
     const results: Comparison[] = [];
     for (const member of members) {
+      const client = connectStore({ ...clientConfig, addresses: [member.address] });
+      const reader = createNodeReader(client);
       results.push(
-        await compareNode(
-          this.#files,
-          createNodeReader(client, member.address),
-          member.id,
-          this.#signal,
+        await compareNode(this.#files, reader, member.id, this.#signal).finally(() =>
+          client.close(),
         ),
       );
       this.#progress.bar("comparing", results.length, members.length);
@@ -224,12 +205,25 @@ class Demo {
   }
 }
 
-/** Returns a read-only client that queries only the node at `address`. */
-function createNodeReader(client: Client, address: string): KeyValueClient {
-  return keyValueClient({
-    propose: () => Promise.reject(new Error("This client is read-only.")),
-    query: (request, options) => client.queryAt(address, request, options),
-  });
+/** @param client - A client that knows the address of only one node. */
+function createNodeReader({ queries }: CoordinationClient): NodeReader {
+  const options = { consistency: "stale", timeoutMs: stepTimeoutMs } as const;
+  return {
+    async keys(signal) {
+      const keys: string[] = [];
+      let cursor: string | undefined;
+      do {
+        const page = await queries.kvRange({ cursor }, { ...options, signal });
+        keys.push(...page.entries.map(({ key }) => key));
+        cursor = page.cursor;
+      } while (cursor !== undefined);
+      return keys;
+    },
+    async get(key, signal) {
+      const entry = await queries.kvGet(key, { ...options, signal });
+      return entry === undefined ? null : Buffer.from(entry.value);
+    },
+  };
 }
 
 /** Kills the leader and measures the failover. */

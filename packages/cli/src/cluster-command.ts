@@ -5,19 +5,23 @@ import type { Io } from "./command.js";
 import {
   type ClientConfig,
   connect,
+  connectStore,
   defaultClientConfigPath,
   readClientConfig,
 } from "./config/client-config.js";
+import type { CoordinationClient } from "./coordination-client.js";
 
 /** A cluster client and the options shared by all commands that use one. */
-export interface ClusterCall {
-  readonly client: Client;
+export interface ClusterCall<Connection = Client> {
+  readonly client: Connection;
   readonly config: ClientConfig;
   /** The value of `--timeout` in milliseconds, or undefined if the option was omitted. */
   readonly timeoutMs: number | undefined;
   readonly json: boolean;
   readonly io: Io;
 }
+
+export type StoreCall = ClusterCall<CoordinationClient>;
 
 /** Adds `--config`, `--timeout` and `--json`, which {@link withCluster} reads. */
 export function addClusterOptions(command: Command, defaultTimeoutMs: number): Command {
@@ -32,15 +36,33 @@ export function addClusterOptions(command: Command, defaultTimeoutMs: number): C
 }
 
 /** Creates a client from the options of `command`, calls `run`, and closes the client. */
-export async function withCluster<Result>(
+export function withCluster<Result>(
   command: Command,
   io: Io,
   run: (call: ClusterCall) => Promise<Result>,
 ): Promise<Result> {
+  return withClient(connect, command, io, run);
+}
+
+/** Like {@link withCluster}, with a client for the store. */
+export function withStore<Result>(
+  command: Command,
+  io: Io,
+  run: (call: StoreCall) => Promise<Result>,
+): Promise<Result> {
+  return withClient(connectStore, command, io, run);
+}
+
+async function withClient<Connection extends { close(): Promise<void> }, Result>(
+  open: (config: ClientConfig) => Connection,
+  command: Command,
+  io: Io,
+  run: (call: ClusterCall<Connection>) => Promise<Result>,
+): Promise<Result> {
   const options = command.optsWithGlobals<{ config: string; timeout?: number; json?: true }>();
   const timeoutMs = options.timeout === undefined ? undefined : options.timeout * 1_000;
   const config = readClientConfig(options.config);
-  const client = connect(config);
+  const client = open(config);
   try {
     return await run({ client, config, timeoutMs, json: options.json === true, io });
   } finally {

@@ -15,6 +15,8 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/inte
  * - `NO_LEADER`: the cluster did not elect a leader in time.
  * - `NO_QUORUM`: the cluster did not respond in time.
  * - `NO_SUCH_KEY`: the key does not exist.
+ * - `COMPARE_FAILED`: the condition of a write did not hold, so nothing was changed.
+ * - `LOCK_LOST`: the lock may have been lost while its command was running.
  * - `UNREACHABLE`: the receiver of a file could not be reached.
  * - `INTERRUPTED`: a signal interrupted the command.
  */
@@ -28,6 +30,8 @@ export type CliErrorCode =
   | "OCTOPII_CLI_NO_LEADER"
   | "OCTOPII_CLI_NO_QUORUM"
   | "OCTOPII_CLI_NO_SUCH_KEY"
+  | "OCTOPII_CLI_COMPARE_FAILED"
+  | "OCTOPII_CLI_LOCK_LOST"
   | "OCTOPII_CLI_UNREACHABLE"
   | "OCTOPII_CLI_INTERRUPTED";
 
@@ -61,8 +65,12 @@ const runtimeCodes: ReadonlySet<string> = new Set([
   "OCTOPII_CLI_NO_LEADER",
   "OCTOPII_CLI_NO_QUORUM",
   "OCTOPII_CLI_NO_SUCH_KEY",
+  "OCTOPII_CLI_COMPARE_FAILED",
+  "OCTOPII_CLI_LOCK_LOST",
   "OCTOPII_CLI_UNREACHABLE",
   "OCTOPII_CLI_INTERRUPTED",
+  "OCTOPII_COORDINATION_NOT_HELD",
+  "OCTOPII_COORDINATION_TIMEOUT",
   "OCTOPII_CORE_RESPONSE_TOO_LARGE",
   "OCTOPII_CORE_BUSY",
   "OCTOPII_CORE_TOO_MANY_CLIENTS",
@@ -91,6 +99,15 @@ const runtimeCodes: ReadonlySet<string> = new Set([
   "OCTOPII_LANE_TIMEOUT",
   "OCTOPII_LANE_TOO_LARGE",
   "OCTOPII_LANE_UNSUPPORTED",
+  "OCTOPII_STORE_BUSY",
+  "OCTOPII_STORE_CLOSED",
+  "OCTOPII_STORE_HANDLER_FAILED",
+  "OCTOPII_STORE_NOT_LEADER",
+  "OCTOPII_STORE_REQUEST_EXPIRED",
+  "OCTOPII_STORE_REVISION_UNAVAILABLE",
+  "OCTOPII_STORE_SCHEMA_MISMATCH",
+  "OCTOPII_STORE_TIMEOUT",
+  "OCTOPII_STORE_UNAVAILABLE",
   "OCTOPII_WALRUS_IO_FAILED",
   "OCTOPII_WALRUS_POISONED",
 ]);

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { fstatSync, writeFileSync } from "node:fs";
 import { Writable } from "node:stream";
 
@@ -21,6 +22,21 @@ export function openStdout(): NodeJS.WriteStream {
   };
   // Like Node's own stream for a file, it has no TTY methods.
   return new Writable({ write }) as NodeJS.WriteStream;
+}
+
+/**
+ * Writes text, and waits if the stream's buffer is full.
+ * @returns False if the write failed. `run` reports that, unless the reader has closed the pipe.
+ */
+export async function writeAndDrain(output: NodeJS.WriteStream, text: string): Promise<boolean> {
+  if (output.errored || output.destroyed) return false;
+  return (
+    output.write(text) ||
+    once(output, "drain").then(
+      () => true,
+      () => false,
+    )
+  );
 }
 
 /** Whether the reader, such as `head`, has closed the pipe. */

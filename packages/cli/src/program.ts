@@ -5,6 +5,7 @@ import { type CommandContext, type Io, usageError } from "./command.js";
 import { addCertsCommand } from "./commands/certs.js";
 import { addDevCommand } from "./commands/dev.js";
 import { addKvCommand } from "./commands/kv.js";
+import { addLockCommand } from "./commands/lock.js";
 import { addMembersCommand } from "./commands/members.js";
 import { addNodeCommand } from "./commands/node.js";
 import { addReceiveCommand } from "./commands/receive.js";
@@ -30,6 +31,7 @@ const commands = [
   addSkipCommand,
   addRecoverCommand,
   addKvCommand,
+  addLockCommand,
   addSendCommand,
   addReceiveCommand,
   addCertsCommand,

@@ -1,5 +1,6 @@
 import { getErrorMessage } from "@octopii/common";
 import { CoreError, isCoreError } from "@octopii/core";
+import { isStoreError, StoreError } from "@octopii/store";
 import { CliError } from "./errors.js";
 import { type RetryOptions, retry } from "./retry.js";
 
@@ -59,10 +60,18 @@ export async function runRead<Value>(
   }
 }
 
+/** Like {@link runRead}, for a query of the store, whose client retries by itself. */
+export function runQuery<Value>(
+  call: (timeoutMs: number) => Promise<Value>,
+  options: Pick<ChangeOptions, "timeoutMs" | "signal">,
+): Promise<Value> {
+  return runRead(call, { ...options, attemptTimeoutMs: Number.POSITIVE_INFINITY });
+}
+
 /**
  * Runs a request that changes state, retrying only while it has definitely not been applied.
  * @throws `OCTOPII_CLI_NO_QUORUM` if the request timed out and was not applied.
- * @throws A `CoreError` with the outcome `unknown` if the request may have been applied.
+ * @throws An error with the outcome `unknown` if the request may have been applied.
  */
 export async function runChange<Value>(
   call: (timeoutMs: number) => Promise<Value>,
@@ -80,9 +89,12 @@ export async function runChange<Value>(
     return await retry(call, options);
   } catch (error) {
     if (signal?.aborted) throw signal.reason;
-    if (isCoreError(error) && error.outcome === "unknown") {
+    if (hasUnknownOutcome(error)) {
       const message = `It is unknown whether ${what}: the cluster did not confirm it, but may have applied it or may apply it later. Cause: ${error.message} Run "${check}" to check.`;
-      throw new CoreError(error.code, message, { outcome: "unknown", cause: error });
+      const options = { outcome: "unknown", cause: error } as const;
+      throw isStoreError(error)
+        ? new StoreError(error.code, message, options)
+        : new CoreError(error.code, message, options);
     }
     if (waitsForCatchUp && isCoreError(error, "OCTOPII_CORE_TIMEOUT")) {
       const message = `${error.message} Use --timeout to wait longer than ${timeoutMs / 1_000} s, and "${check}" to check the current state.`;
@@ -102,8 +114,16 @@ export async function runChange<Value>(
 /** Whether the error means that the cluster did not respond. */
 export function isTimeoutOrUnavailable(error: unknown): boolean {
   return (
-    isCoreError(error, "OCTOPII_CORE_TIMEOUT") || isCoreError(error, "OCTOPII_CORE_UNAVAILABLE")
+    isCoreError(error, "OCTOPII_CORE_TIMEOUT") ||
+    isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") ||
+    isStoreError(error, "OCTOPII_STORE_TIMEOUT") ||
+    isStoreError(error, "OCTOPII_STORE_UNAVAILABLE")
   );
+}
+
+/** Whether the request that failed with this error may have been applied. */
+export function hasUnknownOutcome(error: unknown): error is CoreError | StoreError {
+  return (isCoreError(error) || isStoreError(error)) && error.outcome === "unknown";
 }
 
 function createNoQuorumError(

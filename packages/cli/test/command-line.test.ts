@@ -12,6 +12,7 @@ const commands = [
   "skip",
   "recover",
   "kv",
+  "lock",
   "send",
   "receive",
   "certs",
@@ -47,7 +48,7 @@ describe("octopii", () => {
   it.each([
     [[], ["dev", "node", "status"]],
     [["wal"], ["info", "dump", "verify", "repair", "tail"]],
-    [["kv"], ["put", "get", "del", "keys"]],
+    [["kv"], ["put", "get", "del", "keys", "watch"]],
   ])("lists the commands on stderr if none follows %j", async (args, names) => {
     const { code, stdout, stderr } = await octopii(...args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });

@@ -109,7 +109,7 @@ it("reports a missing key as a null value with --json", async () => {
   const found = await octopii("kv", "get", "nothing", "--config", node.config, "--json");
   expect(found).toEqual({
     code: 1,
-    stdout: '{"key":"nothing","value":null}\n',
+    stdout: '{"key":"nothing","value":null,"revision":0}\n',
     stderr: 'octopii: Key "nothing" not found.\n',
   });
 });

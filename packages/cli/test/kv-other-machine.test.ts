@@ -24,7 +24,7 @@ it("changes and halts nothing in a cluster with another state machine", async ()
   for (const args of [["put", "a", "b"], ["del", "a"], ["get", "a"], ["keys"]]) {
     expect(await octopii("kv", ...args, "--config", config)).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('meant for the state machine "octopii.kv"'),
+      stderr: expect.stringContaining("does not run a store"),
     });
   }
   expect(node.status()).toMatchObject({ lastIndex, halted: null });

@@ -3,9 +3,10 @@ import { type AddressInfo, createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { issueClientCertificate } from "@octopii/certificates";
-import { createNode, keyValueClient, keyValueStore } from "@octopii/core";
+import { coordinationStore } from "@octopii/coordination";
+import { createStoreNode } from "@octopii/store";
 import { expect, it, onTestFinished } from "vitest";
-import { connect, readClientConfig } from "../src/config/client-config.js";
+import { connectStore, readClientConfig } from "../src/config/client-config.js";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii, statusOfRunningNodes } from "./support/in-process.js";
@@ -17,10 +18,10 @@ const root = temporaryDirectory();
 async function start(name: string, changes: Readonly<Record<string, unknown>> = {}) {
   const { directory, port, authority, ...files } = await createSingleNode(join(root, name));
   const options = readNodeConfig(files.configure("node", { transport: "tcp", ...changes }));
-  const node = createNode(options, { stateMachine: keyValueStore() });
+  const node = createStoreNode(coordinationStore, options);
   onTestFinished(() => node.close());
   await node.start();
-  await keyValueClient(node).put("a", new Uint8Array(1));
+  await node.commands.kvPut({ key: "a", value: "1" });
   const own = await issueClientCertificate(authority, { cluster: "lone", name: "app" });
   writeFileSync(join(directory, "client.pem"), own.certificate);
   writeFileSync(join(directory, "client.key"), own.privateKey);
@@ -43,8 +44,10 @@ async function start(name: string, changes: Readonly<Record<string, unknown>> = 
 
 it("lists keys across pages, and resumes a limited listing", async () => {
   const { node, configure } = await start("keys");
-  const keys = ["a", ...["b", "c", "d"].map((letter) => letter.repeat(16_000))];
-  for (const key of [...keys, "e", "f"]) await keyValueClient(node).put(key, new Uint8Array(1));
+  const keys = ["a", "b", "c", "d"];
+  // Large values end a page early.
+  const value = new Uint8Array(600_000);
+  for (const key of [...keys, "e", "f"]) await node.commands.kvPut({ key, value });
   const config = configure();
   const list = async (...args: string[]): Promise<string> =>
     (await octopii("kv", "keys", "--config", config, ...args)).stdout;
@@ -76,9 +79,9 @@ it("shows a node as up if it drops a connection and is slow to accept the next",
 it("reports a node that has reached maxClients", async () => {
   const { configure } = await start("full", { maxClients: 1 });
   const config = configure();
-  const client = connect(readClientConfig(config));
+  const client = connectStore(readClientConfig(config));
   onTestFinished(() => client.close());
-  await keyValueClient(client).get("a");
+  await client.queries.kvGet("a");
   expect((await statusOfRunningNodes("--config", config)).stdout).toMatch(/\bfull\b/);
   expect(await octopii("kv", "get", "a", "--config", config)).toMatchObject({
     code: 1,

@@ -27,7 +27,9 @@ describe("octopii kv with a lost response", () => {
     node.dropResponses(1);
     expect(await kv("put", "colour", "green", "--json")).toEqual({
       code: 0,
-      stdout: '{"key":"colour","bytes":5,"existed":false}\n',
+      stdout: expect.stringMatching(
+        /^{"key":"colour","bytes":5,"existed":false,"revision":\d+}\n$/,
+      ),
       stderr: "",
     });
     expect(node.changes).toBe(before + 1);
@@ -48,7 +50,7 @@ describe("octopii kv with a lost response", () => {
 
   it("reports an unknown outcome if no response arrives in time", async () => {
     node.vanish(true);
-    // The timeout must leave enough time to open a session and send the write on a busy machine.
+    // The timeout must leave enough time to send the write on a busy machine.
     const { code, stdout, stderr } = await kv("put", "a key", "2", "--json", "--timeout", "5");
     expect(stderr).toMatch(
       /^octopii: It is unknown whether "a key" was stored: .*Run "octopii kv get KEY" to check\.\n$/,
@@ -67,7 +69,7 @@ describe("the shell with a lost response", () => {
       status: () => undefined,
     };
     const cluster = {
-      client: node.client,
+      store: node.client,
       members: node.members,
       report: () => [],
     } as unknown as DevCluster;

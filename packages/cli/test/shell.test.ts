@@ -1,4 +1,5 @@
-import { CoreError, keyValueClient } from "@octopii/core";
+import { CoreError } from "@octopii/core";
+import { StoreError } from "@octopii/store";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { DevCluster } from "../src/dev/cluster.js";
 import type { NodeReport } from "../src/dev/node-watch.js";
@@ -11,12 +12,10 @@ import { Keyboard, Terminal } from "./support/terminal.js";
 // Readline disables line editing if TERM is "dumb".
 beforeEach(() => void vi.stubEnv("TERM", "xterm"));
 afterEach(() => {
-  vi.useRealTimers();
   vi.unstubAllEnvs();
 });
 
-const nothingStored = new Uint8Array([0]);
-const found = (text: string): Uint8Array => new Uint8Array([1, ...new TextEncoder().encode(text)]);
+const stored = { succeeded: true, revision: 1, results: [] };
 
 /** Opens a shell on a fake terminal with a stub cluster. */
 function open(columns: number, client: object = {}, more: object = {}) {
@@ -36,7 +35,7 @@ function open(columns: number, client: object = {}, more: object = {}) {
   const members = reports.map(({ id, address }) => ({ id, address }));
   const leader = () => null;
   const cluster = {
-    client: { ...client, openSession: async () => client },
+    store: { commands: client, queries: client },
     members,
     leader,
     directory: "/some/where",
@@ -57,8 +56,8 @@ function open(columns: number, client: object = {}, more: object = {}) {
   return { terminal, view, shell, reports, rows };
 }
 
-const failed = new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader.");
-const unknown = new CoreError("OCTOPII_CORE_TIMEOUT", "No response.", { outcome: "unknown" });
+const failed = new StoreError("OCTOPII_STORE_TIMEOUT", "No leader.");
+const unknown = new StoreError("OCTOPII_STORE_TIMEOUT", "No response.", { outcome: "unknown" });
 
 describe("restart", () => {
   it("leaves reporting a failed start to the view", async () => {
@@ -85,18 +84,13 @@ describe("argument parsing", () => {
     ["put 'my \"own\" colour' 'light green'", 'my "own" colour', "light green"],
     [`put it's green`, "it's", "green"],
   ])("splits %s into key and value", async (line, key, value) => {
-    const [sent, expected]: [Uint8Array[], Uint8Array[]] = [[], []];
-    const recorder = (commands: Uint8Array[]) => ({
-      propose: async (command: Uint8Array): Promise<Uint8Array> => {
-        commands.push(command);
-        return nothingStored;
-      },
-      query: async () => nothingStored,
-    });
-    const { shell, view } = open(80, recorder(sent));
+    const kvTransaction = vi.fn(async (_transaction: { success: unknown[] }) => stored);
+    const { shell, view } = open(80, { kvTransaction });
     await shell.execute(line);
-    await keyValueClient(recorder(expected)).put(key, new TextEncoder().encode(value));
-    expect(sent).toEqual(expected);
+    expect(kvTransaction.mock.calls[0]?.[0].success).toContainEqual({
+      put: key,
+      value: new TextEncoder().encode(value),
+    });
     view.close();
   });
 
@@ -118,13 +112,13 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
     ["bogus command with words", {}],
     ["put", {}],
     ["kill 9", {}],
-    [`put ${"key".repeat(20)} value`, { propose: async () => nothingStored }],
-    [`get ${"key".repeat(20)}`, { query: async () => new Uint8Array([0]) }],
-    ["get long", { query: async () => found("some words, ".repeat(20)) }],
+    [`put ${"key".repeat(20)} value`, { kvTransaction: async () => stored }],
+    [`get ${"key".repeat(20)}`, { kvGet: async () => undefined }],
+    ["get long", { kvGet: async () => ({ value: "some words, ".repeat(20) }) }],
     [
       "get failing",
       {
-        query: () =>
+        kvGet: () =>
           Promise.reject(new CoreError("OCTOPII_CORE_TOO_LARGE", "word ".repeat(40).trim())),
       },
     ],
@@ -153,14 +147,12 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
       /It is unknown whether "colour" was removed: .*\. Run "get colour" to check\./,
     ],
   ])("wraps the timeout error of %s", async (line, error, expected) => {
-    vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
     const { shell, rows, view } = open(columns, {
-      propose: () => Promise.reject(error),
-      query: () => Promise.reject(error),
+      kvTransaction: () => Promise.reject(error),
+      kvDelete: () => Promise.reject(error),
+      kvGet: () => Promise.reject(error),
     });
-    const executed = shell.execute(line);
-    await vi.advanceTimersByTimeAsync(11_000);
-    await executed;
+    await shell.execute(line);
     const printed = rows().slice(0, -1);
     expect(printed.map((row) => row.trim()).join(" ")).toMatch(expected);
     for (const row of printed) {
@@ -194,7 +186,7 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
 describe("a command that waits for the cluster", () => {
   it("is aborted on shutdown and reports an unknown outcome", async () => {
     const controller = new AbortController();
-    const propose = (_: Uint8Array, { signal }: { signal: AbortSignal }) =>
+    const kvTransaction = (_: unknown, { signal }: { signal: AbortSignal }) =>
       new Promise((_resolve, reject) => {
         signal.addEventListener("abort", () => reject(signal.reason));
         controller.abort(new Error("stop"));
@@ -208,7 +200,7 @@ describe("a command that waits for the cluster", () => {
     };
     const shell = new Shell(
       {
-        client: { openSession: async () => ({ propose, query: propose }) },
+        store: { commands: { kvTransaction } },
       } as unknown as DevCluster,
       output,
       () => undefined,

@@ -1,8 +1,15 @@
 import { join } from "node:path";
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
-import { createNode, keyValueStore, type Node, type StateMachine } from "@octopii/core";
+import {
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type StateMachine,
+} from "@octopii/core";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { connect, readClientConfig } from "../src/config/client-config.js";
 import { findFreePorts } from "../src/dev/ports.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii, statusOfRunningNodes } from "./support/in-process.js";
@@ -50,8 +57,10 @@ const runCommand = (...args: string[]): ReturnType<typeof octopii> =>
   octopii(...args, "--config", config);
 
 it("shows the entry at which the nodes halted, skips it and resumes", async () => {
-  expect(await runCommand("kv", "put", "colour", "green")).toMatchObject({ code: 0 });
-  expect(await runCommand("kv", "put", "poison", "1")).toMatchObject({ code: 1 });
+  await using client = connect(readClientConfig(config));
+  const kv = keyValueClient(client);
+  await kv.put("colour", Uint8Array.of(1));
+  await expect(kv.put("poison", Uint8Array.of(1))).rejects.toThrow();
   await expect
     .poll(() => nodes.every((node) => node.status().halted !== null), { timeout: 20_000 })
     .toBe(true);
@@ -65,11 +74,9 @@ it("shows the entry at which the nodes halted, skips it and resumes", async () =
     appliedIndex: index - 1,
     halted: { index, reason: expect.stringContaining("no such thing") },
   });
-  const read = await runCommand("kv", "get", "colour");
-  expect(read).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining(`This node's state machine halted at entry ${index} `),
-  });
+  await expect(kv.get("colour")).rejects.toThrow(
+    `This node's state machine halted at entry ${index} `,
+  );
   expect(await runCommand("skip", String(index - 1))).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("Cannot skip the entry"),
@@ -79,9 +86,6 @@ it("shows the entry at which the nodes halted, skips it and resumes", async () =
     stdout: `Entry ${index} was skipped.\n`,
     stderr: "",
   });
-  expect(await runCommand("kv", "get", "colour")).toEqual({ code: 0, stdout: "green", stderr: "" });
-  expect(await runCommand("kv", "put", "colour", "red", "--json")).toMatchObject({
-    code: 0,
-    stdout: '{"key":"colour","bytes":3,"existed":true}\n',
-  });
+  expect(await kv.get("colour")).toEqual(Uint8Array.of(1));
+  expect(await kv.put("colour", Uint8Array.of(2))).toBe(true);
 });

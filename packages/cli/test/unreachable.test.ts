@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createNode, keyValueStore } from "@octopii/core";
+import { coordinationStore } from "@octopii/coordination";
+import { createStoreNode } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { findFreePorts } from "../src/dev/ports.js";
@@ -14,9 +15,10 @@ it("prints why a member is unreachable in the status and in a failed request", a
   const [unused] = await findFreePorts(1);
   const addresses = [`127.0.0.1:${port}`, `127.0.0.2:${unused}`];
   const members = addresses.map((address, i) => ({ id: i + 1, address }));
-  const node = createNode(readNodeConfig(configure("node", { transport: "tcp", members })), {
-    stateMachine: keyValueStore(),
-  });
+  const node = createStoreNode(
+    coordinationStore,
+    readNodeConfig(configure("node", { transport: "tcp", members })),
+  );
   onTestFinished(() => node.close().finally(() => rmSync(directory, { recursive: true })));
   await node.start();
   const config = join(directory, "client.json");

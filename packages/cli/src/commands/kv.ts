@@ -1,32 +1,40 @@
-import { once } from "node:events";
 import { createReadStream } from "node:fs";
-import { isCoreError, keyValueClient } from "@octopii/core";
+import { isStoreRejection } from "@octopii/store";
 import type { Command } from "commander";
 import { integerParser } from "../argument-parsers.js";
-import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
+import { addClusterOptions, type StoreCall, withStore } from "../cluster-command.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { describeFileError } from "../config/config-file.js";
+import { type Condition, putKey, toBytes } from "../coordination-client.js";
 import { CliError } from "../errors.js";
-import { defaultTimeoutMs, runChange, runRead } from "../requests.js";
-import { type KeyValueChange, SessionWriter } from "../session-writer.js";
+import { writeAndDrain } from "../output.js";
+import { defaultTimeoutMs, hasUnknownOutcome, runChange, runQuery } from "../requests.js";
+import { type WatchRange, watchKeys } from "./kv-watch.js";
 
 const help = `
 Examples:
   octopii kv put colour green
+  octopii kv put colour red --if-value green    compare-and-swap
+  octopii kv put owner ada --if-revision 0      only if the key does not exist
+  octopii kv put session 42 --ttl 60            removed after a minute
   octopii kv put logo --file logo.png
   octopii kv get logo > copy.png
+  octopii kv watch col
   octopii kv put -- flags -x       use -- before arguments that start with -
 
 put and del are retried until the cluster responds, and are applied at most
 once. After a timeout the outcome may be unknown: the write may have been
 applied, or may be applied later. stderr reports this, and with --json stdout
-has "outcome": "unknown". With --json, a value is in base64, or null if missing.
+has "outcome": "unknown". With --json, a value is in base64, or null if missing,
+and "revision" is the value for --if-revision and --after-revision.
 
 keys reads one page at a time, and --timeout applies to each page. With --json
 and --limit, "next" is the value for --after if more keys follow.
 
-Exit codes: 0 success; 1 key not found, no quorum, or unknown outcome; 2 invalid
-input.`;
+Exit codes: 0 success; 1 key not found, condition not met, no quorum, or unknown
+outcome; 2 invalid input.`;
+
+const maxPageKeys = 1_000;
 
 /** The default entry size limit of nodes and clients. */
 const maxValueBytes = 16 * 1024 * 1024;
@@ -36,30 +44,41 @@ export function addKvCommand(program: Command, { io }: CommandContext): void {
     .description("Read and write the key-value store of a cluster")
     .enablePositionalOptions(false)
     .addHelpText("after", help);
-  kv.command("put <key> [value]")
+  addConditionOptions(kv.command("put <key> [value]"))
     .description("Store a value durably on a majority of the nodes")
     .option("--file <file>", 'read the value from a file ("-" for stdin)')
-    .action((key: string, text: string | undefined, { file }: { file?: string }) => {
+    .option("--ttl <seconds>", "remove the key after this time", integerParser(1, 2_000_000))
+    .action((key: string, text: string | undefined, options: PutOptions) => {
+      const { file } = options;
       if ((text === undefined) === (file === undefined))
         throw usageError("kv put requires either a value or --file, but not both");
-      return withCluster(kv, io, async (call) => {
+      return withStore(kv, io, async (call) => {
         const value =
           file === undefined ? new TextEncoder().encode(text) : await readInput(file, io);
-        await put(key, value, call);
+        await put(key, value, options, call);
       });
     });
   kv.command("get <key>")
     .description("Print the bytes of a value (a linearizable read)")
-    .action((key: string) => withCluster(kv, io, (call) => get(key, call)));
-  kv.command("del <key>")
+    .action((key: string) => withStore(kv, io, (call) => get(key, call)));
+  addConditionOptions(kv.command("del <key>"))
     .description("Remove a key")
-    .action((key: string) => withCluster(kv, io, (call) => del(key, call)));
+    .action((key: string, options: ConditionOptions) =>
+      withStore(kv, io, (call) => del(key, toCondition(options), call)),
+    );
   kv.command("keys [prefix]")
     .description("List the keys in order, one per line")
     .option("--after <key>", "start after this key")
     .option("--limit <count>", "list at most this many keys", integerParser(1))
     .action((prefix: string | undefined, range: KeyRange) =>
-      withCluster(kv, io, (call) => listKeys(prefix ?? "", range, call)),
+      withStore(kv, io, (call) => listKeys(prefix ?? "", range, call)),
+    );
+  kv.command("watch [prefix]")
+    .description("Print each change of the keys, until Ctrl-C")
+    .option("--after-revision <revision>", "resume after this revision", integerParser(0))
+    .option("--count <count>", "exit after this many changes", integerParser(1))
+    .action((prefix: string | undefined, range: WatchRange) =>
+      withStore(kv, io, (call) => watchKeys(prefix ?? "", range, call)),
     );
 }
 
@@ -68,29 +87,80 @@ interface KeyRange {
   readonly limit?: number;
 }
 
-async function put(key: string, value: Uint8Array, call: ClusterCall): Promise<void> {
-  const { json, io } = call;
-  const existed = await write(key, call, "stored", (kv, limits) => kv.put(key, value, limits));
-  if (json) io.stdout.write(`${JSON.stringify({ key, bytes: value.length, existed })}\n`);
+interface ConditionOptions {
+  readonly ifValue?: string;
+  readonly ifRevision?: number;
 }
 
-async function get(key: string, { client, timeoutMs, json, io }: ClusterCall): Promise<void> {
-  const kv = keyValueClient(client);
-  // The client fails over from a silent member. A short attempt would restart a large download.
-  const limits = { timeoutMs, attemptTimeoutMs: Number.POSITIVE_INFINITY };
-  const value = await runRead((limit) => kv.get(key, { timeoutMs: limit }), limits);
-  if (json)
-    io.stdout.write(
-      `${JSON.stringify({ key, value: value === null ? null : Buffer.from(value).toString("base64") })}\n`,
+interface PutOptions extends ConditionOptions {
+  readonly file?: string;
+  readonly ttl?: number;
+}
+
+function addConditionOptions(command: Command): Command {
+  return command
+    .option("--if-value <value>", "only if the key has this value")
+    .option(
+      "--if-revision <revision>",
+      "only if the key last changed at this revision (0: it does not exist)",
+      integerParser(0),
     );
-  if (value === null) throw createNoSuchKeyError(key);
-  if (!json)
-    io.stdout.write(io.stdout.isTTY === true ? Buffer.concat([value, Buffer.from("\n")]) : value);
 }
 
-async function del(key: string, call: ClusterCall): Promise<void> {
-  const { json, io } = call;
-  const existed = await write(key, call, "removed", (kv, limits) => kv.delete(key, limits));
+function toCondition({
+  ifValue: value,
+  ifRevision: modRevision,
+}: ConditionOptions): Condition | undefined {
+  return value === undefined && modRevision === undefined ? undefined : { value, modRevision };
+}
+
+async function put(
+  key: string,
+  value: Uint8Array,
+  options: PutOptions,
+  call: StoreCall,
+): Promise<void> {
+  const { client, timeoutMs, json, io } = call;
+  const { ttl } = options;
+  // An unused lease expires, so a grant with an unknown outcome is as harmless as a read.
+  const lease =
+    ttl &&
+    (await runQuery((ms) => client.commands.leaseGrant(ttl * 1_000, { timeoutMs: ms }), {
+      timeoutMs,
+    }));
+  const change = { key, value, lease, condition: toCondition(options) };
+  const result = await write(key, call, "stored", (ms) =>
+    putKey(client, change, { timeoutMs: ms }),
+  ).catch((cause: unknown) => {
+    if (!isStoreRejection(cause)) throw cause;
+    const message = `The TTL of ${ttl} s passed before the cluster stored the key, so nothing was changed. Retry, or use a longer --ttl.`;
+    throw new CliError("OCTOPII_CLI_NO_QUORUM", message, { cause });
+  });
+  if (result === null) throw createCompareError(key);
+  if (json) io.stdout.write(`${JSON.stringify({ key, bytes: value.length, ...result })}\n`);
+}
+
+async function get(key: string, { client, timeoutMs, json, io }: StoreCall): Promise<void> {
+  const entry = await runQuery((ms) => client.queries.kvGet(key, { timeoutMs: ms }), { timeoutMs });
+  if (json) {
+    const value = entry ? toBytes(entry).toString("base64") : null;
+    io.stdout.write(`${JSON.stringify({ key, value, revision: entry?.modRevision ?? 0 })}\n`);
+  }
+  if (entry === undefined) throw createNoSuchKeyError(key);
+  if (json) return;
+  io.stdout.write(toBytes(entry));
+  if (io.stdout.isTTY === true) io.stdout.write("\n");
+}
+
+async function del(key: string, condition: Condition | undefined, call: StoreCall): Promise<void> {
+  const { client, json, io } = call;
+  const existed = await write(key, call, "removed", async (timeoutMs) => {
+    if (condition === undefined) return client.commands.kvDelete(key, { timeoutMs });
+    const transaction = { compare: [{ key, ...condition }], success: [{ delete: key }] };
+    const { succeeded } = await client.commands.kvTransaction(transaction, { timeoutMs });
+    if (!succeeded) throw createCompareError(key);
+    return condition.modRevision !== 0;
+  });
   if (json) io.stdout.write(`${JSON.stringify({ key, existed })}\n`);
   if (!existed) throw createNoSuchKeyError(key);
 }
@@ -98,55 +168,50 @@ async function del(key: string, call: ClusterCall): Promise<void> {
 async function listKeys(
   prefix: string,
   { after, limit = Number.MAX_SAFE_INTEGER }: KeyRange,
-  { client, timeoutMs, json, io }: ClusterCall,
+  { client, timeoutMs, json, io }: StoreCall,
 ): Promise<void> {
-  const kv = keyValueClient(client);
   // JSON is printed at the end, so that a failure leaves no partial document.
-  const keys: string[] = [];
-  let next = after ?? null;
+  const all: string[] = [];
+  let next = after;
   let remaining = limit;
   do {
-    const range = { after: next, limit: remaining };
-    const page = await runRead((ms) => kv.keyPage(prefix, { ...range, timeoutMs: ms }), {
+    const range = { prefix, gt: next, limit: Math.min(remaining, maxPageKeys) };
+    const page = await runQuery((ms) => client.queries.kvRange(range, { timeoutMs: ms }), {
       timeoutMs,
     });
-    if (json) keys.push(...page.keys);
-    else if (!io.stdout.write(page.keys.map((key) => `${key}\n`).join(""))) {
-      try {
-        await once(io.stdout, "drain");
-      } catch {
-        // `run` reports a failed write, unless the reader has closed the pipe.
-        return;
-      }
-    }
-    remaining -= page.keys.length;
-    next = page.next;
-  } while (next !== null && remaining > 0);
-  if (json) io.stdout.write(`${JSON.stringify({ keys, ...(next !== null && { next }) })}\n`);
+    const keys = page.entries.map(({ key }) => key);
+    if (json) all.push(...keys);
+    else if (!(await writeAndDrain(io.stdout, keys.map((key) => `${key}\n`).join("")))) return;
+    remaining -= keys.length;
+    next = page.cursor === undefined ? undefined : keys.at(-1);
+  } while (next !== undefined && remaining > 0);
+  if (json) io.stdout.write(`${JSON.stringify({ keys: all, next })}\n`);
 }
 
-async function write(
+async function write<Result>(
   key: string,
-  { client, timeoutMs, json, io }: ClusterCall,
+  { timeoutMs, json, io }: StoreCall,
   verb: "stored" | "removed",
-  operation: KeyValueChange<boolean>,
-): Promise<boolean> {
+  change: (timeoutMs: number) => Promise<Result>,
+): Promise<Result> {
   // Users paste the suggested command into a shell, so include the key only if it needs no quotes.
   const check = `octopii kv get ${/^[\w./:@][\w./:@-]*$/.test(key) ? key : "KEY"}`;
-  const writer = new SessionWriter(client);
   try {
-    return await runChange((limit) => writer.write({ timeoutMs: limit }, operation), {
+    return await runChange(change, {
       what: `${JSON.stringify(key)} was ${verb}`,
       check,
       timeoutMs,
     });
   } catch (error) {
-    if (json && isCoreError(error) && error.outcome === "unknown")
+    if (json && hasUnknownOutcome(error))
       io.stdout.write(`${JSON.stringify({ key, outcome: "unknown" })}\n`);
     throw error;
-  } finally {
-    await writer.close();
   }
+}
+
+function createCompareError(key: string): CliError {
+  const message = `Key ${JSON.stringify(key)} does not meet the condition, so nothing was changed. "octopii kv get --json" shows its value and revision.`;
+  return new CliError("OCTOPII_CLI_COMPARE_FAILED", message);
 }
 
 function createNoSuchKeyError(key: string): CliError {

@@ -1,5 +1,6 @@
-import { createNode, keyValueStore, type Node } from "@octopii/core";
+import { coordinationStore } from "@octopii/coordination";
 import type { OfferHandler } from "@octopii/shipping-lane";
+import { createStoreNode } from "@octopii/store";
 import { type Command, Option } from "commander";
 import type { CommandContext, Io } from "../command.js";
 import { CredentialsWatch } from "../config/credentials-watch.js";
@@ -42,7 +43,7 @@ interface NodeCommandOptions {
 export function addNodeCommand(program: Command, context: CommandContext): void {
   program
     .command("node")
-    .description("Run one node of a replicated key-value store")
+    .description("Run one node of a replicated store of keys, leases and locks")
     .requiredOption("--config <file>", "node configuration, a JSON object")
     .option("--inbox <dir>", "where to store files sent to this node (default: reject them)")
     .addOption(new Option("--log-level <level>", "log level").choices(logLevels).default("info"))
@@ -70,21 +71,24 @@ async function runNode(
           logInboxEvent(logger, update),
         );
   const shutdown = new ShutdownListener();
-  const node = createNode(options, {
-    stateMachine: keyValueStore(),
-    logger,
-    onOffer,
-    onEvent: (event) => {
-      if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
+  const node = createStoreNode(
+    coordinationStore,
+    { ...options, transport: options.transport ?? "quic" },
+    {
+      logger,
+      onOffer,
+      onEvent: (event) => {
+        if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
+      },
     },
-  });
+  );
   let watch: CredentialsWatch | null = null;
   try {
     await startUnlessStopping(node, shutdown);
     if (!shutdown.isStopping && options.credentials !== undefined)
-      watch = new CredentialsWatch(configPath, options.credentials, node, logger);
+      watch = new CredentialsWatch(configPath, options.credentials, node.cluster, logger);
     if (!shutdown.isStopping) {
-      const { address } = node.status();
+      const { address } = node.cluster.status();
       logger.info(
         { node: options.id, cluster: options.cluster, address, directory: options.directory },
         "Node started",
@@ -104,7 +108,10 @@ async function runNode(
 }
 
 /** Starts the node. A startup error is ignored if a shutdown has already begun. */
-async function startUnlessStopping(node: Node, shutdown: ShutdownListener): Promise<void> {
+async function startUnlessStopping(
+  node: { start(): Promise<void> },
+  shutdown: ShutdownListener,
+): Promise<void> {
   try {
     await node.start();
   } catch (error) {

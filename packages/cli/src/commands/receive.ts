@@ -4,9 +4,9 @@ import { type Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
+import { Interruption } from "../interruption.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
 import { type InboxEvent, openInbox, pipeFirstOffer } from "../lane/inbox.js";
-import { Interruption } from "../lane/interruption.js";
 import { formatSummary, ProgressLine } from "../lane/progress.js";
 import { toJson } from "./send.js";
 
@@ -76,7 +76,7 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   const inbox = { replace: options.replace ?? false, maxBytes: options.maxBytes ?? null };
   const transport = openTransport(config, { mustListen: true });
   const lane = createShippingLane();
-  const interruption = new Interruption();
+  const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const line = new ProgressLine(io);
   const connections = new Set<Promise<unknown>>();
   let ended = 0;

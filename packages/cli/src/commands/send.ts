@@ -12,8 +12,8 @@ import { type CommandContext, type Io, usageError } from "../command.js";
 import { defaultClientConfigPath } from "../config/client-config.js";
 import { describeFileError } from "../config/config-file.js";
 import { CliError, describeError } from "../errors.js";
+import { Interruption } from "../interruption.js";
 import { connectTo, openTransport } from "../lane/endpoint.js";
-import { Interruption } from "../lane/interruption.js";
 import { formatSummary, ProgressLine } from "../lane/progress.js";
 
 const help = `
@@ -80,7 +80,7 @@ async function send(
   for (const file of files) if (file !== "-") assertRegularFile(file);
   const transport = openTransport(config, { remedies });
   const lane = createShippingLane({}, { maxBytesPerSecond });
-  const interruption = new Interruption();
+  const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const { signal } = interruption;
   // Close the lane instead of cancelling the transfer, so that the receiver keeps the partial file.
   signal.addEventListener("abort", () => void lane.close());

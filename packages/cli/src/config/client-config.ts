@@ -9,8 +9,16 @@ import {
   oneOf,
   type Rules,
 } from "@octopii/common";
-import { type Client, createClient } from "@octopii/core";
+import { coordinationStore } from "@octopii/coordination";
+import {
+  type Client,
+  type ClientDependencies,
+  type ClientOptions,
+  createClient,
+} from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
+import { connect as connectToStore } from "@octopii/store";
+import type { CoordinationClient } from "../coordination-client.js";
 import { ConfigFile, formatValue } from "./config-file.js";
 import { createTransport, readTransportConfig, type TransportConfig } from "./transport-config.js";
 
@@ -105,18 +113,31 @@ export function readClientConfig(path: string): ClientConfig {
     : { ...config, connectTimeoutMs: connectTimeoutMs as number };
 }
 
-/** Creates a client for a cluster. The caller must close it. */
+/** Creates a client that administers a cluster. The caller must close it. */
 export function connect(config: ClientConfig): Client {
-  checkArgument("connect()", "config", config, anObject);
-  checkOptions("connect()", config, configRules, "config");
+  return createClient(...toClientArguments("connect()", config));
+}
+
+/** Creates a client for the store of `octopii node`. The caller must close it. */
+export function connectStore(config: ClientConfig): CoordinationClient {
+  const [options, dependencies] = toClientArguments("connectStore()", config);
+  return connectToStore({ ...options, name: coordinationStore.name }, dependencies);
+}
+
+function toClientArguments(
+  caller: string,
+  config: ClientConfig,
+): [ClientOptions, ClientDependencies] {
+  checkArgument(caller, "config", config, anObject);
+  checkOptions(caller, config, configRules, "config");
   const { cluster, addresses, credentials, connectTimeoutMs } = config;
   const transport = createTransport(config, {
     credentials,
     identify: identifyForCluster({ cluster }),
     idleTimeoutMs,
   });
-  return createClient(
+  return [
     { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) },
     { transport },
-  );
+  ];
 }

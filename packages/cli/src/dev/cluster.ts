@@ -15,7 +15,13 @@ import {
 import type { Client, Member } from "@octopii/core";
 import type { FileLock } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
-import { type ClientConfig, connect, readClientConfig } from "../config/client-config.js";
+import {
+  type ClientConfig,
+  connect,
+  connectStore,
+  readClientConfig,
+} from "../config/client-config.js";
+import type { CoordinationClient } from "../coordination-client.js";
 import { CliError, oneLine } from "../errors.js";
 import { makePrivateDirectory } from "./files.js";
 import { createLayout } from "./layout.js";
@@ -72,9 +78,11 @@ export interface DevCluster {
   /** The absolute path of the cluster's directory. */
   readonly directory: string;
   readonly members: readonly Member[];
-  /** A client for the whole cluster. `close()` closes it. */
+  /** A client that administers the cluster. `close()` closes it. */
   readonly client: Client;
-  /** The configuration for creating additional clients with `connect`. */
+  /** A client for the cluster's keys, leases and locks. `close()` closes it. */
+  readonly store: CoordinationClient;
+  /** The configuration for creating additional clients with `connect` or `connectStore`. */
   readonly clientConfig: ClientConfig;
   /** Returns the last known state of each node, ordered by ID. */
   report(): readonly NodeReport[];
@@ -180,6 +188,7 @@ class ProcessCluster implements DevCluster {
   readonly directory: string;
   readonly members: readonly Member[];
   readonly client: Client;
+  readonly store: CoordinationClient;
   readonly clientConfig: ClientConfig;
   readonly #watches: readonly NodeWatch[];
   readonly #lock: FileLock;
@@ -198,6 +207,7 @@ class ProcessCluster implements DevCluster {
     this.members = members;
     this.clientConfig = clientConfig;
     this.client = connect(clientConfig);
+    this.store = connectStore(clientConfig);
     this.#watches = watches;
     this.#lock = lock;
   }
@@ -276,7 +286,7 @@ class ProcessCluster implements DevCluster {
 
   async #close(): Promise<void> {
     await Promise.all(this.#watches.map((watch) => watch.close()));
-    await this.client.close();
+    await Promise.all([this.client.close(), this.store.close()]);
     await this.#lock.release();
   }
 

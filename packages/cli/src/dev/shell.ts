@@ -1,7 +1,7 @@
-import { keyValueClient } from "@octopii/core";
+import type { CallOptions } from "@octopii/store";
+import { putKey, toBytes } from "../coordination-client.js";
 import { describeError, isCliError } from "../errors.js";
-import { runChange, runRead } from "../requests.js";
-import { type KeyValueChange, SessionWriter } from "../session-writer.js";
+import { runChange, runQuery } from "../requests.js";
 import { suggest } from "../suggest.js";
 import type { DevCluster } from "./cluster.js";
 import {
@@ -36,7 +36,6 @@ export class Shell {
   readonly #output: ShellOutput;
   readonly #quit: () => void;
   readonly #signal: AbortSignal;
-  readonly #writer: SessionWriter;
   readonly #commands: ReadonlyMap<string, ShellCommand>;
 
   /** @param signal - Aborts commands that are waiting for the cluster. */
@@ -50,7 +49,6 @@ export class Shell {
     this.#output = output;
     this.#quit = quit;
     this.#signal = signal;
-    this.#writer = new SessionWriter(cluster.client);
     this.#commands = new Map<string, ShellCommand>([
       [
         "put",
@@ -152,9 +150,11 @@ export class Shell {
     if (key === "" || value === null) return this.#printWarning("Usage: put KEY VALUE");
     const bytes = new TextEncoder().encode(value);
     const started = performance.now();
-    const existed = await this.#write(key, "stored", (kv, limits) => kv.put(key, bytes, limits));
+    const result = await this.#write(key, "stored", (limits) =>
+      putKey(this.#cluster.store, { key, value: bytes }, limits),
+    );
     this.#printResult(
-      `${existed ? "replaced" : "stored"} ${formatBytes(bytes.length)} under "${this.#show(key)}"`,
+      `${result?.existed ? "replaced" : "stored"} ${formatBytes(bytes.length)} under "${this.#show(key)}"`,
       started,
     );
   }
@@ -164,33 +164,36 @@ export class Shell {
     if (key === "" || extra !== null) return this.#printWarning("Usage: get KEY");
     const started = performance.now();
     const signal = this.#signal;
-    const value = await runRead(
-      (timeoutMs) => keyValueClient(this.#cluster.client).get(key, { timeoutMs, signal }),
+    const entry = await runQuery(
+      (timeoutMs) => this.#cluster.store.queries.kvGet(key, { timeoutMs, signal }),
       { signal },
     );
-    if (value === null) this.#printResult(`key "${this.#show(key)}" not found`, started, "warning");
-    else this.#printResult(showBytes(value, this.#output.columns() - 14), started);
+    if (entry === undefined)
+      this.#printResult(`key "${this.#show(key)}" not found`, started, "warning");
+    else this.#printResult(showBytes(toBytes(entry), this.#output.columns() - 14), started);
   }
 
   async #delete(rest: string): Promise<void> {
     const [key, extra] = splitKey(rest);
     if (key === "" || extra !== null) return this.#printWarning("Usage: del KEY");
     const started = performance.now();
-    const existed = await this.#write(key, "removed", (kv, limits) => kv.delete(key, limits));
+    const existed = await this.#write(key, "removed", (limits) =>
+      this.#cluster.store.commands.kvDelete(key, limits),
+    );
     this.#printResult(
       existed ? `removed "${this.#show(key)}"` : `key "${this.#show(key)}" not found`,
       started,
     );
   }
 
-  /**
-   * Writes in a session, so that a write is retried and applied at most once even if the user kills
-   * the leader meanwhile.
-   */
-  #write(key: string, done: string, make: KeyValueChange<boolean>): Promise<boolean> {
+  #write<Result>(
+    key: string,
+    done: string,
+    change: (limits: CallOptions) => Promise<Result>,
+  ): Promise<Result> {
     const shown = this.#show(key);
     const signal = this.#signal;
-    return runChange((timeoutMs) => this.#writer.write({ timeoutMs, signal }, make), {
+    return runChange((timeoutMs) => change({ timeoutMs, signal }), {
       what: `"${shown}" was ${done}`,
       check: `get ${/\s/.test(shown) ? `"${shown}"` : shown}`,
       signal,

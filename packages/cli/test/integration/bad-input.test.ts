@@ -273,13 +273,19 @@ describe("a node with a fatal error", () => {
 });
 
 async function fillUntilFull(node: SingleNode): Promise<void> {
-  const { connect } = await import("../../src/config/client-config.js");
-  const { keyValueClient } = await import("@octopii/core");
+  const { connectStore } = await import("../../src/config/client-config.js");
   const credentials = { ...node.client, authorities: node.authority.certificate };
-  const client = connect({ cluster: "lone", addresses: [`127.0.0.1:${node.port}`], credentials });
+  const client = connectStore({
+    cluster: "lone",
+    addresses: [`127.0.0.1:${node.port}`],
+    credentials,
+  });
   try {
     for (let i = 0; i < 20; i++)
-      await keyValueClient(client).put(`key-${i}`, new Uint8Array(2 * 1024), { timeoutMs: 2_000 });
+      await client.commands.kvPut(
+        { key: `key-${i}`, value: new Uint8Array(2 * 1024) },
+        { timeoutMs: 2_000 },
+      );
   } finally {
     await client.close();
   }

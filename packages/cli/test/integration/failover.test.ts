@@ -1,9 +1,7 @@
 import { join } from "node:path";
-import { isCoreError, type KeyValueClient, keyValueClient, type Member } from "@octopii/core";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { connect } from "../../src/config/client-config.js";
+import { connectStore } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
-import { retry } from "../../src/retry.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, program } from "../support/program.js";
 
@@ -22,23 +20,8 @@ afterAll(() => cluster?.close());
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 async function put(key: string, value: Uint8Array): Promise<void> {
-  const kv = keyValueClient(cluster.client);
-  // No other client writes these keys, so a put can be retried after an unknown outcome.
-  const retryOptions = {
-    timeoutMs: 30_000,
-    attemptTimeoutMs: 1_000,
-    effect: "idempotent",
-  } as const;
-  await retry((timeoutMs) => kv.put(key, value, { timeoutMs }), retryOptions);
+  await cluster.store.commands.kvPut({ key, value }, { timeoutMs: 30_000 });
   stored.set(key, value);
-}
-
-/** Returns a client that reads one node's local state. */
-function storeAt({ address }: Member): KeyValueClient {
-  return keyValueClient({
-    propose: () => Promise.reject(new Error("This client is read-only.")),
-    query: (request) => cluster.client.queryAt(address, request, { consistency: "stale" }),
-  });
 }
 
 /** Whether every node has applied all committed entries. */
@@ -56,21 +39,24 @@ async function hasConverged(): Promise<boolean> {
 
 async function expectEveryNodeToHoldEverything(): Promise<void> {
   // After a linearizable read, the leader's commit index covers every acknowledged write.
-  const kv = keyValueClient(cluster.client);
-  const retryOptions = { timeoutMs: 30_000, attemptTimeoutMs: 1_000, effect: "none" } as const;
-  await retry((timeoutMs) => kv.keys("", { timeoutMs }), retryOptions);
+  await cluster.store.queries.kvGet("any", { timeoutMs: 30_000 });
   await eventually(hasConverged, "the nodes converge", 30_000);
-  for (const member of cluster.members) {
-    expect(await storeAt(member).keys("", { consistency: "stale" })).toEqual(
-      [...stored.keys()].sort(),
-    );
-    for (const [key, value] of stored) {
-      const found = await storeAt(member).get(key, { consistency: "stale" });
-      expect(
-        found !== null && Buffer.compare(found, value) === 0,
-        `${key} on node ${member.id}`,
-      ).toBe(true);
-    }
+  for (const { id, address } of cluster.members) {
+    await using node = connectStore({ ...cluster.clientConfig, addresses: [address] });
+    const keys: string[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await node.queries.kvRange({ cursor }, { consistency: "stale" });
+      for (const { key, value } of page.entries) {
+        keys.push(key);
+        expect(
+          stored.has(key) && Buffer.from(value).equals(stored.get(key) as Uint8Array),
+          `${key} on node ${id}`,
+        ).toBe(true);
+      }
+      cursor = page.cursor;
+    } while (cursor !== undefined);
+    expect(keys).toEqual([...stored.keys()].sort());
   }
 }
 
@@ -105,34 +91,20 @@ describe("three nodes in separate processes", () => {
     await expectEveryNodeToHoldEverything();
   });
 
-  it("respond promptly to a write forwarded to a dead leader", async () => {
+  it("complete a write that was forwarded to a dead leader, once", async () => {
     const leader = await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs });
     const follower = cluster.members.find(({ id }) => id !== leader);
-    const client = connect({ ...cluster.clientConfig, addresses: [follower?.address ?? ""] });
-    try {
-      const kv = keyValueClient(client);
-      await retry((timeoutMs) => kv.put("warm", text("1"), { timeoutMs }), {
-        timeoutMs: 30_000,
-        attemptTimeoutMs: 1_000,
-        effect: "idempotent",
-      });
-      stored.set("warm", text("1"));
-      await cluster.kill(leader);
-      const began = performance.now();
-      const error: unknown = await kv.put("warm", text("1"), { timeoutMs: 30_000 }).then(
-        () => null,
-        (reason: unknown) => reason,
-      );
-      // Either the write was forwarded and its outcome is unknown, or the follower had detected the
-      // failure and waited for the next leader.
-      if (error !== null)
-        expect(isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && error.outcome === "unknown").toBe(
-          true,
-        );
-      expect(performance.now() - began).toBeLessThan(15_000);
-    } finally {
-      await client.close();
-    }
+    await using client = connectStore({
+      ...cluster.clientConfig,
+      addresses: [follower?.address ?? ""],
+    });
+    const write = () =>
+      client.commands.kvPut({ key: "warm", value: text("1") }, { timeoutMs: 30_000 });
+    await write();
+    stored.set("warm", text("1"));
+    await cluster.kill(leader);
+    await write();
+    expect(await client.queries.kvGet("warm")).toMatchObject({ version: 2 });
     await cluster.start(leader);
     await expectEveryNodeToHoldEverything();
   });

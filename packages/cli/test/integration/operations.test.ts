@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
-import { keyValueClient } from "@octopii/core";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { connectStore } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
 import { createLayout } from "../../src/dev/layout.js";
 import { findFreePorts } from "../../src/dev/ports.js";
@@ -90,7 +90,7 @@ describe("the administration commands", () => {
   });
 
   it("add, promote, demote and remove a node", async () => {
-    await keyValueClient(cluster.client).put("before", new TextEncoder().encode("it came"));
+    await cluster.store.commands.kvPut({ key: "before", value: "it came" });
     const [port] = await findFreePorts(1);
     const address = `127.0.0.1:${port}`;
     const joiningNode = await startJoiningNode(address);
@@ -114,11 +114,8 @@ describe("the administration commands", () => {
     expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
       membership: "voter",
     });
-    const kv = keyValueClient({
-      propose: () => Promise.reject(new Error("read")),
-      query: (r) => cluster.client.queryAt(address, r),
-    });
-    expect(new TextDecoder().decode((await kv.get("before")) ?? undefined)).toBe("it came");
+    await using joined = connectStore({ ...cluster.clientConfig, addresses: [address] });
+    expect(await joined.queries.kvGet("before")).toMatchObject({ value: "it came" });
     expect(await runCommand("members", "demote", "4")).toMatchObject({ code: 0 });
     expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
       membership: "learner",

@@ -6,16 +6,13 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import {
-  type Client,
-  createNode,
-  keyValueStore,
-  keyValueStoreName,
-  type Member,
-} from "@octopii/core";
+import { coordinationStore } from "@octopii/coordination";
+import type { Member } from "@octopii/core";
 import type { Connection, Transport } from "@octopii/interfaces";
+import { createStoreNode, type Engine, memoryEngine } from "@octopii/store";
 import { createQuicTransport } from "@octopii/transport-quic";
-import { connect, readClientConfig } from "../../src/config/client-config.js";
+import { connectStore, readClientConfig } from "../../src/config/client-config.js";
+import type { CoordinationClient } from "../../src/coordination-client.js";
 import { findFreePorts } from "../../src/dev/ports.js";
 
 /** An in-process, single-node cluster that can drop the response to a write after applying it. */
@@ -23,7 +20,7 @@ export interface LossyNode {
   readonly members: readonly Member[];
   /** The path of a client configuration. */
   readonly config: string;
-  readonly client: Client;
+  readonly client: CoordinationClient;
   /** The number of writes applied so far. */
   readonly changes: number;
   /** Drops the first response to each of the next `count` writes. Retries get a response. */
@@ -44,28 +41,31 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
   const quic = createQuicTransport({ credentials, identify: identifyForCluster({ cluster }) });
   const transport = trackConnections(quic, connections, () => isGone);
   const members: readonly Member[] = [{ id: 1, address: `127.0.0.1:${port}` }];
-  const store = keyValueStore();
   let changes = 0;
   let losses = 0;
   let vanishes = false;
-  const stateMachine = {
-    name: keyValueStoreName,
-    apply: (...args: Parameters<typeof store.apply>) => {
-      changes += 1;
-      isGone = vanishes;
-      if (losses > 0 || isGone) for (const connection of connections) connection.close(1, "lost");
-      losses = Math.max(0, losses - 1);
-      return store.apply(...args);
-    },
-    query: store.query,
+  const onChange = (row: string): void => {
+    if (!/^.?kv/.test(row)) return;
+    changes += 1;
+    isGone = vanishes;
+    if (losses > 0 || isGone) for (const connection of connections) connection.close(1, "lost");
+    losses = Math.max(0, losses - 1);
   };
-  const node = createNode(
-    { cluster, id: 1, directory: join(directory, "data"), members, tickMs: 10 },
-    { stateMachine, transport },
+  const node = createStoreNode(
+    coordinationStore,
+    {
+      cluster,
+      id: 1,
+      directory: join(directory, "data"),
+      members,
+      tickMs: 10,
+      engine: observeWrites(onChange),
+    },
+    { transport },
   );
   await node.start();
   const config = await writeClient(directory, cluster, authority, members);
-  const client = connect(readClientConfig(config));
+  const client = connectStore(readClientConfig(config));
   return {
     members,
     config,
@@ -85,6 +85,21 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
       await node.close();
     },
   };
+}
+
+/** Returns an engine that reports the key of each row before it writes or deletes the row. */
+function observeWrites(onWrite: (row: string) => void): Engine {
+  const engine = memoryEngine();
+  const [put, remove] = [engine.put.bind(engine), engine.delete.bind(engine)];
+  engine.put = (row, value) => {
+    onWrite(row);
+    put(row, value);
+  };
+  engine.delete = (row) => {
+    onWrite(row);
+    remove(row);
+  };
+  return engine;
 }
 
 /** Wraps a transport to record accepted connections, and to close new ones while `isGone()`. */

@@ -10,6 +10,8 @@ const packages = fileURLToPath(new URL("../../../", import.meta.url));
 const parts = [
   "cli",
   "core",
+  "store",
+  "coordination",
   "raft",
   "walrus",
   "rpc",

@@ -6,8 +6,7 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import { keyValueClient } from "@octopii/core";
-import { connect } from "../../src/config/client-config.js";
+import { connectStore } from "../../src/config/client-config.js";
 import { findFreePorts } from "../../src/dev/ports.js";
 import { start } from "./program.js";
 
@@ -62,10 +61,14 @@ export async function fill(node: SingleNode, values: number): Promise<void> {
   const run = start(["node", "--config", node.configure("good", {})]);
   await run.seen(/Node started/);
   const credentials = { ...node.client, authorities: node.authority.certificate };
-  const client = connect({ cluster: "lone", addresses: [`127.0.0.1:${node.port}`], credentials });
+  const client = connectStore({
+    cluster: "lone",
+    addresses: [`127.0.0.1:${node.port}`],
+    credentials,
+  });
   try {
     for (let i = 0; i < values; i++)
-      await keyValueClient(client).put(`key-${i}`, new Uint8Array(2 * 1024).fill(i));
+      await client.commands.kvPut({ key: `key-${i}`, value: new Uint8Array(2 * 1024).fill(i) });
   } finally {
     await client.close();
   }

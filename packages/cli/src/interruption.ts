@@ -1,10 +1,13 @@
-import { CliError } from "../errors.js";
+import { CliError } from "./errors.js";
 
 /** Aborts its signal on SIGINT or SIGTERM. A second signal exits the process immediately. */
 export class Interruption {
   readonly #controller = new AbortController();
+  readonly #message: string;
 
-  constructor() {
+  /** @param message - The message of the abort reason. */
+  constructor(message: string) {
+    this.#message = message;
     process.on("SIGINT", this.#onSignal);
     process.on("SIGTERM", this.#onSignal);
   }
@@ -20,11 +23,6 @@ export class Interruption {
 
   readonly #onSignal = (): void => {
     if (this.signal.aborted) process.exit(1);
-    this.#controller.abort(
-      new CliError(
-        "OCTOPII_CLI_INTERRUPTED",
-        "Interrupted. Send the file again to resume the transfer.",
-      ),
-    );
+    this.#controller.abort(new CliError("OCTOPII_CLI_INTERRUPTED", this.#message));
   };
 }

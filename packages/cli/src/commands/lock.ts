@@ -1,0 +1,98 @@
+import { getErrorCode, getErrorMessage } from "@octopii/common";
+import {
+  type Coordinator,
+  createCoordinator,
+  isCoordinationError,
+  type Lock,
+} from "@octopii/coordination";
+import type { Command } from "commander";
+import { integerParser } from "../argument-parsers.js";
+import { type StoreCall, withStore } from "../cluster-command.js";
+import type { CommandContext } from "../command.js";
+import { defaultClientConfigPath } from "../config/client-config.js";
+import { CliError } from "../errors.js";
+import { Interruption } from "../interruption.js";
+import { runGuarded } from "../run-guarded.js";
+
+const help = `
+Waiters get the lock in order of arrival. The command receives the fencing token
+in OCTOPII_FENCING_TOKEN. SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded to
+its process group. If the lock may be lost, the group receives SIGTERM, and
+SIGKILL after --kill-after.
+
+Only the fencing token guarantees exclusion: the next owner may start before a
+paused or slow command has exited.
+
+Examples:
+  octopii lock backup -- ./backup.sh
+  octopii lock deploy --timeout 60 -- sh -c 'echo $OCTOPII_FENCING_TOKEN'
+
+Exit codes: that of the command, or 128 plus the signal that ended it; 1 the
+lock was not acquired or may be lost; 2 invalid input; 126 the command cannot
+run; 127 it was not found.`;
+
+interface LockOptions {
+  readonly ttl: number;
+  readonly killAfter: number;
+}
+
+export function addLockCommand(program: Command, context: CommandContext): void {
+  const seconds = integerParser(1, 86_400);
+  const command = program
+    .command("lock")
+    .description("Run a command while holding a cluster-wide lock")
+    .usage("[options] <name> -- <command...>")
+    .argument("<name>", "name of the lock")
+    .argument("<command...>", "the command and its arguments")
+    .option("--config <file>", "client configuration", defaultClientConfigPath)
+    .option("--timeout <seconds>", "how long to wait for the lock (default: no limit)", seconds)
+    .option("--ttl <seconds>", "how long the lock lasts without a keep-alive", seconds, 10)
+    .option("--kill-after <seconds>", "time from SIGTERM to SIGKILL", integerParser(0, 86_400), 2)
+    .addHelpText("after", help);
+  command.action(async (name: string, words: string[], options: LockOptions) => {
+    context.exitCode = await withStore(command, context.io, (call) =>
+      runLocked(name, words, options, call),
+    );
+  });
+}
+
+async function runLocked(
+  name: string,
+  words: readonly string[],
+  { ttl, killAfter }: LockOptions,
+  { client, timeoutMs, io }: StoreCall,
+): Promise<number> {
+  const coordinator = createCoordinator(client);
+  try {
+    const { token, signal, assertHeld } = await acquire(coordinator, name, ttl * 1_000, timeoutMs);
+    const env = { ...io.env, OCTOPII_FENCING_TOKEN: String(token) };
+    const code = await runGuarded(words, { env, signal, killAfterMs: killAfter * 1_000 });
+    // If this process was paused, the signal may not have aborted yet.
+    assertHeld();
+    return code;
+  } catch (cause) {
+    if (isCoordinationError(cause, "OCTOPII_COORDINATION_NOT_HELD")) {
+      const message = `The lock may have been lost before the command finished. Check its work. Cause: ${cause.message}`;
+      throw new CliError("OCTOPII_CLI_LOCK_LOST", message, { cause });
+    }
+    if (!(cause as NodeJS.ErrnoException).syscall?.startsWith("spawn")) throw cause;
+    io.stderr.write(`octopii: Cannot run ${JSON.stringify(words[0])}: ${getErrorMessage(cause)}\n`);
+    return getErrorCode(cause) === "ENOENT" ? 127 : 126;
+  } finally {
+    await coordinator.close();
+  }
+}
+
+async function acquire(
+  coordinator: Coordinator,
+  name: string,
+  ttlMs: number,
+  timeoutMs: number | undefined,
+): Promise<Lock> {
+  const interruption = new Interruption("Interrupted. The command was not started.");
+  try {
+    return await coordinator.lock(name, { ttlMs, timeoutMs, signal: interruption.signal });
+  } finally {
+    interruption.release();
+  }
+}

@@ -1,0 +1,62 @@
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii } from "./support/in-process.js";
+import { type LossyNode, openLossyNode } from "./support/lossy-node.js";
+
+const directory = temporaryDirectory();
+let node: LossyNode;
+
+beforeAll(async () => {
+  node = await openLossyNode(directory);
+});
+afterAll(() => node?.close());
+
+const kv = (line: string): ReturnType<typeof octopii> =>
+  octopii("kv", ...line.split(" "), "--config", node.config);
+const getRevision = async (line: string): Promise<number> =>
+  JSON.parse((await kv(`${line} --json`)).stdout).revision;
+const notMet = { code: 1, stderr: expect.stringContaining("does not meet the condition") };
+
+describe("compare-and-swap", () => {
+  it("writes only if the value matches", async () => {
+    expect(await kv("put colour red --if-value green")).toMatchObject(notMet);
+    await kv("put colour green");
+    expect(await kv("put colour red --if-value green")).toMatchObject({ code: 0 });
+    expect(await kv("put colour blue --if-value green")).toMatchObject(notMet);
+    expect(await kv("del colour --if-value green")).toMatchObject(notMet);
+    expect(await kv("del colour --if-value red")).toMatchObject({ code: 0 });
+    expect(await kv("get colour")).toMatchObject({ code: 1 });
+  });
+
+  it("writes only if the revision matches", async () => {
+    const revision = await getRevision("put owner ada --if-revision 0");
+    expect(await kv("put owner bob --if-revision 0")).toMatchObject(notMet);
+    expect(await getRevision("get owner")).toBe(revision);
+    expect(await kv(`put owner eve --if-revision ${revision}`)).toMatchObject({ code: 0 });
+    expect(await kv(`del owner --if-revision ${revision}`)).toMatchObject(notMet);
+    expect((await kv("get owner")).stdout).toBe("eve");
+  });
+
+  it("succeeds if the response is lost", async () => {
+    node.dropResponses(1);
+    expect(await kv("put first 1 --if-revision 0")).toMatchObject({ code: 0 });
+  });
+});
+
+it("watches a prefix, and sees a key with a TTL expire", async () => {
+  const start = await getRevision("put other 1");
+  const watching = kv(`watch w/ --after-revision ${start} --count 2`);
+  await kv("put other 2");
+  const revision = await getRevision("put w/session 42 --ttl 2");
+  const { code, stdout } = await watching;
+  expect(stdout).toMatch(new RegExp(`^${revision} put "w/session" "42"\n\\d+ del "w/session"\n$`));
+  expect(code).toBe(0);
+  const resumed = await kv(`watch w/ --after-revision ${revision} --count 1 --json`);
+  expect(JSON.parse(resumed.stdout)).toMatchObject({ key: "w/session", value: null });
+});
+
+it("rejects an oversized key or lock name as invalid input", async () => {
+  const long = "k".repeat(2_000);
+  expect(await kv(`put ${long} 1`)).toMatchObject({ code: 2 });
+  expect(await octopii("lock", "--config", node.config, long, "true")).toMatchObject({ code: 2 });
+});
