@@ -65,7 +65,8 @@ async function measurePeakHeap(run: () => Promise<void>): Promise<number> {
 /** Returns the time from starting a node until it has served a linearizable read. */
 async function measureStart(options: NodeOptions, lastRow: number | null): Promise<number> {
   const startedAt = performance.now();
-  const node = await startRowsNode(options, "lmdb");
+  // With the default tick, the election timeout would hide the time to load the data.
+  const node = await startRowsNode({ ...options, tickMs: 5 }, "lmdb");
   try {
     const isFound = await node.queries.has(toKey(lastRow ?? 0), { timeoutMs: 120_000 });
     if (lastRow !== null && !isFound) throw new Error("The last row is missing after a restart.");
