@@ -48,6 +48,9 @@ export interface ConnectOptions extends ClientOptions, CertificateOptions {
   readonly transport?: "tcp" | "quic";
 }
 
+/** Longer than any handler's name. */
+const maxNameChars = 128;
+
 const addressList = arrayOf(
   rule("host:port", (one) => typeof one === "string" && parseAddress(one, { minPort: 1 }) !== null),
 );
@@ -149,6 +152,10 @@ function createCallers(call: (name: string, input: unknown, options: never) => u
     get: (_target, name) =>
       typeof name === "symbol" || name === "then" || name === "toJSON"
         ? undefined
-        : (input: unknown, options: never) => call(name, input, options),
+        : (input: unknown, options: never) => call(toEncodable(name), input, options),
   });
 }
+
+/** A name that no handler can have must fail as unknown, and not make its batch unencodable. */
+const toEncodable = (name: string): string =>
+  name.slice(0, maxNameChars).replace(/\p{Surrogate}/gu, "\ufffd");

@@ -95,6 +95,18 @@ describe("calls", () => {
     ]);
   });
 
+  it("spares the other commands of a turn if one cannot be sent", async () => {
+    const { connect, run } = await startCounter(1, undefined, () => ({ maxEntryBytes: 65_536 }));
+    const { commands } = connect([1, 2, 3], asClient(), { maxEntryBytes: 65_536 });
+    const byName = commands as unknown as Record<string, () => Promise<unknown>>;
+    for (const name of ["\ud800", "x".repeat(200_000), "constructor"]) {
+      const calls = [commands.add({ by: 0 }), byName[name]?.() as Promise<unknown>];
+      expect(await run(settle(calls))).toMatchObject([0, failure("UNKNOWN_COMMAND")]);
+    }
+    const calls = [0, 200_000, 0].map((size) => commands.add({ by: 0, note: "x".repeat(size) }));
+    expect(await run(settle(calls))).toMatchObject([0, failure("TOO_LARGE"), 0]);
+  });
+
   it("splits a batch whose writes or results do not fit together", async () => {
     const { connect, run } = await startCounter(5, undefined, () => ({ maxEntryBytes: 65_536 }));
     const { commands, queries } = connect(undefined, undefined, { maxEntryBytes: 65_536 });
