@@ -78,6 +78,10 @@ export class Admission {
     this.#listenUntil = context.dependencies.clock.now() + listenMs;
   }
 
+  get clusterId(): number {
+    return this.#identity.clusterId;
+  }
+
   /** Enables handshakes and dials the members. */
   start(): void {
     const directory = this.#directory;

@@ -160,6 +160,10 @@ class ClusterNode extends AdminBase implements Node {
     return getStatus(this.#context, this.#running, this.#isStopped);
   }
 
+  get clusterId(): number {
+    return this.#running?.admission.clusterId ?? 0;
+  }
+
   get isLeader(): boolean {
     return !this.#isStopped && this.#running?.group.raft.status().role === "leader";
   }

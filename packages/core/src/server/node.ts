@@ -13,6 +13,11 @@ import type { NodeLane } from "./node-lane.js";
 export interface Node extends ClusterAdmin {
   readonly id: NodeId;
   /**
+   * A random number that all members share, and that `recoverCluster` changes. It is 0 until the
+   * running node has learned it.
+   */
+  readonly clusterId: number;
+  /**
    * Validates the data directory and certificate, listens, loads the log and starts Raft. If it
    * fails, no existing file has changed and nothing is left open; create a new node to try again.
    * @throws {CoreError} `CONFIGURATION_INVALID`, `DATA_DIRECTORY_MISMATCH`, `LOG_MISSING` or

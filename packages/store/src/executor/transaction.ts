@@ -31,6 +31,8 @@ export interface Transaction extends ReadTransaction {
    * commit together, so that one row can record a whole batch of commands.
    */
   endRevision(): void;
+  /** Raises this transaction's revision. Call it before the first write. */
+  skipToRevision(revision: number): void;
 }
 
 /** Runs transactions on the leader. */
@@ -131,6 +133,10 @@ export class OverlayTransaction extends ReadView implements Transaction {
     this.#revisionEnds.push(this.writes.length);
     this.revision++;
     this.bytes += transactionHeaderBytes;
+  }
+
+  skipToRevision(revision: number): void {
+    this.revision = Math.max(this.revision, revision);
   }
 
   /** Returns the writes, split by revision. */

@@ -5,6 +5,7 @@ import { decodeValue, encodeValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
 import { decodeEntry, type Entry, encodeEntry } from "../machine/entry.js";
+import { checkNotLost } from "./recovery.js";
 
 // Each table has its own history, so that a busy table cannot evict the changes of a quiet one.
 // `$history` has one row for each log entry and table, keyed by the table and the last revision.
@@ -101,6 +102,7 @@ export function readChanges(
   after: Position,
   revision: number,
 ): ChangePage {
+  checkNotLost(engine, table, after.revision);
   const first = after.rowKey === undefined ? after.revision + 1 : after.revision;
   const [, compacted] = getExtent(engine, table);
   if (compacted > 0 && first <= compacted) {

@@ -7,7 +7,7 @@ import {
   rule,
   withMethods,
 } from "@octopii/common";
-import { createNode } from "@octopii/core";
+import { createNode, type Node } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import { createRouter } from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
@@ -20,6 +20,7 @@ import type { Handlers } from "../executor/handlers.js";
 import { Reads } from "../executor/reads.js";
 import type { Transaction } from "../executor/transaction.js";
 import { setHistoryLimit } from "../feed/history.js";
+import { skipLostRevisions } from "../feed/recovery.js";
 import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
 import { addServices } from "../rpc/add-services.js";
@@ -120,7 +121,7 @@ function createParts(
     options.requestTimeoutMs,
   );
   const schema = new SchemaKeeper({ ...taskHost, cluster, engine }, router);
-  const leadership: Leadership = createLeadership(taskHost, taskOptions, schema);
+  const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
   return {
     feed,
     schema,
@@ -145,6 +146,7 @@ function createLeadership(
   },
   taskOptions: ReturnType<typeof resolveTaskOptions>,
   schema: SchemaKeeper,
+  cluster: Node,
 ): Leadership {
   const { definition, executor, handlers, reads, scheduler, logger } = host;
   return new Leadership({
@@ -156,6 +158,7 @@ function createLeadership(
       await schema.prepare(signal);
       if (signal.aborted) return;
       await executor.submit((tx) => {
+        skipLostRevisions(tx, cluster.clusterId);
         setHistoryLimit(tx, definition.maxHistoryBytes);
         runOnElected(tx, definition, handlers, logger);
       });
