@@ -111,7 +111,7 @@ export class RaftGroup {
     );
     const alarms = new Alarms(logger, (event) => observer.onEvent(event));
     const loader = new StateLoader(host, groupId);
-    const storage = new WalrusLogStorage(host.wal, {
+    const storage: WalrusLogStorage = new WalrusLogStorage(host.wal, {
       onEntry: (entry) => loader.read(entry),
       onLoaded: (stored) => loader.load(stored, replicated, checkpointer),
     });
@@ -134,7 +134,7 @@ export class RaftGroup {
             encodeState: () => replicated.encodeOwnState(),
             fail: (error) => raft?.fail(error),
           });
-    const replicated = new ReplicatedStateMachine(
+    const replicated: ReplicatedStateMachine = new ReplicatedStateMachine(
       machine,
       addressBook,
       history,
@@ -192,10 +192,12 @@ export class RaftGroup {
     return readCommittedEntries(this.raft, this.#log, from, options);
   }
 
-  close(): Promise<void> {
-    const closed = this.raft.close();
-    if (this.#checkpointer === null) return closed;
-    return closed.finally(() => this.#checkpointer?.close(this.raft.stoppedBy === null));
+  async close(): Promise<void> {
+    try {
+      await this.raft.close();
+    } finally {
+      await this.#checkpointer?.close(this.raft.stoppedBy === null);
+    }
   }
 }
 

@@ -183,7 +183,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   store: {
     ...everything,
     name: "store",
-    summary: "@octopii/store under all faults: commands, timers, outbox, feeds",
+    summary: "the store under all faults: commands, timers, outbox, feeds",
     service: "bank",
     operations: [60, 200],
   },

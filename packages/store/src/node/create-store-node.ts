@@ -55,7 +55,7 @@ export function createStoreNode<D extends StoreDefinition>(
     caller.close();
     leadership.close();
     parts.feed.close();
-    closing ??= cluster.close().finally(() => machine.engine.close());
+    closing ??= closeInOrder(cluster, machine.engine);
     return closing;
   };
   return {
@@ -226,4 +226,15 @@ function checkArguments(
     optional(aFunction),
   );
   checkArgument(call, "dependencies.onEvent", dependencies.onEvent, optional(aFunction));
+}
+
+type Closable = { close(): Promise<void> };
+
+/** Closes `second` even if closing `first` fails. */
+async function closeInOrder(first: Closable, second: Closable): Promise<void> {
+  try {
+    await first.close();
+  } finally {
+    await second.close();
+  }
 }

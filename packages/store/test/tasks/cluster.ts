@@ -53,7 +53,7 @@ export async function startCluster<D extends StoreDefinition>(
         world.process(`n${id}`).restart();
         nodes[id - 1] = create(id);
       }
-      await run(Promise.all(ids.map((id) => nodes[id - 1]?.start())));
+      await run(Promise.all(ids.map(async (id) => nodes[id - 1]?.start())));
       await waitForLeader();
     },
   };
