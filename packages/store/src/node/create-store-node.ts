@@ -155,10 +155,10 @@ function createLeadership(
     logger,
     catchUp: () => reads.barrier(),
     async prepare(signal) {
+      await executor.submit((tx) => skipLostRevisions(tx, cluster.clusterId));
       await schema.prepare(signal);
       if (signal.aborted) return;
       await executor.submit((tx) => {
-        skipLostRevisions(tx, cluster.clusterId);
         setHistoryLimit(tx, definition.maxHistoryBytes);
         runOnElected(tx, definition, handlers, logger);
       });
