@@ -37,7 +37,7 @@ describe("calls", () => {
     );
     expect(await run(follower.node.commands.add({ by: 1 }, { timeoutMs: 500 }))).toMatchObject({
       ...failure("TIMEOUT"),
-      message: expect.stringContaining("is unreachable"),
+      message: expect.stringContaining("cannot reach node"),
     });
     expect(await run(commands.add({ by: 1 }, { timeoutMs: 500 }))).toMatchObject({
       code: "OCTOPII_STORE_TIMEOUT",
