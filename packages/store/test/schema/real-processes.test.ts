@@ -14,7 +14,7 @@ import { connect } from "../../src/index.js";
 import type { Ledger } from "./ledger.js";
 
 const ids = [1, 2, 3];
-const patience = { timeout: 60_000 };
+const waitOptions = { timeout: 60_000 };
 
 async function findAddresses(): Promise<string[]> {
   const servers = ids.map(() => createServer().listen(0, "127.0.0.1"));
@@ -67,7 +67,7 @@ it("ends a rolling deploy with a migration under load with identical replicas", 
     await receive(child);
   };
   const credentials = trust(await issueClientCertificate(authority, { cluster, name: "load" }));
-  const client = connect<Ledger>({ addresses, credentials, requestTimeoutMs: patience.timeout });
+  const client = connect<Ledger>({ addresses, credentials, requestTimeoutMs: waitOptions.timeout });
   onTestFinished(async () => {
     await Promise.all([client.close(), ...[...children.values()].map(kill)]);
     await rm(root, { recursive: true, force: true });
@@ -83,7 +83,7 @@ it("ends a rolling deploy with a migration under load with identical replicas", 
   );
   const progress = () => {
     const target = versions.length + 200;
-    return Promise.race([load, vi.waitUntil(() => versions.length > target, patience)]);
+    return Promise.race([load, vi.waitUntil(() => versions.length > target, waitOptions)]);
   };
   await progress();
   for (const id of ids) {
@@ -99,5 +99,5 @@ it("ends a rolling deploy with a migration under load with identical replicas", 
     for (const child of children.values()) child.send("hash");
     const [first, ...others] = await Promise.all([...children.values()].map(receive));
     expect(others).toEqual([first, first]);
-  }, patience);
+  }, waitOptions);
 }, 180_000);
