@@ -77,6 +77,9 @@ export const dataLossFaults: Readonly<Record<(typeof dataLossKinds)[number], Fau
       ([path, bytes]) => bytes.length > 0 && isThere(path),
     );
     if (files.length === 0 || !context.atlas.mayLoseData(member)) return false;
+    // A node that is still starting would read the corruption and repair itself, which the oracles
+    // expect only from the repairable faults.
+    if (member.process.state === "running" && !member.isStarted) return false;
     context.atlas.markLost(member);
     const [path, bytes] = random.pick(files);
     // Segments are preallocated with zeros, so prefer the used part.
@@ -91,7 +94,8 @@ export const dataLossFaults: Readonly<Record<(typeof dataLossKinds)[number], Fau
   },
   misdirectedWrite: (context, injection) => {
     const { member, random } = injection;
-    if (member.process.state !== "running" || !context.atlas.mayLoseData(member)) return false;
+    const isRunning = member.process.state === "running" && member.isStarted;
+    if (!isRunning || !context.atlas.mayLoseData(member)) return false;
     context.atlas.markLost(member);
     const onTrigger = (): void => {
       injection.onHit();
