@@ -161,11 +161,11 @@ class Demo {
     for (const member of members) {
       const client = connectStore({ ...clientConfig, addresses: [member.address] });
       const reader = createNodeReader(client);
-      results.push(
-        await compareNode(this.#files, reader, member.id, this.#signal).finally(() =>
-          client.close(),
-        ),
-      );
+      try {
+        results.push(await compareNode(this.#files, reader, member.id, this.#signal));
+      } finally {
+        await client.close();
+      }
       this.#progress.bar("comparing", results.length, members.length);
     }
     return {

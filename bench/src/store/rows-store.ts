@@ -32,10 +32,7 @@ export type RowsNode = StoreNode<typeof rowsStore>;
 export type EngineName = "memory" | "lmdb";
 
 export function startRowsNode(options: NodeOptions, engine: EngineName): Promise<RowsNode> {
-  return startNode(
-    rowsStore,
-    engine === "lmdb" ? { ...options, engine: lmdbEngine() } : options,
-  );
+  return startNode(rowsStore, engine === "lmdb" ? { ...options, engine: lmdbEngine() } : options);
 }
 
 /** Writes the rows from 0 to `count`, exclusive, with values of `valueBytes` random bytes. */
