@@ -49,9 +49,7 @@ export function inspectComments(path: string, file: ts.SourceFile): Finding[] {
     text.split("\n").flatMap((part, offset) => {
       const where = `${path}:${line + offset}`;
       const word = unfinished.exec(part)?.[0];
-      // In a test, an expected type error is an assertion: the type check fails without it.
-      const isAssertion = path.endsWith(".test.ts") && /@ts-expect-error \S/.test(part);
-      const suppressed = isAssertion ? undefined : suppression.exec(part)?.[0];
+      const suppressed = suppression.exec(part)?.[0];
       return [
         ...(word === undefined
           ? []

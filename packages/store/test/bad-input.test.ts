@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { defineModule, defineStore, type Table, table } from "../src/index.js";
 import { startCluster } from "./support/cluster.js";
@@ -37,8 +37,10 @@ const store = defineStore({
   },
   queries: {
     keys: ({ db }) => db.rows.range().entries.map(({ key }) => key),
-    // @ts-expect-error A query's tables are read-only.
-    write: ({ db }): unknown => db.rows.set("query", 1),
+    write: ({ db }): unknown => {
+      expectTypeOf(db.rows).not.toHaveProperty("set");
+      return (db.rows as unknown as Map<string, number>).set("query", 1);
+    },
   },
 });
 
@@ -47,11 +49,11 @@ describe("bad input", () => {
     const { run, leader, follower } = await startCluster(store, () => ({ maxEntryBytes: 65_536 }));
     const { commands, queries } = leader();
     const names = Object.keys(faults) as (keyof typeof faults)[];
+    expectTypeOf(commands.put).parameter(0).toEqualTypeOf<string>();
     const calls = [
       commands.put("first"),
       ...names.map((name) => commands.fail(name)),
-      // @ts-expect-error The schema gives the input its type.
-      commands.put(1),
+      commands.put(1 as never),
       queries.write(),
       commands.put("last"),
     ];
@@ -77,13 +79,31 @@ describe("bad input", () => {
 
 describe("defineStore", () => {
   it("rejects an async handler at compile time and at run time", () => {
-    // @ts-expect-error The command is async.
-    expect(() => defineStore({ name: "a", commands: { go: async ({ now }) => now } })).toThrow(
+    type None = Record<never, never>;
+    type Plain<R> = { go: () => R };
+    type AcceptsCommands<C> = { name: "a"; commands: C } extends Parameters<
+      typeof defineStore<[], None, C>
+    >[0]
+      ? true
+      : false;
+    expectTypeOf<AcceptsCommands<Plain<number>>>().toEqualTypeOf<true>();
+    expectTypeOf<AcceptsCommands<Plain<Promise<number>>>>().toEqualTypeOf<false>();
+    type Validated<R> = { go: { input: z.ZodString; run: () => R } };
+    type AcceptsQueries<Q> = { queries: Q } extends Parameters<
+      typeof defineModule<[], None, None, Q, None, { go: z.ZodString }>
+    >[0]
+      ? true
+      : false;
+    expectTypeOf<AcceptsQueries<Validated<number>>>().toEqualTypeOf<true>();
+    expectTypeOf<AcceptsQueries<Validated<Promise<number>>>>().toEqualTypeOf<false>();
+
+    expect(() => defineStore({ name: "a", commands: { go: async () => 1 } } as never)).toThrow(
       "commands.go must be synchronous",
     );
     const go = { input: z.string(), run: async () => 1 };
-    // @ts-expect-error The query is async.
-    expect(() => defineModule({ queries: { go } })).toThrow("queries.go.run must be synchronous");
+    expect(() => defineModule({ queries: { go } } as never)).toThrow(
+      "queries.go.run must be synchronous",
+    );
   });
 
   it.each([
