@@ -159,6 +159,7 @@ export class Checkpointer {
       state === null
         ? Promise.reject(new Error("The state machine halted before its state was persisted."))
         : this.#submit(state);
+    // The waiters receive the error, and there may be none.
     persisting.catch(() => undefined);
     for (const resolve of this.#waiters.splice(0)) resolve(persisting);
   }

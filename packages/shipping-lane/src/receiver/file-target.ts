@@ -83,6 +83,7 @@ export class FileTarget implements Target {
       if (this.#unsynced < maxUnsyncedBytes) return;
       await this.#syncing;
       this.#syncing = this.#sync(this.#unsynced === this.#position);
+      // The next fsync or `publish()` reports a failure.
       this.#syncing.catch(() => undefined);
       this.#unsynced = 0;
     });
