@@ -45,6 +45,20 @@ describe("queries", () => {
     expect([lengths, barrier.mock.calls.length]).toEqual([[1, 2], 1]);
   });
 
+  it("fail with CLOSED if the node closes before or while they wait", async () => {
+    const { run, follower } = await startCluster(register);
+    const node = follower();
+    const read = () =>
+      [undefined, { consistency: "stale" } as const].map((options) =>
+        node.queries.read(undefined, options).catch((error: unknown) => error),
+      );
+    const pending = read();
+    await run(node.close());
+    expect(await run(Promise.all([...pending, ...read()]))).toMatchObject(
+      Array(4).fill({ code: "OCTOPII_STORE_CLOSED", outcome: "failed" }),
+    );
+  });
+
   it("get their types from the definition's type alone", () => {
     type Client = Store<typeof register>;
     expectTypeOf<keyof Client["queries"]>().toEqualTypeOf<"read" | "length">();

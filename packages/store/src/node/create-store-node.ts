@@ -45,12 +45,17 @@ export function createStoreNode<D extends StoreDefinition>(
   const parts = createParts(definition, options, dependencies);
   const { cluster, machine, handlers, reads, leadership } = parts;
   const caller = serveCalls(definition, options, parts);
+  let closing: Promise<void> | undefined;
   const query = async (name: string, input: unknown, limits?: QueryOptions): Promise<unknown> => {
-    await reads.barrier(limits);
-    if (!parts.schema.isMatching) return caller.query(name, input, limits);
+    try {
+      await reads.barrier(limits);
+    } catch (error) {
+      if (closing === undefined) throw error;
+    }
+    // A closed caller rejects with `CLOSED`.
+    if (closing !== undefined || !parts.schema.isMatching) return caller.query(name, input, limits);
     return reads.read((tx) => handlers.runQuery(tx, name, input));
   };
-  let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {
     caller.close();
     leadership.close();
