@@ -10,7 +10,13 @@ import {
 import type { Consistency } from "@octopii/core/client";
 import { StoreError } from "../definition/errors.js";
 import type { CommandOptions, QueryOptions } from "../definition/store.js";
-import { type BatchResponse, getSize, maxIdempotencyKeyChars, pack } from "../requests/batch.js";
+import {
+  type BatchResponse,
+  type Call,
+  getSize,
+  maxIdempotencyKeyChars,
+  pack,
+} from "../requests/batch.js";
 import type { BatchRequest } from "../rpc/protocol.js";
 import { Batcher, type BatcherDependencies } from "./batcher.js";
 
@@ -40,6 +46,11 @@ const commandRules: Rules<CommandOptions> = {
       !/\p{Surrogate}/u.test(key),
   ),
 };
+
+export function createInputTooLargeError([name, input]: Call, maxBytes: number): StoreError {
+  const message = `The input of ${name} is ${getSize(input)} bytes, which exceeds maxEntryBytes (${maxBytes}). Split it across several calls.`;
+  return new StoreError("OCTOPII_STORE_TOO_LARGE", message);
+}
 
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */
 export class Caller {
@@ -98,10 +109,8 @@ export class Caller {
   #add(batcher: Batcher, name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
     options?.signal?.throwIfAborted();
     const packed = pack(input, "The input");
-    if (getSize(packed) > this.#maxInputBytes) {
-      const message = `The input of ${name} is ${getSize(packed)} bytes, which exceeds maxEntryBytes (${this.#maxInputBytes}). Split it across several calls.`;
-      throw new StoreError("OCTOPII_STORE_TOO_LARGE", message);
-    }
+    if (getSize(packed) > this.#maxInputBytes)
+      throw createInputTooLargeError([name, packed], this.#maxInputBytes);
     const timeoutMs = Math.min(options?.timeoutMs ?? this.#requestTimeoutMs, maxTimerMs);
     const key = options?.idempotencyKey;
     return batcher.add(

@@ -29,10 +29,11 @@ import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import type { Store } from "../definition/store.js";
 import { watch } from "../feed/watch.js";
-import { type BatchRequest, callMethod, fromReply } from "../rpc/protocol.js";
+import { type Call, getSize, maxBatchBytes } from "../requests/batch.js";
+import { type BatchRequest, callMethod, fromReply, inputLimitMethod } from "../rpc/protocol.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
 import { loadTransport } from "./adapters/load-transport.js";
-import { Caller } from "./caller.js";
+import { Caller, createInputTooLargeError } from "./caller.js";
 import { createRemoteFeed } from "./remote-feed.js";
 
 /**
@@ -93,7 +94,17 @@ export function connect<D extends ModuleDefinition>(
   opening.catch(() => undefined);
   const send = async (request: BatchRequest, timeoutMs: number) => {
     const client = await opening;
-    const reply = client.call(callMethod, { ...request, store: options.name }, { timeoutMs });
+    let { calls } = request;
+    if (calls.some(isLarge)) {
+      const startedAt = clock.now();
+      calls = await takeFittingCalls(client, calls, timeoutMs);
+      timeoutMs = Math.max(1, timeoutMs - (clock.now() - startedAt));
+    }
+    const reply = client.call(
+      callMethod,
+      { ...request, calls, store: options.name },
+      { timeoutMs },
+    );
     return fromReply(await reply.catch(explainMissingMethod));
   };
   const caller = new Caller(send, options, system);
@@ -137,6 +148,27 @@ async function openClient(
   } catch (error) {
     throw Object.assign(error as Error, { outcome: "failed" });
   }
+}
+
+/** A batch of smaller inputs fits in a frame, however small the node's `maxEntryBytes` is. */
+const isLarge = (call: Call): boolean => getSize(call[1]) > maxBatchBytes / 2;
+
+/**
+ * Returns the calls before the first that exceeds the node's limit; the batcher sends the rest
+ * again. An oversized frame would reset the stream, and fail every call in flight as `unknown`.
+ * @throws {StoreError} `TOO_LARGE` if that is the first call.
+ */
+async function takeFittingCalls(
+  client: Client,
+  calls: readonly Call[],
+  timeoutMs: number,
+): Promise<readonly Call[]> {
+  const maxBytes = await client
+    .call(inputLimitMethod, null, { timeoutMs, idempotent: true })
+    .catch(explainMissingMethod);
+  const index = calls.findIndex((call) => isLarge(call) && getSize(call[1]) > maxBytes);
+  if (index === 0) throw createInputTooLargeError(calls[0] as Call, maxBytes);
+  return index === -1 ? calls : calls.slice(0, index);
 }
 
 function explainMissingMethod(cause: unknown): never {

@@ -18,6 +18,7 @@ import {
   callMethod,
   forwardMethod,
   fromReply,
+  inputLimitMethod,
   toErrorReply,
 } from "./protocol.js";
 
@@ -61,6 +62,7 @@ export class Gateway {
     router.handle(callMethod, (request, context) =>
       this.#serve(request, context).catch(toErrorReply),
     );
+    router.handle(inputLimitMethod, () => local.maxEntryBytes);
     router.handle(forwardMethod, (request, context) =>
       this.#serveMember(request, context).catch(toErrorReply),
     );

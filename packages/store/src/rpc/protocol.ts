@@ -37,6 +37,12 @@ export const forwardMethod: Method<BatchRequest, BatchReply> = defineMethod(
   codecs,
 );
 
+/** Returns the node's `maxEntryBytes`. */
+export const inputLimitMethod: Method<null, number> = defineMethod("octopii-store.v1.input-limit", {
+  request: cborCodec<null>(),
+  response: cborCodec<number>(),
+});
+
 const transientCodes: ReadonlySet<unknown> = new Set([
   "OCTOPII_STORE_NOT_LEADER",
   "OCTOPII_STORE_UNAVAILABLE",

@@ -107,6 +107,20 @@ describe("calls", () => {
     expect(await run(settle(calls))).toMatchObject([0, failure("TOO_LARGE"), 0]);
   });
 
+  it("fails only the oversized calls if the client's limit exceeds the nodes'", async () => {
+    const { connect, run } = await startCounter(1, undefined, () => ({ maxEntryBytes: 65_536 }));
+    const { commands, queries } = connect();
+    const sizes = [0, 200_000, 60_000, 200_000, 0];
+    const calls = sizes.map((size) => commands.add({ by: 1, note: "x".repeat(size) }));
+    const reads = [queries.zeros(1), queries.zeros("x".repeat(200_000) as never)];
+    const [applied, tooLarge] = [expect.any(Number), failure("TOO_LARGE")];
+    expect(await run(settle([...calls, ...reads]))).toMatchObject([
+      ...[applied, tooLarge, applied, tooLarge, applied],
+      ...[{ length: 1 }, tooLarge],
+    ]);
+    expect(await run(queries.count())).toBe(3);
+  });
+
   it("splits a batch whose writes or results do not fit together", async () => {
     const { connect, run } = await startCounter(5, undefined, () => ({ maxEntryBytes: 65_536 }));
     const { commands, queries } = connect(undefined, undefined, { maxEntryBytes: 65_536 });
