@@ -95,15 +95,16 @@ export function connect<D extends ModuleDefinition>(
   const send = async (request: BatchRequest, timeoutMs: number) => {
     const client = await opening;
     let { calls } = request;
+    let remainingMs = timeoutMs;
     if (calls.some(isLarge)) {
       const startedAt = clock.now();
       calls = await takeFittingCalls(client, calls, timeoutMs);
-      timeoutMs = Math.max(1, timeoutMs - (clock.now() - startedAt));
+      remainingMs = Math.max(1, timeoutMs - (clock.now() - startedAt));
     }
     const reply = client.call(
       callMethod,
       { ...request, calls, store: options.name },
-      { timeoutMs },
+      { timeoutMs: remainingMs },
     );
     return fromReply(await reply.catch(explainMissingMethod));
   };
