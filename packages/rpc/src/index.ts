@@ -15,7 +15,13 @@ export type {
 } from "./channel/types.js";
 export { type CborCodecOptions, cborCodec } from "./codecs/cbor-codec.js";
 export { bytesCodec, type Codec, textCodec, voidCodec } from "./codecs/codec.js";
-export type { CallOptions, CloseOptions, NotifyOptions, RpcClient } from "./connection/client.js";
+export type {
+  CallOptions,
+  CallTarget,
+  CloseOptions,
+  NotifyOptions,
+  RpcClient,
+} from "./connection/client.js";
 export type { RpcContext } from "./context.js";
 export { isRpcError, RpcError, type RpcErrorCode, type RpcErrorOptions } from "./errors.js";
 export { rpcProtocol, rpcStreamCodes } from "./frames/frame-format.js";
@@ -67,7 +73,6 @@ export {
 export type { StandardSchema } from "./service/schema.js";
 export { type ServeOptions, type ServiceServer, serve } from "./service/serve.js";
 export {
-  type CallTarget,
   createServiceClient,
   type MethodCaller,
   type ServiceClient,

@@ -12,6 +12,7 @@ import {
 } from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
 import {
+  type CallTarget,
   type Channel,
   type ChannelCallOptions,
   type ChannelPolicy,
@@ -81,8 +82,15 @@ export interface ClientDependencies {
   readonly logger?: Logger;
 }
 
-/** A cluster client for programs that are not members. Create one with {@link createClient}. */
-export interface Client extends ClusterAdmin {
+/**
+ * A cluster client for programs that are not members. Create one with {@link createClient}.
+ *
+ * `call` and `stream` reach an application method (see `services`) on any member, preferably the
+ * leader, and retry like a `Channel` of `@octopii/rpc`. They throw the handler's `RpcError`, or a
+ * `CoreError`: `UNAVAILABLE` or `TIMEOUT`, also if the handler returned the equivalent status;
+ * `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `NOT_RUNNING`.
+ */
+export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions, ChannelStreamOptions> {
   /**
    * Like `Node.propose`. Retries automatically only if the command was certainly not applied.
    * @throws {CoreError} also `IDENTITY_REJECTED`, without retrying, if authentication fails in
@@ -108,27 +116,6 @@ export interface Client extends ClusterAdmin {
    * @returns The last index included in the snapshot.
    */
   snapshotAt(address: string, options?: CallOptions): Promise<number>;
-  /**
-   * Calls an application method (see `services`) on any member, preferably the leader. Retries
-   * like {@link Client.propose}, or after any lost connection if the call is `idempotent`.
-   * @throws {RpcError} from the handler.
-   * @throws {CoreError} `UNAVAILABLE` or `TIMEOUT`, also if the handler returned the equivalent
-   *   status; `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `NOT_RUNNING`.
-   */
-  call<Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    options?: ChannelCallOptions,
-  ): Promise<Response>;
-  /**
-   * Like {@link Client.call}, for a streaming method. It has no deadline by default, and is not
-   * retried after its first response. See `Channel.stream` of `@octopii/rpc`.
-   */
-  stream<Request, Response>(
-    method: StreamMethod<Request, Response>,
-    requests: Iterable<Request> | AsyncIterable<Request>,
-    options?: ChannelStreamOptions,
-  ): AsyncIterable<Response>;
   /**
    * Closes the connections and the transport. Pending calls reject. Repeated calls return the same
    * promise.

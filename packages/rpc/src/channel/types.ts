@@ -1,6 +1,5 @@
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
-import type { CallOptions, CloseOptions } from "../connection/client.js";
-import type { Method, StreamMethod } from "../method.js";
+import type { CallOptions, CloseOptions, RawCallTarget } from "../connection/client.js";
 import type { RpcOptions } from "../options.js";
 import type { RpcStats } from "../stats.js";
 import type { ChannelPolicy } from "./policy.js";
@@ -48,30 +47,18 @@ export interface ChannelCallOptions extends CallOptions {
 /** Options of a streaming call on a {@link Channel}. */
 export type ChannelStreamOptions = Omit<ChannelCallOptions, "hedge">;
 
-/** A client that connects on demand, reconnects, and fails over between equivalent servers. */
-export interface Channel {
-  /**
-   * Like `RpcClient.call`. Retries `UNAVAILABLE` until the deadline if the outcome is `failed` or
-   * the call is idempotent.
-   * @throws {RpcError} also `UNAUTHENTICATED`, without retrying, if either side rejects the other's
-   *   identity and no server may just be slow; or `CANCELLED` if the channel is closed.
-   */
-  call(method: string, payload: Uint8Array, options?: ChannelCallOptions): Promise<Uint8Array>;
-  call<Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    options?: ChannelCallOptions,
-  ): Promise<Response>;
-  /**
-   * Like `RpcClient.stream`. Retries like {@link call}, but only before the first response, and
-   * only if `requests` is an array or has not been read. Without `timeoutMs`, the stream has no
-   * deadline, but connecting is limited to `defaultTimeoutMs`.
-   */
-  stream<Request, Response>(
-    method: StreamMethod<Request, Response>,
-    requests: Iterable<Request> | AsyncIterable<Request>,
-    options?: ChannelStreamOptions,
-  ): AsyncIterable<Response>;
+/**
+ * A client that connects on demand, reconnects, and fails over between equivalent servers.
+ *
+ * `call` retries `UNAVAILABLE` until the deadline if the outcome is `failed` or the call is
+ * idempotent. It also rejects with `UNAUTHENTICATED`, without retrying, if either side rejects the
+ * other's identity and no server may just be slow; or with `CANCELLED` if the channel is closed.
+ *
+ * `stream` retries in the same way, but only before the first response, and only if `requests` is
+ * an array or has not been read. Without `timeoutMs`, a stream has no deadline, but connecting is
+ * limited to `defaultTimeoutMs`.
+ */
+export interface Channel extends RawCallTarget<ChannelCallOptions, ChannelStreamOptions> {
   /**
    * The address that the next call tries first. Assign one of `addresses` to move later calls
    * there.

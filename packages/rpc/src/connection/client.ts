@@ -60,18 +60,10 @@ export interface CloseOptions {
   readonly timeoutMs?: number;
 }
 
-/**
- * Makes calls to one peer. Keep one client per connection: its calls share one stream and one write
- * per event loop turn. If the stream is lost but the connection is open, the next call opens a new
- * stream.
- */
-export interface RpcClient {
-  readonly connection: Connection;
-  readonly peer: PeerIdentity;
+/** A channel, a connection-level client, or the client of `@octopii/core`. */
+export interface CallTarget<Options = CallOptions, StreamOptions = Options> {
   /**
    * Calls a method and waits for the response.
-   * @param payload - The client takes ownership: do not modify it afterwards.
-   * @returns the response. Raw bytes may be a view of a larger buffer, so copy them to keep them.
    * @throws {RpcError} with any status from the peer, or with one raised locally: `UNAVAILABLE`
    *   (closed or disconnected), `DEADLINE_EXCEEDED`, `RESOURCE_EXHAUSTED` (a limit was reached),
    *   `INVALID_ARGUMENT` (the request cannot be encoded) or `INTERNAL` (the response cannot be
@@ -79,11 +71,10 @@ export interface RpcClient {
    * @throws the reason of `signal` if it aborts.
    * @throws {RangeError} if the method name, metadata or timeout is invalid.
    */
-  call(method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    options?: CallOptions,
+    options?: Options,
   ): Promise<Response>;
   /**
    * Makes a streaming call, which starts when the result is first read. The result can be iterated
@@ -96,8 +87,28 @@ export interface RpcClient {
   stream<Request, Response>(
     method: StreamMethod<Request, Response>,
     requests: Iterable<Request> | AsyncIterable<Request>,
-    options?: CallOptions,
+    options?: StreamOptions,
   ): AsyncIterable<Response>;
+}
+
+/** A {@link CallTarget} that also calls methods by name, with raw bytes. */
+export type RawCallTarget<Options = CallOptions, StreamOptions = Options> = {
+  /**
+   * Like {@link CallTarget.call}, without codecs.
+   * @param payload - The client takes ownership: do not modify it afterwards.
+   * @returns the response. It may be a view of a larger buffer, so copy it to keep it.
+   */
+  call(method: string, payload: Uint8Array, options?: Options): Promise<Uint8Array>;
+} & CallTarget<Options, StreamOptions>;
+
+/**
+ * Makes calls to one peer. Keep one client per connection: its calls share one stream and one write
+ * per event loop turn. If the stream is lost but the connection is open, the next call opens a new
+ * stream.
+ */
+export interface RpcClient extends RawCallTarget {
+  readonly connection: Connection;
+  readonly peer: PeerIdentity;
   /**
    * Sends a one-way message, which is delivered at most once.
    * @returns false if the message was not queued, because the client is closed or its queue is

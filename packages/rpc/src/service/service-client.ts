@@ -10,9 +10,9 @@ import {
   withMethods,
 } from "@octopii/common";
 import type { ChannelCallOptions } from "../channel/types.js";
-import type { CallOptions, RpcClient } from "../connection/client.js";
+import type { CallOptions, CallTarget } from "../connection/client.js";
 import { RpcError } from "../errors.js";
-import { defineMethod, defineStream, type Method } from "../method.js";
+import { defineMethod, defineStream } from "../method.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
 import { InterceptorChain } from "./interceptor.js";
@@ -36,15 +36,6 @@ export type MethodCaller<Method> =
 export type ServiceClient<Definition extends Service> = {
   readonly [Key in keyof Definition["methods"]]: MethodCaller<Definition["methods"][Key]>;
 };
-
-/** A channel, a connection-level client, or the client of `@octopii/core`. */
-export interface CallTarget extends Pick<RpcClient, "stream"> {
-  call<Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    options?: CallOptions,
-  ): Promise<Response>;
-}
 
 type Messages = AsyncIterable<unknown>;
 type Caller<Result> = (request: unknown, options?: CallOptions) => Result;
