@@ -1,5 +1,9 @@
 import { systemScheduler } from "@octopii/system";
-import { rejectionReason, testTransport } from "@octopii/testing/transport-conformance";
+import {
+  rejectionReason,
+  testTransport,
+  testTransportArguments,
+} from "@octopii/testing/transport-conformance";
 import { describe, it } from "vitest";
 import { createQuicTransport } from "../src/index.js";
 import { type Faults, faultySockets } from "./faulty-sockets.js";
@@ -49,4 +53,10 @@ const cases = testTransport(
 
 describe("the transport contract", () => {
   for (const { name, run } of cases) it(name, run);
+});
+
+describe("argument checks", () => {
+  const create = async (dependencies: never) =>
+    createQuicTransport(await getNodeOptions(cluster, 1), dependencies);
+  for (const { name, run } of testTransportArguments(create)) it(name, run);
 });

@@ -4,6 +4,7 @@ import {
   createRelayedTransport,
   rejectionReason,
   testTransport,
+  testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { createTcpTransport } from "../src/index.js";
@@ -58,4 +59,10 @@ const cases = testTransport(
 
 describe("the transport contract", () => {
   for (const { name, run } of cases) it(name, run);
+});
+
+describe("argument checks", () => {
+  const create = async (dependencies: never) =>
+    createTcpTransport(await getNodeOptions(cluster, 1), dependencies);
+  for (const { name, run } of testTransportArguments(create)) it(name, run);
 });

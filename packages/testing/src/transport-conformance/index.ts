@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+import { type CreateTransport, expectRejection, wrongCalls } from "./argument-cases.js";
 import { callbackCases } from "./callback-cases.js";
 import { connectionCases } from "./connection-cases.js";
 import { creditCases } from "./credit-cases.js";
@@ -83,4 +84,15 @@ export function testTransport(
       },
     })),
   );
+}
+
+/**
+ * Returns cases that check that a transport reports wrong arguments as the built-in ones do. The
+ * `Transport` contract does not require this.
+ */
+export function testTransportArguments(create: CreateTransport): readonly TransportCase[] {
+  return Object.keys(wrongCalls).map((message) => ({
+    name: `rejects a wrong argument with: ${message}`,
+    run: () => expectRejection(create, message),
+  }));
 }
