@@ -90,7 +90,7 @@ describe("defineStore", () => {
     expectTypeOf<AcceptsCommands<Plain<Promise<number>>>>().toEqualTypeOf<false>();
     type Validated<R> = { go: { input: z.ZodString; run: () => R } };
     type AcceptsQueries<Q> = { queries: Q } extends Parameters<
-      typeof defineModule<[], None, None, Q, None, { go: z.ZodString }>
+      typeof defineModule<[], None, None, Q, never, None, { go: z.ZodString }>
     >[0]
       ? true
       : false;

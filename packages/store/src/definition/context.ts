@@ -38,23 +38,30 @@ export interface QueryContext<T = Tables> {
   ) => StoreRejection<Code, Data>;
 }
 
+/** For each command or effect, its input parameter as a tuple. */
+type Inputs = Readonly<Record<string, [input?: unknown]>>;
+
+/** A name followed by its input. */
+type NameAndInput<I> = { [Name in keyof I]: [name: Name, ...Extract<I[Name], unknown[]>] }[keyof I];
+
 /** The first argument of a command handler. It is valid only until the handler returns. */
-export interface CommandContext<T = Tables> extends QueryContext<T> {
+export interface CommandContext<T = Tables, Commands = Inputs, Effects = Inputs>
+  extends QueryContext<T> {
   readonly db: Database<T>;
   /** Returns a number in [0, 1) from the node's random source, which a simulation seeds. */
   readonly random: () => number;
   /**
-   * Stores a timer that runs `command` once, and replaces any timer with the same key.
+   * Stores a timer that runs a command once, and replaces any timer with the same key.
    * @throws {StoreError} `UNKNOWN_COMMAND`, `INVALID_INPUT`, `UNENCODABLE` or `TOO_LARGE`.
    */
-  readonly schedule: (timer: TimerOptions, command: string, input?: unknown) => void;
+  schedule(timer: TimerOptions, ...command: NameAndInput<Commands>): void;
   /** Deletes a timer, and returns whether it existed. */
   readonly cancel: (key: string) => boolean;
   /**
    * Stores an effect, which runs at least once after this command commits. Returns its id.
-   * @throws {StoreError} `UNKNOWN_EFFECT`, `UNENCODABLE` or `TOO_LARGE`.
+   * @throws {StoreError} `UNKNOWN_EFFECT`, `INVALID_INPUT`, `UNENCODABLE` or `TOO_LARGE`.
    */
-  readonly enqueue: (effect: string, payload?: unknown) => string;
+  enqueue(...effect: NameAndInput<Effects>): string;
   readonly deadLetters: DeadLetters;
 }
 

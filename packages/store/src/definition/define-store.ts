@@ -1,14 +1,14 @@
 import { formatValue } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import type { CommandContext, QueryContext, Tables } from "./context.js";
-import type { Effect, Migration, ModuleDefinition, StoreDefinition } from "./definition.js";
+import type { CommandContext, EffectContext, QueryContext, Tables } from "./context.js";
+import type { Migration, ModuleDefinition, ModuleTypes, StoreDefinition } from "./definition.js";
 import { StoreError } from "./errors.js";
-import type { TypesOf } from "./store.js";
+import type { InputOf, TypesOf } from "./store.js";
 
 type Empty = Record<never, never>;
 
 /** The intersection of one part of all included modules. */
-type Included<Modules, Part extends "tables" | "commands" | "queries"> = Modules extends readonly [
+type Included<Modules, Part extends keyof ModuleTypes> = Modules extends readonly [
   infer First extends ModuleDefinition,
   ...infer Rest,
 ]
@@ -24,6 +24,34 @@ type Handlers<Context, Schemas> = {
         readonly run: (context: Context, input: OutputOf<Schemas[Name]>) => unknown;
       };
 };
+
+type Effects<Schemas> = {
+  readonly [Name in keyof Schemas]:
+    | ((payload: never, context: EffectContext) => unknown)
+    | {
+        readonly input: Schemas[Name] & StandardSchema;
+        readonly run: (payload: OutputOf<Schemas[Name]>, context: EffectContext) => unknown;
+      };
+};
+
+/**
+ * TypeScript infers names and schemas before it checks any handler. The parameter of a plain
+ * function is inferred only afterwards, so it cannot appear in the context.
+ */
+type SchemaInputs<Names extends string, Schemas> = {
+  [Name in Names]: Schemas extends Record<Name, StandardSchema<infer Input, unknown>>
+    ? [input: Input]
+    : [input?: unknown];
+};
+
+type InputsOf<H> = { [Name in keyof H]: InputOf<H[Name]> };
+
+/** The context of a definition's commands, which also covers its includes. */
+type ContextOf<M, T, CN extends string, CS, EN extends string, ES> = CommandContext<
+  T & Included<M, "tables">,
+  SchemaInputs<CN, CS> & InputsOf<Included<M, "commands">>,
+  SchemaInputs<EN, ES> & Included<M, "effects">
+>;
 
 type OutputOf<Schema> = Schema extends StandardSchema<unknown, infer Output> ? Output : never;
 
@@ -44,8 +72,11 @@ type Synchronous<C, Q> = [AsyncNames<C> | AsyncNames<Q>] extends [never]
   ? unknown
   : { readonly "handlers must not be async": AsyncNames<C> | AsyncNames<Q> };
 
-/** The argument of {@link defineModule}. TypeScript infers all type parameters. */
-export interface ModuleOptions<M, T, C, Q, CommandSchemas, QuerySchemas> {
+/**
+ * The argument of {@link defineModule}. TypeScript infers all type parameters: the modules, tables,
+ * commands and queries, then the names (`N`) and schemas (`S`) of commands, queries and effects.
+ */
+export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, EN extends string, ES> {
   /** Modules whose tables and handlers become part of this definition. Names must not clash. */
   readonly include?: M;
   /** Names have 1 to 64 letters, digits and `_.-`, and start with a letter. */
@@ -54,17 +85,20 @@ export interface ModuleOptions<M, T, C, Q, CommandSchemas, QuerySchemas> {
    * Transactions, which run on the leader. A handler must be synchronous. It may run more than
    * once, so it must have no effect outside its context.
    */
-  readonly commands?: C & Handlers<CommandContext<T & Included<M, "tables">>, CommandSchemas>;
+  readonly commands?: C &
+    Record<CN, unknown> &
+    Handlers<NoInfer<ContextOf<M, T, CN, CS, EN, ES>>, CS>;
   /** Synchronous, read-only handlers, which run on any node. */
-  readonly queries?: Q & Handlers<QueryContext<T & Included<M, "tables">>, QuerySchemas>;
-  readonly effects?: Readonly<Record<string, Effect>>;
+  readonly queries?: Q & Handlers<QueryContext<T & Included<M, "tables">>, QS>;
+  /** Work outside the store, which the leader runs after the command that enqueued it commits. */
+  readonly effects?: Record<EN, unknown> & Effects<ES>;
   /** A transaction that each new leader commits before any timer or command. */
-  readonly onElected?: (context: CommandContext<T & Included<M, "tables">>) => void;
+  readonly onElected?: (context: NoInfer<ContextOf<M, T, CN, CS, EN, ES>>) => void;
 }
 
 /** The argument of {@link defineStore}. */
-export interface StoreOptions<M, T, C, Q, CommandSchemas, QuerySchemas>
-  extends ModuleOptions<M, T, C, Q, CommandSchemas, QuerySchemas> {
+export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, EN extends string, ES>
+  extends ModuleOptions<M, T, C, Q, CN, CS, QS, EN, ES> {
   /** Identifies the store, in 1 to 48 letters, digits and `_.-`. It cannot be changed later. */
   readonly name: string;
   /** The schema version, a positive integer. Default: 1. */
@@ -72,14 +106,17 @@ export interface StoreOptions<M, T, C, Q, CommandSchemas, QuerySchemas>
   /** How much history each table keeps for `watch`. Default: 16 MiB. */
   readonly maxHistoryBytes?: number;
   /** For each version, the step that upgrades the data from the version before it. */
-  readonly migrations?: Readonly<Record<number, Migration<T & Included<M, "tables">>>>;
+  readonly migrations?: Readonly<
+    Record<number, Migration<T, NoInfer<ContextOf<M, T, CN, CS, EN, ES>>>>
+  >;
 }
 
 /** The types of a definition together with those of its includes. */
-export interface MergedTypes<M, T, C, Q> {
+export interface MergedTypes<M, T, C, Q, EffectInputs> {
   readonly tables: T & Included<M, "tables">;
   readonly commands: C & Included<M, "commands">;
   readonly queries: Q & Included<M, "queries">;
+  readonly effects: EffectInputs & Included<M, "effects">;
 }
 
 /**
@@ -91,11 +128,14 @@ export function defineModule<
   T extends Tables = Empty,
   C = Empty,
   Q = Empty,
-  CommandSchemas = Empty,
-  QuerySchemas = Empty,
+  CN extends string = never,
+  CS = Empty,
+  QS = Empty,
+  EN extends string = never,
+  ES = Empty,
 >(
-  options: ModuleOptions<M, T, C, Q, CommandSchemas, QuerySchemas> & NoInfer<Synchronous<C, Q>>,
-): ModuleDefinition<MergedTypes<M, T, C, Q>>;
+  options: ModuleOptions<M, T, C, Q, CN, CS, QS, EN, ES> & NoInfer<Synchronous<C, Q>>,
+): ModuleDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>>;
 export function defineModule(options: object): ModuleDefinition {
   return mergeModule(options, []);
 }
@@ -109,11 +149,14 @@ export function defineStore<
   T extends Tables = Empty,
   C = Empty,
   Q = Empty,
-  CommandSchemas = Empty,
-  QuerySchemas = Empty,
+  CN extends string = never,
+  CS = Empty,
+  QS = Empty,
+  EN extends string = never,
+  ES = Empty,
 >(
-  options: StoreOptions<M, T, C, Q, CommandSchemas, QuerySchemas> & NoInfer<Synchronous<C, Q>>,
-): StoreDefinition<MergedTypes<M, T, C, Q>>;
+  options: StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> & NoInfer<Synchronous<C, Q>>,
+): StoreDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>>;
 export function defineStore(options: object): StoreDefinition {
   const module = mergeModule(options, ["name", "version", "migrations", "maxHistoryBytes"]);
   const { name, version = 1, migrations = {} } = options as StoreDefinition;
@@ -140,7 +183,7 @@ const checks = {
   },
   commands: checkHandler,
   queries: checkHandler,
-  effects: checkFunction,
+  effects: (path: string, effect: unknown) => checkHandler(path, effect, checkFunction),
 };
 
 function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefinition {
@@ -189,12 +232,12 @@ function getEntries(path: string, value: unknown): [string, unknown][] {
   throw invalid(`${path} must be an object, got ${formatValue(value)}`);
 }
 
-function checkHandler(path: string, handler: unknown): void {
+function checkHandler(path: string, handler: unknown, checkRun = checkSynchronous): void {
   const { input, run } = Object(handler);
   if (typeof handler !== "function" && typeof input?.["~standard"]?.validate !== "function")
     throw invalid(`${path} must be a function, or { input, run } with a Standard Schema as input`);
-  if (typeof handler === "function") checkSynchronous(path, handler);
-  else checkSynchronous(`${path}.run`, run);
+  if (typeof handler === "function") checkRun(path, handler);
+  else checkRun(`${path}.run`, run);
 }
 
 function checkFunction(path: string, value: unknown): void {

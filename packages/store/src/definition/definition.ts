@@ -7,17 +7,27 @@ export type Handler<Context> =
   | { readonly input: StandardSchema; readonly run: (context: Context, input: never) => unknown };
 
 /** Work outside the store, which the leader runs after the command that enqueued it commits. */
-export type Effect = (payload: never, context: EffectContext) => unknown;
+export type Effect =
+  | ((payload: never, context: EffectContext) => unknown)
+  | {
+      readonly input: StandardSchema;
+      readonly run: (payload: never, context: EffectContext) => unknown;
+    };
 
 /** One bounded step of a migration. Returns the cursor of the next step, or undefined when done. */
-// biome-ignore lint/suspicious/noExplicitAny: each migration chooses the type of its cursor.
-export type Migration<T = Tables> = (context: CommandContext<T>, cursor: any) => unknown;
+export type Migration<T = Tables, Context = CommandContext<T>> = (
+  context: Context,
+  // biome-ignore lint/suspicious/noExplicitAny: each migration chooses the type of its cursor.
+  cursor: any,
+) => unknown;
 
 /** The types that a definition carries: its tables, and its handlers as they were written. */
 export interface ModuleTypes {
   readonly tables: object;
   readonly commands: object;
   readonly queries: object;
+  /** For each effect, its payload parameter as a tuple. */
+  readonly effects: object;
 }
 
 /** The result of `defineModule`, with its includes merged. The records have no prototype. */

@@ -35,7 +35,7 @@ type ReturnOf<H> = (H extends { run: infer Run } ? Run : H) extends (...args: ne
   : never;
 
 /** The input parameter of a handler, as a tuple, so that it stays optional if it is. */
-type InputOf<H> = H extends { input: StandardSchema<infer Input, unknown> }
+export type InputOf<H> = H extends { input: StandardSchema<infer Input, unknown> }
   ? [input: Input]
   : H extends (context: never, ...input: infer Input) => unknown
     ? Input extends []

@@ -123,7 +123,7 @@ function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>)
   throw createAsyncError(subject);
 }
 
-function validate(subject: string, schema: StandardSchema, input: unknown): unknown {
+export function validate(subject: string, schema: StandardSchema, input: unknown): unknown {
   const pending = schema["~standard"].validate(input);
   const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
   if (!result.issues) return result.value;

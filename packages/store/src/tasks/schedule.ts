@@ -1,10 +1,12 @@
 import { types } from "node:util";
 import { aString, checkArgument, checkOptions, formatValue, rule, toHex } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
+import type { EffectContext } from "../definition/context.js";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import type { TimerOptions } from "../definition/tasks.js";
 import { encodeValue } from "../encoding/values.js";
+import { validate } from "../executor/handlers.js";
 import type { Transaction } from "../executor/transaction.js";
 import {
   inputsTable,
@@ -69,19 +71,27 @@ export function enqueueEffect(
   name: string,
   payload: unknown,
 ): string {
-  getEffect(definition, name);
+  bindEffect(definition, name, payload);
   const id = createId(tx, random);
   tx.attempt(() => addTask(tx, [name, tx.now, id], { name, attempts: 0 }, payload));
   return id;
 }
 
-/** @throws {StoreError} `UNKNOWN_EFFECT`. */
-export function getEffect(
+/**
+ * Validates the payload, and returns a function that runs the effect with it.
+ * @throws {StoreError} `UNKNOWN_EFFECT` or `INVALID_INPUT`.
+ */
+export function bindEffect(
   definition: ModuleDefinition,
   name: string,
-): ModuleDefinition["effects"][string] {
+  payload: unknown,
+): (context: EffectContext) => unknown {
   const effect = typeof name === "string" ? definition.effects[name] : undefined;
-  if (effect !== undefined) return effect;
+  if (typeof effect === "function") return (context) => effect(payload as never, context);
+  if (effect !== undefined) {
+    const output = validate(`Effect ${name}`, effect.input, payload);
+    return (context) => effect.run(output as never, context);
+  }
   throw new StoreError(
     "OCTOPII_STORE_UNKNOWN_EFFECT",
     `The leader's code has no effect named ${formatValue(name)}. Add it to the store's effects.`,

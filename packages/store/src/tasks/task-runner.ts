@@ -25,7 +25,7 @@ import {
   timerQueue,
   timersTable,
 } from "./queue.js";
-import { getEffect } from "./schedule.js";
+import { bindEffect } from "./schedule.js";
 
 /** The most timers that are firing at once, so that a backlog cannot starve commands. */
 const maxFiringTimers = 128;
@@ -171,8 +171,8 @@ export class TaskRunner {
   async #runEffect(id: string, { name, attempts }: Task): Promise<void> {
     const { definition, scheduler, reads } = this.#host;
     const { effectTimeoutMs } = this.#options;
-    const effect = getEffect(definition, name);
     const payload = reads.read((view) => readInput(view, id));
+    const effect = bindEffect(definition, name, payload);
     const controller = new AbortController();
     const { signal } = controller;
     const timer = scheduler.setTimer(effectTimeoutMs, () => {
@@ -183,7 +183,7 @@ export class TaskRunner {
     try {
       await new Promise((resolve, reject) => {
         onAbort(signal, reject);
-        const result = effect(payload as never, { id, attempt: attempts + 1, signal });
+        const result = effect({ id, attempt: attempts + 1, signal });
         Promise.resolve(result).then(resolve, reject);
       });
     } finally {

@@ -9,7 +9,7 @@ async function start(options: TaskOptions = {}, seed = 1) {
   const store = defineStore({
     name: "outbox",
     commands: {
-      send: ({ enqueue }, names: string[]) => names.map((name) => enqueue(name, name)),
+      send: ({ enqueue }, names: string[]) => names.map((name) => enqueue(name as "quick", name)),
       sendAndReject({ enqueue, reject }) {
         enqueue("quick", "rolled back");
         return reject("NO");

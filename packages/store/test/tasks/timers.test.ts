@@ -23,7 +23,7 @@ async function start(options: TaskOptions = {}, seed = 1) {
     },
     commands: {
       set({ schedule, now }, timers: [TimerOptions, string, unknown?][]) {
-        for (const [timer, command, input] of timers) schedule(timer, command, input);
+        for (const [timer, command, input] of timers) schedule(timer, command as "note", input);
         return now;
       },
       cancel: ({ cancel }, key: string) => cancel(key),
