@@ -90,6 +90,7 @@ it("rejects an invalid job when the store is defined", () => {
     { schedule: "often" },
     { schedule: "0 0 31 2 *" },
     { schedule: "* * * * *", timeZone: "Mars/Olympus" },
+    { schedule: "* * * * *", timeZone: "" },
   ])
     expect(() => withCron(app, { job })).toThrow(invalid);
   expect(() => withCron(app, { typo: { schedule: "* * * * *" } } as never)).toThrow(invalid);

@@ -141,3 +141,14 @@ it("elects candidates in turn and reports each leader to an observer", async () 
   await run(Promise.all([b.close(), observing]));
   expect(seen).toEqual([undefined, "A", "B", undefined]);
 });
+
+it("rejects a candidate whose value could make the handover too large to commit", async () => {
+  const { run, a } = await start();
+  const value = "v".repeat(4_097);
+  await expect(run(a.campaign("e", value))).rejects.toThrow("at most 4096 bytes");
+  const lease = await run(a.store.commands.leaseGrant(1_000));
+  await expect(
+    run(a.store.commands.lockEnqueue({ name: "election/e", lease, value })),
+  ).rejects.toMatchObject({ code: "OCTOPII_STORE_INVALID_INPUT" });
+  await run(a.campaign("e", value.slice(1)));
+});

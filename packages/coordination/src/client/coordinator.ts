@@ -12,7 +12,7 @@ import {
 import type { ModuleDefinition, Store } from "@octopii/store";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { CoordinationError } from "../errors.js";
-import { aName, aTtl, aValue } from "../module/inputs.js";
+import { aClaimValue, aName, aTtl } from "../module/inputs.js";
 import type { CoordinationTypes, Leader, Value } from "../module/types.js";
 import { acquire } from "./acquire.js";
 import { type CoordinationStore, followClaim, type Host, linkSignals } from "./host.js";
@@ -107,7 +107,7 @@ async function hold(
   options: AcquireOptions = {},
 ): Promise<Lock> {
   checkArgument(`${method}()`, "name", name, aName);
-  checkArgument(`${method}()`, "value", value, aValue);
+  checkArgument(`${method}()`, "value", value, aClaimValue);
   checkOptions(`${method}()`, options, acquireRules);
   const { keeper, token } = await acquire(host, {
     ...options,

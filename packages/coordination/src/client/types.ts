@@ -132,7 +132,10 @@ export interface Coordinator extends AsyncDisposable {
    * @throws {CoordinationError} `TIMEOUT` or `CLOSED`.
    */
   lock(name: string, options?: AcquireOptions): Promise<Lock>;
-  /** Waits to lead an election, like {@link lock}. Observers see `value`, such as an address. */
+  /**
+   * Waits to lead an election, like {@link lock}. Observers see `value`, such as an address, which
+   * has at most 4,096 bytes.
+   */
   campaign(name: string, value: Value, options?: AcquireOptions): Promise<Leadership>;
   /** Returns the leader of an election, or undefined if it has none. */
   getLeader(name: string, options?: QueryOptions): Promise<Leader | undefined>;

@@ -91,6 +91,8 @@ function parseJob(definition: StoreDefinition, name: string, job: CronJob): Job 
   checkArgument("withCron()", `jobs.${name}.schedule`, schedule, text("a cron expression"));
   try {
     if (!(name in definition.commands)) throw new Error("the store has no command with this name");
+    // croner would use the time zone of whichever machine leads.
+    if (timeZone === "") throw new Error("the time zone is empty");
     const source = `${schedule} ${timeZone}`;
     return { name, source, schedule: new Schedule(schedule, timeZone), missed };
   } catch (cause) {

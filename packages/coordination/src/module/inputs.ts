@@ -39,9 +39,14 @@ export const aKey: Rule = textOfBytes(maxKeyBytes);
 export const aName: Rule = textOfBytes(256);
 export const aTtl: Rule = integer(100, maxTimerMs);
 export const aLeaseId: Rule = integer(1);
-export const aValue: Rule = rule(
+const aValue: Rule = rule(
   "a string or a Uint8Array",
   (value) => typeof value === "string" || aUint8Array.accepts(value),
+);
+/** The transaction that ends one holder's lease copies the next one's value, and must not fail. */
+export const aClaimValue: Rule = rule(
+  "a string or a Uint8Array of at most 4096 bytes",
+  (value) => aValue.accepts(value) && Buffer.byteLength(value as string) <= 4096,
 );
 const aRevision = optional(integer(0));
 
@@ -128,7 +133,7 @@ export const checkTransaction: Check = objectOf({
 
 export const checkPut: Check = objectOf({ key: aKey, value: aValue, lease: aRevision });
 
-export const checkClaim: Check = objectOf({ name: aKey, lease: aLeaseId, value: aValue });
+export const checkClaim: Check = objectOf({ name: aKey, lease: aLeaseId, value: aClaimValue });
 
 export const aClaimKey: Rule = rule(
   "a lock name and a position",
