@@ -23,20 +23,38 @@ app.post("/orders", async (c) =>
 );
 
 // A browser that reconnects, to any server, sends Last-Event-ID and misses no change.
-app.get("/events", (c) =>
-  streamSSE(c, async (stream) => {
-    const lastId = c.req.header("Last-Event-ID");
-    const afterRevision = lastId === undefined ? undefined : Number(lastId);
-    const changes = node.watch("stock", { afterRevision, signal: c.req.raw.signal });
-    for await (const { revision, key, value } of changes)
-      await stream.writeSSE({ id: String(revision), data: JSON.stringify({ [key]: value }) });
-  }),
-);
+app.get("/events", (c) => {
+  const lastId = c.req.header("Last-Event-ID");
+  const { signal } = c.req.raw;
+  const changes = node.watch("stock", {
+    afterRevision: lastId ? Number(lastId) : undefined,
+    signal,
+  });
+  return streamSSE(c, async (stream) => {
+    try {
+      for await (const { revision, key, value } of changes)
+        await stream.writeSSE({ id: String(revision), data: JSON.stringify({ [key]: value }) });
+    } catch (error) {
+      if (isStoreError(error, "OCTOPII_STORE_REVISION_UNAVAILABLE"))
+        await stream.writeSSE({ event: "reset", data: error.message });
+      else if (!signal.aborted) throw error;
+    }
+  });
+});
+
+/** The errors that a retry of the same request cannot fix. */
+const badRequests = new Set([
+  "OCTOPII_INVALID_ARGUMENT",
+  "OCTOPII_STORE_INVALID_INPUT",
+  "OCTOPII_STORE_UNENCODABLE",
+  "OCTOPII_STORE_TOO_LARGE",
+  "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED",
+]);
 
 app.onError((error, c) => {
   if (isStoreRejection(error)) return c.json({ code: error.code, data: error.data }, 409);
-  const isInvalid = isStoreError(error, "OCTOPII_STORE_INVALID_INPUT");
-  return c.json({ message: error.message }, isInvalid || error instanceof SyntaxError ? 400 : 503);
+  const isBad = error instanceof SyntaxError || badRequests.has(Object(error).code);
+  return c.json({ message: error.message }, isBad ? 400 : 503);
 });
 
 serve({ fetch: app.fetch, hostname: "127.0.0.1", port: Number(process.env.PORT ?? 3000) }, (info) =>

@@ -72,6 +72,12 @@ try {
     body: { code: "OUT_OF_STOCK", data: { available: 5 } },
   });
   assert.equal((await post(2, "/reservations", { sku: "tea", quantity: -1 })).status, 400);
+  assert.equal((await post(2, "/stock", { sku: "tea", quantity: 6 }, "once")).status, 400);
+  assert.equal((await post(2, "/stock", { sku: "t".repeat(2_000), quantity: 1 })).status, 400);
+  const resume = (id: string) =>
+    fetch(url(1, "/events"), { headers: { "Last-Event-ID": id }, signal });
+  assert.equal((await resume("x")).status, 400);
+  assert.match(await (await resume("1000000")).text(), /^event: reset/);
 
   const { id } = (await post(3, "/reservations", { sku: "tea", quantity: 2 })).body;
   assert.equal((await post(1, "/orders", { id, email: "ada@example.com" })).status, 201);
