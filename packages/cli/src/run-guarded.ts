@@ -1,5 +1,7 @@
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { constants } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Io } from "./command.js";
 
 /** Options of {@link runGuarded}. */
@@ -10,12 +12,17 @@ export interface GuardOptions {
   readonly killAfterMs: number;
 }
 
-const forwardedSignals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 const hasProcessGroups = process.platform !== "win32";
+const stopSignals: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"];
+const forwardedSignals: readonly NodeJS.Signals[] = hasProcessGroups
+  ? [...stopSignals, "SIGUSR1", "SIGUSR2", "SIGWINCH"]
+  : stopSignals;
+const pollIntervalMs = 20;
 
 /**
  * Runs a command with this process's standard streams, and forwards signals to it. The command has
- * its own process group, so signals also reach the processes that it starts.
+ * its own process group, so signals also reach the processes that it starts. After a signal to
+ * stop, those that outlive the command get `killAfterMs` to exit before this function returns.
  * @returns The exit code as a shell reports it: 128 plus the number of a fatal signal.
  * @throws The system error if the command cannot be started.
  */
@@ -24,34 +31,61 @@ export async function runGuarded(
   { env, signal, killAfterMs }: GuardOptions,
 ): Promise<number> {
   signal.throwIfAborted();
-  const child = spawn(file, args, { env, stdio: "inherit", detached: hasProcessGroups });
-  const send = (name: NodeJS.Signals): void => {
+  let isStopping = false;
+  let killTimer: NodeJS.Timeout | undefined;
+  /** Returns false if the group has no processes left. */
+  const send = (name: NodeJS.Signals | 0): boolean => {
+    isStopping ||= name !== 0 && stopSignals.includes(name);
     try {
-      if (hasProcessGroups && child.pid !== undefined) process.kill(-child.pid, name);
-      else child.kill(name);
+      if (hasProcessGroups && child.pid !== undefined) return process.kill(-child.pid, name);
+      return child.kill(name);
     } catch {
-      // The group has no processes left.
+      return false;
     }
   };
-  let killTimer: NodeJS.Timeout | undefined;
   const terminate = (): void => {
     send("SIGTERM");
     killTimer = setTimeout(send, killAfterMs, "SIGKILL");
   };
+  // Ctrl-Z would suspend only this process, and the command would continue without the lock.
+  const ignore = (): void => undefined;
+  const watchdog = startWatchdog(killAfterMs);
   signal.addEventListener("abort", terminate);
   for (const name of forwardedSignals) process.on(name, send);
+  process.on("SIGTSTP", ignore);
+  let child: ChildProcess;
   try {
-    return await new Promise<number>((resolve, reject) => {
-      child.once("error", reject);
-      child.once("exit", (code, name) =>
-        resolve(code ?? 128 + constants.signals[name ?? "SIGKILL"]),
-      );
-    });
+    child = spawn(file, args, { env, stdio: "inherit", detached: hasProcessGroups });
+    if (child.pid !== undefined) watchdog?.stdin?.write(`${child.pid}\n`);
+    const [code, name] = (await once(child, "exit")) as [number | null, NodeJS.Signals];
+    if (isStopping) {
+      // A shell exits on the signal immediately, while the program that it started still works.
+      const deadline = performance.now() + killAfterMs;
+      while (send(0) && performance.now() < deadline) await sleep(pollIntervalMs);
+      send("SIGKILL");
+    }
+    return code ?? 128 + constants.signals[name];
   } finally {
+    watchdog?.kill("SIGKILL");
     clearTimeout(killTimer);
     signal.removeEventListener("abort", terminate);
     for (const name of forwardedSignals) process.off(name, send);
-    // The command's children may have ignored SIGTERM.
-    if (signal.aborted) send("SIGKILL");
+    process.off("SIGTSTP", ignore);
   }
+}
+
+/**
+ * Starts a shell that reads the id of a process group from stdin, and terminates the group when
+ * stdin closes. That happens if this process is killed or crashes.
+ */
+function startWatchdog(killAfterMs: number): ChildProcess | undefined {
+  if (!hasProcessGroups) return undefined;
+  const script = `read group || exit; read end; kill -s TERM -- -$group || exit; sleep ${Math.ceil(killAfterMs / 1_000)}; kill -s KILL -- -$group`;
+  const watchdog = spawn("/bin/sh", ["-c", script], {
+    stdio: ["pipe", "ignore", "ignore"],
+    detached: true,
+  });
+  // An image without a shell runs the command without a watchdog.
+  for (const emitter of [watchdog, watchdog.stdin]) emitter?.on("error", () => undefined);
+  return watchdog;
 }

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorCode, getErrorMessage } from "@octopii/common";
 import {
   type Coordinator,
@@ -8,7 +9,7 @@ import {
 import type { Command } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import { type StoreCall, withStore } from "../cluster-command.js";
-import type { CommandContext } from "../command.js";
+import { type CommandContext, usageError } from "../command.js";
 import { defaultClientConfigPath } from "../config/client-config.js";
 import { CliError } from "../errors.js";
 import { Interruption } from "../interruption.js";
@@ -16,9 +17,9 @@ import { runGuarded } from "../run-guarded.js";
 
 const help = `
 Waiters get the lock in order of arrival. The command receives the fencing token
-in OCTOPII_FENCING_TOKEN. SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded to
-its process group. If the lock may be lost, the group receives SIGTERM, and
-SIGKILL after --kill-after.
+in OCTOPII_FENCING_TOKEN. Signals are forwarded to its process group, and Ctrl-Z
+is ignored. If the lock may be lost or this process is killed, the group
+receives SIGTERM, and SIGKILL after --kill-after.
 
 Only the fencing token guarantees exclusion: the next owner may start before a
 paused or slow command has exited.
@@ -30,6 +31,9 @@ Examples:
 Exit codes: that of the command, or 128 plus the signal that ended it; 1 the
 lock was not acquired or may be lost; 2 invalid input; 126 the command cannot
 run; 127 it was not found.`;
+
+/** How long the cluster may take to respond before a warning, or to confirm a release. */
+const maxWaitMs = 5_000;
 
 interface LockOptions {
   readonly ttl: number;
@@ -50,6 +54,7 @@ export function addLockCommand(program: Command, context: CommandContext): void 
     .option("--kill-after <seconds>", "time from SIGTERM to SIGKILL", integerParser(0, 86_400), 2)
     .addHelpText("after", help);
   command.action(async (name: string, words: string[], options: LockOptions) => {
+    if (words[0] === "") throw usageError("the command after -- is empty");
     context.exitCode = await withStore(command, context.io, (call) =>
       runLocked(name, words, options, call),
     );
@@ -60,11 +65,12 @@ async function runLocked(
   name: string,
   words: readonly string[],
   { ttl, killAfter }: LockOptions,
-  { client, timeoutMs, io }: StoreCall,
+  call: StoreCall,
 ): Promise<number> {
+  const { client, io } = call;
   const coordinator = createCoordinator(client);
   try {
-    const { token, signal, assertHeld } = await acquire(coordinator, name, ttl * 1_000, timeoutMs);
+    const { token, signal, assertHeld } = await acquire(coordinator, name, ttl * 1_000, call);
     const env = { ...io.env, OCTOPII_FENCING_TOKEN: String(token) };
     const code = await runGuarded(words, { env, signal, killAfterMs: killAfter * 1_000 });
     // If this process was paused, the signal may not have aborted yet.
@@ -79,7 +85,8 @@ async function runLocked(
     io.stderr.write(`octopii: Cannot run ${JSON.stringify(words[0])}: ${getErrorMessage(cause)}\n`);
     return getErrorCode(cause) === "ENOENT" ? 127 : 126;
   } finally {
-    await coordinator.close();
+    // The release retries for the whole TTL. Closing the client ends that, and the lock expires.
+    await Promise.race([coordinator.close(), sleep(maxWaitMs, undefined, { ref: false })]);
   }
 }
 
@@ -87,12 +94,19 @@ async function acquire(
   coordinator: Coordinator,
   name: string,
   ttlMs: number,
-  timeoutMs: number | undefined,
+  { client, timeoutMs, io }: StoreCall,
 ): Promise<Lock> {
   const interruption = new Interruption("Interrupted. The command was not started.");
+  // lock() retries silently, so an unreachable cluster would look like another holder.
+  const probe = new AbortController();
+  client.queries.kvGet("-", { timeoutMs: maxWaitMs, signal: probe.signal }).catch((error) => {
+    if (probe.signal.aborted) return;
+    io.stderr.write(`octopii: Still waiting for the cluster. Cause: ${getErrorMessage(error)}\n`);
+  });
   try {
     return await coordinator.lock(name, { ttlMs, timeoutMs, signal: interruption.signal });
   } finally {
+    probe.abort();
     interruption.release();
   }
 }

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
 import { octopii } from "../support/in-process.js";
 import { type LossyNode, openLossyNode } from "../support/lossy-node.js";
@@ -35,7 +35,36 @@ it("exits with 127 and releases the lock if the command does not exist", async (
     code: 127,
     stderr: expect.stringContaining('Cannot run "/no/such/command"'),
   });
+  expect(await lockInProcess("b", "")).toMatchObject({ code: 2 });
   expect(await lockInProcess("b", "/bin/sh", "--", "-c", "exit 0")).toMatchObject({ code: 0 });
+});
+
+it("holds the lock after a signal until the command's children have exited", async () => {
+  const child =
+    'trap "sleep 0.5; echo cleaned; exit" TERM; echo started; while :; do sleep 0.1; done';
+  const holder = lock("d", `sh -c '${child}' & wait`, "--kill-after", "5");
+  await holder.seen(/started/);
+  holder.child.kill("SIGTERM");
+  expect(await lockInProcess("d", "/bin/sh", "--", "-c", ":")).toMatchObject({ code: 0 });
+  expect(holder.output.stdout).toContain("cleaned");
+  expect(await holder.ended).toMatchObject({ code: 143 });
+});
+
+it("ignores Ctrl-Z, forwards SIGUSR2, and stops the command when it is killed", async () => {
+  const traps = 'trap "echo usr2" USR2; trap "echo term" TERM';
+  const holder = lock(
+    "e",
+    `${traps}; echo started; while :; do sleep 0.1; done`,
+    "--kill-after",
+    "1",
+  );
+  await holder.seen(/started/);
+  holder.child.kill("SIGTSTP");
+  holder.child.kill("SIGUSR2");
+  await holder.seen(/usr2/);
+  holder.child.kill("SIGKILL");
+  // `ended` also waits for the command, which shares the output pipes.
+  expect((await holder.ended).stdout).toContain("term");
 });
 
 it("kills a command and its children that ignore SIGTERM when the lock may be lost", async () => {
@@ -48,10 +77,19 @@ it("kills a command and its children that ignore SIGTERM when the lock may be lo
     "0",
   );
   await holder.seen(/started/);
+  const releaser = lock("f", 'trap "exit 7" TERM; echo started; sleep 60 & wait', "--ttl", "600");
+  await releaser.seen(/started/);
   await node.close();
+  releaser.child.kill("SIGTERM");
+  const waiter = lock("f", "true");
   // `ended` also waits for `sleep`, which shares the output pipes.
   expect(await holder.ended).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("The lock may have been lost"),
   });
+  // Neither a release nor a waiter hangs silently without a cluster.
+  expect(await releaser.ended).toMatchObject({ code: 7 });
+  await vi.waitFor(() => expect(waiter.output.stderr).toContain("Still waiting"), 30_000);
+  waiter.child.kill("SIGINT");
+  expect(await waiter.ended).toMatchObject({ code: 1 });
 });
