@@ -1,3 +1,5 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
@@ -59,4 +61,34 @@ it("rejects an oversized key or lock name as invalid input", async () => {
   const long = "k".repeat(2_000);
   expect(await kv(`put ${long} 1`)).toMatchObject({ code: 2 });
   expect(await octopii("lock", "--config", node.config, long, "true")).toMatchObject({ code: 2 });
+});
+
+it("replaces a value that would not fit in a log entry beside the new one", async () => {
+  const file = join(directory, "large");
+  writeFileSync(file, new Uint8Array(8_500_000));
+  await node.client.commands.kvPut(
+    { key: "large", value: readFileSync(file) },
+    { timeoutMs: 60_000 },
+  );
+  const { stdout } = await kv(`put large --file ${file} --json --timeout 60`);
+  expect(Object.keys(JSON.parse(stdout))).toEqual(["key", "bytes", "revision"]);
+}, 120_000);
+
+it("revokes the lease of a put whose condition is not met", async () => {
+  const revision = await getRevision("put taken 1");
+  const leases = node.client.watch("leases", { afterRevision: revision });
+  expect(await kv("put taken 2 --if-revision 0 --ttl 3600")).toMatchObject(notMet);
+  const { key } = (await leases.next()).value;
+  await leases.return?.();
+  await expect(node.client.commands.leaseKeepAlive(key)).rejects.toMatchObject({
+    code: "LEASE_NOT_FOUND",
+  });
+});
+
+it("resumes a watch within a revision", async () => {
+  const success = ["m/a", "m/b"].map((put) => ({ put, value: "1" }));
+  const { revision } = await node.client.commands.kvTransaction({ success });
+  const { stdout } = await kv(`watch m/ --after-revision ${revision} --after-key m/a --count 1`);
+  expect(stdout).toBe(`${revision} put "m/b" "1"\n`);
+  expect(await kv("watch m/ --after-key m/a")).toMatchObject({ code: 2 });
 });

@@ -27,9 +27,7 @@ describe("octopii kv with a lost response", () => {
     node.dropResponses(1);
     expect(await kv("put", "colour", "green", "--json")).toEqual({
       code: 0,
-      stdout: expect.stringMatching(
-        /^{"key":"colour","bytes":5,"existed":false,"revision":\d+}\n$/,
-      ),
+      stdout: expect.stringMatching(/^{"key":"colour","bytes":5,"revision":\d+}\n$/),
       stderr: "",
     });
     expect(node.changes).toBe(before + 1);
@@ -77,7 +75,7 @@ describe("the shell with a lost response", () => {
     return printed.join("\n");
   }
 
-  it("applies a put once and reports whether it replaced a value", async () => {
+  it("applies a put once", async () => {
     await execute("del colour");
     node.dropResponses(1);
     const before = node.changes;
@@ -86,7 +84,7 @@ describe("the shell with a lost response", () => {
     );
     expect(node.changes).toBe(before + 1);
     expect(await execute("put colour red")).toMatch(
-      /^ {2}replaced 3 B under "colour" {2}[\d.]+ m?s$/,
+      /^ {2}stored 3 B under "colour" {2}[\d.]+ m?s$/,
     );
   });
 

@@ -15,8 +15,6 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-const stored = { succeeded: true, revision: 1, results: [] };
-
 /** Opens a shell on a fake terminal with a stub cluster. */
 function open(columns: number, client: object = {}, more: object = {}) {
   const terminal = new Terminal(columns, 24);
@@ -84,11 +82,11 @@ describe("argument parsing", () => {
     ["put 'my \"own\" colour' 'light green'", 'my "own" colour', "light green"],
     [`put it's green`, "it's", "green"],
   ])("splits %s into key and value", async (line, key, value) => {
-    const kvTransaction = vi.fn(async (_transaction: { success: unknown[] }) => stored);
-    const { shell, view } = open(80, { kvTransaction });
+    const kvPut = vi.fn(async (_input: unknown) => 1);
+    const { shell, view } = open(80, { kvPut });
     await shell.execute(line);
-    expect(kvTransaction.mock.calls[0]?.[0].success).toContainEqual({
-      put: key,
+    expect(kvPut.mock.calls[0]?.[0]).toEqual({
+      key,
       value: new TextEncoder().encode(value),
     });
     view.close();
@@ -112,7 +110,7 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
     ["bogus command with words", {}],
     ["put", {}],
     ["kill 9", {}],
-    [`put ${"key".repeat(20)} value`, { kvTransaction: async () => stored }],
+    [`put ${"key".repeat(20)} value`, { kvPut: async () => 1 }],
     [`get ${"key".repeat(20)}`, { kvGet: async () => undefined }],
     ["get long", { kvGet: async () => ({ value: "some words, ".repeat(20) }) }],
     [
@@ -148,7 +146,7 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
     ],
   ])("wraps the timeout error of %s", async (line, error, expected) => {
     const { shell, rows, view } = open(columns, {
-      kvTransaction: () => Promise.reject(error),
+      kvPut: () => Promise.reject(error),
       kvDelete: () => Promise.reject(error),
       kvGet: () => Promise.reject(error),
     });
@@ -186,7 +184,7 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
 describe("a command that waits for the cluster", () => {
   it("is aborted on shutdown and reports an unknown outcome", async () => {
     const controller = new AbortController();
-    const kvTransaction = (_: unknown, { signal }: { signal: AbortSignal }) =>
+    const kvPut = (_: unknown, { signal }: { signal: AbortSignal }) =>
       new Promise((_resolve, reject) => {
         signal.addEventListener("abort", () => reject(signal.reason));
         controller.abort(new Error("stop"));
@@ -200,7 +198,7 @@ describe("a command that waits for the cluster", () => {
     };
     const shell = new Shell(
       {
-        store: { commands: { kvTransaction } },
+        store: { commands: { kvPut } },
       } as unknown as DevCluster,
       output,
       () => undefined,

@@ -1,11 +1,12 @@
 import { createReadStream } from "node:fs";
+import type { Comparison } from "@octopii/coordination";
 import { isStoreRejection } from "@octopii/store";
 import type { Command } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import { addClusterOptions, type StoreCall, withStore } from "../cluster-command.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { describeFileError } from "../config/config-file.js";
-import { type Condition, putKey, toBytes } from "../coordination-client.js";
+import { toBytes } from "../coordination-client.js";
 import { CliError } from "../errors.js";
 import { writeAndDrain } from "../output.js";
 import { defaultTimeoutMs, hasUnknownOutcome, runChange, runQuery } from "../requests.js";
@@ -27,6 +28,9 @@ once. After a timeout the outcome may be unknown: the write may have been
 applied, or may be applied later. stderr reports this, and with --json stdout
 has "outcome": "unknown". With --json, a value is in base64, or null if missing,
 and "revision" is the value for --if-revision and --after-revision.
+
+One revision can change several keys. To resume a watch without a gap, pass the
+last line's revision to --after-revision and its key to --after-key.
 
 keys reads one page at a time, and --timeout applies to each page. With --json
 and --limit, "next" is the value for --after if more keys follow.
@@ -76,6 +80,7 @@ export function addKvCommand(program: Command, { io }: CommandContext): void {
   kv.command("watch [prefix]")
     .description("Print each change of the keys, until Ctrl-C")
     .option("--after-revision <revision>", "resume after this revision", integerParser(0))
+    .option("--after-key <key>", "resume within that revision, after this key")
     .option("--count <count>", "exit after this many changes", integerParser(1))
     .action((prefix: string | undefined, range: WatchRange) =>
       withStore(kv, io, (call) => watchKeys(prefix ?? "", range, call)),
@@ -86,6 +91,9 @@ interface KeyRange {
   readonly after?: string;
   readonly limit?: number;
 }
+
+/** What a write requires of the key's current entry. */
+type Condition = Pick<Comparison, "value" | "modRevision">;
 
 interface ConditionOptions {
   readonly ifValue?: string;
@@ -128,16 +136,26 @@ async function put(
     (await runQuery((ms) => client.commands.leaseGrant(ttl * 1_000, { timeoutMs: ms }), {
       timeoutMs,
     }));
-  const change = { key, value, lease, condition: toCondition(options) };
-  const result = await write(key, call, "stored", (ms) =>
-    putKey(client, change, { timeoutMs: ms }),
-  ).catch((cause: unknown) => {
+  const condition = toCondition(options);
+  const revision = await write(key, call, "stored", async (timeoutMs) => {
+    if (condition === undefined) return client.commands.kvPut({ key, value, lease }, { timeoutMs });
+    const transaction = { compare: [{ key, ...condition }], success: [{ put: key, value, lease }] };
+    const result = await client.commands.kvTransaction(transaction, { timeoutMs });
+    return result.succeeded ? result.revision : null;
+  }).catch((cause: unknown) => {
     if (!isStoreRejection(cause)) throw cause;
     const message = `The TTL of ${ttl} s passed before the cluster stored the key, so nothing was changed. Retry, or use a longer --ttl.`;
     throw new CliError("OCTOPII_CLI_NO_QUORUM", message, { cause });
   });
-  if (result === null) throw createCompareError(key);
-  if (json) io.stdout.write(`${JSON.stringify({ key, bytes: value.length, ...result })}\n`);
+  if (revision === null) {
+    // A script that polls with a long TTL would otherwise pile up leases.
+    if (lease)
+      await client.commands
+        .leaseRevoke(lease, { timeoutMs: timeoutMs ?? defaultTimeoutMs })
+        .catch(() => undefined);
+    throw createCompareError(key);
+  }
+  if (json) io.stdout.write(`${JSON.stringify({ key, bytes: value.length, revision })}\n`);
 }
 
 async function get(key: string, { client, timeoutMs, json, io }: StoreCall): Promise<void> {

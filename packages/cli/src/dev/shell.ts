@@ -1,5 +1,5 @@
 import type { CallOptions } from "@octopii/store";
-import { putKey, toBytes } from "../coordination-client.js";
+import { toBytes } from "../coordination-client.js";
 import { describeError, isCliError } from "../errors.js";
 import { runChange, runQuery } from "../requests.js";
 import { suggest } from "../suggest.js";
@@ -150,13 +150,10 @@ export class Shell {
     if (key === "" || value === null) return this.#printWarning("Usage: put KEY VALUE");
     const bytes = new TextEncoder().encode(value);
     const started = performance.now();
-    const result = await this.#write(key, "stored", (limits) =>
-      putKey(this.#cluster.store, { key, value: bytes }, limits),
+    await this.#write(key, "stored", (limits) =>
+      this.#cluster.store.commands.kvPut({ key, value: bytes }, limits),
     );
-    this.#printResult(
-      `${result?.existed ? "replaced" : "stored"} ${formatBytes(bytes.length)} under "${this.#show(key)}"`,
-      started,
-    );
+    this.#printResult(`stored ${formatBytes(bytes.length)} under "${this.#show(key)}"`, started);
   }
 
   async #get(rest: string): Promise<void> {
