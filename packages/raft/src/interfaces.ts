@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import type { InstallSnapshot, Message } from "./messages.js";
 import type { Entry, GroupId, HardState, Index, SnapshotMetadata, Term, TermRun } from "./types.js";
 
-/** One group's stored log, fully read and verified before the node starts. */
+/** One group's stored log, as loaded before the node starts. */
 export interface StoredLog {
   /** Null if none was ever written. */
   readonly hardState: HardState | null;

@@ -9,14 +9,19 @@ const delayMs = 100;
 const batchBytes = 1024 * 1024;
 /** Applying pauses while this much waits for a running `persist()`. */
 const maxPendingBytes = 4 * batchBytes;
-/** `checksum u32, index u64, term u64`, little-endian. Core's replicated state follows. */
-const headerBytes = 20;
-const formatVersion = 1;
+/**
+ * `checksum u32, index u64, term u64, count u32`, little-endian. `count` control indexes (u64) and
+ * core's replicated state follow.
+ */
+const headerBytes = 24;
+const formatVersion = 2;
 
 /** A checkpoint that this node wrote for its current log. */
 export interface StoredCheckpoint {
   readonly index: Index;
   readonly term: Term;
+  /** The log's membership and skip entries, in order. A restart reads no other applied entries. */
+  readonly controlIndexes: readonly Index[];
   /** Core's replicated state, encoded as in a snapshot. */
   readonly state: Uint8Array;
 }
@@ -26,6 +31,8 @@ export interface CheckpointerHost {
   readonly scheduler: Scheduler;
   /** Identifies the cluster, the data directory and the log. The checksum covers it. */
   getScope(): string;
+  /** The index before the log's first entry. */
+  getCompactedIndex(): Index;
   /** Encodes core's replicated state; null if the state may be half modified. */
   encodeState(): Uint8Array[] | null;
   /** Stops the node. */
@@ -39,6 +46,7 @@ export interface CheckpointerHost {
 export class Checkpointer {
   readonly #persistence: StatePersistence;
   readonly #host: CheckpointerHost;
+  readonly #controlIndexes = new Set<Index>();
   #stored: Uint8Array | null = null;
   #hasCheckpoint = false;
   #index: Index = 0;
@@ -54,6 +62,7 @@ export class Checkpointer {
   #persisting: Promise<void> | null = null;
   /** Called with the next `persist()`, which covers everything applied so far. */
   #waiters: ((persisting: Promise<void>) => void)[] = [];
+  #isLogCorrupt = false;
   #isClosed = false;
 
   constructor(persistence: StatePersistence, host: CheckpointerHost) {
@@ -72,8 +81,23 @@ export class Checkpointer {
     this.#stored = null;
     if (!(bytes instanceof Uint8Array) || bytes.length < headerBytes) return null;
     if (readU32(bytes, 0) !== this.#computeChecksum(bytes)) return null;
-    const state = bytes.subarray(headerBytes);
-    return { index: readU64(bytes, 4), term: readU64(bytes, 12), state };
+    const length = readU32(bytes, 20);
+    const controlIndexes = Array.from({ length }, (_, i) => readU64(bytes, headerBytes + 8 * i));
+    const state = bytes.subarray(headerBytes + 8 * length);
+    return { index: readU64(bytes, 4), term: readU64(bytes, 12), controlIndexes, state };
+  }
+
+  /** Records a membership or skip entry that was loaded or applied. */
+  addControlIndex(index: Index): void {
+    this.#controlIndexes.add(index);
+  }
+
+  /**
+   * Makes {@link close} discard the checkpoint. The next start then reads the whole log and finds
+   * the corruption, instead of resuming and failing at the same entry again.
+   */
+  reportCorruptLog(): void {
+    this.#isLogCorrupt = true;
   }
 
   /** Records that the node continues from a stored checkpoint. */
@@ -145,7 +169,9 @@ export class Checkpointer {
       // A failure has already stopped the node.
       await this.#persisting?.catch(() => undefined);
       const state = isHealthy && !this.#isApplying ? this.#host.encodeState() : null;
-      if (state !== null && this.#persisting === null) await this.#submit(state);
+      if (this.#persisting !== null) return;
+      if (this.#isLogCorrupt) await this.#persist(new Uint8Array(0));
+      else if (state !== null) await this.#submit(state);
     } finally {
       await this.#persistence.close();
     }
@@ -166,7 +192,13 @@ export class Checkpointer {
 
   #submit(state: readonly Uint8Array[]): Promise<void> {
     if (this.#index === this.#submittedIndex) return Promise.resolve();
-    const bytes = concatBytes([new Uint8Array(headerBytes), ...state]);
+    const compactedIndex = this.#host.getCompactedIndex();
+    for (const index of this.#controlIndexes)
+      if (index <= compactedIndex) this.#controlIndexes.delete(index);
+    const indexes = [...this.#controlIndexes].sort((a, b) => a - b);
+    const bytes = concatBytes([new Uint8Array(headerBytes + 8 * indexes.length), ...state]);
+    writeU32(bytes, 20, indexes.length);
+    for (const [i, index] of indexes.entries()) writeU64(bytes, headerBytes + 8 * i, index);
     writeU64(bytes, 4, this.#index);
     writeU64(bytes, 12, this.#term);
     writeU32(bytes, 0, this.#computeChecksum(bytes));

@@ -5,10 +5,12 @@ import { decodeEnvelope } from "../protocol/envelope.js";
 export class LoggedSkips {
   readonly #decisions: { readonly at: Index; readonly skipped: Index }[] = [];
 
-  read({ kind, index, data }: Entry): void {
-    if (kind !== "command") return;
+  /** @returns Whether it is a skip entry. */
+  read({ kind, index, data }: Entry): boolean {
+    if (kind !== "command") return false;
     const envelope = decodeEnvelope(data);
     if (envelope.kind === "skip") this.#decisions.push({ at: index, skipped: envelope.index });
+    return envelope.kind === "skip";
   }
 
   /**

@@ -110,12 +110,24 @@ export class RaftGroup {
       withCompactionHook(host.snapshots, (index) => machine.compact?.(index)),
     );
     const alarms = new Alarms(logger, (event) => observer.onEvent(event));
-    const loader = new StateLoader(host, groupId);
-    const storage: WalrusLogStorage = new WalrusLogStorage(host.wal, {
-      onEntry: (entry) => loader.read(entry),
-      onLoaded: (stored) => loader.load(stored, replicated, checkpointer),
-    });
     let raft: RaftNode<ApplyResult> | null = null;
+    const checkpointer: Checkpointer | null =
+      machine.persistence === undefined
+        ? null
+        : new Checkpointer(machine.persistence, {
+            scheduler,
+            getScope: host.getLogScope,
+            getCompactedIndex: () => raft?.status().compactedIndex ?? 0,
+            encodeState: () => replicated.encodeOwnState(),
+            fail: (error) => raft?.fail(error),
+          });
+    const loader = new StateLoader(host, groupId, checkpointer);
+    const storage: WalrusLogStorage = new WalrusLogStorage(host.wal, {
+      findPrefix: (log) => loader.findCheckpoint(log),
+      onCorrupt: () => checkpointer?.reportCorruptLog(),
+      onEntry: (entry) => loader.read(entry),
+      onLoaded: (stored) => loader.load(stored, replicated),
+    });
     const history = {
       get snapshotIndex(): number {
         return raft?.status().snapshotIndex ?? 0;
@@ -125,15 +137,6 @@ export class RaftGroup {
     };
     const addressBook = new AddressBook(config.members);
     const events = forwardEvents(observer, addressBook, logger);
-    const checkpointer: Checkpointer | null =
-      machine.persistence === undefined
-        ? null
-        : new Checkpointer(machine.persistence, {
-            scheduler,
-            getScope: host.getLogScope,
-            encodeState: () => replicated.encodeOwnState(),
-            fail: (error) => raft?.fail(error),
-          });
     const replicated: ReplicatedStateMachine = new ReplicatedStateMachine(
       machine,
       addressBook,

@@ -167,6 +167,7 @@ export class ReplicatedStateMachine {
         this.#apply(commands, 0, []),
       onApplied: (index, term) => this.#checkpointer?.afterApply(index, term),
       membershipApplied: (entries) => {
+        for (const { index } of entries) this.#checkpointer?.addControlIndex(index);
         if (this.#addressBook.applyChanges(entries)) this.#events.addressesChanged();
       },
     };
@@ -188,6 +189,7 @@ export class ReplicatedStateMachine {
       if (room !== null) return room.then(() => this.#apply(commands, i, results));
       const entry = commands[i] as Entry;
       const envelope = decodeEnvelope(entry.data);
+      if (envelope.kind === "skip") this.#checkpointer?.addControlIndex(entry.index);
       // A skip entry can only refer to an earlier entry.
       if (
         envelope.kind === "skip" &&

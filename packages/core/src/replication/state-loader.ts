@@ -1,4 +1,5 @@
 import type { Entry, GroupId, Index, ResumePoint, SnapshotStorage, StoredLog } from "@octopii/raft";
+import type { LogOutline } from "../storage/log/walrus-log-storage.js";
 import { CoreError } from "../types/errors.js";
 import type { Checkpointer, StoredCheckpoint } from "./checkpointer.js";
 import { LoggedSkips } from "./logged-skips.js";
@@ -17,41 +18,54 @@ export class StateLoader {
   readonly #group: GroupId;
   readonly #skips = new LoggedSkips();
   readonly #membershipEntries: Entry[] = [];
+  readonly #checkpointer: Checkpointer | null;
+  #checkpoint: StoredCheckpoint | null = null;
 
-  constructor(host: LoaderHost, group: GroupId) {
+  constructor(host: LoaderHost, group: GroupId, checkpointer: Checkpointer | null) {
+    this.#checkpointer = checkpointer;
     this.#host = host;
     this.#group = group;
   }
 
-  /** Receives each entry of the log, in order. */
-  read(entry: Entry): void {
-    this.#skips.read(entry);
-    if (entry.kind === "configuration" || entry.kind === "bootstrap")
-      this.#membershipEntries.push({ ...entry, data: new Uint8Array(entry.data) });
+  /** Returns the checkpoint to resume from, if any. Call it before the log is read. */
+  async findCheckpoint(log: LogOutline): Promise<StoredCheckpoint | null> {
+    const stored = this.#checkpointer?.takeStored() ?? null;
+    if (stored !== null && (await matchesLog(stored, log, await this.#findSnapshot(log))))
+      this.#checkpoint = stored;
+    return this.#checkpoint;
   }
 
-  /** Call it after the whole log has been read. */
-  async load(
-    log: StoredLog,
-    replicated: ReplicatedStateMachine,
-    checkpointer: Checkpointer | null,
-  ): Promise<void> {
-    const { snapshots } = this.#host;
-    const listed = await snapshots.list(this.#group);
-    const snapshot = listed.findLast(({ index }) => index <= log.lastIndex);
-    const stored = checkpointer?.takeStored() ?? null;
-    const checkpoint = stored !== null && matchesLog(stored, log, snapshot?.index) ? stored : null;
+  /** Receives each entry that is read, in order. */
+  read(entry: Entry): void {
+    const isMembership = entry.kind === "configuration" || entry.kind === "bootstrap";
+    if (isMembership) this.#membershipEntries.push({ ...entry, data: new Uint8Array(entry.data) });
+    if (isMembership || this.#skips.read(entry)) this.#checkpointer?.addControlIndex(entry.index);
+  }
+
+  /** Call it after the log has been read. */
+  async load(log: StoredLog, replicated: ReplicatedStateMachine): Promise<void> {
+    const checkpointer = this.#checkpointer;
+    const checkpoint = this.#checkpoint;
+    this.#checkpoint = null;
     // Corruption must be found before the state machine has received a part of the snapshot.
-    if (checkpoint === null && snapshot !== undefined)
-      for await (const _ of snapshots.read(this.#group, snapshot.index));
-    for (const index of this.#skips.committedBy(log.hardState?.commitIndex ?? 0))
-      replicated.expectSkipped(index);
+    const snapshotIndex = checkpoint === null ? await this.#findSnapshot(log) : 0;
+    if (snapshotIndex > 0)
+      for await (const _ of this.#host.snapshots.read(this.#group, snapshotIndex));
+    // The stored commit index may lag behind the checkpoint.
+    const commitIndex = Math.max(log.hardState?.commitIndex ?? 0, checkpoint?.index ?? 0);
+    for (const index of this.#skips.committedBy(commitIndex)) replicated.expectSkipped(index);
     await this.#host.recordLog(log.lastIndex);
     if (checkpointer === null) return;
     if (checkpoint === null) return replicated.initialize();
     await replicated.resume(checkpoint.state);
     checkpointer.resumeAt(checkpoint);
     this.resumePoint = { index: checkpoint.index, membershipEntries: this.#membershipEntries };
+  }
+
+  /** Returns the index of the newest snapshot within the log; 0 for none. */
+  async #findSnapshot({ lastIndex }: Pick<StoredLog, "lastIndex">): Promise<Index> {
+    const listed = await this.#host.snapshots.list(this.#group);
+    return listed.findLast(({ index }) => index <= lastIndex)?.index ?? 0;
   }
 }
 
@@ -60,17 +74,14 @@ export class StateLoader {
  * @throws {CoreError} `LOG_MISSING` if the checkpoint is ahead of the log. Only durable entries are
  *   applied, so the log has lost data.
  */
-function matchesLog(
+async function matchesLog(
   { index, term }: StoredCheckpoint,
-  { compactedIndex, lastIndex, terms }: StoredLog,
-  snapshotIndex: Index = 0,
-): boolean {
+  { compactedIndex, lastIndex, readTerm }: LogOutline,
+  snapshotIndex: Index,
+): Promise<boolean> {
   if (index > lastIndex) {
     const message = `The log ends at entry ${lastIndex}, but the state machine has persisted entry ${index}. Restore the log, or start the node so that the leader repairs it.`;
     throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
   }
-  return (
-    index >= Math.max(snapshotIndex, compactedIndex) &&
-    terms.findLast(({ firstIndex }) => firstIndex <= index)?.term === term
-  );
+  return index >= Math.max(snapshotIndex, compactedIndex) && (await readTerm(index)) === term;
 }

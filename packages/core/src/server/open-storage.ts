@@ -66,23 +66,25 @@ export function createSnapshotStorage({
 /**
  * Opens the WAL in a directory that has passed {@link DataDirectory.check}.
  * @param allowDataLoss - Accept a log that lost entries in a repair. Only for cluster recovery.
+ * @param mayResume - The state machine is persistent. Only the entries that it needs are verified,
+ *   when the log is loaded.
  * @throws {CoreError} `LOG_MISSING`; or the WAL's error if the log is corrupt or locked.
  */
 export async function openLog(
   { config, dependencies }: StorageContext,
   directory: DataDirectory,
-  allowDataLoss = false,
+  { allowDataLoss = false, mayResume = false }: { allowDataLoss?: boolean; mayResume?: boolean },
 ): Promise<Walrus> {
   const { fileSystem, clock, scheduler, logger } = dependencies;
   // A new log needs a unique ID, even if every start of every node uses the same random seed.
   const random = dependencies.random.fork(`log ${config.id} ${Math.floor(clock.wallTime())}`);
   const { logPath, expectedLogId } = directory;
   const limits = getLogLimits(config.maxEntryBytes, config.raft);
-  // A node reads its whole log before it votes. Detect corruption before modifying anything.
   const options = {
     directory: logPath,
     segmentBytes: config.logSegmentBytes,
-    verifyOnOpen: "all",
+    // "all" detects corruption before anything is modified.
+    verifyOnOpen: mayResume ? "tail" : "all",
     ...limits,
   } as const;
   const open = (one: WalrusOptions): Promise<Walrus> =>

@@ -113,7 +113,7 @@ async function withSurvivor(
     const message = `${config.directory} contains no log to recover from. Use another surviving node, or bootstrap a new cluster with empty directories.`;
     throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
   }
-  const wal = await openLog({ config, dependencies }, directory, true);
+  const wal = await openLog({ config, dependencies }, directory, { allowDataLoss: true });
   let info: RecoveryInfo;
   try {
     const groupStorage = {

@@ -130,7 +130,8 @@ async function openOrQuarantine(
   }
   let wal: Walrus | null = null;
   try {
-    wal = await openLog(context, directory);
+    const mayResume = context.dependencies.stateMachine.persistence !== undefined;
+    wal = await openLog(context, directory, { mayResume });
     return { wal, group: await openGroup(context, resources, wal) };
   } catch (error) {
     // Report the original error, not a failure to close.

@@ -1,6 +1,9 @@
+import { createRpc } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, expect, it } from "vitest";
-import { recoverCluster, type StateMachine } from "../../src/index.js";
+import { type NodeOptions, recoverCluster, type StateMachine } from "../../src/index.js";
+import { encodeSessionCommand } from "../../src/protocol/envelope.js";
+import { proposeMethod } from "../../src/protocol/methods.js";
 import { bytes, members, text } from "../support/cluster.js";
 import { RestartableCluster } from "../support/restartable-cluster.js";
 
@@ -59,8 +62,10 @@ beforeAll(() => prepareWalrus());
 
 const never = (): Promise<void> => new Promise(() => undefined);
 
-async function setUp(seed = 1) {
-  const cluster = new RestartableCluster(seed, { snapshotThreshold: 10, trailingEntries: 2 });
+const frequentSnapshots = { snapshotThreshold: 10, trailingEntries: 2 };
+
+async function setUp(seed = 1, options: Partial<NodeOptions> = frequentSnapshots) {
+  const cluster = new RestartableCluster(seed, options);
   const { world } = cluster;
   const disks = [0, 1, 2, 3, 4].map(() => new Disk());
   const disk = (id: number): Disk => disks[id] as Disk;
@@ -80,7 +85,22 @@ async function setUp(seed = 1) {
     );
   const leader = await cluster.leader();
   const follower = (leader.status().id % 3) + 1;
-  return { cluster, world, disk, write, expectRows, leader, follower };
+  /** Restarts nodes from a checkpoint of everything applied so far. */
+  const resume = async (...ids: number[]): Promise<void> => {
+    await world.runFor(500);
+    cluster.crash(...ids);
+    await cluster.start(...ids);
+    for (const id of ids) expect(disk(id)).toMatchObject({ applies: 0, rebuilds: 0 });
+  };
+  /** Corrupts `row 3` in the first file that has it and whose name ends with `suffix`. */
+  const corrupt = (id: number, suffix: string): void => {
+    const [path, content] =
+      [...cluster.image(id)].find(
+        ([name, data]) => name.endsWith(suffix) && Buffer.from(data).includes("row 3"),
+      ) ?? expect.fail(`no ${suffix} file has the row`);
+    world.process(`n${id}`).disk.flipByte(path, Buffer.from(content).indexOf("row 3"));
+  };
+  return { cluster, world, disk, write, expectRows, resume, corrupt, leader, follower };
 }
 
 it("resumes with its members and sessions, without restoring or applying anything", async () => {
@@ -100,6 +120,83 @@ it("resumes with its members and sessions, without restoring or applying anythin
   await world.runUntilSettled(session.propose(bytes("last")));
   expect(text(await world.runUntilSettled(restarted.query(bytes(""))))).toMatch(/row 20,last$/);
   expect(disk(follower)).toMatchObject({ applies: 1, rebuilds: 0 });
+});
+
+it("does not read the snapshot's data when it resumes", async () => {
+  const { cluster, world, disk, write, expectRows, resume, corrupt, follower } = await setUp();
+  await write(15);
+  await world.runFor(500);
+  corrupt(follower, ".snapshot");
+  await resume(follower);
+  await expectRows(follower);
+  expect(cluster.logs.join()).not.toContain("quarantined");
+  // A start that needs the snapshot finds the corruption.
+  cluster.crash(follower);
+  disk(follower).checkpoint = null;
+  await cluster.start(follower);
+  expect(cluster.logs.join()).toContain("quarantined");
+});
+
+it("skips the applied entries at a restart, until a read finds one corrupt", async () => {
+  const { cluster, world, write, expectRows, resume, corrupt, follower } = await setUp(1, {
+    logSegmentBytes: 4096,
+  });
+  await write(60);
+  await world.runFor(500);
+  corrupt(follower, ".wal");
+  await resume(follower);
+  await expectRows(follower);
+  expect(cluster.logs.join()).not.toContain("quarantined");
+  const node = cluster.node(follower);
+  await expect(world.runUntilSettled(node.logEntries(1))).rejects.toThrow(/corrupt/i);
+  await world.runUntilSettled(node.close());
+  cluster.crash(follower);
+  await cluster.start(follower);
+  expect(cluster.logs.join()).toContain("quarantined");
+  await world.runFor(2_000);
+  await expectRows(follower);
+});
+
+it("keeps the members of the skipped entries across several restarts", async () => {
+  const { cluster, write, resume, leader, follower } = await setUp(1, {});
+  await cluster.join(4);
+  for (let round = 0; round < 2; round++) {
+    await write(3);
+    await resume(follower);
+    expect(cluster.node(follower).membership()).toEqual(
+      leader.membership().map((member) => ({ ...member, matchIndex: null })),
+    );
+  }
+});
+
+it("deduplicates a session's retry after resuming", async () => {
+  const { cluster, world, disk, resume, leader } = await setUp(1, {});
+  const session = await world.runUntilSettled(leader.openSession());
+  const command = bytes("once");
+  expect(text(await world.runUntilSettled(session.propose(command)))).toBe("1");
+  await resume(1, 2, 3);
+  const { id } = await cluster.leader();
+  // The same envelope, as a client would resend it after a lost response.
+  const retry = { session: session.id, sequence: 1, lowestPendingSequence: 1, command };
+  const { transport, clock, scheduler } = world.process("client");
+  const connection = await world.runUntilSettled(transport.connect(`n${id}:7000`));
+  const client = createRpc({ clock, scheduler }).client(connection);
+  const sent = client.call(proposeMethod, encodeSessionCommand(retry), { timeoutMs: 10_000 });
+  expect(text(await world.runUntilSettled(sent))).toBe("1");
+  await world.runFor(500);
+  for (const id of [1, 2, 3]) expect(disk(id)).toMatchObject({ applies: 0, rows: ["once"] });
+});
+
+it("omits an entry skipped before a restart when it rolls back for another", async () => {
+  const { cluster, world, write, expectRows, resume } = await setUp(1, {});
+  for (let round = 0; round < 2; round++) {
+    await write(2);
+    const leader = await cluster.leader();
+    await expect(world.runUntilSettled(leader.propose(bytes("poison")))).rejects.toThrow("poison");
+    await world.runUntilSettled(leader.skipEntry(leader.status().halted?.index ?? 0));
+    await resume(1, 2, 3);
+  }
+  for (const id of [1, 2, 3]) await expectRows(id);
 });
 
 it("persists the last commands when the node closes", async () => {

@@ -26,9 +26,27 @@ const maxLoadEntries = 16_384;
 /** Superseded hard states are truncated once this many have accumulated. */
 const maxSuperseded = 1024;
 
+/** The indexes of a log that is being loaded. */
+export interface LogOutline extends Pick<StoredLog, "compactedIndex" | "lastIndex"> {
+  /** Returns the term of an index in `[compactedIndex, lastIndex]`. */
+  readTerm(index: Index): Promise<Term>;
+}
+
+/** The start of a log, which {@link WalrusLogStorage.load} need not read. */
+export interface SkippedPrefix {
+  /** The last index of the prefix. */
+  readonly index: Index;
+  /** The entries to read nevertheless, in order. Those outside the prefix are ignored. */
+  readonly controlIndexes: readonly Index[];
+}
+
 /** Observes the log while {@link WalrusLogStorage.load} reads it. */
 export interface LoadObserver {
-  /** Called for each entry, in order. Its data is valid only during the call. */
+  /** Awaited first. With null, the whole log is read. */
+  readonly findPrefix?: (log: LogOutline) => Promise<SkippedPrefix | null>;
+  /** Called when a read finds corruption, also after loading. The read then rejects. */
+  readonly onCorrupt?: () => void;
+  /** Called for each entry that is read, in order. Its data is valid only during the call. */
   readonly onEntry?: (entry: Entry) => void;
   /** Awaited after a group's log has been read, before Raft starts to use it. */
   readonly onLoaded?: (stored: StoredLog) => Promise<void>;
@@ -48,13 +66,25 @@ export class WalrusLogStorage implements LogStorage {
     this.#observer = observer;
   }
 
-  /** Reads and checksums every entry, so that corruption is detected before the node votes. */
+  /**
+   * Reads and checksums every entry after the observer's prefix, so that corruption is detected
+   * before the node votes.
+   */
   async load(group: GroupId): Promise<StoredLog> {
     const { first, next } = this.#wal.bounds(entryTopic(group));
-    const terms: TermRun[] = [
-      { firstIndex: first - 1, term: await this.#termBefore(group, first) },
-    ];
-    for (let from = first; from < next; ) {
+    const base: TermRun = { firstIndex: first - 1, term: await this.#termBefore(group, first) };
+    const readEntry = async (index: Index): Promise<Entry> =>
+      (await this.read(group, index, index, 1))[0] as Entry;
+    const readTerm = async (index: Index): Promise<Term> =>
+      index < first ? base.term : (await readEntry(index)).term;
+    const range = { compactedIndex: first - 1, lastIndex: next - 1 };
+    const prefix = await this.#observer.findPrefix?.({ ...range, readTerm });
+    const skippedTo = prefix?.index ?? first - 1;
+    const last = { firstIndex: skippedTo, term: await readTerm(skippedTo) };
+    const terms = [base, ...(await findTermRuns(base, last, readTerm))];
+    for (const index of prefix?.controlIndexes ?? [])
+      if (index >= first && index <= skippedTo) this.#observer.onEntry?.(await readEntry(index));
+    for (let from = skippedTo + 1; from < next; ) {
       const records = await this.#wal.read(entryTopic(group), from, {
         maxBytes: maxLoadBytes,
         maxEntries: maxLoadEntries,
@@ -68,7 +98,7 @@ export class WalrusLogStorage implements LogStorage {
       from += records.length;
     }
     const hardState = await this.#loadHardState(group);
-    const stored = { hardState, compactedIndex: first - 1, lastIndex: next - 1, terms };
+    const stored = { hardState, ...range, terms };
     await this.#observer.onLoaded?.(stored);
     return stored;
   }
@@ -104,6 +134,7 @@ export class WalrusLogStorage implements LogStorage {
       return records.map(({ index, payload }) => decodeEntry(index, payload));
     } catch (error) {
       if (isWalrusError(error, "OCTOPII_WALRUS_TRUNCATED")) return [];
+      if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) this.#observer.onCorrupt?.();
       throw error;
     }
   }
@@ -184,6 +215,20 @@ export class WalrusLogStorage implements LogStorage {
       ? [append]
       : [append, { topic, truncateFront: next }];
   }
+}
+
+/** Finds the runs that start after `low` and up to `high`, by bisection. Terms never decrease. */
+async function findTermRuns(
+  low: TermRun,
+  high: TermRun,
+  readTerm: LogOutline["readTerm"],
+): Promise<TermRun[]> {
+  if (low.term === high.term) return [];
+  if (low.firstIndex + 1 === high.firstIndex) return [high];
+  const firstIndex = Math.floor((low.firstIndex + high.firstIndex) / 2);
+  const middle = { firstIndex, term: await readTerm(firstIndex) };
+  const before = await findTermRuns(low, middle, readTerm);
+  return before.concat(await findTermRuns(middle, high, readTerm));
 }
 
 const entryTopic = (group: GroupId): string => `raft/${group}/entries`;
