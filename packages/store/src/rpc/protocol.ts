@@ -5,10 +5,13 @@ import { cborCodec, defineMethod, isRpcError, type Method, RpcError } from "@oct
 import {
   type Batch,
   type BatchResponse,
+  type Call,
+  isFailure,
   maxBatchCalls,
   maxIdempotencyKeyChars,
 } from "../requests/batch.js";
 import { decodeError, encodeError } from "../requests/wire-error.js";
+import { decodeMessage, encodeMessage } from "./batch-codec.js";
 
 /** A batch on the wire. */
 export interface BatchRequest extends Batch {
@@ -23,7 +26,10 @@ export interface BatchRequest extends Batch {
 /** A response, or the encoded error of the whole batch. */
 export type BatchReply = BatchResponse | Uint8Array;
 
-const codecs = { request: cborCodec({ check: checkRequest }), response: cborCodec<BatchReply>() };
+const codecs = {
+  request: { encode: encodeRequest, decode: decodeRequest },
+  response: { encode: encodeReply, decode: decodeReply },
+};
 
 /** Runs a client's batch. The node forwards it to the leader if necessary. */
 export const callMethod: Method<BatchRequest, BatchReply> = defineMethod(
@@ -85,25 +91,59 @@ export function fromReply<Response>(reply: Response | Uint8Array): Response {
   return reply;
 }
 
-function checkRequest(value: unknown): BatchRequest {
-  const { id, time, calls, store, consistency } = Object(value) as BatchRequest;
+/** The header lists a call's name only where it differs from the previous call's. */
+type Labels = [index: number, name: string, idempotencyKey?: string][];
+
+function encodeRequest({ calls, ...rest }: BatchRequest): Uint8Array {
+  const labels: Labels = [];
+  for (const [index, [name, , key]] of calls.entries()) {
+    if (key !== undefined) labels.push([index, name, key]);
+    else if (name !== labels.at(-1)?.[1]) labels.push([index, name]);
+  }
+  return encodeMessage(
+    { ...rest, labels },
+    calls.map((call) => call[1]),
+  );
+}
+
+function decodeRequest(message: Uint8Array): BatchRequest {
+  const [header, inputs] = decodeMessage(message, maxBatchCalls);
+  const { id, time, labels, store, consistency, caller } = Object(header);
   const isValid =
     isText(id, 64) &&
     Number.isSafeInteger(time) &&
     (store === undefined || isText(store, 64)) &&
     [undefined, "linearizable", "lease", "stale"].includes(consistency) &&
-    Array.isArray(calls) &&
-    calls.length > 0 &&
-    calls.length <= maxBatchCalls &&
-    calls.every(isCall);
+    Array.isArray(labels) &&
+    labels.every(isLabel) &&
+    labels[0]?.[0] === 0 &&
+    inputs.length > 0 &&
+    !inputs.some(isFailure);
   if (!isValid) throw new TypeError("The batch is malformed.");
-  return value as BatchRequest;
+  let next = 0;
+  const calls = inputs.map((input, index) => {
+    const key = labels[next]?.[0] === index ? labels[next++][2] : undefined;
+    return [labels[next - 1][1], input, key] as Call;
+  });
+  return { id, time, calls, store, consistency, caller };
+}
+
+function encodeReply(reply: BatchReply): Uint8Array {
+  if (reply instanceof Uint8Array) return encodeMessage(reply, []);
+  return encodeMessage(reply.time, reply.results ?? []);
+}
+
+function decodeReply(message: Uint8Array): BatchReply {
+  const [header, results] = decodeMessage(message, maxBatchCalls);
+  if (header instanceof Uint8Array) return header;
+  if (typeof header !== "number") throw new TypeError("The response is malformed.");
+  return { time: header, results: results.length === 0 ? null : results };
 }
 
 const isText = (value: unknown, maxChars: number): boolean =>
   typeof value === "string" && value.length <= maxChars;
 
-const isCall = (call: unknown): boolean =>
-  Array.isArray(call) &&
-  typeof call[0] === "string" &&
-  (call[2] === undefined || isText(call[2], maxIdempotencyKeyChars));
+const isLabel = (label: unknown): boolean =>
+  Array.isArray(label) &&
+  typeof label[1] === "string" &&
+  (label[2] === undefined || isText(label[2], maxIdempotencyKeyChars));

@@ -1,0 +1,41 @@
+import { describe, expect, it } from "vitest";
+import { type Call, maxBatchCalls } from "../../src/requests/batch.js";
+import { encodeMessage } from "../../src/rpc/batch-codec.js";
+import { callMethod } from "../../src/rpc/protocol.js";
+
+const { request, response } = callMethod;
+const header = { id: "a", time: 1, labels: [[0, "put"]] };
+
+describe("the batch format", () => {
+  it("keeps the name, input and idempotency key of each call", () => {
+    const calls: Call[] = [
+      ["put", Uint8Array.of(1, 2), "first"],
+      ["put", 1.5],
+      ["get", null],
+      ["get", true, "second"],
+      ["put", undefined],
+      ["put", false],
+    ];
+    const decoded = request.decode(request.encode({ id: "a", time: 1, calls }));
+    expect(decoded.calls).toEqual(calls.map(([name, input, key]) => [name, input, key]));
+  });
+
+  it.each([
+    { time: 1, results: [7, [Uint8Array.of(1)] as const, Uint8Array.of(2), undefined] },
+    { time: 1, results: null },
+    Uint8Array.of(3),
+  ])("keeps the reply %j", (reply) => {
+    expect(response.decode(response.encode(reply))).toEqual(reply);
+  });
+
+  it.each([
+    ["no calls", encodeMessage(header, [])],
+    ["too many calls", encodeMessage(header, Array(maxBatchCalls + 1).fill(1))],
+    ["no name", encodeMessage({ ...header, labels: [[1, "put"]] }, [1, 2])],
+    ["an error as input", encodeMessage(header, [[Uint8Array.of(1)]])],
+    ["a truncated input", encodeMessage(header, [Uint8Array.of(1, 2)]).slice(0, -1)],
+    ["an unknown tag", Uint8Array.of(...encodeMessage(header, [1]), 7)],
+  ])("rejects a request with %s", (_, message) => {
+    expect(() => request.decode(message)).toThrow(/malformed|truncated/);
+  });
+});
