@@ -4,7 +4,7 @@ import type { Key } from "../definition/table.js";
 
 // A row key is the table's name, a zero byte, and the key. Each part of the key starts with a tag:
 // - a number is 8 bytes of IEEE 754, transformed so that byte order is numeric order;
-// - a string is UTF-8 with 1 added to each byte (UTF-8 has no 0xff), and ends with a zero byte;
+// - a string is UTF-8 with 0 escaped as 1 1 and 1 as 1 2, and ends with a zero byte;
 // - a tuple is its parts, one after the other.
 const numberTag = "\x01";
 const stringTag = "\x02";
@@ -60,7 +60,9 @@ export function getPrefixRange(table: string, prefix?: Key): [from: string, to: 
 function encodePart(table: string, part: unknown): string {
   if (typeof part === "number" && !Number.isNaN(part)) return encodeNumber(part);
   if (typeof part === "string" && part.length > maxKeyBytes) throw createTooLargeError(table);
-  if (typeof part === "string" && !/\p{Surrogate}/u.test(part)) return encodeString(part);
+  if (typeof part === "string" && isPlain(part)) return `${stringTag}${part}\0`;
+  if (typeof part === "string" && !/\p{Surrogate}/u.test(part))
+    return `${stringTag}${encodeString(part)}\0`;
   throw new StoreError(
     "OCTOPII_STORE_INVALID_KEY",
     `A key of table ${table} contains ${formatValue(part)}. Use a well-formed string, a number other than NaN, or an array of those.`,
@@ -68,18 +70,19 @@ function encodePart(table: string, part: unknown): string {
 }
 
 function encodeString(text: string): string {
-  const bytes = /[^\0-\x7f]/.test(text) ? Buffer.from(text).toString("latin1") : text;
-  const codes = [stringTag.charCodeAt(0)];
-  for (let i = 0; i < bytes.length; i++) codes.push(bytes.charCodeAt(i) + 1);
-  codes.push(0);
-  return String.fromCharCode(...codes);
+  const bytes = Buffer.from(text).toString("latin1");
+  return bytes.replaceAll("\x01", "\x01\x02").replaceAll("\0", "\x01\x01");
 }
 
 function decodeString(rowKey: string, start: number, end: number): string {
-  const bytes = Buffer.allocUnsafe(end - start);
-  for (let i = start; i < end; i++) bytes[i - start] = rowKey.charCodeAt(i) - 1;
-  return bytes.toString();
+  const escaped = rowKey.slice(start, end);
+  if (isPlain(escaped)) return escaped;
+  const bytes = escaped.replaceAll("\x01\x01", "\0").replaceAll("\x01\x02", "\x01");
+  return Buffer.from(bytes, "latin1").toString();
 }
+
+/** Whether a string is its own encoding. */
+const isPlain = (text: string): boolean => !/[^ -~]/.test(text);
 
 /** Flips the sign bit of a positive number, and every bit of a negative one. */
 function encodeNumber(value: number): string {

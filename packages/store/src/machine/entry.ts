@@ -29,8 +29,7 @@ export function encodeEntry({ id, predecessor, time, transactions }: Entry): Uin
     size += transactionHeaderBytes;
     for (const write of writes) size += measureRow(write);
   }
-  const bytes = new Uint8Array(size);
-  const buffer = asBuffer(bytes);
+  const buffer = Buffer.allocUnsafe(size);
   let at = buffer.writeUInt8(formatVersion);
   for (const text of [id, predecessor]) {
     at = buffer.writeUInt8(text.length, at);
@@ -41,7 +40,7 @@ export function encodeEntry({ id, predecessor, time, transactions }: Entry): Uin
     at = buffer.writeUInt32BE(writes.length, buffer.writeDoubleBE(revision, at));
     for (const write of writes) at = writeRow(buffer, at, write);
   }
-  return bytes;
+  return new Uint8Array(buffer.buffer, buffer.byteOffset, size);
 }
 
 /**
