@@ -129,7 +129,9 @@ export class OverlayTransaction extends ReadView implements Transaction {
 
   endRevision(): void {
     const start = this.#revisionEnds.at(-1) ?? 0;
-    if (this.writes.findLastIndex(isApplicationWrite) < start) return;
+    let at = this.writes.length - 1;
+    while (at >= start && !isApplicationWrite(this.writes[at] as Write)) at--;
+    if (at < start) return;
     this.#revisionEnds.push(this.writes.length);
     this.revision++;
     this.bytes += transactionHeaderBytes;
