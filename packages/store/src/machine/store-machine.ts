@@ -12,8 +12,6 @@ export interface Head {
   readonly id: string;
   readonly revision: number;
   readonly time: number;
-  /** The sum of the hashes of all other rows. */
-  readonly checksum: number;
 }
 
 /** Called synchronously when the rows change. A listener must not throw. */
@@ -24,7 +22,7 @@ export interface MachineListener {
 }
 
 const headKey = encodeKey("$head", 0);
-const emptyHead: Head = { id: "", revision: 0, time: 0, checksum: 0 };
+const emptyHead: Head = { id: "", revision: 0, time: 0 };
 
 /** Whether the result of a proposal means that the predecessor check discarded the entry. */
 export const isDiscarded = (result: Uint8Array): boolean => result[0] === 0;
@@ -79,16 +77,15 @@ export class StoreMachine implements StateMachine {
     const { engine, head } = this;
     // The transactions read another state than this one, so their writes are invalid.
     if (entry.predecessor !== head.id) return Uint8Array.of(0);
-    let { revision, checksum } = head;
+    let { revision } = head;
     for (const transaction of entry.transactions) {
       revision = Math.max(revision, transaction.revision);
       for (const { key, value } of transaction.writes) {
-        checksum = (checksum + hashRow(key, value) - hashRow(key, engine.get(key))) | 0;
         if (value === undefined) engine.delete(key);
         else engine.put(key, value);
       }
     }
-    this.#head = { id: entry.id, revision, time: Math.max(head.time, entry.time), checksum };
+    this.#head = { id: entry.id, revision, time: Math.max(head.time, entry.time) };
     engine.put(headKey, encodeValue(this.#head));
     for (const listener of this.#listeners) listener.onApplied(entry);
     return Uint8Array.of(1);
@@ -100,7 +97,7 @@ export class StoreMachine implements StateMachine {
   }
 
   digest(): string {
-    return `${this.head.id}/${this.head.checksum}`;
+    return `${this.head.id}/${this.head.revision}`;
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
@@ -138,17 +135,4 @@ function parseEntry(command: Uint8Array): Entry {
     const cause = Object(error).code === undefined ? describeCause(error) : "it is truncated";
     throw new Rejection(`The proposal is not a store entry: ${cause}. Call a command instead.`);
   }
-}
-
-/** Bounds the cost of a write. The digest covers only the length of the rest of a value. */
-const maxHashedBytes = 256;
-
-/** FNV-1a. */
-function hashRow(key: string, value: Uint8Array | undefined): number {
-  if (value === undefined) return 0;
-  let hash = 0x811c9dc5 ^ value.length;
-  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
-  const end = Math.min(value.length, maxHashedBytes);
-  for (let i = 0; i < end; i++) hash = Math.imul(hash ^ (value[i] as number), 0x01000193);
-  return hash;
 }
