@@ -120,7 +120,7 @@ export class RowFile {
 }
 
 /** The size of one transaction of a restore, which blocks the event loop while it is queued. */
-const maxGroupRows = 8_192;
+const maxGroupRows = 2_048;
 const maxGroupBytes = 8 * 1024 * 1024;
 
 async function* groupRows(
