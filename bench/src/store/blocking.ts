@@ -7,6 +7,12 @@ import { type EngineName, fill, type RowsNode, scan, startRowsNode, toKey } from
 
 const timeoutMs = 120_000;
 
+interface Block {
+  readonly ms: number;
+  /** Major page faults. LMDB reads a page that is not cached on the event loop's thread. */
+  readonly faults: number;
+}
+
 /** Measures the longest event-loop block during a snapshot, a scan and a restore. */
 export async function benchStoreBlocking(progress: (line: string) => void): Promise<Row[]> {
   const count = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
@@ -14,7 +20,8 @@ export async function benchStoreBlocking(progress: (line: string) => void): Prom
   for (const engine of ["lmdb", "memory"] as const) {
     progress(`store-blocking: ${count} rows in ${engine}`);
     const blocks = await withDirectory((directory) => measureEngine(directory, engine, count));
-    for (const [operation, ms] of Object.entries(blocks)) {
+    for (const [operation, { ms, faults }] of Object.entries(blocks)) {
+      progress(`store-blocking: ${operation} ${Math.round(ms)} ms, ${faults} major page faults`);
       const name = `store/longest-block-${operation}-${engine}`;
       rows.push(createRow({ name, unit: "ms", better: "less", samples: [ms], goal: 50 }));
     }
@@ -26,7 +33,7 @@ async function measureEngine(
   directory: string,
   engine: EngineName,
   count: number,
-): Promise<Record<string, number>> {
+): Promise<Record<string, Block>> {
   const [first, second] = (await planCluster(directory, 2)) as [NodeOptions, NodeOptions];
   // Without trailing entries, a new member can catch up only from the snapshot.
   const alone = { ...first, members: first.members.slice(0, 1), trailingEntries: 0 };
@@ -51,9 +58,10 @@ async function measureEngine(
   }
 }
 
-async function measureLongestBlock(run: () => Promise<unknown>): Promise<number> {
+async function measureLongestBlock(run: () => Promise<unknown>): Promise<Block> {
   // Otherwise the garbage of the previous step would be counted.
   globalThis.gc?.();
+  const { majorPageFault } = process.resourceUsage();
   const delays = monitorEventLoopDelay({ resolution: 1 });
   delays.enable();
   // The histogram records the time between two ticks, so it needs one before and one after.
@@ -61,5 +69,5 @@ async function measureLongestBlock(run: () => Promise<unknown>): Promise<number>
   await run();
   await sleep(5);
   delays.disable();
-  return delays.max / 1e6;
+  return { ms: delays.max / 1e6, faults: process.resourceUsage().majorPageFault - majorPageFault };
 }
