@@ -53,9 +53,9 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/storage/log/walrus-log-storage.ts",
     patches: [
       {
-        find: "compactedIndex: first - 1, lastIndex: next - 1, terms }",
+        find: "...range, terms }",
         replace:
-          "compactedIndex: first - 1, lastIndex: Math.max(first - 1, Math.min(next - 1, Math.max(hardState?.commitIndex ?? 0, next - 2))), terms }",
+          "...range, lastIndex: Math.max(first - 1, Math.min(next - 1, Math.max(hardState?.commitIndex ?? 0, next - 2))), terms }",
       },
     ],
     profile: "swarm",
