@@ -21,7 +21,7 @@ export class StoreReplica {
     const lines: string[] = [];
     for (const [key, bytes] of this.#engine.range("", "\xff", false)) {
       let cached = this.#lines.get(key);
-      if (cached?.bytes !== bytes) {
+      if (cached === undefined || Buffer.compare(cached.bytes, bytes) !== 0) {
         cached = { bytes, line: formatRow(key, bytes) };
         this.#lines.set(key, cached);
       }
