@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.js";
 
-/** Mutants of @octopii/store. */
+/** Mutants of @octopii/store and @octopii/coordination. */
 export const storeMutants: readonly Mutant[] = [
   {
     name: "apply an entry without the predecessor check",
@@ -53,5 +53,11 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/store/src/feed/watch.ts",
     patches: [{ find: "source.open({ ...request, after },", replace: "source.open(request," }],
     profile: "store",
+  },
+  {
+    name: "hand a lock over without a new fencing token",
+    file: "packages/coordination/src/module/locks.ts",
+    patches: [{ find: "token: revision };", replace: "token: claim.token };" }],
+    profile: "store-locks",
   },
 ];

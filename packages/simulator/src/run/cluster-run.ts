@@ -305,6 +305,7 @@ class ClusterRun<Input, Output> {
       digest: this.#service.digest ?? null,
       checkFinalState: this.#service.checkFinalState ?? null,
       findUnfinished: this.#service.findUnfinished ?? null,
+      endDeploy: this.#service.endDeploy ?? null,
       until: (what, goal, withinMs) => this.#until(what, goal, withinMs),
     });
   }

@@ -59,6 +59,7 @@ export interface RecoveryDependencies {
   readonly digest: ((machine: StateMachine) => string) | null;
   readonly checkFinalState: ((machine: StateMachine) => void) | null;
   readonly findUnfinished: ((machine: StateMachine) => string | null) | null;
+  readonly endDeploy: ((machine: StateMachine) => boolean) | null;
   /**
    * Waits for `goal`, which `what` names in the failure message.
    * @throws {OracleViolation} `liveness` on timeout, or the first violation that occurs meanwhile.
@@ -93,6 +94,7 @@ export class RecoveryPhase {
     const isOpen = !oracle.isSettled;
     // No event runs between here and isolating the core, so the other nodes never get to recover.
     nemesis.stop();
+    for (const member of fleet.members) this.#stopIfOutdated(member);
     const isProven = core === null ? !isOpen : await this.#checkCore(core);
     for (const member of fleet.members) this.#heal(member);
     if (plan.coreFirst && !isProven) await this.#checkCoreAfterChange();
@@ -101,6 +103,12 @@ export class RecoveryPhase {
     await this.#shipments();
     await this.#close();
     await this.#checkStoredLogs();
+  }
+
+  #stopIfOutdated(member: SimulatedMember): void {
+    const { stateMachine, node, outOfService } = member;
+    const isOutdated = stateMachine !== undefined && this.#deps.endDeploy?.(stateMachine) === true;
+    if (isOutdated && node !== null && outOfService !== "held") member.kill();
   }
 
   #heal(member: SimulatedMember): void {

@@ -31,6 +31,7 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
   return {
     ...Object.fromEntries(methods.map((name) => [name, machine[name]?.bind(machine)])),
     name: machine.name,
+    persistence: machine.persistence,
     apply,
   } as StateMachine;
 }

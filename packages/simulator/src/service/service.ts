@@ -78,4 +78,9 @@ export interface SimulatedService<Input, Output> {
    * waits for it. Default: none.
    */
   findUnfinished?(machine: StateMachine): string | null;
+  /**
+   * Called for each member when the fault phase ends. Returns whether the member runs old code and
+   * must restart. Only a completed deploy guarantees that every quorum can serve.
+   */
+  endDeploy?(machine: StateMachine): boolean;
 }

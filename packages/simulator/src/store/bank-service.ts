@@ -1,4 +1,10 @@
-import { defineStore, isStoreRejection, type Store, table } from "@octopii/store";
+import {
+  defineStore,
+  isStoreRejection,
+  type ReadonlyTable,
+  type Store,
+  table,
+} from "@octopii/store";
 import { sometimes } from "../adapters/current-run.js";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { type StoreInput, type StoreOutput, storeModel } from "../linearizability/index.js";
@@ -11,6 +17,12 @@ import { createStoreService, type TablesOf } from "./store-service.js";
 const accounts = 5;
 const initialBalance = 100;
 
+interface Account {
+  readonly balance: number;
+  /** The schema version of the code that wrote it. A migration increments it. */
+  readonly version: number;
+}
+
 /** Sets or deletes a register. */
 interface Write {
   readonly number: number;
@@ -22,12 +34,13 @@ interface Write {
  * Each write also transfers money, schedules a timer, enqueues an effect and feeds the watchers, so
  * that a fault at any commit tests all of them.
  */
-const defineBank = (deliver: (number: number, id: string) => void) =>
+const defineBank = (version: number, deliver: (number: number, id: string) => void) =>
   defineStore({
     name: "bank",
+    version,
     tables: {
       registers: table<string>(),
-      balances: table<number, number>(),
+      accounts: table<Account, number>(),
       /** The effect ID of each committed write. */
       writes: table<string, number>(),
       /** The due time of each pending timer. */
@@ -36,9 +49,23 @@ const defineBank = (deliver: (number: number, id: string) => void) =>
       /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
       violations: table<string>(),
     },
+    migrations:
+      version === 1
+        ? {}
+        : {
+            2: ({ db }, cursor: number | undefined) => {
+              sometimes("migration step");
+              const page = db.accounts.range({ limit: 1, cursor });
+              for (const { key, value } of page.entries)
+                db.accounts.set(key, { ...value, version: value.version + 1 });
+              return page.cursor;
+            },
+          },
     commands: {
       write: ({ db, now, random, reject, schedule, cancel, enqueue }, write: Write) => {
         const { number, key, value } = write;
+        const mismatch = findMismatch(db.accounts, version);
+        if (mismatch !== null) return db.violations.set("migration", mismatch);
         if (db.writes.get(number) !== undefined)
           return db.violations.set("exactly once", `write ${number} was committed twice`);
         if (value !== null) db.registers.set(key, value);
@@ -47,7 +74,8 @@ const defineBank = (deliver: (number: number, id: string) => void) =>
         const amount = 1 + draw(20);
         for (const change of [-amount, amount]) {
           const account = draw(accounts);
-          db.balances.set(account, (db.balances.get(account) ?? initialBalance) + change);
+          const balance = (db.accounts.get(account)?.balance ?? initialBalance) + change;
+          db.accounts.set(account, { balance, version });
         }
         const afterMs = draw(500);
         db.timers.set(number, now + afterMs);
@@ -60,15 +88,30 @@ const defineBank = (deliver: (number: number, id: string) => void) =>
       },
       fire: ({ db, now }, number: number) => {
         sometimes("timer fired");
+        const mismatch = findMismatch(db.accounts, version);
+        if (mismatch !== null) db.violations.set("migration", mismatch);
         const due = db.timers.get(number);
         if (due === undefined || now < due)
           db.violations.set("timer", `timer ${number} fired early, twice or after a cancellation`);
         db.timers.delete(number);
       },
     },
-    queries: { read: ({ db }, key: string) => db.registers.get(key) ?? null },
+    queries: {
+      read: ({ db }, key: string) => {
+        const mismatch = findMismatch(db.accounts, version);
+        if (mismatch !== null) throw new Error(mismatch);
+        return db.registers.get(key) ?? null;
+      },
+    },
     effects: { deliver: async (number: number, { id }) => deliver(number, id) },
   });
+
+/** Detects a handler on the wrong code, and a migration step that was skipped or repeated. */
+function findMismatch(rows: ReadonlyTable<Account, number>, version: number): string | null {
+  const row = rows.range().entries.find(({ value }) => value.version !== version);
+  if (row === undefined) return null;
+  return `a handler of version ${version} read account ${row.key} of version ${row.value.version}`;
+}
 
 type Bank = ReturnType<typeof defineBank>;
 type BankInput = StoreInput & { readonly number?: number };
@@ -79,10 +122,21 @@ export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, 
   const padding = "-".repeat(sizes.valueBytes);
   const audit = new Audit();
   const feeds = new FeedChecker();
+  const deliver = audit.deliver.bind(audit);
+  const upgraded = defineBank(2, deliver);
+  let definition = defineBank(1, deliver);
+  let mayDeploy = true;
   return createStoreService<Bank, BankInput, StoreOutput>({
-    definition: defineBank((number, id) => audit.deliver(number, id)),
+    get definition() {
+      return definition;
+    },
+    endDeploy: () => {
+      mayDeploy = false;
+    },
     workload: {
       next: ({ random, number }) => {
+        // From then on, each node that a fault restarts runs the new version.
+        if (random.chance(1, 100) && mayDeploy) definition = upgraded;
         const key = random.pick(keys);
         const draw = random.below(10);
         if (draw < 5) return { kind: "put", key, value: `${padding}v${number}`, number };
@@ -95,7 +149,7 @@ export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, 
       input.kind === "get"
         ? { kind: "get", value: await store.queries.read(input.key, { consistency }) }
         : audit.write(store, input),
-    onOpen: (store, scheduler) => feeds.watch(store, scheduler),
+    onOpen: (store, { scheduler }) => feeds.watch(store, scheduler),
     checkState: (db) => {
       feeds.check();
       checkInvariants(db);
@@ -116,8 +170,8 @@ export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, 
 function checkInvariants(db: TablesOf<Bank>): void {
   const [violation] = db.violations.range().entries;
   if (violation !== undefined) throw new OracleViolation(violation.key, violation.value);
-  const { entries } = db.balances.range();
-  const surplus = entries.reduce((sum, { value }) => sum + value - initialBalance, 0);
+  const { entries } = db.accounts.range();
+  const surplus = entries.reduce((sum, { value }) => sum + value.balance - initialBalance, 0);
   if (surplus !== 0) throw new OracleViolation("bank total", `the total is off by ${surplus}`);
 }
 

@@ -1,11 +1,41 @@
-import { coordinationStore } from "@octopii/coordination";
-import { isStoreRejection, type Store } from "@octopii/store";
+import {
+  type CronRun,
+  coordination,
+  createCoordinator,
+  isCoordinationError,
+  withCron,
+} from "@octopii/coordination";
+import { isCoreError } from "@octopii/core";
+import { defineStore, isStoreRejection, type Store, table } from "@octopii/store";
 import { sometimes } from "../adapters/current-run.js";
-import { OracleViolation } from "../oracles/violation.js";
+import { getStack, OracleViolation } from "../oracles/violation.js";
 import type { SimulatedService } from "../service/service.js";
-import { createStoreService } from "./store-service.js";
+import { createStoreService, type ProcessTime, toCoreError } from "./store-service.js";
 
 const names = ["a", "b", "c"];
+/** How many locks the coordinator of each node and client tries to acquire. */
+const locksPerCoordinator = 2;
+
+const defineLockStore = () =>
+  withCron(
+    defineStore({
+      name: "locks",
+      include: [coordination()],
+      tables: { lastRun: table<number>(), violations: table<string>() },
+      commands: {
+        everySecond: ({ db, now }, { scheduledAt }: CronRun) => {
+          sometimes("cron job ran");
+          const last = db.lastRun.get("at") ?? scheduledAt - 1_000;
+          if (scheduledAt !== last + 1_000 || now < scheduledAt)
+            db.violations.set("cron", `the run for ${scheduledAt} followed ${last}, at ${now}`);
+          db.lastRun.set("at", scheduledAt);
+        },
+      },
+    }),
+    { everySecond: { schedule: "* * * * * *", missed: "all" } },
+  );
+
+type LockStore = ReturnType<typeof defineLockStore>;
 
 /** One attempt to take a lock. If it does not release the lock, its lease expires. */
 interface Attempt {
@@ -16,15 +46,31 @@ interface Attempt {
   readonly releases: boolean;
 }
 
-/** Creates the service of the `store-locks` profile: clients that compete for a few locks. */
+/**
+ * Creates the service of the `store-locks` profile: a cron job, and clients that compete for a few
+ * locks.
+ */
 export function lockService(): SimulatedService<Attempt, number> {
   /** What replicas have stored, and what clients have received. */
   const [stored, received] = [new Tokens(), new Tokens()];
-  return createStoreService<typeof coordinationStore, Attempt, number>({
-    definition: coordinationStore,
+  let coordinators = 0;
+  let violation: OracleViolation | undefined;
+  let runAtHealing: number | undefined;
+  const check = (): void => {
+    if (violation !== undefined) throw violation;
+  };
+  return createStoreService<LockStore, Attempt, number>({
+    definition: defineLockStore(),
+    onOpen: (store, time) =>
+      void contend(store, time, ++coordinators, received).catch((error: unknown) => {
+        violation ??=
+          error instanceof OracleViolation
+            ? error
+            : new OracleViolation("store error", getStack(error));
+      }),
     workload: {
       next: ({ random, number }) => ({
-        name: random.pick(names),
+        name: `lock/${random.pick(names)}`,
         holder: `holder ${number}`,
         ttlMs: random.between(100, 400),
         releases: random.chance(3, 4),
@@ -38,16 +84,50 @@ export function lockService(): SimulatedService<Attempt, number> {
       }),
     // Replicas apply entries in order, so each token is first seen in the order of the log.
     checkState: (db) => {
+      check();
+      const cron = db.violations.get("cron");
+      if (cron !== undefined) throw new OracleViolation("cron", cron);
       for (const { key, value } of db.lockHolders.range().entries)
         stored.add(key[0], String(value.value), value.token, stored.getHighest(key[0]));
     },
-    findUnfinished: (db) => (db.lockClaims.range().entries.length > 0 ? "leases to expire" : null),
+    checkFinalState: check,
+    findUnfinished: (db) => {
+      const lastRun = db.lastRun.get("at") ?? 0;
+      runAtHealing ??= lastRun;
+      if (lastRun <= runAtHealing) return "the next run of the cron job";
+      return db.lockClaims.range().entries.length > 0 ? "leases to expire" : null;
+    },
   });
+}
+
+/** Takes the same locks as the workload, through the client that applications use. */
+async function contend(
+  store: Store<LockStore>,
+  { clock, scheduler }: ProcessTime,
+  id: number,
+  received: Tokens,
+): Promise<void> {
+  const coordinator = createCoordinator(store, { clock, scheduler });
+  for (let turn = 0; turn < locksPerCoordinator; turn++) {
+    const name = names[(id + turn) % names.length] as string;
+    const highest = received.getHighest(`lock/${name}`);
+    try {
+      const lock = await coordinator.lock(name, { ttlMs: 600, timeoutMs: 2_000 });
+      sometimes("coordinator got a lock");
+      received.add(`lock/${name}`, `coordinator ${id}/${turn}`, lock.token, highest);
+      await new Promise<void>((resolve) => scheduler.setTimer(300 * turn, resolve));
+      await lock.release();
+    } catch (error) {
+      // The node may have no quorum, or may have been stopped or removed.
+      const isTimeout = isCoordinationError(error) && error.code === "OCTOPII_COORDINATION_TIMEOUT";
+      if (!isTimeout && !isCoreError(toCoreError(error))) throw error;
+    }
+  }
 }
 
 /** @returns the fencing token, or 0 if another client holds the lock. */
 async function tryLock(
-  { commands }: Store<typeof coordinationStore>,
+  { commands }: Store<LockStore>,
   { name, holder, ttlMs, releases }: Attempt,
   received: Tokens,
 ): Promise<number> {

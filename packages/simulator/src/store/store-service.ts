@@ -1,5 +1,5 @@
 import { CoreError, Rejection, type StateMachine } from "@octopii/core";
-import type { Scheduler } from "@octopii/interfaces";
+import type { Clock, FileSystem, Scheduler } from "@octopii/interfaces";
 import {
   type CallOptions,
   connect,
@@ -17,14 +17,24 @@ import type { Calls } from "../cluster/calls.js";
 import type { Endpoint, ServiceHost } from "../cluster/service-host.js";
 import { getStack, OracleViolation } from "../oracles/violation.js";
 import type { SimulatedService, Workload } from "../service/service.js";
+import { type Commits, persistentEngine } from "./persistent-engine.js";
 import { StoreReplica } from "./store-replica.js";
 
 /** The tables of one replica. */
 export type TablesOf<D extends StoreDefinition> = ReadonlyDatabase<TypesOf<D>["tables"]>;
 
+/** The clock and the timers of the process that a node or a client runs in. */
+export interface ProcessTime {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+}
+
 /** A store, its workload and its checks. Each check throws an {@link OracleViolation} to fail. */
 export interface StoreScenario<D extends StoreDefinition, Input, Output> {
+  /** Read each time a node starts, so changing it begins a rolling deploy. */
   readonly definition: D;
+  /** Called when the fault phase ends. `definition` must not change afterwards. */
+  endDeploy?(): void;
   readonly workload: Omit<Workload<Input, Output>, "call">;
   call(
     store: Store<D>,
@@ -38,13 +48,14 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
   /** See {@link SimulatedService.findUnfinished}. */
   findUnfinished?(db: TablesOf<D>, node: Store<D>): string | null;
   /** Called for each new client, and for each node that has started. */
-  onOpen?(store: Store<D>, scheduler: Scheduler): void;
+  onOpen?(store: Store<D>, time: ProcessTime): void;
 }
 
 /** Errors that no fault can explain. */
 const bugCodes = /_(INVALID_\w+|UNKNOWN_(COMMAND|QUERY)|UNENCODABLE|TOO_LARGE|\w*HANDLER\w*)$/;
 
 interface Replica<D extends StoreDefinition> {
+  readonly definition: D;
   readonly rows: StoreReplica;
   readonly db: TablesOf<D>;
   readonly node: () => Store<D>;
@@ -80,6 +91,10 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
         throw new OracleViolation(error.oracle, message);
       }
     },
+    endDeploy: (machine) => {
+      scenario.endDeploy?.();
+      return find(machine).definition !== scenario.definition;
+    },
     checkFinalState: (machine) => scenario.checkFinalState?.(find(machine).db),
     findUnfinished: (machine) =>
       scenario.findUnfinished?.(find(machine).db, find(machine).node()) ?? null,
@@ -87,15 +102,18 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
 }
 
 function createHost<D extends StoreDefinition>(
-  { definition, onOpen }: Pick<StoreScenario<D, unknown, unknown>, "definition" | "onOpen">,
+  scenario: Pick<StoreScenario<D, unknown, unknown>, "definition" | "onOpen">,
   replicas: WeakMap<StateMachine, Replica<D>>,
 ): ServiceHost {
+  const commits: Commits = new Map();
   return {
     createNode: (options, dependencies, observe) => {
-      const engine = memoryEngine();
+      const { definition } = scenario;
+      const files = dependencies.fileSystem as FileSystem;
+      const engine = options.id % 2 === 1 ? persistentEngine(files, commits) : memoryEngine();
       const wrapStateMachine = (machine: StateMachine): StateMachine => {
         const db = readTables(definition, engine);
-        replicas.set(machine, { rows: new StoreReplica(engine), db, node: () => node });
+        replicas.set(machine, { definition, rows: new StoreReplica(engine), db, node: () => node });
         return observe(machine);
       };
       const node = createStoreNode(
@@ -105,13 +123,13 @@ function createHost<D extends StoreDefinition>(
       );
       const start = async (): Promise<void> => {
         await node.start();
-        onOpen?.(node, dependencies.scheduler as Scheduler);
+        scenario.onOpen?.(node, dependencies as ProcessTime);
       };
       return { ...createEndpoint(node), cluster: node.cluster, start };
     },
     connect: (options, dependencies) => {
       const client = connect<D>(options, dependencies);
-      onOpen?.(client, dependencies.scheduler as Scheduler);
+      scenario.onOpen?.(client, dependencies as ProcessTime);
       return createEndpoint(client);
     },
   };
@@ -137,7 +155,7 @@ function createEndpoint<D extends StoreDefinition>(store: Store<D>): Endpoint {
 }
 
 /** Converts the expected errors of a store to those that `Operations` understands. */
-function toCoreError(error: unknown): unknown {
+export function toCoreError(error: unknown): unknown {
   if (isStoreRejection(error)) return new Rejection(error.message);
   if (!isStoreError(error)) return error;
   if (bugCodes.test(error.code))
