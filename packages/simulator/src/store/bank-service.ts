@@ -3,6 +3,7 @@ import {
   isStoreRejection,
   type ReadonlyTable,
   type Store,
+  type Table,
   table,
 } from "@octopii/store";
 import { sometimes } from "../adapters/current-run.js";
@@ -49,18 +50,7 @@ const defineBank = (version: number, deliver: (number: number, id: string) => vo
       /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
       violations: table<string>(),
     },
-    migrations:
-      version === 1
-        ? {}
-        : {
-            2: ({ db }, cursor: number | undefined) => {
-              sometimes("migration step");
-              const page = db.accounts.range({ limit: 1, cursor });
-              for (const { key, value } of page.entries)
-                db.accounts.set(key, { ...value, version: value.version + 1 });
-              return page.cursor;
-            },
-          },
+    migrations: version === 1 ? {} : { 2: migrate },
     commands: {
       write: ({ db, now, random, reject, schedule, cancel, enqueue }, write: Write) => {
         const { number, key, value } = write;
@@ -105,6 +95,18 @@ const defineBank = (version: number, deliver: (number: number, id: string) => vo
     },
     effects: { deliver: async (number: number, { id }) => deliver(number, id) },
   });
+
+/** Upgrades one account in each step, so that faults interrupt the migration. */
+function migrate(
+  { db }: { readonly db: { readonly accounts: Table<Account, number> } },
+  cursor: number | undefined,
+): number | undefined {
+  sometimes("migration step");
+  const page = db.accounts.range({ limit: 1, cursor });
+  for (const { key, value } of page.entries)
+    db.accounts.set(key, { ...value, version: value.version + 1 });
+  return page.cursor;
+}
 
 /** Detects a handler on the wrong code, and a migration step that was skipped or repeated. */
 function findMismatch(rows: ReadonlyTable<Account, number>, version: number): string | null {
