@@ -22,7 +22,7 @@ Benchmarks (default: all):
     store-speed       single-row commands with each engine, against core's key-value machine
     store-blocking    the longest event-loop block in a snapshot, a scan and a restore
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
-    walrus-speed      appends and reads, compared with the raw disk and fio
+    walrus-speed      appends and reads, compared with bare loops and fio
     walrus-opening    opening, scanning and verifying a long log, and the memory of its index
     walrus-choices    the alternatives to the chosen file I/O and checksum
 

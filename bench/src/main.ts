@@ -81,15 +81,17 @@ function line({
   const comparison =
     peer === null
       ? ""
-      : `, ${peer}: ${peerValue === null ? "missing" : show(peerValue)}${ratio === null ? "" : ` (${ratio.toFixed(2)}x)`}`;
+      : `, ${peer}: ${peerValue === null ? "missing" : show(peerValue)}${ratio === null ? "" : ` (${showRatio(ratio)})`}`;
   const spread =
     samples.length > 1 ? ` [${show(Math.min(...samples))} to ${show(Math.max(...samples))}]` : "";
-  const aim = goalRatio !== null ? `${goalRatio.toFixed(2)}x` : goal === null ? null : show(goal);
+  const aim = goalRatio !== null ? showRatio(goalRatio) : goal === null ? null : show(goal);
   return `${name}: ${show(value)} ${unit}${spread}${comparison}${aim === null ? "" : `, goal ${aim}: ${verdict}`}`;
 }
 
 const show = (value: number): string =>
   Math.abs(value) >= 100 ? Math.round(value).toLocaleString("en") : value.toFixed(2);
+
+const showRatio = (ratio: number): string => `${ratio.toFixed(ratio < 0.1 ? 3 : 2)}x`;
 
 function context(): Record<string, unknown> {
   const [cpu] = cpus();

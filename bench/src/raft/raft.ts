@@ -5,7 +5,8 @@ import { type Group, openGroup, proposalsPerSecond } from "./group.js";
 const rounds = 5;
 
 /**
- * openraft's published figures for this setup, from an Apple M1 Max. Used if it cannot be built.
+ * openraft's published figures for this setup, from an Apple M1 Max. Shown if it cannot be built.
+ * They come from another machine, so no goal applies to them.
  */
 const published = { many: 1_014_000, one: 70_000 };
 
@@ -44,7 +45,7 @@ export async function benchRaft(progress: (line: string) => void): Promise<Row[]
         unit: "1/s",
         better: "more",
         samples: many,
-        goal: 1_000_000,
+        ...(peer !== null && { goalRatio: 0.85 }),
         peer: measuredOrPublished(published.many, "openraft 0.10", peerSamples.many),
       }),
       createRow({
@@ -52,7 +53,7 @@ export async function benchRaft(progress: (line: string) => void): Promise<Row[]
         unit: "1/s",
         better: "more",
         samples: one,
-        goal: 100_000,
+        ...(peer !== null && { goalRatio: 2 }),
         peer: measuredOrPublished(published.one, "openraft 0.10", peerSamples.one),
       }),
       createRow({

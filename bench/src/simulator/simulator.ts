@@ -35,14 +35,19 @@ export async function benchSimulator(progress: (line: string) => void): Promise<
       unit: "1/s",
       better: "more",
       samples: clusters,
-      goal: 250_000,
+      goalRatio: 0.012,
+      peer: { name: "the bare simulation, in this run", samples: bare },
     }),
     createRow({
       name: "simulator/cluster-seeds",
       unit: "1/min",
       better: "more",
       samples: seeds,
-      goal: 300,
+      goalRatio: 0.8,
+      peer: {
+        name: "million events of the bare simulation, in this run",
+        samples: bare.map((perSecond) => (60 * perSecond) / 1e6),
+      },
     }),
   ];
 }

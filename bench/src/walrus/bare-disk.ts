@@ -1,15 +1,18 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { closeSync, constants, openSync, rmSync, write, writeSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { median } from "../row.js";
 
 // Baselines: the disk's performance without a log, on the same file system and in the same run.
 const blockBytes = 256;
 
 const fileBytes = 4 * 1024 * 1024;
 
-/** Measures sequential asynchronous `O_DSYNC` writes per second to a zero-filled file. */
-export async function bareAsynchronousLoop(
+/** Measures sequential `O_DSYNC` writes per second to a zero-filled file. */
+export async function bareWriteLoop(
   directory: string,
   milliseconds: number,
+  mode: "asynchronous" | "blocking",
 ): Promise<number> {
   const path = `${directory}/bare`;
   const descriptor = openSync(
@@ -22,7 +25,9 @@ export async function bareAsynchronousLoop(
   const start = performance.now();
   let count = 0;
   while (performance.now() - start < milliseconds) {
-    await writeAt(descriptor, block, (count * blockBytes) % fileBytes);
+    const position = (count * blockBytes) % fileBytes;
+    if (mode === "blocking") writeSync(descriptor, block, 0, blockBytes, position);
+    else await writeAt(descriptor, block, position);
     count++;
   }
   const rate = (count / (performance.now() - start)) * 1000;
@@ -54,6 +59,30 @@ export async function bareAppends(
   closeSync(descriptor);
   rmSync(path);
   return rate;
+}
+
+/** Describes {@link bareReadGigabytesPerSecond} in a row. */
+export const bareReads = "plain reads from the page cache, in this run";
+
+/** Measures sequential asynchronous reads of 1 MiB from the page cache into one buffer. */
+export async function bareReadGigabytesPerSecond(directory: string): Promise<number> {
+  const path = `${directory}/bare`;
+  const block = new Uint8Array(1024 * 1024).fill(7);
+  const bytes = 256 * block.length;
+  const file = await open(path, "w+");
+  try {
+    for (let at = 0; at < bytes; at += block.length) await file.write(block);
+    const samples: number[] = [];
+    for (let pass = 0; pass < 5; pass++) {
+      const start = performance.now();
+      for (let at = 0; at < bytes; at += block.length) await file.read(block, 0, block.length, at);
+      samples.push(bytes / (performance.now() - start) / 1e6);
+    }
+    return median(samples);
+  } finally {
+    await file.close();
+    rmSync(path);
+  }
 }
 
 function writeAt(descriptor: number, block: Uint8Array, position: number): Promise<void> {

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { openWalrus, verifyWalrus, type WalrusOptions } from "@octopii/walrus";
 import { createRow, type Row } from "../row.js";
+import { bareReadGigabytesPerSecond, bareReads } from "./bare-disk.js";
 
 const gib = 1024 ** 3;
 
@@ -27,7 +28,8 @@ function openingRows(opening: OpeningFigures, memory: number): Row[] {
       unit: "GB/s",
       better: "more",
       samples: opening.recoveryGigabytesPerSecond,
-      goal: 2,
+      goalRatio: 0.25,
+      peer: { name: bareReads, samples: opening.bareGigabytesPerSecond },
     }),
     createRow({
       name: "walrus/verify",
@@ -40,7 +42,8 @@ function openingRows(opening: OpeningFigures, memory: number): Row[] {
       unit: "ms",
       better: "less",
       samples: opening.openMilliseconds,
-      goal: 200,
+      goalRatio: 1,
+      peer: { name: `1 GB of ${bareReads}`, samples: opening.bareGigabyteMilliseconds },
     }),
     createRow({
       name: "walrus/index-of-10-million-entries",
@@ -54,6 +57,10 @@ function openingRows(opening: OpeningFigures, memory: number): Row[] {
 
 interface OpeningFigures {
   readonly openMilliseconds: readonly number[];
+  /** The time to read 1 GB without a log, measured after each opening. */
+  readonly bareGigabyteMilliseconds: readonly number[];
+  /** The speed of reading without a log, measured after each recovery. */
+  readonly bareGigabytesPerSecond: readonly number[];
   /** The speed of reading and checking every byte. */
   readonly verifyGigabytesPerSecond: readonly number[];
   /** The speed of opening a synced log that was not closed and consists of one unsealed segment. */
@@ -71,11 +78,13 @@ async function openingFigures(
   try {
     await fill(path, bytes, { segmentBytes: 64 * 1024 * 1024, sync: "never" }, progress);
     const openMilliseconds: number[] = [];
+    const bareGigabyteMilliseconds: number[] = [];
     for (let round = 0; round < rounds; round++) {
       const start = performance.now();
       const log = await openWalrus({ directory: path });
       openMilliseconds.push(performance.now() - start);
       await log.close();
+      bareGigabyteMilliseconds.push(1000 / (await bareReadGigabytesPerSecond(directory)));
     }
     rmSync(path, { recursive: true, force: true });
     // Use the default sync policy. Opening an unsynced log also rewrites everything that may not be
@@ -83,6 +92,7 @@ async function openingFigures(
     await fill(path, gib / 2, { segmentBytes: gib }, progress);
     rmSync(`${path}/closed.mark`);
     const recovery: number[] = [];
+    const bareGigabytesPerSecond: number[] = [];
     const verify: number[] = [];
     const [segment = ""] = readdirSync(path).filter((name) => name.endsWith(".wal"));
     const size = statSync(`${path}/${segment}`).size;
@@ -95,9 +105,12 @@ async function openingFigures(
       recovery.push(size / (performance.now() - start) / 1e6);
       await log.close();
       rmSync(`${path}/closed.mark`);
+      bareGigabytesPerSecond.push(await bareReadGigabytesPerSecond(directory));
     }
     return {
       openMilliseconds,
+      bareGigabyteMilliseconds,
+      bareGigabytesPerSecond,
       verifyGigabytesPerSecond: verify,
       recoveryGigabytesPerSecond: recovery,
     };

@@ -2,7 +2,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
 import { createRow, type Figure, measuredOrPublished, type Row } from "../row.js";
-import { bareAppends, bareAsynchronousLoop, type FioResult, fioWriteAndSync } from "./bare-disk.js";
+import {
+  bareAppends,
+  bareReadGigabytesPerSecond,
+  bareReads,
+  bareWriteLoop,
+  type FioResult,
+  fioWriteAndSync,
+} from "./bare-disk.js";
 import {
   appendsPerSecond,
   batchedEntriesPerSecond,
@@ -18,10 +25,12 @@ const recordBytes = 24 + 256;
 
 const measured = [
   "bare",
+  "bareBlocking",
   "bareMany",
   "bareMost",
   "bareBatches",
   "bareLong",
+  "bareRead",
   "one",
   "blocking",
   "many",
@@ -68,9 +77,10 @@ export async function benchWalrusSpeed(progress: (line: string) => void): Promis
 
 async function measure(directory: string, samples: Samples): Promise<void> {
   // Measurements that are compared run back to back, because the disk's speed drifts.
-  const bare = await bareAsynchronousLoop(directory, milliseconds);
+  const bare = await bareWriteLoop(directory, milliseconds, "asynchronous");
   const one = await appendsPerSecond(directory, 1, 256, milliseconds);
   const fio: FioResult | null = fioWriteAndSync(directory, milliseconds / 1000);
+  samples.bareBlocking.push(await bareWriteLoop(directory, milliseconds, "blocking"));
   samples.blocking.push(
     await appendsPerSecond(directory, 1, 256, milliseconds, { blocking: true }),
   );
@@ -91,6 +101,7 @@ async function measure(directory: string, samples: Samples): Promise<void> {
     (100 * 4096 * (await measurePageCacheWrites(directory, 100 * 4096, 1_500))) / 1e9,
   );
   samples.long.push(((await batchedEntriesPerSecond(directory, 100, 4096, 150_000)) * 4096) / 1e9);
+  samples.bareRead.push(await bareReadGigabytesPerSecond(directory));
   samples.read.push(await readGigabytesPerSecond(directory, 1024, 300_000));
   samples.latency.push(await latencyUnderLoad(directory, one / 2, milliseconds));
   if (fio === null) return;
@@ -128,7 +139,7 @@ async function measureRust(
   samples.rustNever.push(await run("never", 2, 1, 1_000_000));
 }
 
-/** Creates the rows whose goal is a multiple of a disk baseline from the same run. */
+/** Creates the rows whose goal is a ratio to plain writes of the same size in the same run. */
 function diskRows(samples: Samples): Row[] {
   const fio = "fio write + fdatasync, 256 B, in this run";
   const row = (
@@ -139,47 +150,35 @@ function diskRows(samples: Samples): Row[] {
     peers: readonly number[],
   ): Row =>
     createRow({
-      name,
+      name: `walrus/append-always-${name}`,
       unit: "1/s",
       better: "more",
       samples: ours,
       goalRatio,
       peer: { name: peer, samples: peers },
     });
-  const loop = "asynchronous O_DSYNC loop on a zero-filled file, in this run";
+  const loop = "O_DSYNC loop on a zero-filled file, in this run";
+  const groups = "plain O_DSYNC writes of one group commit to a growing file, in this run";
   return [
-    row("walrus/append-always-1-writer", samples.one, 0.95, loop, samples.bare),
-    row("walrus/append-always-blocking", samples.blocking, 0.9, fio, samples.fioRate),
-    row("walrus/append-always-256-writers", samples.many, 90, fio, samples.fioRate),
-    row("walrus/append-always-4096-writers", samples.most, 180, fio, samples.fioRate),
-    createDiskRow("256-writers", samples.many, samples.bareMany),
-    createDiskRow("4096-writers", samples.most, samples.bareMost),
+    row("1-writer", samples.one, 0.8, `asynchronous ${loop}`, samples.bare),
+    row("blocking", samples.blocking, 0.7, `blocking ${loop}`, samples.bareBlocking),
+    row("256-writers", samples.many, 0.5, groups, samples.bareMany),
+    row("4096-writers", samples.most, 0.4, groups, samples.bareMost),
+    createRow({
+      name: "walrus/append-always-blocking-vs-fio",
+      unit: "1/s",
+      better: "more",
+      samples: samples.blocking,
+      peer: { name: fio, samples: samples.fioRate },
+    }),
     createRow({
       name: "walrus/append-p99.9-at-half-load",
       unit: "µs",
       better: "less",
       samples: samples.latency,
-      peer: {
-        name: `${fio}, p99.9 of its syncs`,
-        value: samples.fioLatency.length === 0 ? null : middle(samples.fioLatency),
-      },
+      peer: { name: `${fio}, p99.9 of its syncs`, samples: samples.fioLatency },
     }),
   ];
-}
-
-/** Compares with a plain write of the same number of bytes as one group commit. */
-function createDiskRow(writers: string, samples: readonly number[], peers: readonly number[]): Row {
-  const peer = {
-    name: "plain O_DSYNC writes of the same size to a growing file, in this run",
-    samples: peers,
-  };
-  return createRow({
-    name: `walrus/append-always-${writers}-vs-disk`,
-    unit: "1/s",
-    better: "more",
-    samples,
-    peer,
-  });
 }
 
 function speedRows(samples: Samples): Row[] {
@@ -190,7 +189,6 @@ function speedRows(samples: Samples): Row[] {
       unit: "1/s",
       better: "more",
       samples: samples.batches,
-      goal: 2_500_000,
       peer: measuredOrPublished(1_205_762, "Walrus in Rust", samples.rustNever),
     }),
     createRow({
@@ -198,6 +196,7 @@ function speedRows(samples: Samples): Row[] {
       unit: "1/s",
       better: "more",
       samples: samples.batches,
+      goalRatio: 0.2,
       peer: { name: bare, samples: samples.bareBatches },
     }),
     createRow({
@@ -205,7 +204,7 @@ function speedRows(samples: Samples): Row[] {
       unit: "GB/s",
       better: "more",
       samples: samples.long,
-      goal: 1.5,
+      goalRatio: 0.4,
       peer: { name: bare, samples: samples.bareLong },
     }),
     createRow({
@@ -213,7 +212,8 @@ function speedRows(samples: Samples): Row[] {
       unit: "GB/s",
       better: "more",
       samples: samples.read,
-      goal: 1.5,
+      goalRatio: 0.15,
+      peer: { name: bareReads, samples: samples.bareRead },
     }),
   ];
 }
@@ -238,8 +238,4 @@ function rustRows({ blocking, rustOne, syncedBatches, rustSyncedBatches }: Sampl
       samples: rustSyncedBatches,
     }),
   ];
-}
-
-function middle(samples: readonly number[]): number {
-  return [...samples].sort((a, b) => a - b)[samples.length >> 1] ?? Number.NaN;
 }
