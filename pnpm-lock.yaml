@@ -200,6 +200,9 @@ importers:
       '@octopii/certificates':
         specifier: workspace:^
         version: link:../packages/certificates
+      '@octopii/coordination':
+        specifier: workspace:^
+        version: link:../packages/coordination
       '@octopii/core':
         specifier: workspace:^
         version: link:../packages/core

@@ -1,0 +1,110 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, openSync, readFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+
+/** A running cluster of Octopii or etcd, with one process per member on loopback. */
+export interface Cluster {
+  readonly members: readonly Member[];
+  /** Waits for a leader. Throws after 30 s. */
+  findLeader(): Promise<Member>;
+  /** Stops all members. */
+  close(): Promise<void>;
+}
+
+/** The options that both kinds of cluster have. */
+export interface ClusterOptions {
+  /** An empty directory for data, certificates and logs. */
+  readonly directory: string;
+  /** Default: 3. */
+  readonly size?: number | undefined;
+  /** Returns the port through which other members reach a member that listens on `port`. */
+  readonly route?: ((port: number) => Promise<number>) | undefined;
+}
+
+const running = new Set<ChildProcess>();
+process.once("exit", () => {
+  for (const child of running) child.kill("SIGKILL");
+});
+
+/** One member's process. It can be restarted with the same data and address. */
+export class Member {
+  /** The `host:port` for clients. */
+  readonly address: string;
+  readonly #command: readonly string[];
+  readonly #logFile: string;
+  #child: ChildProcess | null = null;
+
+  constructor(address: string, command: readonly string[], logFile: string) {
+    this.address = address;
+    this.#command = command;
+    this.#logFile = logFile;
+  }
+
+  /** Spawns the process, without waiting for it to listen. */
+  start(): void {
+    const [program = "", ...args] = this.#command;
+    const log = openSync(this.#logFile, "a");
+    const child = spawn(program, args, { stdio: ["ignore", log, log] });
+    closeSync(log);
+    running.add(child);
+    child.once("exit", () => running.delete(child));
+    this.#child = child;
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child?.kill(signal);
+  }
+
+  /** Sends `signal` and waits for the process to exit. */
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    if (this.#child === null || !running.has(this.#child)) return;
+    const exited = once(this.#child, "exit");
+    this.signal(signal);
+    await exited;
+  }
+
+  /** Returns the end of the process's output. */
+  readLog(): string {
+    return this.#child === null ? "" : readFileSync(this.#logFile, "utf8").slice(-1_000);
+  }
+
+  /** Returns the resident set size. Needs Linux. */
+  readMemoryMiB(): number {
+    const status = readFileSync(`/proc/${this.#child?.pid}/status`, "utf8");
+    return Number(/VmRSS:\s*(\d+)/.exec(status)?.[1]) / 1_024;
+  }
+}
+
+/** Polls `find` until it returns the leader. */
+export async function waitForLeader(
+  members: readonly Member[],
+  find: () => Promise<Member | undefined>,
+): Promise<Member> {
+  for (const end = performance.now() + 30_000; performance.now() < end; await sleep(50)) {
+    const leader = await find();
+    if (leader !== undefined) return leader;
+  }
+  const logs = members.map((member) => member.readLog()).join("\n");
+  throw new Error(`The cluster did not elect a leader within 30 s. Its logs end with:\n${logs}`);
+}
+
+// Below the ephemeral range, so that no outgoing connection takes the port of a stopped member.
+let nextPort = 10_000 + Math.floor(Math.random() * 9_000);
+
+/** Returns a TCP port that is free on loopback and that no earlier call returned. */
+export async function findFreePort(): Promise<number> {
+  for (;;) {
+    const port = nextPort++;
+    const server = createServer().listen(port, "127.0.0.1");
+    try {
+      await once(server, "listening");
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "EADDRINUSE") continue;
+      throw error;
+    }
+    await once(server.close(), "close");
+    return port;
+  }
+}

@@ -1,0 +1,122 @@
+import { execFile, execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import {
+  type Cluster,
+  type ClusterOptions,
+  findFreePort,
+  Member,
+  waitForLeader,
+} from "./cluster.js";
+import { writeSelfSignedCertificate } from "./self-signed-certificate.js";
+
+/** The programs that {@link buildEtcd} built. */
+export interface Etcd {
+  readonly server: string;
+  readonly client: string;
+  /** The server's version, such as `3.7.5`. */
+  readonly version: string;
+}
+
+export interface EtcdOptions extends ClusterOptions {
+  /** Additional flags for each member. */
+  readonly flags?: readonly string[] | undefined;
+}
+
+export interface EtcdCluster extends Cluster {
+  /** Returns the command line of the Go client. `peers/etcd/main.go` describes the modes. */
+  getClientCommand(mode: "rounds" | "sequential" | "leader"): [string, ...string[]];
+}
+
+/**
+ * Builds the client in `bench/peers/etcd`, and the server from its published module unless
+ * `OCTOPII_BENCH_ETCD` names one.
+ * @returns Null if Go is missing, a build fails, or the server is older than 3.6.
+ */
+export function buildEtcd(progress: (line: string) => void): Etcd | null {
+  const build = (name: string, source: string): string => {
+    const program = join(import.meta.dirname, "../../.cache/peers", name);
+    execFileSync("go", ["build", "-o", program, source], {
+      cwd: join(import.meta.dirname, "../../peers/etcd"),
+      stdio: ["ignore", process.stderr, process.stderr],
+    });
+    return program;
+  };
+  progress("etcd: building with Go, which takes a few minutes the first time");
+  try {
+    const client = build("etcd-peer", ".");
+    const server = process.env.OCTOPII_BENCH_ETCD ?? build("etcd", "go.etcd.io/etcd/server/v3");
+    const output = execFileSync(server, ["--version"], { encoding: "utf8" });
+    const version = /etcd Version: (\S+)/.exec(output)?.[1] ?? "0";
+    if (version.localeCompare("3.6", "en", { numeric: true }) < 0)
+      throw new Error(`${server} has version ${version}, but 3.6 or later is required`);
+    progress(`etcd: version ${version}`);
+    return { server, client, version };
+  } catch (error) {
+    progress(`etcd: missing (${(error as Error).message}). It needs Go; see bench/README.md.`);
+    return null;
+  }
+}
+
+/**
+ * Starts etcd with mutual TLS for clients and peers, and otherwise defaults. Waits for a leader.
+ */
+export async function startEtcdCluster(etcd: Etcd, options: EtcdOptions): Promise<EtcdCluster> {
+  writeSelfSignedCertificate(options.directory);
+  const members = await configureMembers(etcd, options);
+  for (const member of members) member.start();
+  const getClientCommand: EtcdCluster["getClientCommand"] = (mode) => [
+    etcd.client,
+    mode,
+    options.directory,
+    ...members.map(({ address }) => address),
+  ];
+  const findLeader = () =>
+    waitForLeader(members, async () => {
+      const [program, ...args] = getClientCommand("leader");
+      const { stdout } = await promisify(execFile)(program, args);
+      return members.find(({ address }) => address === stdout.trim());
+    });
+  await findLeader();
+  const close = async (): Promise<void> => {
+    await Promise.all(members.map((member) => member.stop("SIGKILL")));
+  };
+  return { members, getClientCommand, findLeader, close };
+}
+
+async function configureMembers(
+  { server }: Etcd,
+  { directory, size = 3, route, flags = [] }: EtcdOptions,
+): Promise<Member[]> {
+  const nodes = [];
+  for (let id = 1; id <= size; id++) {
+    const peerPort = await findFreePort();
+    const peerUrl = `https://127.0.0.1:${(await route?.(peerPort)) ?? peerPort}`;
+    const address = `127.0.0.1:${await findFreePort()}`;
+    nodes.push({ name: `node-${id}`, peerPort, peerUrl, address });
+  }
+  const initialCluster = nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+  const tlsFlags = ["--", "--peer-"].flatMap((prefix) => [
+    `${prefix}cert-file=${join(directory, "tls.crt")}`,
+    `${prefix}key-file=${join(directory, "tls.key")}`,
+    `${prefix}trusted-ca-file=${join(directory, "tls.crt")}`,
+    `${prefix}client-cert-auth`,
+  ]);
+  return nodes.map(({ name, peerPort, peerUrl, address }) => {
+    const command = [
+      server,
+      `--name=${name}`,
+      `--data-dir=${join(directory, name)}`,
+      `--listen-client-urls=https://${address}`,
+      `--advertise-client-urls=https://${address}`,
+      `--listen-peer-urls=https://127.0.0.1:${peerPort}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=${initialCluster}`,
+      // At the default level, etcd spends CPU time on logging each slow request under load.
+      "--log-level=error",
+      ...tlsFlags,
+      ...flags,
+    ];
+    return new Member(address, command, join(directory, `${name}.log`));
+  });
+}

@@ -1,0 +1,122 @@
+import { mkdirSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import {
+  createAuthority,
+  type IssuedCertificate,
+  identifyForCluster,
+  issueClientCertificate,
+  issueNodeCertificate,
+  readCertificateDirectory,
+} from "@octopii/certificates";
+import { createClient, type TransportOptions } from "@octopii/core";
+import { createQuicTransport } from "@octopii/transport-quic";
+import { createTcpTransport } from "@octopii/transport-tcp";
+import {
+  type Cluster,
+  type ClusterOptions,
+  findFreePort,
+  Member,
+  waitForLeader,
+} from "./cluster.js";
+
+export interface OctopiiOptions extends ClusterOptions {
+  readonly transport: "tcp" | "quic" | "auto";
+  readonly transportOptions?: TransportOptions | undefined;
+  /** Does not start node 1, so that the caller can run it from `node-1/config.json`. */
+  readonly isFirstEmbedded?: boolean | undefined;
+}
+
+export interface OctopiiCluster extends Cluster {
+  /** The `certificates` option of `connect()`. */
+  readonly clientCertificates: string;
+}
+
+const cluster = "bench";
+const cli = join(import.meta.dirname, "../../../packages/cli/dist/main.js");
+
+/** Starts `octopii node` processes from the built CLI, with default options. Waits for a leader. */
+export async function startOctopiiCluster(options: OctopiiOptions): Promise<OctopiiCluster> {
+  const { directory, transport, isFirstEmbedded } = options;
+  const authority = await createAuthority({ cluster });
+  const members = await configureMembers(options, authority);
+  const clientCertificates = join(directory, "client");
+  const issued = await issueClientCertificate(authority, { cluster, name: "client" });
+  writeCertificates(clientCertificates, authority, issued);
+  const started = members.slice(isFirstEmbedded ? 1 : 0);
+  for (const member of started) member.start();
+  const findLeader = () =>
+    waitForLeader(members, () => queryLeader(started, transport, clientCertificates));
+  await findLeader();
+  const close = async (): Promise<void> => {
+    // A process writes its profile only when it exits normally.
+    const signal = process.env.OCTOPII_BENCH_PROFILES === undefined ? "SIGKILL" : "SIGTERM";
+    await Promise.all(members.map((member) => member.stop(signal)));
+  };
+  return { members, clientCertificates, findLeader, close };
+}
+
+/** Returns the Node.js flags that write a CPU profile to `$OCTOPII_BENCH_PROFILES/name`, if set. */
+export function getProfileFlags(name: string): string[] {
+  const { OCTOPII_BENCH_PROFILES: profiles, INIT_CWD: base = "." } = process.env;
+  if (profiles === undefined) return [];
+  return ["--cpu-prof", `--cpu-prof-dir=${resolve(base, profiles, name)}`];
+}
+
+async function configureMembers(
+  { directory, size = 3, route, transport, transportOptions }: OctopiiOptions,
+  authority: IssuedCertificate,
+): Promise<Member[]> {
+  const nodes = [];
+  for (let id = 1; id <= size; id++) {
+    const port = await findFreePort();
+    const address = `127.0.0.1:${(await route?.(port)) ?? port}`;
+    nodes.push({ id, address, listenAddress: `127.0.0.1:${port}` });
+  }
+  const members = nodes.map(({ id, address }) => ({ id, address }));
+  return Promise.all(
+    nodes.map(async ({ id, listenAddress }) => {
+      const name = `node-${id}`;
+      const home = join(directory, name);
+      const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
+      writeCertificates(home, authority, issued);
+      const files = { certificate: "tls.crt", privateKey: "tls.key", authorities: "ca.crt" };
+      const network = { listenAddress, transport, transportOptions };
+      const config = { cluster, id, members, directory: join(home, "data"), ...network, ...files };
+      const configFile = join(home, "config.json");
+      writeFileSync(configFile, JSON.stringify(config));
+      const flags = getProfileFlags(`${basename(directory)}-${name}`);
+      const command = [process.execPath, ...flags, cli, "node", "--config", configFile];
+      return new Member(listenAddress, command, join(home, "log"));
+    }),
+  );
+}
+
+function writeCertificates(
+  directory: string,
+  authority: IssuedCertificate,
+  { certificate, privateKey }: IssuedCertificate,
+): void {
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "ca.crt"), authority.certificate);
+  writeFileSync(join(directory, "tls.crt"), certificate);
+  writeFileSync(join(directory, "tls.key"), privateKey, { mode: 0o600 });
+}
+
+/** Uses new connections and closes them, so that they add no traffic to a measurement. */
+async function queryLeader(
+  members: readonly Member[],
+  transportName: OctopiiOptions["transport"],
+  certificates: string,
+): Promise<Member | undefined> {
+  const transport = (transportName === "quic" ? createQuicTransport : createTcpTransport)({
+    credentials: await readCertificateDirectory(certificates),
+    identify: identifyForCluster({ cluster }),
+  });
+  const client = createClient({ addresses: members.map(({ address }) => address) }, { transport });
+  const statuses = await Promise.all(
+    members.map(({ address }) => client.status(address, { timeoutMs: 1_000 }).catch(() => null)),
+  );
+  await client.close();
+  await transport.close();
+  return members.find((_, position) => statuses[position]?.role === "leader");
+}
