@@ -67,7 +67,7 @@ class EncodableChecker {
     if (/\p{Surrogate}/u.test(text))
       this.#reject("an unpaired surrogate", "Call toWellFormed() first.");
     // cbor-x drops the mark only from long strings. Reject it always, so that tests find the fault.
-    if (text.startsWith("\ufeff"))
+    if (text.charCodeAt(0) === 0xfeff)
       this.#reject("a leading byte order mark", "Remove it, or send the text as bytes.");
   }
 
@@ -83,7 +83,10 @@ class EncodableChecker {
     if (types.isProxy(value)) this.#reject("a proxy", "Copy it to a plain value.");
     const prototype: unknown = Object.getPrototypeOf(value);
     if (prototype === Object.prototype) {
-      for (const key of Reflect.ownKeys(value)) this.#checkProperty(value, key, depth + 1);
+      // Two calls are faster than Reflect.ownKeys().
+      for (const key of Object.getOwnPropertyNames(value))
+        this.#checkProperty(value, key, depth + 1);
+      for (const key of Object.getOwnPropertySymbols(value)) this.#checkProperty(value, key, depth);
     } else if (prototype === Array.prototype && Array.isArray(value)) {
       for (let index = 0; index < value.length; index++)
         this.#checkProperty(value, index, depth + 1);
