@@ -29,12 +29,19 @@ const allowedImports = {
   },
   "shipping-lane": {},
   core: {
-    packages: ["raft", "walrus", "rpc", "shipping-lane", "certificates"],
-    lazy: ["transport-quic", "transport-tcp"],
+    packages: [
+      "raft",
+      "walrus",
+      "rpc",
+      "shipping-lane",
+      "certificates",
+      "transport-quic",
+      "transport-tcp",
+    ],
     npm: ["piscina", "sorted-btree"],
   },
   store: {
-    packages: ["core", "rpc", "certificates", "transport-tcp", "transport-quic"],
+    packages: ["core", "rpc", "certificates"],
     inTests: ["walrus"],
     npm: ["sorted-btree"],
   },

@@ -264,9 +264,6 @@ importers:
       '@octopii/core':
         specifier: workspace:^
         version: link:../../packages/core
-      '@octopii/transport-quic':
-        specifier: workspace:^
-        version: link:../../packages/transport-quic
     devDependencies:
       tsx:
         specifier: 'catalog:'
@@ -318,9 +315,6 @@ importers:
       '@octopii/core':
         specifier: workspace:^
         version: link:../../packages/core
-      '@octopii/transport-quic':
-        specifier: workspace:^
-        version: link:../../packages/transport-quic
     devDependencies:
       tsx:
         specifier: 'catalog:'
@@ -461,12 +455,6 @@ importers:
       '@octopii/store':
         specifier: workspace:^
         version: link:../store
-      '@octopii/transport-quic':
-        specifier: workspace:^
-        version: link:../transport-quic
-      '@octopii/transport-tcp':
-        specifier: workspace:^
-        version: link:../transport-tcp
       '@octopii/walrus':
         specifier: workspace:^
         version: link:../walrus
@@ -480,6 +468,9 @@ importers:
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
+      '@octopii/transport-quic':
+        specifier: workspace:*
+        version: link:../transport-quic
 
   packages/common:
     dependencies:
@@ -529,6 +520,12 @@ importers:
       '@octopii/shipping-lane':
         specifier: workspace:^
         version: link:../shipping-lane
+      '@octopii/transport-quic':
+        specifier: workspace:^
+        version: link:../transport-quic
+      '@octopii/transport-tcp':
+        specifier: workspace:^
+        version: link:../transport-tcp
       '@octopii/walrus':
         specifier: workspace:^
         version: link:../walrus
@@ -545,12 +542,6 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
-      '@octopii/transport-quic':
-        specifier: workspace:*
-        version: link:../transport-quic
-      '@octopii/transport-tcp':
-        specifier: workspace:*
-        version: link:../transport-tcp
       piscina:
         specifier: 'catalog:'
         version: 5.3.2
@@ -683,9 +674,6 @@ importers:
       '@octopii/rpc':
         specifier: workspace:^
         version: link:../rpc
-      '@octopii/transport-tcp':
-        specifier: workspace:^
-        version: link:../transport-tcp
       sorted-btree:
         specifier: 'catalog:'
         version: 2.1.0
@@ -699,9 +687,6 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
-      '@octopii/transport-quic':
-        specifier: workspace:*
-        version: link:../transport-quic
       '@octopii/walrus':
         specifier: workspace:*
         version: link:../walrus

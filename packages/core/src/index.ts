@@ -41,6 +41,10 @@ export {
   raftProtocol,
   TransportPeerNetwork,
 } from "./network/raft/transport-peer-network.js";
+export {
+  type CreateTransportOptions,
+  createTransport,
+} from "./network/transport/create-transport.js";
 export type { ClusterAdmin } from "./protocol/cluster-admin.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntriesOptions, LogEntry } from "./replication/log-entries.js";
@@ -73,7 +77,7 @@ export {
 } from "./types/errors.js";
 export type { AlarmChanged, NodeEvent, ReplicaHalted } from "./types/events.js";
 export type { Halt } from "./types/halt.js";
-export type { Member, NodeOptions, TransportOptions } from "./types/node-options.js";
+export type { Member, NodeOptions, TransportName, TransportOptions } from "./types/node-options.js";
 export type { Authorize, Operation } from "./types/operation.js";
 export type { Replicated } from "./types/replicated.js";
 export type { Restorable } from "./types/state-machine.js";

@@ -3,6 +3,7 @@
  *
  * @packageDocumentation
  */
+export { loadNativeEngine } from "./adapters/engine.js";
 export { quicCodes } from "./codes.js";
 // For custom sockets or engines, for example in a simulation.
 export type {

@@ -10,7 +10,7 @@ export interface QuicTransportOptions extends TlsTransportOptions {
   readonly maxHandshakeBytes?: number;
   /**
    * The largest UDP payload to send, from 1,200 to 16,383. There is no path MTU discovery, so raise
-   * it only if the whole path supports the size. Default: 1,350.
+   * it only if the whole path supports the size. Default: 1,200.
    */
   readonly udpPayloadBytes?: number;
   /**
@@ -38,8 +38,8 @@ export const quicTransportDefaults: Omit<QuicTransportConfig, "credentials" | "i
   // A handshake with a certificate chain of a few KiB, with each packet retransmitted several
   // times.
   maxHandshakeBytes: 64 * kibibyte,
-  // Fits a tunneled Ethernet path over IPv4 or IPv6.
-  udpPayloadBytes: 1_350,
+  // Every path that supports QUIC carries this size (RFC 9000 §14).
+  udpPayloadBytes: 1_200,
   // One burst from a fast sender. Linux grants 208 KiB unless net.core.rmem_max is raised.
   systemBufferBytes: 4 * mebibyte,
   congestionControl: "cubic",

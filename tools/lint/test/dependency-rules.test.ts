@@ -95,21 +95,17 @@ const fixtures: Record<string, Fixture> = {
   "packages/core/src/core-to-components.ts": allowed(
     all("raft", "walrus", "rpc", "shipping-lane", "certificates", "system"),
   ),
-  "packages/core/src/core-to-transport.ts": forbidden(
-    value("@octopii/transport-quic"),
-    "lazy-core",
-  ),
-  "packages/core/src/core-to-transport-lazy.ts": allowed(
-    lazy("@octopii/transport-quic") + type("@octopii/transport-tcp"),
-  ),
-  "packages/core/src/core-to-transport-both.ts": allowed(
-    inline("@octopii/transport-quic") + lazy("@octopii/transport-quic"),
-  ),
-  "packages/core/src/core-to-transport-mixed.ts": forbidden(
+  "packages/core/src/core-to-transport.ts": allowed(all("transport-quic", "transport-tcp")),
+  "packages/rpc/src/to-peer-mixed.ts": forbidden(
     inline("@octopii/transport-quic") + value("@octopii/transport-quic"),
-    "lazy-core",
+    "lazy-rpc",
+    "rpc-optional-peers",
   ),
-  "packages/rpc/src/service/adapters/load-transport.ts": allowed(lazy("@octopii/transport-tcp")),
+  "packages/rpc/src/service/adapters/load-transport.ts": allowed(
+    inline("@octopii/transport-quic") +
+      lazy("@octopii/transport-quic") +
+      type("@octopii/transport-tcp"),
+  ),
   "packages/rpc/src/to-peer.ts": forbidden(
     value("@octopii/transport-tcp"),
     "lazy-rpc",

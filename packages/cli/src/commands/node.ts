@@ -17,8 +17,9 @@ The node runs until SIGTERM or Ctrl-C.
 The configuration requires "cluster", "id", "directory", "members" (a list of
 { "id", "address" }), and the paths "certificate", "privateKey" and
 "authorities", relative to the file. It may also set "listenAddress",
-"transport" ("quic" or "tcp"), "transportOptions" and any other node option.
-When the certificate files change, the node loads them without a restart.
+"transport" ("auto", "quic" or "tcp"), "transportOptions" and any other node
+option. When the certificate files change, the node loads them without a
+restart.
 
 To join a running cluster, list only the new node in "members" and set "join" to
 the HOST:PORT of any member.
@@ -71,17 +72,13 @@ async function runNode(
           logInboxEvent(logger, update),
         );
   const shutdown = new ShutdownListener();
-  const node = createStoreNode(
-    coordinationStore,
-    { ...options, transport: options.transport ?? "quic" },
-    {
-      logger,
-      onOffer,
-      onEvent: (event) => {
-        if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
-      },
+  const node = createStoreNode(coordinationStore, options, {
+    logger,
+    onOffer,
+    onEvent: (event) => {
+      if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
     },
-  );
+  });
   let watch: CredentialsWatch | null = null;
   try {
     await startUnlessStopping(node, shutdown);

@@ -20,13 +20,17 @@ import type { TlsCredentials } from "@octopii/interfaces";
 import { connect as connectToStore } from "@octopii/store";
 import type { CoordinationClient } from "../coordination-client.js";
 import { ConfigFile, formatValue } from "./config-file.js";
-import { createTransport, readTransportConfig, type TransportConfig } from "./transport-config.js";
+import {
+  createConfiguredTransport,
+  readTransportConfig,
+  type TransportConfig,
+} from "./transport-config.js";
 
 const configRules: Rules<ClientConfig> = {
   cluster: aString,
   addresses: arrayOf(aString),
   credentials: anObject,
-  transport: oneOf("quic", "tcp"),
+  transport: oneOf("auto", "quic", "tcp"),
   transportOptions: anObject,
   connectTimeoutMs: aNumber,
 };
@@ -131,7 +135,7 @@ function toClientArguments(
   checkArgument(caller, "config", config, anObject);
   checkOptions(caller, config, configRules, "config");
   const { cluster, addresses, credentials, connectTimeoutMs } = config;
-  const transport = createTransport(config, {
+  const transport = createConfiguredTransport(config, {
     credentials,
     identify: identifyForCluster({ cluster }),
     idleTimeoutMs,

@@ -1,14 +1,12 @@
 import { OptionValidator } from "@octopii/common";
-import type { TransportOptions } from "@octopii/core";
+import { createTransport, type TransportName, type TransportOptions } from "@octopii/core";
 import type { RotatingTransport, TlsTransportOptions } from "@octopii/interfaces";
-import { createQuicTransport } from "@octopii/transport-quic";
-import { createTcpTransport } from "@octopii/transport-tcp";
 import { type ConfigFile, formatValue } from "./config-file.js";
 
 /** The fields of a configuration that select and tune the transport. */
 export interface TransportConfig {
-  /** The transport that the nodes use. Default: `quic`. */
-  readonly transport?: "quic" | "tcp";
+  /** Default: `auto`. */
+  readonly transport?: TransportName;
   readonly transportOptions?: TransportOptions;
 }
 
@@ -20,14 +18,16 @@ const placeholders: TlsTransportOptions = {
 
 /** Reads `transport` and `transportOptions`, and records their problems in `file`. */
 export function readTransportConfig(file: ConfigFile): TransportConfig {
-  const transport = file.get("transport") ?? "quic";
-  if (transport !== "quic" && transport !== "tcp") {
-    file.problems.push(`transport must be "quic" or "tcp", but it is ${formatValue(transport)}`);
+  const transport = file.get("transport") ?? "auto";
+  if (transport !== "auto" && transport !== "quic" && transport !== "tcp") {
+    file.problems.push(
+      `transport must be "auto", "quic" or "tcp", but it is ${formatValue(transport)}`,
+    );
     return {};
   }
   const transportOptions = file.get("transportOptions") as TransportOptions | undefined;
   if (transportOptions === undefined) return { transport };
-  const { credentials, identify, ...allowed } = { ...transportOptions };
+  const { credentials, identify, transport: _, ...allowed } = { ...transportOptions };
   const validator = new OptionValidator().rejectUnknown(
     transportOptions,
     allowed,
@@ -36,7 +36,7 @@ export function readTransportConfig(file: ConfigFile): TransportConfig {
   try {
     if (validator.isValid)
       validator.include(
-        () => createTransport({ transport, transportOptions }, placeholders),
+        () => createConfiguredTransport({ transport, transportOptions }, placeholders),
         (name) => `transportOptions.${name}`,
       );
     validator.throwIfInvalid(transport);
@@ -47,10 +47,9 @@ export function readTransportConfig(file: ConfigFile): TransportConfig {
 }
 
 /** Creates the configured transport. Its `transportOptions` override `options`. */
-export function createTransport(
-  { transport, transportOptions }: TransportConfig,
+export function createConfiguredTransport(
+  { transport = "auto", transportOptions }: TransportConfig,
   options: TlsTransportOptions,
 ): RotatingTransport {
-  const create = transport === "tcp" ? createTcpTransport : createQuicTransport;
-  return create({ ...options, ...transportOptions });
+  return createTransport({ ...options, ...transportOptions, transport });
 }

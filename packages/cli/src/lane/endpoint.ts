@@ -3,7 +3,7 @@ import { getErrorMessage } from "@octopii/common";
 import type { Connection, Listener, Transport } from "@octopii/interfaces";
 import { ConfigFile, formatValue, type Remedies } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
-import { createTransport, readTransportConfig } from "../config/transport-config.js";
+import { createConfiguredTransport, readTransportConfig } from "../config/transport-config.js";
 import { CliError } from "../errors.js";
 
 /**
@@ -43,7 +43,7 @@ export function openTransport(
     file.problems.push('certificate must be a node certificate (see "octopii certs issue --node")');
   }
   file.check();
-  return createTransport(transport, {
+  return createConfiguredTransport(transport, {
     credentials,
     identify: identifyForCluster({ cluster: cluster as string }),
   });

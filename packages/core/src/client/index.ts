@@ -1,7 +1,7 @@
 /**
  * The client for programs that are not cluster members. It finds the leader, retries calls that
- * certainly failed, and reports unknown outcomes. This entry point loads neither the WAL nor a
- * transport. `@octopii/core` exports the same names.
+ * certainly failed, and reports unknown outcomes. This entry point does not load the
+ * WAL. `@octopii/core` exports the same names.
  *
  * @packageDocumentation
  */
@@ -13,6 +13,10 @@ export {
   keyValueClient,
 } from "../machines/key-value/key-value-client.js";
 export type { KeyPage } from "../machines/key-value/key-value-codec.js";
+export {
+  type CreateTransportOptions,
+  createTransport,
+} from "../network/transport/create-transport.js";
 export type { ClusterAdmin } from "../protocol/cluster-admin.js";
 export type { Session, SessionCallOptions } from "../protocol/session.js";
 export type {
@@ -29,6 +33,7 @@ export {
   isCoreError,
 } from "../types/errors.js";
 export type { Halt } from "../types/halt.js";
+export type { TransportName } from "../types/node-options.js";
 export type { Replicated } from "../types/replicated.js";
 export { isRejection, Rejection } from "../types/state-machine.js";
 export type { MemberStatus, NodeRole, NodeStatus } from "../types/status.js";

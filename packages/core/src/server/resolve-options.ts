@@ -57,7 +57,7 @@ const rules: Partial<Rules<NodeOptions>> = {
   directory: text("a path"),
   maxRpcMemoryBytes: optional(integer(2 ** 20, 2 ** 40)),
   maxClients: optional(integer(1, 500_000)),
-  transport: optional(oneOf("quic", "tcp")),
+  transport: optional(oneOf("auto", "quic", "tcp")),
   listenAddress: optional(rule("host:port", (value) => isAddress(value, 0))),
 };
 
@@ -82,7 +82,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     address,
     listenAddress: options.listenAddress ?? address,
     credentials: options.credentials ?? null,
-    transport: options.transport ?? "quic",
+    transport: options.transport ?? "auto",
     transportOptions: { ...options.transportOptions },
     requestTimeoutMs,
     // An election is usually over by then.
@@ -159,7 +159,7 @@ function validateTransportOptions(
       "transportOptions.maxConnections",
       "is derived from maxClients: set that instead",
     );
-  const { credentials, identify, ...allowed } = { ...transportOptions };
+  const { credentials, identify, transport, ...allowed } = { ...transportOptions };
   validator.rejectUnknown(transportOptions, allowed, "transportOptions.");
 }
 

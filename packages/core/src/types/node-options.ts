@@ -2,6 +2,12 @@ import type { NodeId, TlsCredentials, TlsTransportOptions } from "@octopii/inter
 import type { RaftNodeOptions } from "@octopii/raft";
 import type { ShippingLaneConfig, ShippingLaneOptions } from "@octopii/shipping-lane";
 
+/**
+ * `auto` listens on QUIC and TCP at one port number. It dials QUIC, and falls back to TCP if the
+ * native binary is missing or UDP does not get through. `quic` and `tcp` use only that protocol.
+ */
+export type TransportName = "auto" | "quic" | "tcp";
+
 /** A cluster member's ID and address. */
 export interface Member {
   readonly id: NodeId;
@@ -67,11 +73,10 @@ export interface NodeOptions
    */
   readonly credentials?: TlsCredentials;
   /**
-   * The transport, which must be the same on every node: `quic` (UDP, needs
-   * `@octopii/transport-quic`) or `tcp` (needs `@octopii/transport-tcp`). Ignored if a transport is
-   * passed in. Default: `quic`.
+   * The protocols to listen on and dial. Any two nodes need one in common. Ignored if a transport
+   * is passed in. Default: `auto`.
    */
-  readonly transport?: "quic" | "tcp";
+  readonly transport?: TransportName;
   /**
    * Settings for the transport, such as `idleTimeoutMs`. `start()` rejects an unknown or invalid
    * one with `CONFIGURATION_INVALID`. Not allowed if a transport is passed in.
@@ -113,7 +118,7 @@ export interface NodeConfig {
   readonly address: string;
   readonly listenAddress: string;
   readonly credentials: TlsCredentials | null;
-  readonly transport: "quic" | "tcp";
+  readonly transport: TransportName;
   readonly transportOptions: TransportOptions;
   readonly requestTimeoutMs: number;
   /** How long this node retries a client's call before the client should try another member. */

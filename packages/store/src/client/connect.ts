@@ -21,6 +21,8 @@ import {
   type ClientDependencies,
   type ClientOptions,
   createClient,
+  createTransport,
+  type TransportName,
 } from "@octopii/core/client";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { isRpcError } from "@octopii/rpc";
@@ -32,7 +34,6 @@ import { watch } from "../feed/watch.js";
 import { type Call, getSize, maxBatchBytes } from "../requests/batch.js";
 import { type BatchRequest, callMethod, fromReply, inputLimitMethod } from "../rpc/protocol.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
-import { loadTransport } from "./adapters/load-transport.js";
 import { Caller, createInputTooLargeError } from "./caller.js";
 import { createRemoteFeed } from "./remote-feed.js";
 
@@ -45,8 +46,8 @@ export interface ConnectOptions extends ClientOptions, CertificateOptions {
   readonly name?: string;
   /** The client's certificate, its private key and the authorities that it trusts. */
   readonly credentials?: TlsCredentials;
-  /** The transport of the nodes. `quic` needs `@octopii/transport-quic`. Default: `tcp`. */
-  readonly transport?: "tcp" | "quic";
+  /** The protocols to dial. Default: `auto`, which prefers QUIC and falls back to TCP. */
+  readonly transport?: TransportName;
 }
 
 /** Longer than any handler's name. */
@@ -68,7 +69,7 @@ const optionRules: Rules<ConnectOptions> = {
   certificates: aPath,
   dev: boolean,
   credentials: anObject,
-  transport: oneOf("tcp", "quic"),
+  transport: oneOf("auto", "quic", "tcp"),
 };
 const aDirectory = rule("a directory (or set dev: true for a single local node)", aPath.accepts);
 const aTransport = withMethods("a transport", "connect", "close");
@@ -136,15 +137,17 @@ async function openClient(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies>,
 ): Promise<Client> {
-  const { name, certificates, dev, credentials, transport: kind = "tcp", ...rest } = options;
+  const { name, certificates, dev, credentials, transport: kind = "auto", ...rest } = options;
   try {
     const transport =
       dependencies.transport ??
-      (await loadTransport(
-        kind,
-        (credentials ?? (await loadCredentials(options))) as TlsCredentials,
-        dependencies.logger,
-      ));
+      createTransport(
+        {
+          transport: kind,
+          credentials: (credentials ?? (await loadCredentials(options))) as TlsCredentials,
+        },
+        { ...(dependencies.logger && { logger: dependencies.logger }) },
+      );
     return createClient(rest, { ...dependencies, transport });
   } catch (error) {
     throw Object.assign(error as Error, { outcome: "failed" });

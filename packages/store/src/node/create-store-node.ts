@@ -92,20 +92,17 @@ function createParts(
   const machine = new StoreMachine(definition.name, engine, scheduler);
   const { wrapStateMachine, ...coreDependencies } = dependencies;
   const router = createRouter();
-  const cluster = createNode(
-    { ...nodeOptions, transport: options.transport ?? "tcp" },
-    {
-      ...coreDependencies,
-      stateMachine: wrapStateMachine?.(machine) ?? machine,
-      services: addServices(router, dependencies.services),
-      // A raw entry would bypass the handlers.
-      remoteProposals: false,
-      onEvent(event) {
-        leadership.observe(event);
-        onEvent?.(event);
-      },
+  const cluster = createNode(nodeOptions, {
+    ...coreDependencies,
+    stateMachine: wrapStateMachine?.(machine) ?? machine,
+    services: addServices(router, dependencies.services),
+    // A raw entry would bypass the handlers.
+    remoteProposals: false,
+    onEvent(event) {
+      leadership.observe(event);
+      onEvent?.(event);
     },
-  );
+  });
   const random = (dependencies.random ?? systemRandom).fork("store");
   const executor = new Executor({
     machine,

@@ -6,8 +6,6 @@ import type { Engine } from "../engine/engine.js";
 
 /** The options of `core`'s node, and the engine. */
 export interface StoreNodeOptions extends NodeOptions {
-  /** The same on every node and client. `quic` needs `@octopii/transport-quic`. Default: `tcp`. */
-  readonly transport?: "tcp" | "quic";
   /** Stores this node's rows. The node closes it. Default: `memoryEngine()`. */
   readonly engine?: Engine;
   /** Retries, timeouts and concurrency of timers and effects. */

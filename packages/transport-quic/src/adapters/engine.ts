@@ -311,11 +311,11 @@ async function importBinding(): Promise<{ readonly default: Quiche }> {
  * @throws {QuicTransportError} `OCTOPII_QUIC_UNAVAILABLE` if no binary loads on this platform.
  */
 export async function loadNativeEngine(
-  load: () => Promise<{ readonly default: Quiche }> = importBinding,
+  load: () => Promise<{ readonly default: unknown }> = importBinding,
 ): Promise<QuicEngine> {
   let quiche: Quiche;
   try {
-    quiche = (await load()).default;
+    quiche = (await load()).default as Quiche;
   } catch (cause) {
     const platform = `${process.platform}-${process.arch}`;
     const message = `Cannot load the native QUIC engine on ${platform} (${describeCause(cause)}). Use @octopii/transport-tcp instead, or on linux-arm64 install @infisical/quic.`;

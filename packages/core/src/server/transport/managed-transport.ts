@@ -3,7 +3,7 @@ import { validateCredentials } from "../../network/tls/validate-credentials.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
 import type { TransportDependencies } from "./default-transport.js";
-import { loadDefaultTransport } from "./default-transport.js";
+import { createDefaultTransport } from "./default-transport.js";
 import type { ExpiryWatchDependencies } from "./expiry-watch.js";
 import { ExpiryWatch } from "./expiry-watch.js";
 
@@ -32,7 +32,7 @@ export class ManagedTransport {
     const { credentials } = config;
     if (credentials === null) throw configurationError(["credentials are missing"]);
     return new ManagedTransport(
-      await loadDefaultTransport(config, dependencies),
+      createDefaultTransport(config, dependencies),
       credentials,
       config,
       dependencies,

@@ -1,0 +1,81 @@
+import { identifyForCluster, readCertificate } from "@octopii/certificates";
+import { anObject, anything, checkArgument, checkDependencies, oneOf } from "@octopii/common";
+import type {
+  Identify,
+  RotatingTransport,
+  TlsCredentials,
+  TransportDependencies,
+} from "@octopii/interfaces";
+import {
+  createQuicTransport,
+  loadNativeEngine,
+  type QuicTransportOptions,
+  quicTransportDefaults,
+} from "@octopii/transport-quic";
+import {
+  createTcpTransport,
+  type TcpTransportOptions,
+  tcpTransportDefaults,
+} from "@octopii/transport-tcp";
+import { configurationError } from "../../types/errors.js";
+import type { TransportName } from "../../types/node-options.js";
+import { DualTransport } from "./dual-transport.js";
+
+/** Options of {@link createTransport}. With `auto`, each applies to the transports that have it. */
+export interface CreateTransportOptions
+  extends Omit<QuicTransportOptions & TcpTransportOptions, "identify"> {
+  /** Default: `auto`. */
+  readonly transport?: TransportName;
+  /** Accepts or rejects each peer. Default: accepts the cluster that issued `credentials`. */
+  readonly identify?: Identify;
+}
+
+/**
+ * Creates the transport that nodes use, for a client or another program. No socket is opened until
+ * `listen()` or `connect()` is called.
+ * @throws RangeError that lists the invalid options.
+ * @throws {CoreError} `CONFIGURATION_INVALID` if there is no `identify` and the certificate names
+ *   no cluster.
+ */
+export function createTransport(
+  options: CreateTransportOptions,
+  dependencies: TransportDependencies = {},
+): RotatingTransport {
+  checkArgument("createTransport()", "options", options, anObject);
+  checkDependencies("createTransport()", dependencies, { resolveHost: anything });
+  const {
+    transport = "auto",
+    identify = identifyOwnCluster(options.credentials),
+    ...rest
+  } = options;
+  checkArgument("createTransport()", "options.transport", transport, oneOf("auto", "quic", "tcp"));
+  const all = { ...rest, identify };
+  if (transport === "quic") return createQuicTransport(all, dependencies);
+  if (transport === "tcp") return createTcpTransport(all, dependencies);
+  const quicOptions = omitForeign(all, quicTransportDefaults, tcpTransportDefaults);
+  const tcpOptions = omitForeign(all, tcpTransportDefaults, quicTransportDefaults);
+  return new DualTransport({
+    ...dependencies,
+    quic: createQuicTransport(quicOptions, dependencies),
+    tcp: createTcpTransport(tcpOptions, dependencies),
+    loadEngine: loadNativeEngine,
+  });
+}
+
+/** Removes the options that only the other transport has. Unknown ones stay, to be rejected. */
+function omitForeign<Options extends object>(
+  options: Options,
+  own: object,
+  other: object,
+): Options {
+  const kept = Object.entries(options).filter(([name]) => name in own || !(name in other));
+  return Object.fromEntries(kept) as Options;
+}
+
+function identifyOwnCluster(credentials: TlsCredentials): Identify {
+  checkArgument("createTransport()", "options.credentials", credentials, anObject);
+  const { cluster } = readCertificate(credentials.certificate);
+  if (cluster === null)
+    throw configurationError(['the certificate names no cluster (issue one with "octopii certs")']);
+  return identifyForCluster({ cluster });
+}

@@ -1,0 +1,209 @@
+import { describeCause, getErrorCode } from "@octopii/common";
+import type {
+  Clock,
+  Connection,
+  ConnectOptions,
+  Logger,
+  Scheduler,
+  Stream,
+  Timer,
+  Transport,
+} from "@octopii/interfaces";
+import { deliverStream } from "./deliver-stream.js";
+
+/**
+ * How long QUIC may still take after TCP has connected or been refused (RFC 8305 §5). Twice the
+ * time that TCP took is added, for a slow path or a busy machine.
+ */
+const graceMs = 250;
+/** How long the result of a dial affects later dials of the same address. */
+const memoryMs = 60_000;
+const maxRoutes = 1_024;
+
+interface Dependencies {
+  readonly quic: Transport;
+  readonly tcp: Transport;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+}
+
+/** What earlier dials have shown about an address. */
+interface Route {
+  /** Until this time, TCP is dialed first. */
+  tcpUntil: number;
+  /** When a QUIC connection last reached its idle timeout. */
+  timedOutAt: number;
+  /** A QUIC handshake continues after its dial has failed. */
+  isProbing: boolean;
+  /** That handshake succeeded, so the next dial waits for QUIC until its timeout. */
+  isQuicSlow: boolean;
+}
+
+type Attempt = { readonly connection: Connection } | { readonly error: unknown };
+
+const toAttempt = (dial: Promise<Connection>): Promise<Attempt> =>
+  dial.then(
+    (connection) => ({ connection }),
+    (error: unknown) => ({ error }),
+  );
+const hasCode = (attempt: Attempt, pattern: RegExp): boolean =>
+  "error" in attempt && pattern.test(String(getErrorCode(attempt.error)));
+const isRefused = (attempt: Attempt): boolean => hasCode(attempt, /_CONNECT_REFUSED$/);
+const isRejected = (attempt: Attempt): boolean => hasCode(attempt, /_PEER_REJECTED$/);
+
+function discard(attempt: Attempt): void {
+  if ("connection" in attempt) attempt.connection.close(0, "connection not needed");
+}
+
+/** Dials QUIC and TCP together, prefers QUIC, and remembers the addresses where it fails. */
+export class DualDialer {
+  readonly #dependencies: Dependencies;
+  readonly #routes = new Map<string, Route>();
+  #hasWarned = false;
+
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  async connect(address: string, options: ConnectOptions): Promise<Connection> {
+    const { tcp, clock } = this.#dependencies;
+    const route = this.#getRoute(address);
+    if (clock.now() < route.tcpUntil) {
+      const attempt = await toAttempt(tcp.connect(address, options));
+      if ("connection" in attempt) {
+        this.#warn(address, "QUIC connections time out");
+        return attempt.connection;
+      }
+      options.signal?.throwIfAborted();
+      route.tcpUntil = Number.NEGATIVE_INFINITY;
+      if (!isRefused(attempt)) throw attempt.error;
+    }
+    const aborts = { quic: new AbortController(), tcp: new AbortController() };
+    const onAbort = (): void => {
+      for (const one of Object.values(aborts)) one.abort(options.signal?.reason);
+    };
+    options.signal?.addEventListener("abort", onAbort);
+    try {
+      return await this.#race(address, route, options, aborts);
+    } finally {
+      options.signal?.removeEventListener("abort", onAbort);
+    }
+  }
+
+  async #race(
+    address: string,
+    route: Route,
+    options: ConnectOptions,
+    aborts: Record<"quic" | "tcp", AbortController>,
+  ): Promise<Connection> {
+    const { clock, scheduler } = this.#dependencies;
+    const dial = (name: "quic" | "tcp"): Promise<Attempt> =>
+      toAttempt(
+        this.#dependencies[name].connect(address, { ...options, signal: aborts[name].signal }),
+      );
+    const quicDial = dial("quic");
+    const tcpDial = dial("tcp");
+    const early: Stream[] = [];
+    void tcpDial.then((tcp) => {
+      if ("connection" in tcp) tcp.connection.onStream = (stream) => void early.push(stream);
+    });
+    const quic = await this.#awaitQuic(route, quicDial, tcpDial);
+    if (quic !== null && "connection" in quic) {
+      aborts.tcp.abort();
+      void tcpDial.then(discard);
+      this.#watch(route, quic.connection);
+      return quic.connection;
+    }
+    const tcp = await tcpDial;
+    if (quic === null && isRefused(tcp) && !route.isProbing) this.#probe(route, quicDial);
+    else {
+      aborts.quic.abort();
+      void quicDial.then(discard);
+    }
+    if (options.signal?.aborted) discard(tcp);
+    options.signal?.throwIfAborted();
+    if ("error" in tcp) {
+      // A response over QUIC says more than a refusal or a timeout of TCP.
+      const hasResponded = quic !== null && hasCode(quic, /_PEER_REJECTED$|_HANDSHAKE_FAILED$/);
+      throw (hasResponded && !isRejected(tcp) ? quic : tcp).error;
+    }
+    route.tcpUntil = clock.now() + memoryMs;
+    this.#warn(address, quic === null ? "no response over UDP" : describeCause(quic.error));
+    const { connection } = tcp;
+    connection.onStream = null;
+    // The caller sets `onStream` once this method resolves.
+    if (early.length > 0)
+      scheduler.nextTurn(() => {
+        for (const stream of early) deliverStream(connection, stream);
+      });
+    return connection;
+  }
+
+  /** Returns the result of QUIC, or null if the grace period after TCP's result ends first. */
+  #awaitQuic(route: Route, quic: Promise<Attempt>, tcp: Promise<Attempt>): Promise<Attempt | null> {
+    const { clock, scheduler } = this.#dependencies;
+    const startedAt = clock.now();
+    const { isQuicSlow } = route;
+    route.isQuicSlow = false;
+    return new Promise((resolve) => {
+      let timer: Timer | null = null;
+      let isSettled = false;
+      void quic.then((attempt) => {
+        isSettled = true;
+        timer?.cancel();
+        resolve(attempt);
+      });
+      void tcp.then((attempt) => {
+        // Any other failure of TCP says nothing about QUIC.
+        const isEvidence =
+          "connection" in attempt || isRejected(attempt) || (isRefused(attempt) && !isQuicSlow);
+        if (isSettled || !isEvidence) return;
+        timer = scheduler.setTimer(graceMs + 2 * (clock.now() - startedAt), () => resolve(null));
+      });
+    });
+  }
+
+  /** A refusal usually means that the process is down, but it may be a slow peer without TCP. */
+  #probe(route: Route, quic: Promise<Attempt>): void {
+    route.isProbing = true;
+    void quic.then((attempt) => {
+      route.isProbing = false;
+      route.isQuicSlow = "connection" in attempt || isRejected(attempt);
+      discard(attempt);
+    });
+  }
+
+  /**
+   * Detects a path that carries handshakes but drops later datagrams. One timeout is not enough,
+   * because a killed peer causes one too.
+   */
+  #watch(route: Route, connection: Connection): void {
+    void connection.closed.then(({ by }) => {
+      if (by !== "timeout") return;
+      const now = this.#dependencies.clock.now();
+      if (now - route.timedOutAt < memoryMs) route.tcpUntil = now + memoryMs;
+      route.timedOutAt = now;
+    });
+  }
+
+  #getRoute(address: string): Route {
+    const never = Number.NEGATIVE_INFINITY;
+    const route = this.#routes.get(address) ?? {
+      tcpUntil: never,
+      timedOutAt: never,
+      isProbing: false,
+      isQuicSlow: false,
+    };
+    this.#routes.set(address, route);
+    const [oldest = ""] = this.#routes.keys();
+    if (this.#routes.size > maxRoutes) this.#routes.delete(oldest);
+    return route;
+  }
+
+  #warn(address: string, reason: string): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#dependencies.logger.warn({ address, reason }, "Peer is unreachable over QUIC; using TCP");
+  }
+}

@@ -1,0 +1,151 @@
+import {
+  aFunction,
+  aNumber,
+  anything,
+  aSignal,
+  checkArgument,
+  checkOptions,
+  describeCause,
+  noopLogger,
+  parseAddress,
+} from "@octopii/common";
+import type {
+  Connection,
+  ConnectOptions,
+  Listener,
+  ListenOptions,
+  Logger,
+  RotatingTransport,
+  Scheduler,
+  TlsCredentials,
+  TransportDependencies,
+} from "@octopii/interfaces";
+import { systemClock, systemScheduler } from "@octopii/system";
+import { isQuicTransportError } from "@octopii/transport-quic";
+import { isTcpTransportError } from "@octopii/transport-tcp";
+import { DualDialer } from "./dual-dialer.js";
+import { IdleConnections } from "./idle-connections.js";
+
+/** The parts of a {@link DualTransport}, which closes both transports. */
+export interface DualTransportParts extends TransportDependencies {
+  readonly quic: RotatingTransport;
+  readonly tcp: RotatingTransport;
+  /** Rejects if the native QUIC binary is missing. */
+  readonly loadEngine: () => Promise<unknown>;
+}
+
+/** How many free UDP ports to try until one is also free for TCP. */
+const maxBindAttempts = 16;
+
+/**
+ * Listens on QUIC and TCP at one port number, and dials QUIC unless only TCP works. An incoming TCP
+ * connection reaches `onConnection` with its first stream; see {@link IdleConnections}.
+ */
+export class DualTransport implements RotatingTransport {
+  /** Dials TCP only. */
+  readonly tcp: RotatingTransport;
+  readonly #quic: RotatingTransport;
+  readonly #loadEngine: () => Promise<unknown>;
+  readonly #scheduler: Scheduler;
+  readonly #logger: Logger;
+  readonly #dialer: DualDialer;
+  readonly #quicListeners = new Set<Listener>();
+  #loading: Promise<unknown> | null = null;
+  #hasQuic = true;
+  #closing: Promise<void> | null = null;
+
+  constructor(parts: DualTransportParts) {
+    const { quic, tcp, clock = systemClock, scheduler = systemScheduler } = parts;
+    this.tcp = tcp;
+    this.#quic = quic;
+    this.#loadEngine = parts.loadEngine;
+    this.#scheduler = scheduler;
+    this.#logger = parts.logger ?? noopLogger;
+    this.#dialer = new DualDialer({ quic, tcp, clock, scheduler, logger: this.#logger });
+  }
+
+  async listen(options: ListenOptions): Promise<Listener> {
+    checkOptions("listen()", options, { address: anything, onConnection: anything });
+    await this.#load();
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await this.#listenOnBoth(options);
+      } catch (error) {
+        const isRetryable =
+          isTcpTransportError(error, "OCTOPII_TCP_ADDRESS_IN_USE") &&
+          parseAddress(options.address, { minPort: 0 })?.port === 0;
+        if (!isRetryable || attempt === maxBindAttempts) throw error;
+      }
+    }
+  }
+
+  async connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
+    checkOptions("connect()", options, { signal: aSignal, timeoutMs: aNumber });
+    // Loading must not count against QUIC in the race.
+    await this.#load();
+    options.signal?.throwIfAborted();
+    if (!this.#hasQuic) return this.tcp.connect(address, options);
+    return this.#dialer.connect(address, options);
+  }
+
+  async replaceCredentials(credentials: TlsCredentials): Promise<void> {
+    const copy = { ...credentials };
+    await this.tcp.replaceCredentials(copy);
+    // QUIC must not keep the old certificate, or keep trusting the old authorities.
+    if (this.#hasQuic)
+      await this.#quic.replaceCredentials(copy).catch((error: unknown) => this.#disableQuic(error));
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= Promise.all([this.#quic.close(), this.tcp.close()]).then(() => undefined);
+    return this.#closing;
+  }
+
+  #load(): Promise<unknown> {
+    this.#loading ??= this.#loadEngine().catch((error: unknown) => this.#disableQuic(error));
+    return this.#loading;
+  }
+
+  /** Binds UDP first, so that a dialer that reaches the TCP port can also reach the UDP port. */
+  async #listenOnBoth(options: ListenOptions): Promise<Listener> {
+    let quic: Listener | null = null;
+    let quicError: unknown;
+    try {
+      if (this.#hasQuic) quic = await this.#quic.listen(options);
+    } catch (error) {
+      if (!isQuicTransportError(error) || error.code === "OCTOPII_QUIC_ADDRESS_IN_USE") throw error;
+      quicError = error;
+    }
+    checkArgument("listen()", "options.onConnection", options?.onConnection, aFunction);
+    const idle = new IdleConnections(options.onConnection, this.#scheduler);
+    const closeQuic = async (): Promise<void> => {
+      if (quic === null) return;
+      this.#quicListeners.delete(quic);
+      await quic.close();
+    };
+    if (quic !== null) this.#quicListeners.add(quic);
+    try {
+      const tcp = await this.tcp.listen({
+        address: quic?.address ?? options.address,
+        onConnection: (connection) => idle.add(connection, this.#hasQuic),
+      });
+      // TCP accepts the address and the credentials, so the failure is specific to QUIC.
+      if (quicError !== undefined) await this.#disableQuic(quicError);
+      const close = async (): Promise<void> => {
+        idle.close();
+        await Promise.all([closeQuic(), tcp.close()]);
+      };
+      return { address: tcp.address, close };
+    } catch (error) {
+      await closeQuic();
+      throw error;
+    }
+  }
+
+  async #disableQuic(error: unknown): Promise<void> {
+    if (!this.#hasQuic || this.#closing !== null) return;
+    this.#hasQuic = false;
+    this.#logger.warn({ reason: describeCause(error) }, "QUIC is unavailable; using TCP");
+    await Promise.all(Array.from(this.#quicListeners, (listener) => listener.close()));
+  }
+}

@@ -1,0 +1,63 @@
+import type { Connection, NodeId, Scheduler, Timer } from "@octopii/interfaces";
+import { deliverStream } from "./deliver-stream.js";
+
+/** Longer than a dialer normally needs to choose between QUIC and TCP. */
+const maxIdleMs = 1_000;
+/** A member needs one, but those of its previous runs stay open until they time out. */
+const maxIdlePerNode = 4;
+
+/**
+ * Keeps incoming TCP connections from a listener until they open a stream, so that neither the
+ * loser of a dial's race nor a member's liveness connection counts against the listener's limits.
+ * Each node may keep a few idle connections. Any other is passed on after {@link maxIdleMs}, so
+ * that the limits cannot be bypassed.
+ */
+export class IdleConnections {
+  readonly #scheduler: Scheduler;
+  readonly #counts = new Map<NodeId, number>();
+  #onConnection: ((connection: Connection) => void) | null;
+
+  constructor(onConnection: (connection: Connection) => void, scheduler: Scheduler) {
+    this.#onConnection = onConnection;
+    this.#scheduler = scheduler;
+  }
+
+  /** @param hasQuic - Whether the listener also accepts QUIC. If not, TCP cannot lose a race. */
+  add(connection: Connection, hasQuic: boolean): void {
+    const { nodeId } = connection.peer;
+    const isReserved = nodeId !== null && (this.#counts.get(nodeId) ?? 0) < maxIdlePerNode;
+    if (!isReserved && !hasQuic) return this.#pass(connection);
+    let timer: Timer | null = null;
+    let isIdle = true;
+    const release = (): void => {
+      timer?.cancel();
+      if (isIdle && isReserved) this.#count(nodeId, -1);
+      isIdle = false;
+    };
+    if (isReserved) this.#count(nodeId, 1);
+    else timer = this.#scheduler.setTimer(maxIdleMs, () => this.#pass(connection));
+    void connection.closed.then(release);
+    connection.onStream = (stream) => {
+      release();
+      this.#pass(connection);
+      deliverStream(connection, stream);
+    };
+  }
+
+  /** From now on, closes an idle connection instead of passing it on. */
+  close(): void {
+    this.#onConnection = null;
+  }
+
+  #pass(connection: Connection): void {
+    connection.onStream = null;
+    if (this.#onConnection === null) connection.close(0, "listener closed");
+    else this.#onConnection(connection);
+  }
+
+  #count(nodeId: NodeId, change: number): void {
+    const count = (this.#counts.get(nodeId) ?? 0) + change;
+    if (count === 0) this.#counts.delete(nodeId);
+    else this.#counts.set(nodeId, count);
+  }
+}
