@@ -9,8 +9,16 @@ import { EarliestTimer } from "./earliest-timer.js";
 const closeTimeoutMs = 4_000;
 /** The same while `close()` of the transport is waiting, because the peer may be dead. */
 const shortCloseTimeoutMs = 1_000;
+/**
+ * How long an acknowledgement waits for data to travel with. The peer's probe timeout allows for
+ * the engine's `max_ack_delay` of 25 ms.
+ */
+const ackDelayMs = 10;
 
-/** The deadlines of one connection: the engine's timer, handshake, keep-alive and close. */
+/**
+ * The deadlines of one connection: the engine's timer, acknowledgement, handshake, keep-alive and
+ * close.
+ */
 export class ConnectionTimers {
   readonly #clock: Clock;
   readonly #timer: EarliestTimer;
@@ -18,6 +26,8 @@ export class ConnectionTimers {
   readonly #handshakeDeadline: number;
   #keepAliveAt: number;
   #hasActivity = true;
+  /** When the delayed acknowledgement is due. Infinity if there is none. */
+  #ackAt = Number.POSITIVE_INFINITY;
   /** The deadline for sending CONNECTION_CLOSE. Null until the connection starts closing. */
   #closeDeadline: number | null = null;
   #closeTimeoutMs = closeTimeoutMs;
@@ -50,7 +60,18 @@ export class ConnectionTimers {
       engineTimeoutMs === null ? Number.POSITIVE_INFINITY : this.#clock.now() + engineTimeoutMs + 1;
     const own =
       this.#closeDeadline ?? (isHandshaking ? this.#handshakeDeadline : this.#keepAliveAt);
-    this.#timer.setBy(Math.min(engineAt, own));
+    this.#timer.setBy(Math.min(engineAt, own, this.#ackAt));
+  }
+
+  /** Starts the delay of an acknowledgement, unless it is running. Returns false once it is due. */
+  delayAck(): boolean {
+    const now = this.#clock.now();
+    this.#ackAt = Math.min(this.#ackAt, now + ackDelayMs);
+    return now < this.#ackAt;
+  }
+
+  clearAckDelay(): void {
+    this.#ackAt = Number.POSITIVE_INFINITY;
   }
 
   cancel(): void {

@@ -64,6 +64,10 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
    * including the acknowledgements that would free the congestion window for CONNECTION_CLOSE.
    */
   #engineClose: "pending" | "blocked" | "issued" = "pending";
+  /** The datagrams received since the engine last had the chance to send. */
+  #unacknowledged = 0;
+  /** Whether the engine may have more to send than an acknowledgement of stream data. */
+  #mustSend = true;
   #handshakeBytes = 0;
   #hasFatalError = false;
 
@@ -139,7 +143,10 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
       }
     }
     this.#timers.recordActivity();
+    this.#unacknowledged += 1;
     if (!this.#engine.receive(datagram)) this.#hasFatalError = true;
+    // Without new data, the datagram may be out of order, be a probe or reveal a loss.
+    this.#mustSend ||= this.#unacknowledged > 1 || !this.#engine.isReadable();
     this.wake();
   }
 
@@ -173,8 +180,17 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
       this.#flushClose(this.pendingClose);
       return;
     }
-    this.#sendPackets();
+    if (!this.#canDelayAck()) this.#sendPackets();
     this.#setTimer();
+  }
+
+  /**
+   * The engine acknowledges every packet at once, which doubles the packets of a request and its
+   * response. It is therefore not polled after a single datagram with data (RFC 9000 §13.2).
+   */
+  #canDelayAck(): boolean {
+    if (this.#mustSend || !this.isOpen || this.#unacknowledged === 0) return false;
+    return !this.#streams.sender.hasWritten && this.#timers.delayAck();
   }
 
   #onEstablished(): void {
@@ -262,7 +278,11 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
   }
 
   #sendPackets(): void {
-    if (this.#packets.sendBurst()) this.wake();
+    this.#unacknowledged = 0;
+    this.#streams.sender.hasWritten = false;
+    this.#timers.clearAckDelay();
+    this.#mustSend = this.#packets.sendBurst();
+    if (this.#mustSend) this.wake();
   }
 
   #setTimer(): void {
@@ -271,6 +291,7 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
 
   #onTimer(): void {
     if (this.state === "closed") return;
+    this.#mustSend ||= this.#engine.timeout() === 0;
     this.#engine.onTimeout();
     if (this.isHandshaking && this.#timers.isHandshakeExpired)
       this.closeWith(closes.handshakeTimeout);

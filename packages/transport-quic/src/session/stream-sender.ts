@@ -25,6 +25,8 @@ interface Abort {
 
 /** Passes stream data to the engine in round-robin order, as congestion and flow control allow. */
 export class StreamSender {
+  /** Data was offered to the engine. The connection resets this when it sends packets. */
+  hasWritten = false;
   readonly #engine: EngineConnection;
   readonly #table: StreamTable;
   readonly #sendBufferBytes: number;
@@ -125,6 +127,7 @@ export class StreamSender {
     if (stream.isWireSendDone || queue.bytes === 0) return true;
     const bytes = queue.peek(scratch);
     const last = stream.isQueueFinal && bytes.length === queue.bytes;
+    this.hasWritten = true;
     const taken = this.#engine.streamSend(stream.id, bytes, last);
     if (taken < 0) {
       this.#failProtocol("the peer stopped a stream outside the control stream");
@@ -173,6 +176,7 @@ export class StreamSender {
     const queue = this.#control;
     while (queue.bytes > 0) {
       const bytes = queue.peek(scratch);
+      this.hasWritten = true;
       const taken = Math.max(0, this.#engine.streamSend(this.#table.controlOut, bytes, false));
       queue.consume(taken);
       if (taken < bytes.length) break;

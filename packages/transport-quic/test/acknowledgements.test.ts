@@ -1,0 +1,66 @@
+import type { Scheduler, Stream } from "@octopii/interfaces";
+import { systemClock, systemScheduler } from "@octopii/system";
+import { createManualTime } from "@octopii/testing";
+import { describe, expect, it } from "vitest";
+import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
+import type { UdpSockets } from "../src/index.js";
+import { connectPair, createCluster, echo, text, until } from "./support.js";
+
+const cluster = await createCluster();
+
+/** Opens an echo stream on the real engine. Its timers fire only when the test advances `time`. */
+async function openEcho() {
+  const time = createManualTime();
+  const clock = { now: () => time.clock.now(), wallTime: () => systemClock.wallTime() };
+  const scheduler: Scheduler = {
+    setTimer: (delayMs, callback) => time.scheduler.setTimer(delayMs, callback),
+    nextTurn: systemScheduler.nextTurn,
+  };
+  const counter = { datagrams: 0 };
+  const sockets: UdpSockets = {
+    async open(options) {
+      const socket = await nodeUdpSockets.open(options);
+      const send = socket.send.bind(socket);
+      socket.send = (...parameters) => {
+        counter.datagrams++;
+        send(...parameters);
+      };
+      return socket;
+    },
+  };
+  const pair = await connectPair(cluster, { dependencies: { clock, scheduler, sockets } });
+  echo(pair.acceptor);
+  const stream = pair.dialer.openStream("echo");
+  for (let i = 0; i < 5; i++) await exchange(stream);
+  counter.datagrams = 0;
+  return { time, counter, stream, pair };
+}
+
+function exchange(stream: Stream): Promise<void> {
+  return new Promise((resolve) => {
+    stream.onReadable = () => {
+      while (stream.read() !== null) resolve();
+    };
+    stream.write(text("ping"));
+  });
+}
+
+describe("an acknowledgement", () => {
+  it("travels with the next data, so a request and its response cost two datagrams", async () => {
+    const { counter, stream, pair } = await openEcho();
+    for (let i = 0; i < 50; i++) {
+      await exchange(stream);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    expect(counter.datagrams).toBe(100);
+    await pair.close();
+  });
+
+  it("is sent alone after 10 ms without data", async () => {
+    const { time, counter, pair } = await openEcho();
+    time.advance(10);
+    await until(() => counter.datagrams > 0);
+    expect(counter.datagrams).toBe(1);
+    await pair.close();
+  });
+});
