@@ -234,8 +234,8 @@ export interface RaftOutput {
   readonly changed: ChangeResult | null;
   readonly reads: readonly ReadReady[];
   /**
-   * A new commit index is waiting to be sent with the next step's entries. Step again in the next
-   * event loop turn.
+   * A new commit index is waiting to be sent with the next step's entries. Step again soon,
+   * without `holdCommit`.
    */
   readonly commitBroadcastPending: boolean;
 }

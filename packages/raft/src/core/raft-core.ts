@@ -91,13 +91,18 @@ export class RaftCore {
     this.#raft.trace({ type: "restore", hardState, commitIndex, lastIndex, terms, configuration });
   }
 
-  /** Processes everything that happened since the last step and returns the resulting work. */
-  step(input: RaftInput): RaftOutput {
+  /**
+   * Processes everything that happened since the last step and returns the resulting work.
+   * @param holdCommit - send a pending commit index only together with entries. See
+   *   {@link RaftOutput.commitBroadcastPending}.
+   */
+  step(input: RaftInput, holdCommit = false): RaftOutput {
     const raft = this.#raft;
     raft.now = input.now ?? null;
     raft.ticksToCount = input.ticks ?? 0;
     if (input.setRecovering !== undefined) setRecovering(raft, input.setRecovering);
-    broadcastCommitIndex(raft);
+    if (holdCommit) raft.commitBroadcastPending = false;
+    else broadcastCommitIndex(raft);
     this.#handleStorageInput(input);
     if (input.messages !== undefined)
       for (const message of input.messages) this.#router.receive(message);

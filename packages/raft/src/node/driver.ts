@@ -1,10 +1,12 @@
 import type { NodeId } from "@octopii/interfaces";
 import type {
+  ApplyRange,
   ChangeResult,
   FetchRequest,
   LogWrite,
   ProposalResult,
   RaftInput,
+  RaftOutput,
   ReadReady,
 } from "../core/input-output.js";
 import type { RaftCore } from "../core/raft-core.js";
@@ -19,6 +21,7 @@ import type {
 import type { DropReason } from "../trace.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import type { Applier } from "./applier.js";
+import { CommitDelay } from "./commit-delay.js";
 import type { Inbox } from "./inbox.js";
 import type { ResolvedDependencies } from "./node-dependencies.js";
 import { Outbox } from "./outbox.js";
@@ -65,6 +68,7 @@ export class Driver<Result> {
   readonly #applier: Applier<Result>;
   readonly #snapshots: Snapshots | null;
   readonly #writes: WriteQueue;
+  readonly #commitDelay: CommitDelay;
   readonly #outbox = new Outbox();
   readonly #sendBatch: (peer: NodeId, messages: readonly Message[]) => void;
   #turnPending = false;
@@ -73,6 +77,8 @@ export class Driver<Result> {
     this.#turnPending = false;
     if (!this.#stopped) this.#turn();
   };
+  /** Starts at the beginning of the next turn. */
+  #deferredApply: ApplyRange | null = null;
   #inTurn = false;
   /** Work completed in this turn requires another step. */
   #needsStep = false;
@@ -100,6 +106,7 @@ export class Driver<Result> {
     this.#host = parts.host;
     this.#applier = parts.applier;
     this.#snapshots = parts.snapshots;
+    this.#commitDelay = new CommitDelay(parts.dependencies, () => this.wake());
     this.#writes = new WriteQueue(parts.dependencies.storage, parts.group, {
       durable: (sequence) => {
         this.#inbox.durableSequence = sequence;
@@ -150,6 +157,8 @@ export class Driver<Result> {
    * @returns the reason for dropping the message; null if it was handled or queued for the core.
    */
   #take(message: Message): DropReason | null {
+    if (message.type === "ForwardProposals" || message.type === "ReadIndex")
+      this.#commitDelay.suspend();
     switch (message.type) {
       case "ForwardProposals":
         return this.#validate(message) ?? this.#host.takeForwarded(message);
@@ -221,6 +230,7 @@ export class Driver<Result> {
   /** Stops stepping immediately. Writes already submitted to storage continue. */
   stop(): void {
     this.#stopped = true;
+    this.#commitDelay.stop();
   }
 
   /** Writes the pending commit index and waits for all storage operations. */
@@ -244,7 +254,8 @@ export class Driver<Result> {
   #turn(): void {
     this.#inTurn = true;
     try {
-      this.#step(this.#host.takeInput());
+      this.#startDeferredApply();
+      if (!this.#stopped) this.#step(this.#host.takeInput());
       // Lazy writes and synchronous state machines complete immediately, so continue in the same
       // turn.
       const { clock } = this.#dependencies;
@@ -265,10 +276,11 @@ export class Driver<Result> {
   }
 
   #step(input: RaftInput): void {
-    const output = this.#core.step(input);
+    const output = this.#core.step(input, this.#commitDelay.isHolding);
     // An event listener closed the node during this step. Discard the output, as a crash would,
     // because close() would not wait for its write.
     if (this.#stopped) return;
+    this.#commitDelay.recordStep(output.proposed !== null, output.commitBroadcastPending);
     // Start the write first so that disk and network work in parallel.
     if (output.write !== null) this.#write(output.write);
     // These arrays are usually empty, and a length check is cheaper than an iterator.
@@ -279,12 +291,32 @@ export class Driver<Result> {
     if (output.fetch.length > 0) for (const request of output.fetch) this.#fetch(request);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
     if (this.#applier.isIdle) this.#host.onApplierIdle();
-    if (output.apply !== null) {
-      if (output.apply.to - output.apply.from >= longApply) this.#outbox.sendAll(this.#sendBatch);
-      this.#applier.start(output.apply);
-    }
-    if (output.commitBroadcastPending) this.wake();
+    if (output.apply !== null) this.#apply(output.apply, output);
     if (output.write !== null) this.#completeWrite(output.write);
+  }
+
+  /**
+   * Storage may start a write only after this turn. A follower that has new entries therefore
+   * applies the earlier ones in the next turn, during the fsync, so the leader does not wait.
+   */
+  #apply(range: ApplyRange, { write }: RaftOutput): void {
+    const isWriting =
+      write !== null && write.entries.length > 0 && this.#inbox.durableSequence !== write.sequence;
+    if (isWriting && !this.#needsStep && this.#core.leaderId !== this.#id) {
+      this.#deferredApply = range;
+      return this.wake();
+    }
+    if (range.to - range.from >= longApply) this.#outbox.sendAll(this.#sendBatch);
+    this.#applier.start(range);
+  }
+
+  #startDeferredApply(): void {
+    const range = this.#deferredApply;
+    if (range === null) return;
+    this.#deferredApply = null;
+    this.#applier.start(range);
+    // The turn's first step reports the result.
+    this.#needsStep = false;
   }
 
   /** Handles a write that completed synchronously, usually without another step. */
