@@ -39,8 +39,12 @@ export interface RetryOptions extends CallOptions {
   readonly retryMs?: number;
 }
 
+/** The default options of a frequent call. They need no validation. */
+export const noOptions: CallOptions = Object.freeze({});
+
 /** Returns the error that a call with these options rejects with, or null if they are valid. */
 export function validateCallOptions(options: RetryOptions): Error | null {
+  if (options === noOptions) return null;
   // The second check leaves the internal option out of the message.
   const wrong =
     validateOptions("Invalid call", options, retryRules) &&

@@ -5,7 +5,7 @@ import { createShippingLane } from "@octopii/shipping-lane";
 import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
 import { decodeEnvelope, encodePlain } from "../protocol/envelope.js";
-import { RetryContext, type RetryOptions } from "../protocol/retry.js";
+import { noOptions, RetryContext, type RetryOptions } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
@@ -109,7 +109,7 @@ class ClusterNode extends AdminBase implements Node {
     return this.#starting;
   }
 
-  propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+  propose(command: Uint8Array, options: CallOptions = noOptions): Promise<Uint8Array> {
     const rejection = validateCommand(command, this.#context.config.maxEntryBytes);
     return rejection === null
       ? this.#proposeEntry(encodePlain(command), options)
@@ -165,7 +165,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   get isLeader(): boolean {
-    return !this.#isStopped && this.#running?.group.raft.status().role === "leader";
+    return !this.#isStopped && this.#running?.group.raft.leaderId === this.id;
   }
 
   get leader(): NodeId | null {
