@@ -34,12 +34,14 @@ export function runWithKey(tx: Transaction, key: string, call: Call, run: () => 
   return result;
 }
 
-/** Deletes up to two expired keys. */
-export function deleteExpiredKeys(tx: Transaction): void {
-  for (const { key } of getExpiries(tx).range({ lt: [tx.now], limit: 2 }).entries) {
+/** Deletes up to two expired keys. Returns whether there are more. */
+export function deleteExpiredKeys(tx: Transaction): boolean {
+  const { entries, cursor } = getExpiries(tx).range({ lt: [tx.now], limit: 2 });
+  for (const { key } of entries) {
     getExpiries(tx).delete(key);
     getRecords(tx).delete(key[1]);
   }
+  return cursor !== undefined;
 }
 
 function getFingerprint([name, input]: Call): string {

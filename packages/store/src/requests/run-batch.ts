@@ -27,9 +27,14 @@ const maxRunMs = 20;
 const rowOverheadBytes = 64;
 /** More than the one record that a batch adds, so that a backlog shrinks. */
 const expiredRecordsPerBatch = 4;
+/** Two range scans cost more than a small command, so they pause while there is no backlog. */
+const expiryIntervalMs = 100;
 
-/** The size of all records, and the latest time of a batch whose record has been deleted. */
-type Summary = [bytes: number, deletedUntil: number];
+/**
+ * The size of all records, the latest time of a batch whose record has been deleted, and the time
+ * of the next search for expired records and keys.
+ */
+type Summary = [bytes: number, deletedUntil: number, expireAt: number];
 
 const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>("$requests");
 const getSummaries = (tx: Transaction) => tx.table<Summary>("$requestSummary");
@@ -48,14 +53,16 @@ export function runBatch(
   const { now: time } = tx;
   const recorded = getRecords(tx).get([batch.time, batch.id]);
   if (recorded !== undefined) return { time, results: recorded };
-  const summary = getSummaries(tx).get("") ?? [0, -1];
+  const summary = getSummaries(tx).get("") ?? [0, -1, 0];
   if (batch.time <= summary[1] || Math.abs(time - batch.time) > recordRetentionMs)
     return { time: Math.max(time, summary[1] + 1), results: null };
   const record = (getResults: () => Result[]): BatchResponse =>
     tx.attempt(() => {
       const results = getResults();
       getRecords(tx).set([batch.time, batch.id], results);
-      deleteExpired(tx, [summary[0] + getRecordSize(results), summary[1]]);
+      const grown: Summary = [summary[0] + getRecordSize(results), summary[1], summary[2]];
+      const isDue = time >= grown[2] || grown[0] > maxRecordBytes;
+      getSummaries(tx).set("", isDue ? deleteExpired(tx, grown) : grown);
       return { time, results };
     });
   // The record may not fit beside the writes. The first command then runs alone, or fails.
@@ -109,16 +116,17 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
   return tx.attempt(() => runWithKey(tx, key, call, executeOrReject));
 }
 
-function deleteExpired(tx: Transaction, [bytes, deletedUntil]: Summary): void {
+function deleteExpired(tx: Transaction, [bytes, deletedUntil]: Summary): Summary {
   const records = getRecords(tx);
   const lt: [number] = [bytes > maxRecordBytes ? tx.now : tx.now - recordRetentionMs];
-  for (const { key, value } of records.range({ lt, limit: expiredRecordsPerBatch }).entries) {
+  const { entries, cursor } = records.range({ lt, limit: expiredRecordsPerBatch });
+  for (const { key, value } of entries) {
     records.delete(key);
     bytes -= getRecordSize(value);
     deletedUntil = Math.max(deletedUntil, key[0]);
   }
-  getSummaries(tx).set("", [bytes, deletedUntil]);
-  deleteExpiredKeys(tx);
+  const hasBacklog = deleteExpiredKeys(tx) || cursor !== undefined;
+  return [bytes, deletedUntil, hasBacklog ? 0 : tx.now + expiryIntervalMs];
 }
 
 const getRecordSize = (results: readonly Result[]): number =>
