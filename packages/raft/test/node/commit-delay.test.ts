@@ -29,18 +29,20 @@ describe("the commit index", () => {
   it("is applied by a follower only after the write of those entries has started", async () => {
     const appliedAtWrite: number[] = [];
     const group: Group = await Group.open({
-      dependencies: (id, { storage }) => ({
+      dependencies: (id, { storage, scheduler }) => ({
         storage: {
           load: (...args) => storage.load(...args),
           read: (...args) => storage.read(...args),
           compact: (...args) => storage.compact(...args),
           install: (...args) => storage.install(...args),
           // Like the WAL, this storage starts a write after the turn that requested it.
-          async append(...args) {
-            await Promise.resolve();
-            if (id === 3) appliedAtWrite.push(group.member(3).node.status().appliedIndex);
-            await storage.append(...args);
-          },
+          append: (...args) =>
+            new Promise((resolve) =>
+              scheduler.nextTurn(() => {
+                if (id === 3) appliedAtWrite.push(group.member(3).node.status().appliedIndex);
+                resolve(storage.append(...args));
+              }),
+            ),
         },
       }),
     });

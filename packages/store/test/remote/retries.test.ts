@@ -98,6 +98,20 @@ describe("retries", () => {
     expect(runs).toBe(70);
   });
 
+  it("searches for expired records every 100 ms, and in every batch during a backlog", () => {
+    const overlay = new Overlay(memoryEngine());
+    let sequence = 0;
+    const send = (time: number): number => {
+      const tx = new OverlayTransaction(overlay, time, 1, 2 ** 24);
+      const batch = { id: `${sequence++}`, time, calls: [["mark", null]] as const };
+      runBatch(tx, batch, () => null, { now: () => 0, wallTime: () => 0 });
+      return [...overlay.range(...getPrefixRange("$requests"), false)].length;
+    };
+    for (let i = 0; i < 10; i++) send(1);
+    const times = [120_000, 120_099, 120_100, 120_100, 120_100];
+    expect(times.map(send)).toEqual([11, 12, 9, 6, 5]);
+  });
+
   it.each([-dayMs, dayMs])("serves a client whose clock is off by %i ms", async (skewMs) => {
     const { connect, run } = await startCounter(3);
     expect(await run(connect(undefined, undefined, {}, skewMs).commands.add({ by: 1 }))).toBe(1);
