@@ -102,8 +102,11 @@ export interface PeerReceiver {
   ): Promise<void>;
   /**
    * Reports that recent messages to `peer` were probably lost. May be called from inside `send`.
+   * @param isRefused - this node has no connection to `peer`, and its own dial was just refused, so
+   *   the process is probably gone. If `peer` is the leader, a pre-vote starts early. Never set it
+   *   for a timeout.
    */
-  unreachable(peer: NodeId): void;
+  unreachable(peer: NodeId, isRefused?: boolean): void;
 }
 
 /** Carries messages between nodes. Best effort: it may lose, delay, duplicate and reorder them. */

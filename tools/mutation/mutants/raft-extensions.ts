@@ -31,4 +31,23 @@ export const raftExtensionsMutants: readonly Mutant[] = [
     patches: [{ find: "room / parts", replace: "this.#maxBytes" }],
     tests: ["node/overload"],
   },
+  {
+    name: "depose the leader after one refused connection",
+    file: "packages/raft/src/core/early-election.ts",
+    patches: [
+      { find: 'campaign(raft, "timeout", false)', replace: 'campaign(raft, "transfer", false)' },
+    ],
+    tests: ["core/early-election"],
+  },
+  {
+    name: "support every candidate of an early election",
+    file: "packages/raft/src/core/early-election.ts",
+    patches: [
+      {
+        find: "election === null || message.term !== raft.currentTerm + 1",
+        replace: "election === null || message.term > 0",
+      },
+    ],
+    tests: ["core/early-election"],
+  },
 ];

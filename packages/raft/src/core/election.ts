@@ -111,19 +111,22 @@ function requestPreVotes(raft: RaftState): void {
     term,
     granted: true,
   });
-  forEachOtherVoter(raft, (to) => {
-    raft.trace({ type: "voteRequested", ballot: "preVote", term: raft.currentTerm, voter: to });
-    const { lastIndex: lastLogIndex, lastTerm: lastLogTerm } = raft.log;
-    raft.send({
-      type: "PreVote",
-      group: raft.group,
-      from: raft.id,
-      to,
-      term,
-      lastLogIndex,
-      lastLogTerm,
-      ...knownCommit(raft),
-    });
+  forEachOtherVoter(raft, (to) => requestPreVote(raft, to));
+}
+
+/** Sends one request of the running pre-vote. */
+export function requestPreVote(raft: RaftState, to: NodeId): void {
+  raft.trace({ type: "voteRequested", ballot: "preVote", term: raft.currentTerm, voter: to });
+  const { lastIndex: lastLogIndex, lastTerm: lastLogTerm } = raft.log;
+  raft.send({
+    type: "PreVote",
+    group: raft.group,
+    from: raft.id,
+    to,
+    term: raft.currentTerm + 1,
+    lastLogIndex,
+    lastLogTerm,
+    ...knownCommit(raft),
   });
 }
 

@@ -107,6 +107,8 @@ export interface RaftInput {
   readonly wake?: boolean | undefined;
   /** Peers that the network failed to reach. */
   readonly unreachable?: readonly NodeId[] | undefined;
+  /** Peers that refused a connection. If one is the leader, a follower starts a pre-vote early. */
+  readonly refused?: readonly NodeId[] | undefined;
   readonly snapshotReports?: readonly SnapshotReport[] | undefined;
   /** Campaign now regardless of the timers, restarting any running campaign. */
   readonly campaign?: boolean | undefined;

@@ -1,10 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Message, Wake } from "../messages.js";
 import type { Term } from "../types.js";
+import { arbitratePreVote } from "./early-election.js";
 import {
   campaign,
   carryLease,
-  handlePreVote,
   handleRequestVote,
   handleVoteResponse,
   isBlockedByLease,
@@ -146,7 +146,7 @@ export class MessageRouter {
       case "RequestVote":
         return handleRequestVote(raft, message);
       case "PreVote":
-        return handlePreVote(raft, message);
+        return arbitratePreVote(raft, message);
       case "RequestVoteResponse":
       case "PreVoteResponse":
         return handleVoteResponse(raft, message);

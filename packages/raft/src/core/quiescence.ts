@@ -63,7 +63,8 @@ function needsWake(raft: RaftState, input: RaftInput): boolean {
     input.wake === true ||
     input.campaign === true ||
     input.requestCampaign === true ||
-    input.forgetLeader === true
+    input.forgetLeader === true ||
+    input.refused?.includes(raft.leaderId) === true
   )
     return true;
   if (

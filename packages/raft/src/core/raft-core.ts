@@ -7,6 +7,7 @@ import { type RaftCoreOptions, resolveRaftCoreOptions } from "../options.js";
 import type { TraceSink } from "../trace.js";
 import type { GroupId, HardState, Index, SnapshotMetadata, Term } from "../types.js";
 import { appendConfigBarrier, finishConfigChange } from "./config-barrier.js";
+import { handleRefused } from "./early-election.js";
 import {
   campaign,
   campaignIfRequested,
@@ -110,6 +111,7 @@ export class RaftCore {
     wakeForInput(raft, input);
     if (input.unreachable !== undefined)
       for (const id of input.unreachable) handleUnreachable(raft, id);
+    if (input.refused !== undefined) for (const id of input.refused) handleRefused(raft, id);
     if (input.snapshotReports !== undefined)
       for (const { peer, delivered } of input.snapshotReports)
         handleSnapshotReport(raft, peer, delivered);

@@ -2,7 +2,7 @@ import type { NodeId, Random } from "@octopii/interfaces";
 import { appendItem } from "../append-item.js";
 import { type Configuration, listMembers } from "../configuration/index.js";
 import type { RaftLog } from "../log/raft-log.js";
-import type { Message } from "../messages.js";
+import type { Message, PreVote } from "../messages.js";
 import type { RaftCoreConfig } from "../options.js";
 import { jointCommittedIndex, jointVoteResult, type VoteResult } from "../quorum/index.js";
 import type { DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
@@ -131,6 +131,8 @@ export class RaftState {
   unappliedChangeIndexes: Index[] = [];
   /** The leader whose heartbeats timed out, until a leader makes contact. Otherwise 0. */
   timedOutLeaderId: NodeId = 0;
+  /** Set when the leader of `term` refused a connection. `best` is the supported candidate. */
+  earlyElection: { readonly term: Term; ticksLeft: number; best: PreVote | null } | null = null;
   /** Identifies the current recovery attempt; 0 for none. Every start uses a new one. */
   recoveryId = 0;
   /** The term whose leader has reset this node's progress for `recoveryId`; 0 for none. */

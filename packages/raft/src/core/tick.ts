@@ -1,3 +1,4 @@
+import { tickEarlyElection } from "./early-election.js";
 import { campaign, mayCampaign } from "./election.js";
 import { leaveJointIfDue } from "./membership.js";
 import { quiesceIfIdle, wakeLeader } from "./quiescence.js";
@@ -14,6 +15,7 @@ export function tick(raft: RaftState): void {
   raft.electionElapsedTicks++;
   countStall(raft);
   if (raft.role === "leader") return tickLeader(raft);
+  tickEarlyElection(raft);
   if (raft.role === "follower" && raft.leaderId === 0) wakeLeader(raft);
   if (raft.electionElapsedTicks < raft.electionTimeoutTicks) return;
   if (raft.leaderId !== 0) raft.timedOutLeaderId = raft.leaderId;

@@ -30,6 +30,7 @@ export class Inbox {
   ticks = 0;
   fetched: FetchedEntries[] = [];
   unreachable: NodeId[] = [];
+  refused: NodeId[] = [];
   snapshotReports: SnapshotReport[] = [];
   #messages: Message[] = [];
   #applied: Applied | undefined;
@@ -78,6 +79,7 @@ export class Inbox {
       ticks: this.ticks,
       wake: this.wake,
       unreachable: orNone(this.unreachable),
+      refused: orNone(this.refused),
       snapshotReports: orNone(this.snapshotReports),
       requestCampaign: this.campaign,
       enableElection: this.enableElection,
@@ -110,6 +112,7 @@ export class Inbox {
     this.wake = false;
     if (this.fetched.length > 0) this.fetched = [];
     if (this.unreachable.length > 0) this.unreachable = [];
+    if (this.refused.length > 0) this.refused = [];
     if (this.snapshotReports.length > 0) this.snapshotReports = [];
     if (this.#messages.length > 0) this.#messages = [];
   }

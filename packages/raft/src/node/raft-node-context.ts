@@ -282,7 +282,8 @@ export class RaftNodeContext<Result> {
       },
       receiveSnapshot: (from, message, chunks) =>
         this.driver.receiveSnapshot(from, message, chunks),
-      unreachable: (peer) => {
+      unreachable: (peer, isRefused) => {
+        if (isRefused === true) this.inbox.refused.push(peer);
         this.inbox.unreachable.push(peer);
         this.calls.forwarding.unreachable(peer);
         this.driver.wake();
