@@ -27,6 +27,8 @@ export type TestingErrorCode =
   | "OCTOPII_TESTING_ADDRESS_INVALID"
   /** A connection attempt timed out. */
   | "OCTOPII_TESTING_CONNECT_TIMEOUT"
+  /** A connection attempt was refused. `cause` has the code `ECONNREFUSED`. */
+  | "OCTOPII_TESTING_CONNECT_REFUSED"
   /** One side rejected the other's identity, or has reached its connection limit. */
   | "OCTOPII_TESTING_PEER_REJECTED"
   /** The transport or connection is closed. */

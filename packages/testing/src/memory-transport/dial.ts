@@ -86,12 +86,26 @@ export class Dial {
 
   #sendHandshake(retryMs: number): void {
     const { network, endpoint } = this.#core;
+    if (network.wire.refuses(endpoint, this.#peerHost)) {
+      endpoint.scheduler.nextTurn(() => this.#onRefused());
+      return;
+    }
     const arrive = (): void => {
       const listener = network.listenerAt(this.#address);
       listener?.endpoint.enter(() => listener.receiveHandshake(this.#request));
     };
     network.wire.send(endpoint, this.#peerHost, arrive, () => this.#settle === null);
     this.#retry = endpoint.scheduler.setTimer(retryMs, () => this.#sendHandshake(retryMs * 2));
+  }
+
+  #onRefused(): void {
+    const cause = Object.assign(new Error(`connect ECONNREFUSED ${this.#address}`), {
+      code: "ECONNREFUSED",
+    });
+    const message = `Connection to ${this.#address} was refused. Check that the peer is running.`;
+    this.fail(
+      new TestingError("OCTOPII_TESTING_CONNECT_REFUSED", message, { outcome: "failed", cause }),
+    );
   }
 
   #accepted(

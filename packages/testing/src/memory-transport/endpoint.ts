@@ -17,6 +17,8 @@ export interface Endpoint {
 
 /** Carries packets between endpoints. */
 export interface Wire {
+  /** Whether dials from `from` to `toHost` are refused. */
+  refuses(from: Endpoint, toHost: string): boolean;
   /**
    * Calls `arrive` asynchronously, at most once, and in no guaranteed order. A lossy wire
    * retransmits until the packet arrives, the sender dies or `abandoned` returns true.

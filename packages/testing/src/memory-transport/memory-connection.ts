@@ -21,6 +21,7 @@ import { StreamTable } from "./stream-table.js";
 const maxCloseAttempts = 8;
 /** Close reasons are truncated to this length, roughly what fits in a QUIC packet. */
 const maxReasonChars = 1024;
+const resetReason = "The connection was reset.";
 
 /** Constructor options of {@link MemoryConnection}. */
 export interface ConnectionOptions {
@@ -167,6 +168,11 @@ export class MemoryConnection implements Connection {
     });
   }
 
+  /** Closes the peer's end, as a TCP reset does. */
+  sendReset(): void {
+    this.sendClose(0, resetReason);
+  }
+
   /** Sends a close frame immediately, bypassing the outbox. */
   sendClose(code: number, reason: string): void {
     let attempts = 0;
@@ -306,6 +312,11 @@ export class MemoryConnection implements Connection {
 
   #sendPackets(): void {
     if (this.#isClosed || this.#remote === null) return;
+    const { initiator, wire, endpoint, peerHost } = this.#options;
+    if (initiator && wire.refuses(endpoint, peerHost)) {
+      this.sendReset();
+      return this.#finish({ by: "error", code: 0, reason: resetReason }, true);
+    }
     const limit = this.#streams.creditDue();
     if (limit !== null) this.#outbox.put({ kind: "streamCount", limit });
     for (

@@ -99,6 +99,7 @@ export function createMemoryNetwork(
   checkArgument("createMemoryNetwork()", "scheduler", scheduler, systemRules.scheduler);
   checkArgument("createMemoryNetwork()", "clock", clock, nullable(aClock));
   const wire: Wire = {
+    refuses: () => false,
     send: (_from, _toHost, arrive, abandoned) => {
       scheduler.nextTurn(() => {
         if (!abandoned() && !network.isCut) arrive();

@@ -21,6 +21,8 @@ export class Link {
   cuts = 0;
   /** The number of active faults that clog this link. */
   clogs = 0;
+  /** The number of active faults that refuse dials over this link. */
+  refusals = 0;
   /** Messages held until the link is unclogged. */
   held: (() => void)[] = [];
   /** The time at which the link has sent all queued messages. */

@@ -1,4 +1,4 @@
-import { arrayOf, aString, checkArgument, oneOf } from "@octopii/common";
+import { arrayOf, aString, checkArgument, nullable, oneOf } from "@octopii/common";
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "../world/event-loop.js";
 import { createEventKind } from "../world/simulated-event.js";
@@ -15,7 +15,7 @@ export interface NetworkFault {
 export type Direction = "both" | "in" | "out";
 
 interface Rule extends NetworkFault {
-  readonly effect: "cuts" | "clogs";
+  readonly effect: "cuts" | "clogs" | "refusals";
   readonly applies: (from: string, to: string) => boolean;
 }
 
@@ -172,7 +172,22 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Ends all partitions, isolations, cuts and clogs. Loss, delay and duplication stay as
+   * Refuses dials to `to` with `ECONNREFUSED`, like a firewall's REJECT rule. A connection that was
+   * dialed earlier closes when its dialer next sends. Dials in the other direction are unaffected.
+   * @param from - The dialing host. Default: every host.
+   */
+  refuse(to: string, from: string | null = null): NetworkFault {
+    checkArgument("refuse()", "to", to, aString);
+    checkArgument("refuse()", "from", from, nullable(aString));
+    return this.#addFault(
+      "refusals",
+      `refuse ${from ?? "*"}>${to}`,
+      (source, target) => target === to && (from === null || source === from),
+    );
+  }
+
+  /**
+   * Ends all partitions, isolations, cuts, clogs and refusals. Loss, delay and duplication stay as
    * configured.
    */
   heal(): void {

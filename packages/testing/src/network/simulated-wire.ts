@@ -44,6 +44,11 @@ export class SimulatedWire implements Wire {
     this.#getLifetime = getLifetime;
   }
 
+  refuses(from: Endpoint, toHost: string): boolean {
+    const link = this.#network.link(from.host, toHost);
+    return link.refusals > 0 && link.cuts === 0;
+  }
+
   send(
     from: Endpoint,
     toHost: string,

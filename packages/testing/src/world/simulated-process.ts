@@ -1,4 +1,4 @@
-import { OptionValidator, oneOf } from "@octopii/common";
+import { boolean, checkOptions, OptionValidator, oneOf } from "@octopii/common";
 import type { Clock, FileSystem, Scheduler, Transport } from "@octopii/interfaces";
 import { DiskFileSystem } from "../disk/disk-file-system.js";
 import type { PowerLossOptions, SimulatedDisk } from "../disk/simulated-disk.js";
@@ -7,6 +7,7 @@ import type { MemoryConnection } from "../memory-transport/memory-connection.js"
 import { createMemoryTransport } from "../memory-transport/memory-transport.js";
 import type { MemoryTransportLimits } from "../memory-transport/options.js";
 import { DatagramSocket } from "../network/datagram-socket.js";
+import type { NetworkFault } from "../network/simulated-network.js";
 import { createOptionsError } from "../options.js";
 import type { SeededRandom } from "../random/seeded-random.js";
 import { Lifetime } from "./lifetime.js";
@@ -38,6 +39,7 @@ export class SimulatedProcess {
   readonly #lifetime: Lifetime;
   readonly #mounted: SimulatedDisk[] = [];
   #transport: Transport | null = null;
+  #refusal: NetworkFault | null = null;
 
   /** Use `world.process(name)` and {@link SimulatedProcess.restart}. */
   constructor(machine: Machine<SimulatedProcess>) {
@@ -164,8 +166,18 @@ export class SimulatedProcess {
     if (this.#machine.current === this) this.disk.losePower(options);
   }
 
-  /** Simulates `kill -9`. Like {@link SimulatedProcess.crash}, but the page cache survives. */
-  kill(): void {
+  /**
+   * Simulates `kill -9`. Like {@link SimulatedProcess.crash}, but the page cache survives.
+   * @param options - With `resetConnections`, the host behaves as with TCP: it resets the process's
+   *   connections, and refuses dials until the restart. By default it is silent, as with QUIC.
+   */
+  kill(options: { readonly resetConnections?: boolean } = {}): void {
+    checkOptions("kill()", options, { resetConnections: boolean });
+    if (options.resetConnections === true && this.#lifetime.alive) {
+      const { memoryNetwork, network } = this.#machine.context;
+      for (const connection of memoryNetwork.connectionsAt(this.name)) connection.sendReset();
+      this.#refusal = network.refuse(this.name);
+    }
     this.#end("kill");
   }
 
@@ -207,6 +219,7 @@ export class SimulatedProcess {
   restart(): SimulatedProcess {
     const newest = this.#machine.current;
     if (newest !== null && newest.state !== "dead") newest.crash();
+    if (newest !== null) newest.#refusal?.heal();
     return new SimulatedProcess(this.#machine);
   }
 
