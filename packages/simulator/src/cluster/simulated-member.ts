@@ -212,10 +212,10 @@ export class SimulatedMember {
   }
 
   /** Kills the process. The machine keeps its page cache, unless it must reboot. */
-  kill(): void {
+  kill(options: { readonly resetConnections?: boolean } = {}): void {
     if (this.#mustReboot) return this.crash();
     this.#end();
-    this.#process.kill();
+    this.#process.kill(options);
     // An fsync in flight may have failed just now.
     if (this.#mustReboot) this.crash();
   }

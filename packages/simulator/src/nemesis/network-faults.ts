@@ -68,6 +68,15 @@ export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
   resetStream: (_context, { member, random }) =>
     member.process.resetStream(random, random.below(16)),
   halfOpen: (_context, { member, random }) => member.process.loseConnection(random),
+  refuseDials: (context, { member, random, durationMs }) => {
+    const others = context.fleet.members.filter((other) => other !== member);
+    if (others.length === 0) return false;
+    const { host } = random.pick(others);
+    const { network } = context.world;
+    context.impose(network.refuse(host, member.host), durationMs);
+    if (random.chance(1, 2)) context.impose(network.refuse(member.host, host), durationMs);
+    return true;
+  },
 };
 
 type Impose = (hosts: readonly string[]) => Parameters<FaultContext["impose"]>[0];

@@ -16,7 +16,9 @@ export const processFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
   power: (context, injection) =>
     takeDown(context, injection, [injection.member], (victim) => victim.crash()),
   kill: (context, injection) =>
-    takeDown(context, injection, [injection.member], (victim) => victim.kill()),
+    takeDown(context, injection, [injection.member], (victim) =>
+      victim.kill({ resetConnections: injection.random.chance(2, 3) }),
+    ),
   close,
   pause,
   blackout: (context, injection) =>

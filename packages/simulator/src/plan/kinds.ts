@@ -28,6 +28,7 @@ export const networkFaults = [
   "mtuBlackhole",
   "resetStream",
   "halfOpen",
+  "refuseDials",
 ] as const;
 
 /** Clock faults. */

@@ -16,7 +16,9 @@ describe("Octopii scenarios: network faults", () => {
     "links that flap": {
       seeds: 50,
       operations: 1_000,
-      plan: { faults: ["clog", "swizzleClog", "lateLeader", "resetStream", "halfOpen"] },
+      plan: {
+        faults: ["clog", "swizzleClog", "lateLeader", "resetStream", "halfOpen", "refuseDials"],
+      },
     },
     "combined with disk faults": {
       seeds: 50,
