@@ -21,6 +21,9 @@ import {
   raftOnlyOptions,
 } from "../types/node-options.js";
 
+/** Half of the default election timeout, so that a member that returns is dialed within one. */
+const defaultReconnectMaxMs = 500;
+
 /** The options that are not passed on to Raft. */
 const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true> = {
   id: true,
@@ -94,7 +97,8 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     maxRpcMemoryBytes: options.maxRpcMemoryBytes ?? rpcDefaults.maxMemoryBytes,
     maxClients: options.maxClients ?? 2_048,
     reconnectMinMs: options.reconnectMinMs ?? 100,
-    reconnectMaxMs: options.reconnectMaxMs ?? 2_000,
+    reconnectMaxMs:
+      options.reconnectMaxMs ?? Math.max(options.reconnectMinMs ?? 100, defaultReconnectMaxMs),
     maxEntryBytes: raft.maxEntryBytes,
     maxAppendBytes: raft.maxAppendBytes,
     maxInflightBytes: raft.maxInflightBytes,
@@ -122,7 +126,8 @@ function validateNodeOptions(options: NodeOptions, hasTransport: boolean): void 
       () => resolveShippingLaneOptions(options.shippingLane),
       (name) => `shippingLane.${name}`,
     );
-  const { reconnectMinMs = 100, reconnectMaxMs = 2_000 } = options;
+  const { reconnectMinMs = 100, reconnectMaxMs = Math.max(reconnectMinMs, defaultReconnectMaxMs) } =
+    options;
   if (!(reconnectMinMs > 0) || !(reconnectMaxMs >= reconnectMinMs))
     validator.add(
       "reconnectMinMs",

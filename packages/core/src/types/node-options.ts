@@ -100,8 +100,9 @@ export interface NodeOptions
   /** The initial backoff after a failed dial. Default: 100. */
   readonly reconnectMinMs?: number;
   /**
-   * The maximum backoff between dials. Default: 2,000, so that a restarted peer reconnects within
-   * an election timeout.
+   * The maximum backoff between dials. Also the time after which a silent dial or connection is
+   * dialed again, but that is at least 500. Default: 500, so that a restarted or moved peer
+   * reconnects within an election timeout.
    */
   readonly reconnectMaxMs?: number;
 }

@@ -69,11 +69,12 @@ class Harness {
     expect(this.outcomes).toEqual([]);
   }
 
-  /** Closes the connection from the remote side. */
-  async disconnect(): Promise<void> {
-    this.time.advance(10_000);
+  /** Closes the connection from the remote side, which makes the link dial at once. */
+  async disconnect(redial: Outcome): Promise<void> {
+    this.outcomes.push(redial);
     this.#connection?.disconnect({ by: "remote", code: 0, reason: "" });
     await drainMicrotasks();
+    this.time.advance(2_000);
   }
 
   async #connect(): Promise<Connection> {
@@ -113,8 +114,8 @@ describe("PeerLink identity warnings", () => {
   it("repeats a warning only after a successful connection", async () => {
     const harness = new Harness();
     await harness.dial(rejected("remote", "expired"), rejected("remote", "expired"), node2);
-    await harness.disconnect();
-    await harness.dial(rejected("remote", "expired"), rejected("remote", "expired"));
+    await harness.disconnect(rejected("remote", "expired"));
+    await harness.dial(rejected("remote", "expired"));
     expect(harness.warnings).toHaveLength(2);
   });
 

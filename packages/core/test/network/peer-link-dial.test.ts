@@ -23,15 +23,15 @@ function createHarness(seed = 1) {
   const time = createManualTime();
   const dials: {
     readonly at: number;
-    fail(): Promise<void>;
+    fail(code?: string): Promise<void>;
     succeed(): Promise<(close: ConnectionClose) => Promise<void>>;
   }[] = [];
   const connect = (): Promise<Connection> =>
     new Promise((resolve, reject) => {
       dials.push({
         at: time.clock.now(),
-        fail: async () => {
-          reject(new Error("connect timed out"));
+        fail: async (code = "ETIMEDOUT") => {
+          reject(new Error("connect failed", { cause: Object.assign(new Error(code), { code }) }));
           await drainMicrotasks();
         },
         succeed: async () => {
@@ -89,6 +89,14 @@ async function measureBackoff(seed: number, count: number): Promise<number[]> {
 }
 
 describe("PeerLink dialing", () => {
+  it("dials again at once if the peer's closing listener resets the dial", async () => {
+    const { dials, link } = createHarness();
+    link.dial();
+    await dials[0]?.fail("ECONNRESET");
+    await dials[1]?.fail("ECONNRESET");
+    expect(dials).toHaveLength(2);
+  });
+
   it("shares one dial and its connection between concurrent callers", async () => {
     const { dials, link } = createHarness();
     for (let i = 0; i < 10; i++) expect(link.connection).toBeNull();
@@ -114,9 +122,8 @@ describe("PeerLink dialing", () => {
     const { time, dials, link } = createHarness();
     link.dial();
     const loseFirst = await dials[0]?.succeed();
-    time.advance(60_000);
+    time.advance(200);
     await loseFirst?.(gone);
-    link.dial();
     expect(dials).toHaveLength(2);
     const loseSecond = await dials[1]?.succeed();
     await loseSecond?.(gone);

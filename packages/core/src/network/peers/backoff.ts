@@ -26,12 +26,12 @@ export class Backoff {
   }
 
   /**
-   * Records the loss of a connection that lasted `aliveMs`. A short-lived one counts as a failed
-   * dial.
+   * Records the loss of a connection that lasted `aliveMs`. The first redial is immediate, unless
+   * the connection was so short-lived that it counts as a failed dial.
    */
   lost(aliveMs: number): void {
     if (aliveMs > this.#options.maxMs) this.#delayMs = this.#options.minMs;
-    else this.pause();
+    else if (aliveMs < this.#options.minMs) this.pause();
   }
 
   pause(): void {

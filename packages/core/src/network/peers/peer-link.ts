@@ -1,71 +1,41 @@
 import { getErrorMessage, getIdentityRejection } from "@octopii/common";
-import type {
-  Clock,
-  Connection,
-  Logger,
-  NodeId,
-  Random,
-  Scheduler,
-  Timer,
-  Transport,
-} from "@octopii/interfaces";
+import type { Connection, NodeId, Timer } from "@octopii/interfaces";
 import { Backoff, type BackoffOptions } from "./backoff.js";
+import { connectToPeer, isRefused } from "./connect-to-peer.js";
 import { type Handshake, sendHandshake } from "./handshake.js";
 import { IdentityWarnings } from "./identity-warnings.js";
-import { type HandshakeError, handshakeErrors, type KnownPeers } from "./known-peers.js";
+import { type HandshakeError, handshakeErrors } from "./known-peers.js";
+import {
+  closeCodes,
+  type LinkDependencies,
+  type LinkObserver,
+  type LocalNode,
+  toHandshakeError,
+} from "./link-types.js";
+import { LivenessConnection } from "./liveness-connection.js";
 import { Reachability } from "./reachability.js";
-
-/** What a {@link PeerLink} needs from its node. */
-export interface LinkDependencies {
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly random: Random;
-  readonly logger: Logger;
-}
-
-/** This node's identity in handshakes. */
-export interface LocalNode {
-  readonly id: NodeId;
-  /** A random number chosen at each start. */
-  readonly incarnation: number;
-  readonly knownPeers: KnownPeers;
-}
-
-/** Receives the connection events of a {@link PeerLink}. */
-export interface LinkObserver {
-  /**
-   * A dial succeeded. The peer may open streams on the connection before the handshake completes.
-   */
-  dialed(connection: Connection): void;
-  /** The connection was lost, or the peer could not be reached. */
-  disconnected(): void;
-  /** Whether `address` is the known address of member `id`. */
-  isAddressOf(id: NodeId | null, address: string): boolean;
-  /** The peer rejected this node's handshake. */
-  rejected(handshakeError: HandshakeError): void;
-}
-
-/** Close codes of connections between members. */
-const closeCodes = {
-  gone: 0,
-  wrongNode: 1,
-  superseded: 2,
-  noResponse: 3,
-  storageIdMismatch: 4,
-  clusterIdMismatch: 5,
-  stateMachineMismatch: 6,
-};
+import { type Ping, SilenceMonitor } from "./silence-monitor.js";
 
 /** The handshake timeout. A peer that completed TLS but stalls for longer is treated as down. */
 const handshakeTimeoutMs = 5_000;
+/** Lower bound of the time after which a silent dial, handshake or connection is suspect. */
+const minPatienceMs = 500;
+/**
+ * A peer that resumes after a pause may complete a dial before it responds on the old connection.
+ */
+const resumeGraceMs = 50;
 
 /** A dial and the handshake that follows it. */
 interface Attempt {
   readonly address: string;
   readonly abort: AbortController;
   /** Set once the dial has succeeded and the hello has been sent. */
-  handshake: { readonly connection: Connection; readonly timer: Timer; stop: () => void } | null;
+  handshake: {
+    readonly connection: Connection;
+    readonly timer: Timer;
+    readonly sentAt: number;
+    stop: () => void;
+  } | null;
 }
 
 /**
@@ -78,6 +48,9 @@ interface Attempt {
  * discarded. If both send a hello at once, the lower node ID wins. Hellos are numbered, and a
  * response carries the number of hellos that its sender withdraws. This distinguishes a delayed
  * hello from one sent by a peer that has really lost the connection.
+ *
+ * A lost connection is redialed immediately, because a refusal shows that the peer's process is
+ * gone. A silent connection stays in use until a new dial succeeds or is refused.
  */
 export class PeerLink {
   readonly peerId: NodeId;
@@ -87,6 +60,10 @@ export class PeerLink {
   readonly #observer: LinkObserver;
   readonly #reachability: Reachability;
   readonly #warnings: IdentityWarnings;
+  readonly #patienceMs: number;
+  #monitor: SilenceMonitor | null = null;
+  /** Outlives the connection, which may close before the redial is refused. */
+  #liveness: LivenessConnection | null = null;
   #address: string | null;
   #connection: Connection | null = null;
   #isDialed = false;
@@ -112,6 +89,7 @@ export class PeerLink {
     this.#self = self;
     this.#dependencies = dependencies;
     this.#backoff = new Backoff(backoff, dependencies.scheduler, dependencies.random);
+    this.#patienceMs = Math.max(minPatienceMs, backoff.maxMs);
     this.#observer = observer;
     this.#reachability = new Reachability(peerId, dependencies.clock, dependencies.logger);
     this.#warnings = new IdentityWarnings(dependencies.logger, peerId, this.#reachability);
@@ -145,19 +123,21 @@ export class PeerLink {
 
   /** Starts dialing, unless the link is connected, dialing or backing off. */
   dial(): void {
+    if (this.#connection === null) this.#startAttempt();
+  }
+
+  #startAttempt(): void {
     const address = this.#address;
-    if (
-      this.#closed ||
-      this.#connection !== null ||
-      this.#attempt !== null ||
-      this.#backoff.isPaused ||
-      address === null
-    )
+    if (this.#closed || this.#attempt !== null || this.#backoff.isPaused || address === null)
       return;
     const attempt: Attempt = { address, abort: new AbortController(), handshake: null };
     this.#attempt = attempt;
-    this.#dependencies.transport.connect(address, { signal: attempt.abort.signal }).then(
-      (connection) => this.#dialed(attempt, connection),
+    connectToPeer(this.#dependencies, address, attempt.abort.signal, this.#patienceMs).then(
+      (connection) => {
+        const dialed = (): void => this.#dialed(attempt, connection);
+        if (this.#connection === null) dialed();
+        else this.#dependencies.scheduler.setTimer(resumeGraceMs, dialed);
+      },
       (error: unknown) => this.#failed(attempt, error),
     );
   }
@@ -172,11 +152,52 @@ export class PeerLink {
     this.#cancelAttempt(closeCodes.gone, "member address changed");
     this.#backoff.reset();
     this.#reachability.record(null);
+    if (this.#isDialed) this.#drop(closeCodes.gone, "member address changed");
+    this.#watch();
+  }
+
+  /** Closes the current connection, if any, without redialing. */
+  #drop(code: number, reason: string): void {
     const connection = this.#connection;
-    if (connection === null || !this.#isDialed) return;
+    if (connection === null) return;
     this.#forget();
-    connection.close(closeCodes.gone, "member address changed");
+    connection.close(code, reason);
     this.#observer.disconnected();
+  }
+
+  /** Replaces the liveness connection with one for the current connection and address. */
+  #watch(): void {
+    this.#liveness?.close();
+    this.#liveness = null;
+    const { tcp } = this.#dependencies.transport;
+    const [address, connection] = [this.#address, this.#connection];
+    if (tcp === undefined || address === null || connection === null || this.#closed) return;
+    this.#liveness = new LivenessConnection(tcp, this.#dependencies, {
+      address,
+      connection,
+      ping: this.#createPing(connection),
+      onRefused: () => {
+        this.#reachability.failed(
+          address,
+          `${address} refused the connection. Check that the node is running.`,
+        );
+        this.#drop(closeCodes.noResponse, "the member's port refuses connections");
+        this.#observer.disconnected(true);
+      },
+    });
+  }
+
+  #createPing(connection: Connection): Ping {
+    return (onDone) => {
+      try {
+        sendHandshake(connection, this.#createHandshake("hello"), (response) =>
+          onDone(response !== null),
+        );
+      } catch {
+        // The connection has closed.
+        onDone(false);
+      }
+    };
   }
 
   /**
@@ -250,6 +271,8 @@ export class PeerLink {
   close(): void {
     this.#endRefresh();
     this.#closed = true;
+    this.#monitor?.stop();
+    this.#liveness?.close();
     this.#backoff.end();
     this.#cancelAttempt(closeCodes.gone, "node is closing");
     this.#connection?.close(closeCodes.gone, "node is closing");
@@ -259,12 +282,20 @@ export class PeerLink {
     if (this.#closed || connection === this.#connection) return false;
     const agreed = this.#establishedBy;
     if (agreed?.incarnation === incarnation && helloCount <= agreed.helloCount) return false;
-    const hasSentHello = this.#attempt !== null && this.#attempt.handshake !== null;
-    return !(hasSentHello && this.#self.id < this.peerId);
+    const own = this.#attempt?.handshake ?? null;
+    if (own === null || this.#self.id > this.peerId) return true;
+    // An overdue hello probably went to the peer's previous process.
+    const overdueMs = this.#patienceMs + 4 * (own.connection.stats().roundTripMs ?? 0);
+    return this.#dependencies.clock.now() - own.sentAt > overdueMs;
   }
 
   #dialed(attempt: Attempt, connection: Connection): void {
     if (attempt !== this.#attempt) return connection.close(closeCodes.superseded, "dial cancelled");
+    if (this.#monitor?.isSilent === false) {
+      this.#attempt = null;
+      return connection.close(closeCodes.superseded, "the old connection works again");
+    }
+    this.#drop(closeCodes.superseded, "replaced by a new connection after a silence");
     const { name, nodeId } = connection.peer;
     if (nodeId !== this.peerId) {
       connection.close(
@@ -290,6 +321,7 @@ export class PeerLink {
     const handshake = {
       connection,
       timer: this.#dependencies.scheduler.setTimer(handshakeTimeoutMs, noResponse),
+      sentAt: this.#dependencies.clock.now(),
       stop: (): void => undefined,
     };
     attempt.handshake = handshake;
@@ -352,6 +384,17 @@ export class PeerLink {
     this.#warnings.clear();
     this.#reachability.connected(connection.remoteAddress);
     this.#self.knownPeers.record(this.peerId, message);
+    this.#monitor?.stop();
+    this.#monitor = new SilenceMonitor(
+      connection,
+      this.#dependencies.scheduler,
+      this.#patienceMs / 2,
+      {
+        ping: this.#createPing(connection),
+        onSilent: () => this.#startAttempt(),
+      },
+    );
+    this.#watch();
     const openedAt = this.#dependencies.clock.now();
     void connection.closed.then((close) => {
       if (connection !== this.#connection) return;
@@ -364,10 +407,13 @@ export class PeerLink {
       if (handshakeError !== null) this.#onRejected(connection.remoteAddress, handshakeError);
       if (!this.#closed) this.#backoff.lost(this.#dependencies.clock.now() - openedAt);
       this.#observer.disconnected();
+      this.dial();
     });
   }
 
   #forget(): void {
+    this.#monitor?.stop();
+    this.#monitor = null;
     this.#endRefresh();
     this.#connection = null;
     this.#isDialed = false;
@@ -387,17 +433,25 @@ export class PeerLink {
 
   #failed(attempt: Attempt, error: unknown): void {
     if (attempt !== this.#attempt) return;
+    // With two transports, a refusal on TCP says nothing about a member that only uses QUIC.
+    const isGone = isRefused(error) && this.#dependencies.transport.tcp === undefined;
+    if (isGone && this.#monitor?.isSilent === true)
+      this.#drop(closeCodes.noResponse, "the member's port refuses connections");
+    if (this.#connection !== null) {
+      this.#attempt = null;
+      return;
+    }
     const { address } = attempt;
     const rejection = getIdentityRejection(error);
     if (rejection === null) this.#reachability.failed(address, getErrorMessage(error));
     else this.#warnings.rejected(address, rejection);
-    this.#onUnreachable();
+    this.#onUnreachable(isGone);
   }
 
-  #onUnreachable(): void {
+  #onUnreachable(isGone = false): void {
     this.#attempt = null;
     this.#backoff.pause();
-    this.#observer.disconnected();
+    this.#observer.disconnected(isGone);
   }
 
   #createHandshake(kind: Handshake["kind"]): Handshake {
@@ -408,8 +462,4 @@ export class PeerLink {
       ...this.#self.knownPeers.createReport(this.peerId),
     };
   }
-}
-
-function toHandshakeError(code: number): HandshakeError | null {
-  return handshakeErrors.find((error) => closeCodes[error] === code) ?? null;
 }

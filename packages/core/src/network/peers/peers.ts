@@ -6,7 +6,8 @@ import { raftProtocol, type TransportPeerNetwork } from "../raft/transport-peer-
 import type { BackoffOptions } from "./backoff.js";
 import { acceptHandshake, type Handshake, linkProtocol } from "./handshake.js";
 import type { HandshakeError, KnownPeers } from "./known-peers.js";
-import { type LinkDependencies, type LocalNode, PeerLink } from "./peer-link.js";
+import type { LinkDependencies, LocalNode } from "./link-types.js";
+import { PeerLink } from "./peer-link.js";
 
 /** Stream reset codes: the protocol is unknown; the peer may not use it. */
 const unknownProtocol = 3;
@@ -161,9 +162,9 @@ export class Peers {
     if (known !== undefined) return known;
     const link = new PeerLink(id, null, self, this.#dependencies, this.#backoff, {
       dialed: (connection) => this.accept(connection),
-      disconnected: () => {
+      disconnected: (isRefused) => {
         this.#scheduleRedial();
-        this.#network?.disconnected(id);
+        this.#network?.disconnected(id, isRefused);
         this.#forgetUnused(id);
       },
       rejected: (handshakeError) => this.onRejected?.(id, handshakeError),

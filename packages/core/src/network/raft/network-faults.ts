@@ -113,7 +113,7 @@ export class FaultyNetwork implements PeerNetwork {
         this.#applyFaults(from, messages, (passed) => receiver.receive(from, passed)),
       receiveSnapshot: (from, message, chunks) =>
         receiver.receiveSnapshot(from, message, this.#filterChunks(from, chunks)),
-      unreachable: (peer) => receiver.unreachable(peer),
+      unreachable: (peer, isRefused) => receiver.unreachable(peer, isRefused),
     });
   }
 

@@ -24,7 +24,7 @@ export function tapNetwork(network: PeerNetwork, tap: MessageTap): PeerNetwork {
           tap("received", message);
           return receiver.receiveSnapshot(from, message, chunks);
         },
-        unreachable: (peer) => receiver.unreachable(peer),
+        unreachable: (peer, isRefused) => receiver.unreachable(peer, isRefused),
       }),
   };
 }

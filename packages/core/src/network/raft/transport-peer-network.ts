@@ -128,10 +128,13 @@ export class TransportPeerNetwork implements PeerNetwork {
     });
   }
 
-  /** Reports that the connection to `peer` has closed. Messages in flight are probably lost. */
-  disconnected(peer: NodeId): void {
+  /**
+   * Reports that the connection to `peer` has closed. Messages in flight are probably lost.
+   * @param isRefused - The peer has also refused a dial.
+   */
+  disconnected(peer: NodeId, isRefused: boolean = false): void {
     this.#forget(peer);
-    this.#reportUnreachable(peer);
+    this.#reportUnreachable(peer, isRefused);
   }
 
   /** Handles an incoming {@link raftProtocol} stream. */
@@ -217,8 +220,8 @@ export class TransportPeerNetwork implements PeerNetwork {
       : writer.write(addLengthPrefix(encodeMessages(batch))) && delivered;
   }
 
-  #reportUnreachable(peer: NodeId): void {
-    for (const receiver of this.#receivers.values()) receiver.unreachable(peer);
+  #reportUnreachable(peer: NodeId, isRefused = false): void {
+    for (const receiver of this.#receivers.values()) receiver.unreachable(peer, isRefused);
   }
 }
 

@@ -69,7 +69,7 @@ export function guardNetwork(
             throw new Error(`Snapshot rejected: node ${from} is not a member of the cluster.`);
           await receiver.receiveSnapshot(from, message, chunks);
         },
-        unreachable: (peer) => receiver.unreachable(peer),
+        unreachable: (peer, isRefused) => receiver.unreachable(peer, isRefused),
       }),
   };
 }

@@ -1,0 +1,61 @@
+import type {
+  Clock,
+  Connection,
+  Logger,
+  NodeId,
+  Random,
+  Scheduler,
+  Transport,
+} from "@octopii/interfaces";
+import { type HandshakeError, handshakeErrors, type KnownPeers } from "./known-peers.js";
+
+/** What a `PeerLink` needs from its node. */
+export interface LinkDependencies {
+  /** If it has `tcp`, each member is watched through an idle TCP connection. */
+  readonly transport: Transport & { readonly tcp?: Transport };
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** This node's identity in handshakes. */
+export interface LocalNode {
+  readonly id: NodeId;
+  /** A random number chosen at each start. */
+  readonly incarnation: number;
+  readonly knownPeers: KnownPeers;
+}
+
+/** Receives the connection events of a `PeerLink`. */
+export interface LinkObserver {
+  /**
+   * A dial succeeded. The peer may open streams on the connection before the handshake completes.
+   */
+  dialed(connection: Connection): void;
+  /**
+   * The connection was lost, or the peer could not be reached.
+   * @param isRefused - The peer's port refused a dial, so its process is probably gone.
+   */
+  disconnected(isRefused?: boolean): void;
+  /** Whether `address` is the known address of member `id`. */
+  isAddressOf(id: NodeId | null, address: string): boolean;
+  /** The peer rejected this node's handshake. */
+  rejected(handshakeError: HandshakeError): void;
+}
+
+/** Close codes of connections between members. */
+export const closeCodes = {
+  gone: 0,
+  wrongNode: 1,
+  superseded: 2,
+  noResponse: 3,
+  storageIdMismatch: 4,
+  clusterIdMismatch: 5,
+  stateMachineMismatch: 6,
+} as const;
+
+/** Returns the rejection that a close code stands for, or null. */
+export function toHandshakeError(code: number): HandshakeError | null {
+  return handshakeErrors.find((error) => closeCodes[error] === code) ?? null;
+}
