@@ -4,7 +4,7 @@ import { runCluster } from "../../src/index.js";
 const plan = { operations: 60, meanMsBetweenFaults: 200 };
 
 it.each([
-  ["store", 3, ["timer fired", "effect retried", "engine reopened", "migration step"]],
+  ["store", 5, ["timer fired", "effect retried", "engine reopened", "migration step"]],
   ["store-leaders", 1, ["timer fired", "effect retried"]],
   ["store-locks", 2, ["lock granted", "coordinator got a lock", "cron job ran"]],
 ])(
