@@ -154,7 +154,8 @@ export const raftCoreDefaults: RaftCoreConfig = {
   maxInflightBytes: 16 * mebibyte,
   maxUncommittedBytes: 64 * mebibyte,
   maxEntryBytes: 16 * mebibyte,
-  maxCacheBytes: 64 * mebibyte,
+  // One follower's in-flight window. A follower that lags further is served from storage.
+  maxCacheBytes: 16 * mebibyte,
   maxApplyBytes: 4 * mebibyte,
   // Ten seconds at the default tick: longer than a healthy disk takes, and equal to the request
   // timeout.

@@ -11,6 +11,8 @@ const compactAt = 1024;
  * each batch costs two objects.
  */
 const smallBatch = 32;
+/** A batch with this much data is not merged, because eviction drops whole batches. */
+const largeBatchBytes = 16 * 1024;
 
 /** Entries that were appended together. */
 interface Batch {
@@ -59,8 +61,10 @@ export class EntryCache {
 
   /** Appends one or more entries. The cache takes ownership of the array. */
   push(entries: readonly Entry[]): void {
+    const before = this.#dataBytes;
     this.#add(entries);
-    this.#smallCount = entries.length < smallBatch ? this.#smallCount + 1 : 0;
+    const isSmall = entries.length < smallBatch && this.#dataBytes - before < largeBatchBytes;
+    this.#smallCount = isSmall ? this.#smallCount + 1 : 0;
     if (this.#smallCount === smallBatch) this.#mergeSmall();
   }
 

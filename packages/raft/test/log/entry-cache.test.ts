@@ -24,6 +24,13 @@ const indexes = (
 ): number[] => cache.slice(from, to, maxBytes).map(({ index }) => index);
 
 describe("EntryCache", () => {
+  it("evicts large entries one at a time, so that the newest stay cached", () => {
+    const size = 64 * 1024;
+    const cache = createCache(1, 32, size);
+    cache.shrink(8 * (size + entryMemoryBytes), 32);
+    expect(cache.firstIndex).toBe(25);
+  });
+
   it("starts empty at the next index", () => {
     const cache = new EntryCache(5);
     expect([cache.firstIndex, cache.bytes]).toEqual([5, 0]);
