@@ -21,6 +21,10 @@ Benchmarks (default: all):
     store-large       heap and restart time with 2 GiB in LMDB
     store-speed       single-row commands with each engine, against core's key-value machine
     store-blocking    the longest event-loop block in a snapshot, a scan and a restore
+  cluster             node processes and a client process, against etcd; needs Linux and Go
+    cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
+    cluster-variants  packets per put, an embedded caller, 1 to 5 nodes, a 5 ms round trip
+    cluster-memory    resident memory over ten minutes of load
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     walrus-speed      appends and reads, compared with bare loops and fio
     walrus-opening    opening, scanning and verifying a long log, and the memory of its index

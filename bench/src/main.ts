@@ -2,6 +2,9 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
+import { benchClusterMemory } from "./cluster/memory.js";
+import { benchClusterSpeed } from "./cluster/speed.js";
+import { benchClusterVariants } from "./cluster/variants.js";
 import { benchRaftAllocations } from "./raft/allocations.js";
 import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
@@ -28,6 +31,9 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "store-large": benchStoreLarge,
   "store-speed": benchStoreSpeed,
   "store-blocking": benchStoreBlocking,
+  "cluster-speed": benchClusterSpeed,
+  "cluster-variants": benchClusterVariants,
+  "cluster-memory": benchClusterMemory,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,
   "walrus-choices": benchWalrusChoices,

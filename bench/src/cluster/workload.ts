@@ -1,0 +1,78 @@
+import { createRow, type Figure, median, type Row } from "../row.js";
+import type { ContenderName, Contenders } from "./contenders.js";
+import type { Load } from "./load.js";
+import type { Settings } from "./settings.js";
+
+/** A load, the figure to take from it, and the goals for that figure. */
+export interface Workload {
+  readonly name: string;
+  readonly load: Load;
+  readonly figure: keyof typeof figures;
+  /** The contenders to run, in order. Default: TCP, etcd and QUIC. */
+  readonly contenders?: readonly ContenderName[];
+  /** The goals for the ratio to etcd. */
+  readonly goals?: Partial<Record<ContenderName, number>>;
+  readonly floorGoals?: Partial<Record<ContenderName, number>>;
+}
+
+export type Samples = Map<ContenderName, number[]>;
+
+const figures = {
+  perSecond: { unit: "calls/s", better: "more" },
+  p50Ms: { unit: "ms", better: "less" },
+  p99Ms: { unit: "ms", better: "less" },
+} as const;
+
+export const defaultContenders: readonly ContenderName[] = ["tcp", "etcd", "quic"];
+
+/** Returns the load of `inFlight` callers that put 256-byte values. */
+export function createSmallPuts(inFlight: number): Load {
+  return { operation: "put", keyBytes: 8, valueBytes: 256, keys: 100_000, inFlight };
+}
+
+/** Runs interleaved rounds, after one that warms up the compiler and the connections. */
+export async function sampleWorkload(
+  { name, load, figure, contenders: names = defaultContenders }: Workload,
+  contenders: Contenders,
+  { rounds, roundMs, progress }: Settings,
+): Promise<Samples> {
+  const samples: Samples = new Map();
+  for (let round = 0; round <= rounds; round++) {
+    for (const contender of names) {
+      const result = await contenders.get(contender)?.run({ ...load, durationMs: roundMs });
+      if (round > 0 && result !== undefined)
+        samples.set(contender, [...(samples.get(contender) ?? []), result[figure]]);
+    }
+  }
+  const medians = [...samples].map(([who, values]) => `${who} ${median(values).toFixed(2)}`);
+  progress(`cluster: ${name}: ${medians.join(", ")} ${figures[figure].unit}`);
+  return samples;
+}
+
+/** Returns a row for each of Octopii's contenders against etcd, and one against the floor. */
+export function createRows(workload: Workload, samples: Samples, settings: Settings): Row[] {
+  const floor = samples.get("floor");
+  return [...samples].flatMap(([contender, ours]) => {
+    if (contender === "etcd" || contender === "floor") return [];
+    const name = `cluster/${contender}/${workload.name}`;
+    const figure = { name, ...figures[workload.figure], samples: ours };
+    const etcd = compareWithEtcd(samples.get("etcd"), workload.goals?.[contender], settings);
+    const rows = [createRow({ ...figure, ...etcd })];
+    if (floor === undefined) return rows;
+    const goalRatio = workload.floorGoals?.[contender];
+    const peer = { name: "the floor, in this run", samples: floor };
+    const goal = goalRatio === undefined ? {} : { goalRatio };
+    return [...rows, createRow({ ...figure, name: `${name}-vs-floor`, peer, ...goal })];
+  });
+}
+
+/** Without samples, etcd is reported as missing, unless it was not selected. */
+export function compareWithEtcd(
+  samples: readonly number[] | undefined,
+  goalRatio: number | undefined,
+  { etcd, select }: Settings,
+): Pick<Figure, "peer" | "goalRatio"> {
+  if (select(["etcd"]).length === 0) return {};
+  const name = etcd === null ? "etcd" : `etcd ${etcd.version}, in this run`;
+  return { peer: { name, samples: samples ?? [] }, ...(goalRatio !== undefined && { goalRatio }) };
+}
