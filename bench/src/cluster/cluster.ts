@@ -77,7 +77,7 @@ export class Member {
   }
 }
 
-/** Polls `find` until it returns the leader. */
+/** Polls `find` until it returns the leader. After 30 s, stops the members and throws. */
 export async function waitForLeader(
   members: readonly Member[],
   find: () => Promise<Member | undefined>,
@@ -86,6 +86,7 @@ export async function waitForLeader(
     const leader = await find();
     if (leader !== undefined) return leader;
   }
+  await Promise.all(members.map((member) => member.stop("SIGKILL")));
   const logs = members.map((member) => member.readLog()).join("\n");
   throw new Error(`The cluster did not elect a leader within 30 s. Its logs end with:\n${logs}`);
 }
