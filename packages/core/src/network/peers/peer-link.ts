@@ -433,9 +433,14 @@ export class PeerLink {
 
   #failed(attempt: Attempt, error: unknown): void {
     if (attempt !== this.#attempt) return;
-    // With two transports, a refusal on TCP says nothing about a member that only uses QUIC.
-    const isGone = isRefused(error) && this.#dependencies.transport.tcp === undefined;
-    if (isGone && this.#monitor?.isSilent === true)
+    const isGone = isRefused(error);
+    // With two transports, a silent member that refuses TCP may be a paused one that only uses
+    // QUIC.
+    if (
+      isGone &&
+      this.#dependencies.transport.tcp === undefined &&
+      this.#monitor?.isSilent === true
+    )
       this.#drop(closeCodes.noResponse, "the member's port refuses connections");
     if (this.#connection !== null) {
       this.#attempt = null;
