@@ -11,6 +11,7 @@ const { values, positionals } = parseCommandLine(
 Benchmarks Octopii and its reference implementations in one run. Use an otherwise idle machine.
 
 Benchmarks (default: all):
+  failover            time without a successful write when the leader stops or fails, against etcd
   raft                three in-memory replicas
     raft-speed        proposals per second, and heap size over ten million entries
     raft-allocations  bytes allocated per proposal, by location

@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import { benchClusterMemory } from "./cluster/memory.js";
 import { benchClusterSpeed } from "./cluster/speed.js";
 import { benchClusterVariants } from "./cluster/variants.js";
+import { benchFailover } from "./failover/failover.js";
 import { benchRaftAllocations } from "./raft/allocations.js";
 import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
@@ -21,6 +22,7 @@ import { benchWalrusSpeed } from "./walrus/walrus.js";
 
 /** A prefix such as `walrus` selects all benchmarks whose names start with `walrus-`. */
 const groups: Readonly<Record<string, (progress: (line: string) => void) => Promise<Row[]>>> = {
+  failover: benchFailover,
   "raft-speed": benchRaft,
   "raft-allocations": benchRaftAllocations,
   transport: benchTransport,

@@ -21,7 +21,17 @@ export interface ClusterOptions {
   readonly size?: number | undefined;
   /** Returns the port through which other members reach a member that listens on `port`. */
   readonly route?: ((port: number) => Promise<number>) | undefined;
+  /** Where each member runs. Default: {@link loopback}. */
+  readonly hosts?: readonly Host[] | undefined;
 }
+
+/** A member's IP address, and the command that runs a program where that address is local. */
+export interface Host {
+  readonly ip: string;
+  readonly commandPrefix: readonly string[];
+}
+
+export const loopback: Host = { ip: "127.0.0.1", commandPrefix: [] };
 
 const running = new Set<ChildProcess>();
 process.once("exit", () => {

@@ -5,6 +5,7 @@ import {
   type Cluster,
   type ClusterOptions,
   findFreePort,
+  loopback,
   Member,
   waitForLeader,
 } from "./cluster.js";
@@ -62,7 +63,10 @@ export function buildEtcd(progress: (line: string) => void): Etcd | null {
  * Starts etcd with mutual TLS for clients and peers, and otherwise defaults. Waits for a leader.
  */
 export async function startEtcdCluster(etcd: Etcd, options: EtcdOptions): Promise<EtcdCluster> {
-  writeSelfSignedCertificate(options.directory);
+  writeSelfSignedCertificate(
+    options.directory,
+    (options.hosts ?? [loopback]).map(({ ip }) => ip),
+  );
   const members = await configureMembers(etcd, options);
   for (const member of members) member.start();
   const getClientCommand: EtcdCluster["getClientCommand"] = (mode) => [
@@ -86,14 +90,15 @@ export async function startEtcdCluster(etcd: Etcd, options: EtcdOptions): Promis
 
 async function configureMembers(
   { server }: Etcd,
-  { directory, size = 3, route, flags = [] }: EtcdOptions,
+  { directory, size = 3, route, hosts, flags = [] }: EtcdOptions,
 ): Promise<Member[]> {
   const nodes = [];
   for (let id = 1; id <= size; id++) {
+    const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
     const peerPort = await findFreePort();
-    const peerUrl = `https://127.0.0.1:${(await route?.(peerPort)) ?? peerPort}`;
-    const address = `127.0.0.1:${await findFreePort()}`;
-    nodes.push({ name: `node-${id}`, peerPort, peerUrl, address });
+    const peerUrl = `https://${ip}:${(await route?.(peerPort)) ?? peerPort}`;
+    const address = `${ip}:${await findFreePort()}`;
+    nodes.push({ name: `node-${id}`, peerPort, peerUrl, address, ip, commandPrefix });
   }
   const initialCluster = nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
   const tlsFlags = ["--", "--peer-"].flatMap((prefix) => [
@@ -102,14 +107,15 @@ async function configureMembers(
     `${prefix}trusted-ca-file=${join(directory, "tls.crt")}`,
     `${prefix}client-cert-auth`,
   ]);
-  return nodes.map(({ name, peerPort, peerUrl, address }) => {
+  return nodes.map(({ name, peerPort, peerUrl, address, ip, commandPrefix }) => {
     const command = [
+      ...commandPrefix,
       server,
       `--name=${name}`,
       `--data-dir=${join(directory, name)}`,
       `--listen-client-urls=https://${address}`,
       `--advertise-client-urls=https://${address}`,
-      `--listen-peer-urls=https://127.0.0.1:${peerPort}`,
+      `--listen-peer-urls=https://${ip}:${peerPort}`,
       `--initial-advertise-peer-urls=${peerUrl}`,
       `--initial-cluster=${initialCluster}`,
       // At the default level, etcd spends CPU time on logging each slow request under load.

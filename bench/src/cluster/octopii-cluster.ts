@@ -8,13 +8,14 @@ import {
   issueNodeCertificate,
   readCertificateDirectory,
 } from "@octopii/certificates";
-import { createClient, type TransportOptions } from "@octopii/core";
+import { createClient, type NodeStatus, type TransportOptions } from "@octopii/core";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import {
   type Cluster,
   type ClusterOptions,
   findFreePort,
+  loopback,
   Member,
   waitForLeader,
 } from "./cluster.js";
@@ -29,6 +30,8 @@ export interface OctopiiOptions extends ClusterOptions {
 export interface OctopiiCluster extends Cluster {
   /** The `certificates` option of `connect()`. */
   readonly clientCertificates: string;
+  /** Returns the status of each of `members`, or null for one that does not respond. */
+  readStatuses(members: readonly Member[]): Promise<(NodeStatus | null)[]>;
 }
 
 const cluster = "bench";
@@ -44,15 +47,20 @@ export async function startOctopiiCluster(options: OctopiiOptions): Promise<Octo
   writeCertificates(clientCertificates, authority, issued);
   const started = members.slice(isFirstEmbedded ? 1 : 0);
   for (const member of started) member.start();
+  const readStatuses: OctopiiCluster["readStatuses"] = (chosen) =>
+    queryStatuses(chosen, transport, clientCertificates);
   const findLeader = () =>
-    waitForLeader(members, () => queryLeader(started, transport, clientCertificates));
+    waitForLeader(members, async () => {
+      const statuses = await readStatuses(started);
+      return started.find((_, position) => statuses[position]?.role === "leader");
+    });
   await findLeader();
   const close = async (): Promise<void> => {
     // A process writes its profile only when it exits normally.
     const signal = process.env.OCTOPII_BENCH_PROFILES === undefined ? "SIGKILL" : "SIGTERM";
     await Promise.all(members.map((member) => member.stop(signal)));
   };
-  return { members, clientCertificates, findLeader, close };
+  return { members, clientCertificates, readStatuses, findLeader, close };
 }
 
 /** Returns the Node.js flags that write a CPU profile to `$OCTOPII_BENCH_PROFILES/name`, if set. */
@@ -63,18 +71,19 @@ export function getProfileFlags(name: string): string[] {
 }
 
 async function configureMembers(
-  { directory, size = 3, route, transport, transportOptions }: OctopiiOptions,
+  { directory, size = 3, route, hosts, transport, transportOptions }: OctopiiOptions,
   authority: IssuedCertificate,
 ): Promise<Member[]> {
   const nodes = [];
   for (let id = 1; id <= size; id++) {
+    const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
     const port = await findFreePort();
-    const address = `127.0.0.1:${(await route?.(port)) ?? port}`;
-    nodes.push({ id, address, listenAddress: `127.0.0.1:${port}` });
+    const address = `${ip}:${(await route?.(port)) ?? port}`;
+    nodes.push({ id, commandPrefix, address, listenAddress: `${ip}:${port}` });
   }
   const members = nodes.map(({ id, address }) => ({ id, address }));
   return Promise.all(
-    nodes.map(async ({ id, listenAddress }) => {
+    nodes.map(async ({ id, listenAddress, commandPrefix }) => {
       const name = `node-${id}`;
       const home = join(directory, name);
       const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
@@ -86,7 +95,7 @@ async function configureMembers(
       writeFileSync(configFile, JSON.stringify(config));
       const flags = getProfileFlags(`${basename(directory)}-${name}`);
       const command = [process.execPath, ...flags, cli, "node", "--config", configFile];
-      return new Member(listenAddress, command, join(home, "log"));
+      return new Member(listenAddress, [...commandPrefix, ...command], join(home, "log"));
     }),
   );
 }
@@ -103,11 +112,11 @@ function writeCertificates(
 }
 
 /** Uses new connections and closes them, so that they add no traffic to a measurement. */
-async function queryLeader(
+async function queryStatuses(
   members: readonly Member[],
   transportName: OctopiiOptions["transport"],
   certificates: string,
-): Promise<Member | undefined> {
+): Promise<(NodeStatus | null)[]> {
   const transport = (transportName === "quic" ? createQuicTransport : createTcpTransport)({
     credentials: await readCertificateDirectory(certificates),
     identify: identifyForCluster({ cluster }),
@@ -118,5 +127,5 @@ async function queryLeader(
   );
   await client.close();
   await transport.close();
-  return members.find((_, position) => statuses[position]?.role === "leader");
+  return statuses;
 }

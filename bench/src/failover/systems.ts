@@ -1,0 +1,56 @@
+import { join } from "node:path";
+import type { Cluster, ClusterOptions, Member } from "../cluster/cluster.js";
+import { type Etcd, startEtcdCluster } from "../cluster/etcd-cluster.js";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
+import { Writer, waitUntil } from "./writer.js";
+
+/** etcd's programs, or the transport of an Octopii cluster. */
+export type SystemChoice = Etcd | "auto" | "tcp";
+
+/** A running cluster, with the parts that differ between Octopii and etcd. */
+export interface System {
+  readonly cluster: Cluster;
+  /** The command line of a sequential client that knows all members. */
+  readonly clientCommand: readonly string[];
+  /** Waits until `member` has applied a write that was committed after this call. */
+  waitForMember(member: Member): Promise<void>;
+}
+
+export function startSystem(choice: SystemChoice, options: ClusterOptions): Promise<System> {
+  return typeof choice === "string" ? startOctopii(choice, options) : startEtcd(choice, options);
+}
+
+async function startOctopii(transport: "auto" | "tcp", options: ClusterOptions): Promise<System> {
+  const cluster = await startOctopiiCluster({ ...options, transport });
+  const client = [process.execPath, "--import", "tsx", join(import.meta.dirname, "client.ts")];
+  const addresses = cluster.members.map(({ address }) => address);
+  return {
+    cluster,
+    clientCommand: [...client, transport, cluster.clientCertificates, ...addresses],
+    waitForMember: async (member) => {
+      const others = await cluster.readStatuses(cluster.members.filter((one) => one !== member));
+      const committed = Math.max(...others.map((status) => status?.commitIndex ?? 0));
+      await waitUntil(
+        async () => ((await cluster.readStatuses([member]))[0]?.appliedIndex ?? 0) > committed,
+        () => `${member.address} did not catch up. Its log ends with:\n${member.readLog()}`,
+      );
+    },
+  };
+}
+
+async function startEtcd(etcd: Etcd, options: ClusterOptions): Promise<System> {
+  const cluster = await startEtcdCluster(etcd, options);
+  return {
+    cluster,
+    clientCommand: cluster.getClientCommand("sequential"),
+    // An etcd member responds to a write after it has applied the write itself.
+    waitForMember: async ({ address }) => {
+      const probe = new Writer([etcd.client, "sequential", options.directory, address]);
+      try {
+        await probe.waitForWrites(1);
+      } finally {
+        probe.close();
+      }
+    },
+  };
+}
