@@ -3,12 +3,15 @@ import type { Engine, EngineReader } from "./engine.js";
 import { createTree, scanTree, type Tree } from "./tree.js";
 
 /**
- * A value is kept as a one-byte string. A Uint8Array costs about 200 bytes more per row, and the
- * garbage collector has to trace it.
+ * A small value is kept as a one-byte string. A Uint8Array costs about 200 bytes more per row, and
+ * the garbage collector has to trace it.
  */
 interface Row {
-  value: string;
+  value: string | Uint8Array;
 }
+
+/** Larger values stay outside the heap, and are read without a copy. */
+const maxStringBytes = 4096;
 
 /** One large Map would block the event loop when it grows, and holds at most 2 ** 24 keys. */
 const shardCount = 64;
@@ -29,7 +32,8 @@ class Rows {
    * @param isShared - Whether a snapshot may contain the existing row, which then must not change.
    */
   set(key: string, bytes: Uint8Array, isShared: boolean): void {
-    const value = asBuffer(bytes).toString("latin1");
+    const value =
+      bytes.length > maxStringBytes ? new Uint8Array(bytes) : asBuffer(bytes).toString("latin1");
     const shard = this.#getShard(key);
     const existing = isShared ? undefined : shard.get(key);
     if (existing !== undefined) existing.value = value;
@@ -90,7 +94,7 @@ function* scan(
 }
 
 function toBytes(row: Row | undefined): Uint8Array | undefined {
-  if (row === undefined) return undefined;
+  if (typeof row?.value !== "string") return row?.value;
   const { buffer, byteOffset, length } = Buffer.from(row.value, "latin1");
   return new Uint8Array(buffer, byteOffset, length);
 }
