@@ -6,7 +6,6 @@ import {
   createAuthority,
   type IssuedCertificate,
   identifyByName,
-  identifyForCluster,
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
@@ -17,9 +16,11 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import {
   createClient,
   createNode,
+  createTransport,
   keyValueClient,
   keyValueStore,
   type Node,
+  type TransportName,
 } from "../../src/index.js";
 
 const cluster = "reef";
@@ -51,7 +52,7 @@ const nodeCertificate = (authority: IssuedCertificate, nodeId: number) =>
   issueNodeCertificate(authority, { cluster, nodeId, name: `node-${nodeId}` });
 
 async function startCluster(
-  transport: Kind,
+  transports: readonly TransportName[],
 ): Promise<{ nodes: Node[]; authority: IssuedCertificate; addresses: string[] }> {
   const authority = await createAuthority({ cluster });
   const root = await mkdtemp(join(tmpdir(), "octopii-transports-"));
@@ -64,7 +65,15 @@ async function startCluster(
       const credentials = toCredentials(await nodeCertificate(authority, id), authority);
       const directory = join(root, `node-${id}`);
       return createNode(
-        { id, cluster, directory, members, credentials, transport, tickMs: 20 },
+        {
+          id,
+          cluster,
+          directory,
+          members,
+          credentials,
+          transport: transports[id - 1] ?? "auto",
+          tickMs: 20,
+        },
         { stateMachine: keyValueStore() },
       );
     }),
@@ -81,14 +90,20 @@ const last = <T>(list: readonly T[]): T => {
   return value;
 };
 
-describe.each(["quic", "tcp"] satisfies Kind[])("a cluster of three nodes on %s", (transport) => {
+describe.each<[TransportName, TransportName, TransportName]>([
+  ["quic", "quic", "quic"],
+  ["tcp", "tcp", "tcp"],
+  ["auto", "auto", "auto"],
+  ["tcp", "auto", "auto"],
+  ["quic", "auto", "auto"],
+])("a cluster of three nodes on %s, %s and %s", (...transports) => {
   it("replicates, serves a client, rotates certificates and survives a leader loss", async () => {
-    const { nodes, authority, addresses } = await startCluster(transport);
+    const { nodes, authority, addresses } = await startCluster(transports);
     await keyValueClient(last(nodes)).put("colour", bytes("green"), { timeoutMs: 10_000 });
     const own = await issueClientCertificate(authority, { cluster, name: "laptop" });
-    const clientTransport: Transport = create[transport]({
+    const clientTransport = createTransport({
+      transport: transports[0],
       credentials: toCredentials(own, authority),
-      identify: identifyForCluster({ cluster }),
     });
     const client = createClient({ addresses }, { transport: clientTransport });
     cleanups.push(() => client.close());
@@ -112,7 +127,7 @@ describe.each(["quic", "tcp"] satisfies Kind[])("a cluster of three nodes on %s"
   });
 
   it("rejects a certificate issued to another node", async () => {
-    const { nodes, authority } = await startCluster(transport);
+    const { nodes, authority } = await startCluster(transports);
     const others = toCredentials(await nodeCertificate(authority, 9), authority);
     await expect(last(nodes).replaceCredentials(others)).rejects.toMatchObject({
       code: "OCTOPII_CORE_CONFIGURATION_INVALID",

@@ -1,0 +1,113 @@
+import type { Connection, ConnectionClose, Transport } from "@octopii/interfaces";
+import { createSimulation } from "@octopii/testing";
+import { expect, it } from "vitest";
+import { DualDialer } from "../../src/network/transport/dual-dialer.js";
+import { createRecordingLogger } from "../support/cluster.js";
+
+/** After how long a dial settles, and its error code if it fails. */
+type Behavior = readonly [delayMs: number, code?: string];
+const refused: Behavior = [1, "CONNECT_REFUSED"];
+const silent: Behavior = [5_000, "CONNECT_TIMEOUT"];
+
+function setUp(network: { quic: Behavior; tcp: Behavior }) {
+  const world = createSimulation({ seed: 1 });
+  const { clock, scheduler } = world.process("dialer");
+  const open = new Map<Connection, (by: ConnectionClose["by"]) => void>();
+  const createConnection = (remoteAddress: string): Connection => {
+    const connection = { remoteAddress, close: () => void open.delete(connection) } as never;
+    const closed = new Promise((resolve) => open.set(connection, (by) => resolve({ by })));
+    return Object.assign(connection as Connection, { closed });
+  };
+  const createFake = (name: "quic" | "tcp") =>
+    ({
+      connect: (_address, options) =>
+        new Promise((resolve, reject) => {
+          const [delayMs, code] = network[name];
+          const timer = scheduler.setTimer(delayMs, () => {
+            if (code === undefined) resolve(createConnection(name));
+            else reject(Object.assign(new Error(code), { code: `${name}_${code}` }));
+          });
+          options?.signal?.addEventListener("abort", () => {
+            timer.cancel();
+            reject(new Error("aborted"));
+          });
+        }),
+    }) as Transport;
+  const { warnings, logger } = createRecordingLogger();
+  const transports = { quic: createFake("quic"), tcp: createFake("tcp") };
+  const dialer = new DualDialer({ ...transports, clock, scheduler, logger });
+  const dial = async () => {
+    const startedAt = clock.now();
+    return world.runUntilSettled(
+      dialer
+        .connect("peer:1", {})
+        .then(
+          (connection) => connection.remoteAddress,
+          (error: { code: string }) => error.code,
+        )
+        .then((result) => [result, Math.round(clock.now() - startedAt)]),
+    );
+  };
+  const wait = (ms: number) =>
+    world.runUntilSettled(new Promise<void>((resolve) => scheduler.setTimer(ms, resolve)));
+  return { dial, wait, open, warnings };
+}
+
+it.each<[string, Behavior, Behavior, string, number]>([
+  ["both work", [20], [10], "quic", 20],
+  ["the path is slow", [900], [400], "quic", 900],
+  ["UDP is dropped", silent, [10], "tcp", 280],
+  ["only TCP accepts the certificate", [5, "PEER_REJECTED"], [10], "tcp", 10],
+  ["the peer has only QUIC", [20], refused, "quic", 20],
+  ["TCP is dropped", [2_000], silent, "quic", 2_000],
+  ["the port is dead", silent, refused, "tcp_CONNECT_REFUSED", 253],
+  ["the host is down", silent, silent, "tcp_CONNECT_TIMEOUT", 5_000],
+  ["a peer without TCP rejects", [9, "PEER_REJECTED"], refused, "quic_PEER_REJECTED", 9],
+  ["a peer without QUIC rejects", silent, [10, "PEER_REJECTED"], "tcp_PEER_REJECTED", 280],
+])("settles promptly and keeps at most one connection if %s", async (_, quic, tcp, result, ms) => {
+  const { dial, wait, open, warnings } = setUp({ quic, tcp });
+  expect(await dial()).toEqual([result, ms]);
+  await wait(10_000);
+  expect(open.size).toBe(result.includes("_") ? 0 : 1);
+  expect(warnings).toHaveLength(result === "tcp" ? 1 : 0);
+});
+
+it("dials TCP directly for a minute, warns once, and then returns to QUIC", async () => {
+  const network: { quic: Behavior; tcp: Behavior } = { quic: silent, tcp: [10] };
+  const { dial, wait, warnings } = setUp(network);
+  await dial();
+  expect(await dial()).toEqual(["tcp", 10]);
+  network.quic = [20];
+  await wait(60_000);
+  expect(await dial()).toEqual(["quic", 20]);
+  expect(warnings).toEqual(["Peer is unreachable over QUIC; using TCP"]);
+});
+
+it("reaches a peer that changes from TCP to QUIC", async () => {
+  const network: { quic: Behavior; tcp: Behavior } = { quic: silent, tcp: [10] };
+  const { dial } = setUp(network);
+  await dial();
+  Object.assign(network, { quic: [20], tcp: refused });
+  expect(await dial()).toEqual(["quic", 21]);
+});
+
+it("reaches a slow peer without TCP on a later dial", async () => {
+  const { dial, wait, open } = setUp({ quic: [1_500], tcp: refused });
+  expect(await dial()).toEqual(["tcp_CONNECT_REFUSED", 253]);
+  await wait(1_500);
+  expect(await dial()).toEqual(["quic", 1_500]);
+  expect(open.size).toBe(1);
+});
+
+it.each([
+  ["timeout", "tcp"],
+  ["remote", "quic"],
+] as const)("after two QUIC connections close by %s, dials %s", async (by, expected) => {
+  const { dial, wait, open } = setUp({ quic: [5], tcp: [10] });
+  for (let round = 0; round < 2; round += 1) {
+    expect(await dial()).toEqual(["quic", 5]);
+    for (const close of open.values()) close(by);
+    await wait(10_000);
+  }
+  expect((await dial())[0]).toBe(expected);
+});

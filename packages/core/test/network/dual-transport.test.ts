@@ -1,0 +1,124 @@
+import { identifyForCluster } from "@octopii/certificates";
+import type { Connection, Scheduler, Transport } from "@octopii/interfaces";
+import { systemScheduler } from "@octopii/system";
+import {
+  createQuicTransport,
+  QuicTransportError,
+  quicTransportDefaults,
+} from "@octopii/transport-quic";
+import { createTcpTransport, TcpTransportError } from "@octopii/transport-tcp";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { createTransport } from "../../src/index.js";
+import { createRecordingLogger } from "../support/cluster.js";
+import { createDual, issue, loadMissingEngine, occupyUdpPort } from "../support/dual.js";
+
+const [first, second, client] = await Promise.all([issue(1), issue(2), issue("ada")]);
+const identify = identifyForCluster({ cluster: "reef" });
+const timeout = 20_000;
+
+function track<T extends Transport>(transport: T): T {
+  onTestFinished(() => transport.close());
+  return transport;
+}
+
+async function listen(transport: Transport, at = "127.0.0.1:0") {
+  const accepted: Connection[] = [];
+  const onConnection = (connection: Connection) => void accepted.push(connection);
+  const { address } = await track(transport).listen({ address: at, onConnection });
+  return { address, accepted };
+}
+
+const dial = (transport: "quic" | "tcp", address: string, timeoutMs = timeout) =>
+  track(createTransport({ transport, credentials: client })).connect(address, { timeoutMs });
+
+it("sends datagrams that every QUIC path carries", () => {
+  expect(quicTransportDefaults.udpPayloadBytes).toBe(1_200);
+});
+
+it("serves both protocols on one port, and rotates the certificate of both", async () => {
+  const server = createTransport({ credentials: first });
+  const { address } = await listen(server);
+  const getIds = async () => [
+    (await dial("quic", address)).peer.nodeId,
+    (await dial("tcp", address)).peer.nodeId,
+  ];
+  expect(await getIds()).toEqual([1, 1]);
+  await expect(server.replaceCredentials({ ...second, privateKey: "" })).rejects.toThrow();
+  expect(await getIds()).toEqual([1, 1]);
+  await server.replaceCredentials(second);
+  expect(await getIds()).toEqual([2, 2]);
+});
+
+it("passes each option to the transports that have it", async () => {
+  const own = { credentials: first, udpPayloadBytes: 1_400, maxFrameBytes: 2_048 };
+  const dialer = track(createTransport({ ...own, serverName: "other.example" }));
+  for (const transport of ["quic", "tcp"] as const) {
+    const { address } = await listen(createTransport({ transport, credentials: second }));
+    await vi.waitFor(() => expect(dialer.connect(address)).rejects.toThrow(/identity/), timeout);
+  }
+  for (const name of ["udpPayloadBytes", "maxFrameBytes", "typo"])
+    expect(() => createTransport({ ...own, [name]: 1 })).toThrow(name);
+});
+
+it("tries another free port if the first is taken for TCP", async () => {
+  const tcp = createTcpTransport({ credentials: first, identify });
+  const inUse = new TcpTransportError("OCTOPII_TCP_ADDRESS_IN_USE", "in use");
+  vi.spyOn(tcp, "listen").mockRejectedValueOnce(inUse);
+  const { address } = await listen(createDual({ credentials: first }, { tcp }));
+  await Promise.all([dial("quic", address), dial("tcp", address)]);
+});
+
+it("fails to listen if the port is taken for either protocol", async () => {
+  const tcp = await listen(createTransport({ transport: "tcp", credentials: first }));
+  for (const address of [tcp.address, await occupyUdpPort()])
+    await expect(listen(createTransport({ credentials: first }), address)).rejects.toMatchObject({
+      cause: { code: "EADDRINUSE" },
+    });
+});
+
+it("uses TCP and warns once if the native binary is missing", async () => {
+  const { warnings, logger } = createRecordingLogger();
+  const own = createDual({ credentials: first }, { logger, loadEngine: loadMissingEngine });
+  await dial("tcp", (await listen(own)).address);
+  await own.connect((await listen(createTransport({ credentials: second }))).address);
+  await own.replaceCredentials(second);
+  expect(warnings).toEqual(["QUIC is unavailable; using TCP"]);
+});
+
+it.each(["listen", "replaceCredentials"] as const)(
+  "serves only TCP if QUIC rejects the certificate in %s()",
+  async (method) => {
+    const { warnings, logger } = createRecordingLogger();
+    const quic = createQuicTransport({ credentials: first, identify });
+    const invalid = new QuicTransportError("OCTOPII_QUIC_INVALID_CREDENTIALS", "unsupported");
+    vi.spyOn(quic, method).mockRejectedValue(invalid);
+    const server = createDual({ credentials: first }, { quic, logger });
+    const { address } = await listen(server);
+    await server.replaceCredentials(second);
+    expect((await dial("tcp", address)).peer.nodeId).toBe(2);
+    await expect(dial("quic", address, 200)).rejects.toThrow(/timed out/);
+    expect(warnings).toEqual(["QUIC is unavailable; using TCP"]);
+  },
+);
+
+it("holds a few idle TCP connections of a node, and any other only for a while", async () => {
+  const timers: (() => void)[] = [];
+  const scheduler: Scheduler = {
+    nextTurn: (callback) => systemScheduler.nextTurn(callback),
+    setTimer: (_, callback) => {
+      timers.push(callback);
+      return { cancel: () => undefined };
+    },
+  };
+  const { address, accepted } = await listen(createDual({ credentials: first }, { scheduler }));
+  const { tcp } = track(createDual({ credentials: second }));
+  const idle = await tcp.connect(address);
+  for (let count = 0; count < 4; count += 1) await tcp.connect(address);
+  await dial("tcp", address);
+  await vi.waitUntil(() => timers.length === 2, timeout);
+  expect(accepted).toEqual([]);
+  for (const fire of timers) fire();
+  expect(accepted.map(({ peer }) => peer.name).sort()).toEqual(["ada", "n2"]);
+  idle.openStream("test/1").end();
+  await vi.waitUntil(() => accepted.length === 3, timeout);
+});
