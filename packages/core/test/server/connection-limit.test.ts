@@ -12,7 +12,7 @@ import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { createClient, createNode, keyValueClient, keyValueStore } from "../../src/index.js";
+import { createClient, createNode, createTransport, keyValueClient, keyValueStore } from "../../src/index.js";
 import { ConnectionLimit } from "../../src/server/transport/connection-limit.js";
 import { bytes, createRecordingLogger, members, startCluster } from "../support/cluster.js";
 
@@ -23,6 +23,7 @@ const refused = { code: "OCTOPII_CORE_TOO_MANY_CLIENTS", outcome: "failed" };
 
 describe("maxClients", () => {
   it.each([
+    ["auto", createTransport],
     ["quic", createQuicTransport],
     ["tcp", createTcpTransport],
   ])("refuses a further client explicitly and admits an administrator on %s", async (_, create) => {

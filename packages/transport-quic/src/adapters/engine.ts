@@ -304,6 +304,14 @@ async function importBinding(): Promise<{ readonly default: Quiche }> {
   }
 }
 
+let binding: ReturnType<typeof importBinding> | undefined;
+
+/** In an esbuild bundle, a second import of a module that threw resolves with no exports. */
+function importBindingOnce(): ReturnType<typeof importBinding> {
+  binding ??= importBinding();
+  return binding;
+}
+
 /**
  * Loads the native binding of @matrixai/quic, or else that of @infisical/quic. The binding is
  * loaded on first use, so this package can be imported without it.
@@ -311,7 +319,7 @@ async function importBinding(): Promise<{ readonly default: Quiche }> {
  * @throws {QuicTransportError} `OCTOPII_QUIC_UNAVAILABLE` if no binary loads on this platform.
  */
 export async function loadNativeEngine(
-  load: () => Promise<{ readonly default: unknown }> = importBinding,
+  load: () => Promise<{ readonly default: unknown }> = importBindingOnce,
 ): Promise<QuicEngine> {
   let quiche: Quiche;
   try {
