@@ -12,7 +12,13 @@ import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { createClient, createNode, createTransport, keyValueClient, keyValueStore } from "../../src/index.js";
+import {
+  createClient,
+  createNode,
+  createTransport,
+  keyValueClient,
+  keyValueStore,
+} from "../../src/index.js";
 import { ConnectionLimit } from "../../src/server/transport/connection-limit.js";
 import { bytes, createRecordingLogger, members, startCluster } from "../support/cluster.js";
 
