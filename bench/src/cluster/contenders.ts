@@ -75,14 +75,14 @@ async function startContender(
     name === "quic-jumbo" ? { udpPayloadBytes: jumboPayloadBytes } : undefined;
   const options = { ...shape, directory, isFirstEmbedded: isEmbedded };
   const cluster = await startOctopiiCluster({ ...options, transport, transportOptions });
-  const leader = await cluster.findLeader();
+  const leader = isEmbedded ? (cluster.members[0] as Member) : await cluster.findLeader();
   const addresses = [...new Set([leader, ...cluster.members])].map(({ address }) => address);
   const setup: ClientSetup = isEmbedded
     ? { nodeDirectory: join(directory, "node-1") }
     : { addresses, certificates: cluster.clientCertificates, transport, ...transportOptions };
   const profileFlags = getProfileFlags(`${name}-client`);
   const command = getScriptCommand("octopii-client.ts", JSON.stringify(setup), profileFlags);
-  if (profileFlags.length > 0 && !isEmbedded)
+  if (profileFlags.length > 0)
     process.stderr.write(`${name}: node ${cluster.members.indexOf(leader) + 1} is the leader\n`);
   return startClient(name, command, cluster);
 }

@@ -21,7 +21,8 @@ if ("nodeDirectory" in setup) {
     certificates: setup.nodeDirectory,
   });
   await serveRounds(createCoordinator(node).kv, async () => {
-    if (!node.cluster.isLeader) await node.cluster.transferLeadership(options.id);
+    if (!node.cluster.isLeader)
+      await node.cluster.transferLeadership(options.id, { timeoutMs: 60_000 });
   });
 } else {
   const { udpPayloadBytes, ...options } = setup;

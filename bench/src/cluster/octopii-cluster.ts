@@ -54,7 +54,8 @@ export async function startOctopiiCluster(options: OctopiiOptions): Promise<Octo
       const statuses = await readStatuses(started);
       return started.find((_, position) => statuses[position]?.role === "leader");
     });
-  await findLeader();
+  // The cluster bootstraps only when all initial members run.
+  if (!isFirstEmbedded) await findLeader();
   const close = async (): Promise<void> => {
     // A process writes its profile only when it exits normally.
     const signal = process.env.OCTOPII_BENCH_PROFILES === undefined ? "SIGKILL" : "SIGTERM";
