@@ -35,6 +35,7 @@ export class Attempts {
   protected signal: AbortSignal | undefined;
   #deadline: number;
   #failures = 0;
+  #failovers = 0;
   #refusals = 0;
   #previous: unknown = null;
   #mayHaveRun = false;
@@ -101,7 +102,10 @@ export class Attempts {
     const mayHaveRun = (reported as CodedError | null)?.outcome !== "failed";
     if (!canResend || (mayHaveRun && !idempotent && !hedge)) throw error;
     this.#mayHaveRun ||= mayHaveRun;
-    await this.#backOff(reported);
+    // Only a server that this call has already tried needs time to recover.
+    if (this.#failovers++ < addresses.length - 1 && this.getRemainingMs() > minBackoffMs)
+      this.#previous = reported;
+    else await this.#backOff(reported);
   }
 
   /** Returns the error for the caller, which accounts for the earlier attempts. */

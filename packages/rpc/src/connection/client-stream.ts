@@ -27,6 +27,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   #lastId = 0;
   #idsWrapped = false;
   #ended = false;
+  #hasGoneAway = false;
   #abortCode: number | undefined;
 
   constructor(endpoint: Endpoint, stream: Stream, peerName: string, owner: ClientStreamOwner) {
@@ -39,6 +40,11 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   /** Whether new calls can use this stream. */
   get open(): boolean {
     return this.#frames.open && !this.#ended;
+  }
+
+  /** Whether the server has announced that it runs no more requests. */
+  get hasGoneAway(): boolean {
+    return this.#hasGoneAway;
   }
 
   get queuedBytes(): number {
@@ -125,6 +131,12 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
       const streaming = this.#pending.get(callId);
       if (streaming?.duplex && !streaming.unsent)
         return streaming.duplex.onFrame(type, bytes, start, end);
+    }
+    if (type === frameTypes.goAway) {
+      this.#hasGoneAway = true;
+      this.#end("The server is closing.");
+      this.#owner.onProgress();
+      return null;
     }
     if (type !== frameTypes.response && type !== frameTypes.error) {
       counters.ignoredFrames += 1;
@@ -222,7 +234,9 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     for (const call of [...this.#pending.values()]) {
       const outcome = this.#cancel(call, cancelReasons.closed);
       this.#endpoint.counters.callsFailed += 1;
-      call.reject(this.#createUnavailableError(call, reason, outcome));
+      call.reject(
+        this.#createUnavailableError(call, reason, this.#hasGoneAway ? "failed" : outcome),
+      );
     }
     this.#frames.end();
   }
@@ -238,7 +252,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   #createUnavailableError(call: OutboundCall, reason: string, outcome: Outcome): RpcError {
     const advice =
       outcome === "failed"
-        ? "The request was not sent, so it is safe to retry."
+        ? `The request was not ${this.#hasGoneAway ? "run" : "sent"}, so it is safe to retry.`
         : "Retry only if the method is idempotent.";
     const message = `Call to "${call.method}" on ${this.#peerName} failed. ${reason} ${advice}`;
     const details = this.#abortCode ? { details: { streamCode: this.#abortCode } } : {};

@@ -345,6 +345,7 @@ export class ConnectionClient implements RpcClient {
     if (this.#drain !== null) return new Error("The client is closed. Create a new one.");
     if (this.#closeReason !== null) return new Error(this.#closeReason);
     if (this.#stream?.open) return this.#stream;
+    if (this.#stream?.hasGoneAway) return new Error("The server is closing.");
     try {
       this.#stream = new ClientStream(
         this.#endpoint,

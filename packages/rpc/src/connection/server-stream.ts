@@ -63,6 +63,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   readonly #requests = new Map<number, InboundCall>();
   readonly #oneWays = new Set<InboundCall>();
   #peerEnded = false;
+  #hasSentGoAway = false;
   #framesThisTurn = 0;
 
   constructor(
@@ -241,8 +242,11 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       if (call.duplex !== null) this.fail(call, new RpcError("UNAVAILABLE", message));
   }
 
-  /** Ends the sending side after the queued responses. */
+  /** Sends GOAWAY and ends the sending side. Every request that has run must have its response. */
   end(): void {
+    if (this.#hasSentGoAway) return;
+    this.#hasSentGoAway = true;
+    this.#frames.send(new PlainFrame({ frameType: frameTypes.goAway, callId: 0 }));
     this.#frames.end();
   }
 

@@ -19,6 +19,8 @@ export class RpcServer implements ServerStreamOwner {
   readonly #streams = new Set<ServerStream>();
   readonly #loads = new WeakMap<Connection, ConnectionLoad>();
   #drain: Drain | null = null;
+  /** New streams are then accepted, because a reset would not show that their calls did not run. */
+  #isAwaitingPeers = false;
   #nextReclaimAt = Number.NEGATIVE_INFINITY;
 
   constructor(endpoint: Endpoint, router: RpcRouter) {
@@ -34,7 +36,7 @@ export class RpcServer implements ServerStreamOwner {
   accept(stream: Stream, connection: Connection): boolean {
     if (stream.protocol !== rpcProtocol) return false;
     const load = this.#getLoad(connection);
-    if (this.closing) rejectStream(stream, rpcStreamCodes.closed);
+    if (this.closing && !this.#isAwaitingPeers) rejectStream(stream, rpcStreamCodes.closed);
     else if (load.streams >= this.endpoint.config.maxInboundStreams) {
       this.endpoint.logger?.warn(
         { peer: connection.peer.name, limit: this.endpoint.config.maxInboundStreams },
@@ -76,6 +78,7 @@ export class RpcServer implements ServerStreamOwner {
   close(deadline: number, waitForPeers: boolean): Promise<void> {
     for (const stream of this.#streams)
       stream.failStreams("The server is closing. Retry later or on another node.");
+    if (this.#drain === null) this.#isAwaitingPeers = waitForPeers;
     this.#drain ??= new Drain(
       this.endpoint,
       deadline,
@@ -87,6 +90,7 @@ export class RpcServer implements ServerStreamOwner {
         return this.#streams.size === 0;
       },
       () => {
+        this.#isAwaitingPeers = false;
         for (const stream of [...this.#streams]) stream.close();
       },
     );

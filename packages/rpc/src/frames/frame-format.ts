@@ -17,11 +17,13 @@
  *           END:      empty; the caller has sent its last message
  *           FRAGMENT: empty. The call ID field counts the unframed bytes that follow the frame.
  *                     Together, those bytes form a second sequence of frames.
+ *           GOAWAY:   empty, with call ID 0. The server is closing. It has responded to every
+ *                     request that it ran, and runs no more.
  *
  * A metadata block is a u16 length followed by entries: u8 key length, key, u16 value length and
  * value, in UTF-8.
  *
- * Types 11 to 15 are reserved. A receiver skips and counts
+ * Types 12 to 15 are reserved. A receiver skips and counts
  * frames of unknown types, and responds with UNIMPLEMENTED to a request with an unknown flag. Later
  * releases can therefore extend version 1 compatibly.
  */
@@ -68,6 +70,7 @@ export const frameTypes: Readonly<{
   credit: 8;
   end: 9;
   fragment: 10;
+  goAway: 11;
 }> = Object.freeze({
   request: 1,
   oneWay: 2,
@@ -79,6 +82,7 @@ export const frameTypes: Readonly<{
   credit: 8,
   end: 9,
   fragment: 10,
+  goAway: 11,
 });
 
 export const frameFlags: Readonly<{ metadata: 1; notExecuted: 2; stream: 4 }> = Object.freeze({
