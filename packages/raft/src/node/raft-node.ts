@@ -328,6 +328,14 @@ export class RaftNode<Result> {
     return this.#context.core.leaderId;
   }
 
+  /**
+   * Whether this node follows `id`, or awaits its response to forwarded proposals. A former leader
+   * that shuts down before this is false leaves those proposals with an unknown outcome.
+   */
+  dependsOn(id: NodeId): boolean {
+    return this.leaderId === id || this.#context.calls.forwarding.isAwaiting(id);
+  }
+
   /** Whether `id` is a voter or learner in the configuration that this node has applied. */
   isMember(id: NodeId): boolean {
     return this.#context.core.isKnownMember(id);

@@ -98,6 +98,10 @@ export class ForwardedProposals<Result> {
     this.#term = term;
   }
 
+  isAwaiting(peer: NodeId): boolean {
+    return [...this.#pending.values()].some(({ leaderId }) => leaderId === peer);
+  }
+
   unreachable(peer: NodeId): void {
     this.#abandon((forwarded) => forwarded.leaderId === peer);
   }
