@@ -52,5 +52,7 @@ export {
   withDefaults,
 } from "./options.js";
 export { findPemCertificates, findPemPrivateKey } from "./pem.js";
+export { PendingWork } from "./pending-work.js";
 export { Semaphore } from "./semaphore.js";
+export { settlesWithin } from "./settles-within.js";
 export { getParentDirectory, sanitizeText } from "./text.js";

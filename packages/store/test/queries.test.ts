@@ -45,7 +45,7 @@ describe("queries", () => {
     expect([lengths, barrier.mock.calls.length]).toEqual([[1, 2], 1]);
   });
 
-  it("fail with CLOSED if the node closes before or while they wait", async () => {
+  it("finish if the node closes while they wait, and fail with CLOSED afterwards", async () => {
     const { run, follower } = await startCluster(register);
     const node = follower();
     const read = () =>
@@ -54,8 +54,9 @@ describe("queries", () => {
       );
     const pending = read();
     await run(node.close());
-    expect(await run(Promise.all([...pending, ...read()]))).toMatchObject(
-      Array(4).fill({ code: "OCTOPII_STORE_CLOSED", outcome: "failed" }),
+    expect(await run(Promise.all(pending))).toEqual([0, 0]);
+    expect(await run(Promise.all(read()))).toMatchObject(
+      Array(2).fill({ code: "OCTOPII_STORE_CLOSED", outcome: "failed" }),
     );
   });
 

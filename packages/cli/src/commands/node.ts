@@ -1,4 +1,5 @@
 import { coordinationStore } from "@octopii/coordination";
+import { isCoreError } from "@octopii/core";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import { createStoreNode } from "@octopii/store";
 import { type Command, Option } from "commander";
@@ -12,7 +13,8 @@ import { createLineLogger, jsonLine, type LogLevel, logLevels, textLine } from "
 import { signalDebounceMs } from "../signal-debounce.js";
 
 const help = `
-The node runs until SIGTERM or Ctrl-C.
+The node runs until SIGTERM or Ctrl-C. It then transfers leadership and finishes
+its requests. After "closeTimeoutMs" (8,000), the process kills itself.
 
 The configuration requires "cluster", "id", "directory", "members" (a list of
 { "id", "address" }), and the paths "certificate", "privateKey" and
@@ -95,12 +97,25 @@ async function runNode(
     const reason = await shutdown.stopped;
     if (reason.by === "failure")
       io.stderr.write(`octopii: Node ${options.id} stopped: ${describeError(reason.error)}\n`);
-    await node.close();
+    await closeOrKill(node, io);
     if (reason.by === "request") logger.info({ node: options.id }, "Node closed");
     return reason.by === "request" ? 0 : 1;
   } finally {
     watch?.close();
     shutdown.release();
+  }
+}
+
+/** `process.exit()` joins the thread pool, so it would wait for a hung disk forever. */
+async function closeOrKill(node: { close(): Promise<void> }, io: Io): Promise<void> {
+  try {
+    await node.close();
+  } catch (error) {
+    if (!isCoreError(error, "OCTOPII_CORE_CLOSE_TIMEOUT")) throw error;
+    io.stderr.write(`octopii: ${describeError(error)}\n`);
+    process.kill(process.pid, "SIGKILL");
+    // The first process of a container ignores its own SIGKILL.
+    process.abort();
   }
 }
 
@@ -110,7 +125,8 @@ async function startUnlessStopping(
   shutdown: ShutdownListener,
 ): Promise<void> {
   try {
-    await node.start();
+    // On a hung disk, `start()` never settles.
+    await Promise.race([node.start(), shutdown.stopped]);
   } catch (error) {
     if (!shutdown.isStopping) throw error;
   }

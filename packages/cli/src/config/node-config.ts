@@ -28,6 +28,7 @@ const plainOptions: Record<
   maxClients: true,
   reconnectMinMs: true,
   reconnectMaxMs: true,
+  closeTimeoutMs: true,
   tickMs: true,
   requestTimeoutMs: true,
   maxQueuedProposals: true,

@@ -7,7 +7,9 @@ import type { CoreError } from "../types/errors.js";
  */
 export class RetryTimers {
   readonly #scheduler: Scheduler;
-  readonly #waiting = new Set<(error: unknown) => void>();
+  /** Each sleep's function to reject it, and to end it early. */
+  readonly #waiting = new Map<(error: unknown) => void, () => void>();
+  #wakeCount = 0;
   #ended: CoreError | null = null;
 
   constructor(scheduler: Scheduler) {
@@ -31,18 +33,30 @@ export class RetryTimers {
         reject(error);
       };
       const onAbort = (): void => fail(signal?.reason);
-      const timer = this.#scheduler.setTimer(delayMs, () => {
+      const wake = (): void => {
         leave();
         resolve();
-      });
-      this.#waiting.add(fail);
+      };
+      const timer = this.#scheduler.setTimer(delayMs, wake);
+      this.#waiting.set(fail, wake);
       signal?.addEventListener("abort", onAbort, { once: true });
     });
+  }
+
+  /** The number of calls to {@link wake} so far. */
+  get wakeCount(): number {
+    return this.#wakeCount;
+  }
+
+  /** Ends the current sleeps, because a retry may succeed now. */
+  wake(): void {
+    this.#wakeCount++;
+    for (const wake of [...this.#waiting.values()]) wake();
   }
 
   /** Rejects all current and future sleeps with `error`. */
   close(error: CoreError): void {
     this.#ended = error;
-    for (const fail of [...this.#waiting]) fail(error);
+    for (const fail of [...this.#waiting.keys()]) fail(error);
   }
 }

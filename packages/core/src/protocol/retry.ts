@@ -5,6 +5,7 @@ import {
   boolean,
   formatValue,
   oneOf,
+  type PendingWork,
   type Rules,
   validateOptions,
 } from "@octopii/common";
@@ -24,7 +25,7 @@ const callRules: Rules<QueryOptions> = {
 };
 const retryRules = { ...callRules, retryMs: aNumber };
 
-/** The delay between attempts: short compared with an election, long compared with a call. */
+/** The delay between attempts, unless a leader is elected sooner. Long compared with a call. */
 const retryDelayMs = 50;
 
 /** The longest possible deadline, about 24 days, which is the limit of Node.js timers. */
@@ -127,24 +128,34 @@ export class RetryContext {
   /**
    * Retries `attempt` until it succeeds, fails permanently, or runs out of time.
    * @param idempotent - Also retry after an unknown outcome.
+   * @param pending - Counts the call until it settles.
    */
   async run<Value>(
     attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>,
     idempotent = false,
+    pending?: PendingWork,
   ): Promise<Value> {
     let previous: CoreError | null = null;
-    for (;;) {
-      this.#check();
-      try {
-        return await attempt(this.options);
-      } catch (error) {
-        const callerError = toCallerError(error);
-        if (!isRetryable(callerError, idempotent)) throw this.#explain(callerError, previous);
-        if (this.#clock.now() + retryDelayMs >= this.#retryUntil)
-          throw this.#explain(deadlineError(callerError), previous);
-        previous = callerError as CoreError;
+    pending?.begin();
+    try {
+      for (;;) {
+        this.#check();
+        const { wakeCount } = this.#retryTimers;
+        try {
+          return await attempt(this.options);
+        } catch (error) {
+          const callerError = toCallerError(error);
+          if (!isRetryable(callerError, idempotent)) throw this.#explain(callerError, previous);
+          if (this.#clock.now() + retryDelayMs >= this.#retryUntil)
+            throw this.#explain(deadlineError(callerError), previous);
+          previous = callerError as CoreError;
+        }
+        // The old leader's rejection may arrive after the new leader is known.
+        if (wakeCount === this.#retryTimers.wakeCount)
+          await this.#retryTimers.sleep(retryDelayMs, this.#signal);
       }
-      await this.#retryTimers.sleep(retryDelayMs, this.#signal);
+    } finally {
+      pending?.end();
     }
   }
 

@@ -1,4 +1,13 @@
-import { aNumber, anObject, checkArgument, checkOptions, integer, rule } from "@octopii/common";
+import {
+  aNumber,
+  anObject,
+  checkArgument,
+  checkOptions,
+  integer,
+  PendingWork,
+  rule,
+  settlesWithin,
+} from "@octopii/common";
 import type { NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
@@ -24,6 +33,7 @@ import {
   resolveDependencies,
   validateDependencies,
 } from "./dependencies.js";
+import { Handover, serveHandover } from "./handover.js";
 import { joinCluster } from "./join-cluster.js";
 import type { Node } from "./node.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
@@ -59,7 +69,11 @@ class ClusterNode extends AdminBase implements Node {
   readonly #context: NodeContext;
   readonly #retryTimers: RetryTimers;
   readonly #queries: QueryRunner;
+  /** The proposals and queries that `close()` waits for. */
+  readonly #pending = new PendingWork();
   #running: RunningNode | null = null;
+  #isAccepting = true;
+  #isElectionEnabled = true;
   #joinFailure: string | null = null;
   #starting: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -85,6 +99,7 @@ class ClusterNode extends AdminBase implements Node {
       dependencies,
       lane,
       permissions,
+      retryTimers: this.#retryTimers,
       events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
     };
   }
@@ -143,17 +158,22 @@ class ClusterNode extends AdminBase implements Node {
     const { consistency, retryMs } = options ?? {};
     const invalid = validateBytes("The query", request) ?? this.#validateAddressee(options);
     if (invalid !== null) throw invalid;
-    return this.#createRetryContext(options).run(async (attempt) => {
-      const { group, admission } = this.#expectRunning();
-      const { raft, stateMachine } = group;
-      if (raft.isRecovering && raft.stoppedBy === null) throw createWaitingError(admission);
-      group.expectConsistentLog();
-      const limits = { lease: consistency === "lease", ...attempt };
-      if (consistency !== "stale")
-        await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
-      if (remote === undefined) return stateMachine.query(request);
-      return this.#queries.run(() => stateMachine.query(request), remote);
-    });
+    const wasAccepted = this.#isAccepting;
+    return this.#createRetryContext(options).run(
+      async (attempt) => {
+        const { group, admission } = this.#expectRunning(wasAccepted);
+        const { raft, stateMachine } = group;
+        if (raft.isRecovering && raft.stoppedBy === null) throw createWaitingError(admission);
+        group.expectConsistentLog();
+        const limits = { lease: consistency === "lease", ...attempt };
+        if (consistency !== "stale")
+          await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
+        if (remote === undefined) return stateMachine.query(request);
+        return this.#queries.run(() => stateMachine.query(request), remote);
+      },
+      false,
+      this.#pending,
+    );
   }
 
   status(): NodeStatus {
@@ -197,6 +217,7 @@ class ClusterNode extends AdminBase implements Node {
 
   setElectionEnabled(isEnabled: boolean): void {
     this.#expectRunning().group.raft.setElectionEnabled(isEnabled);
+    this.#isElectionEnabled = isEnabled;
   }
 
   async logEntries(from: number, options: LogEntriesOptions = {}): Promise<readonly LogEntry[]> {
@@ -280,6 +301,7 @@ class ClusterNode extends AdminBase implements Node {
       status: () => this.status(),
     };
     serveNode(running.rpc.router, served, maxEntryBytes);
+    serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
     const { config, dependencies } = this.#context;
     const { seedAddress } = config;
     if (seedAddress === null) return;
@@ -292,9 +314,7 @@ class ClusterNode extends AdminBase implements Node {
 
   get #isStopped(): boolean {
     return (
-      this.#running === null ||
-      this.#running.group.raft.stoppedBy !== null ||
-      this.#closing !== null
+      this.#running === null || this.#running.group.raft.stoppedBy !== null || !this.#isAccepting
     );
   }
 
@@ -302,8 +322,11 @@ class ClusterNode extends AdminBase implements Node {
   #proposeEntry(data: Uint8Array, options: RetryOptions): Promise<Uint8Array> {
     const mismatch = this.#validateAddressee(options);
     if (mismatch !== null) return Promise.reject(mismatch);
-    return this.#createRetryContext(options).run((attempt) =>
-      this.#expectReady().group.propose(data, attempt),
+    const wasAccepted = this.#isAccepting;
+    return this.#createRetryContext(options).run(
+      (attempt) => this.#expectReady(wasAccepted).group.propose(data, attempt),
+      false,
+      this.#pending,
     );
   }
 
@@ -319,6 +342,24 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   async #close(): Promise<void> {
+    const { config, dependencies } = this.#context;
+    if (await settlesWithin(this.#shutDown(), config.closeTimeoutMs, dependencies.scheduler))
+      return;
+    // Stops the timers. The files are closed later, if the disk recovers.
+    void dependencies.background.close();
+    const message = `Node ${config.id} did not close within ${config.closeTimeoutMs} ms: the disk or the state machine does not respond. ${config.directory} may still be locked. Check the disk and end the process; acknowledged writes are safe.`;
+    throw new CoreError("OCTOPII_CORE_CLOSE_TIMEOUT", message, { outcome: "unknown" });
+  }
+
+  async #shutDown(): Promise<void> {
+    if (this.#running === null) this.#isAccepting = false;
+    else {
+      const handover = new Handover(this.#context, this.#running);
+      if (this.#context.dependencies.beforeClose !== null) await handover.drainApplication();
+      this.#isAccepting = false;
+      await handover.transferLeadership();
+      await handover.drain(this.#pending.waitUntilIdle());
+    }
     this.#retryTimers.close(closed());
     // Let a start in progress finish, or fail and clean up, before closing anything.
     await this.#starting?.catch(() => undefined);
@@ -328,16 +369,17 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   /** A node that may not vote yet still forwards requests, if it knows a leader. */
-  #expectReady(): RunningNode {
-    const running = this.#expectRunning();
+  #expectReady(isAccepted?: boolean): RunningNode {
+    const running = this.#expectRunning(isAccepted);
     const { raft } = running.group;
     if (raft.isRecovering && raft.leaderId === 0 && raft.stoppedBy === null)
       throw createWaitingError(running.admission);
     return running;
   }
 
-  #expectRunning(): RunningNode {
-    if (this.#running !== null && this.#closing === null) return this.#running;
+  /** @param isAccepted - Stays true for the retries of a call that began before `close()`. */
+  #expectRunning(isAccepted = this.#isAccepting): RunningNode {
+    if (this.#running !== null && isAccepted) return this.#running;
     throw this.#closing === null
       ? new CoreError(
           "OCTOPII_CORE_NOT_RUNNING",

@@ -84,6 +84,13 @@ export interface NodeDependencies {
    * application's own code on the members may build commands. Default: true.
    */
   readonly remoteProposals?: boolean;
+  /**
+   * Lets the application finish its own requests. `close()` calls it first, and the node keeps
+   * serving until the promise settles. `signal` aborts when the node stops waiting, at the latest
+   * after an election timeout or when the quorum is lost. It is called only if the node has
+   * started.
+   */
+  readonly beforeClose?: (signal: AbortSignal) => Promise<void>;
   /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
   readonly faults?: NetworkFaults;
   /**
@@ -111,6 +118,7 @@ export interface ResolvedDependencies {
   readonly onOffer: OfferHandler | null;
   readonly authorize: Authorize | null;
   readonly remoteProposals: boolean;
+  readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
   readonly faults: NetworkFaults | null;
   readonly background: Background;
 }
@@ -130,6 +138,7 @@ const dependencyNames: Record<keyof NodeDependencies, true> = {
   onOffer: true,
   authorize: true,
   remoteProposals: true,
+  beforeClose: true,
   faults: true,
   runtime: true,
   ownsRuntime: true,
@@ -165,6 +174,7 @@ export function validateDependencies(dependencies: NodeDependencies): void {
     onOffer: aFunction,
     authorize: aFunction,
     remoteProposals: boolean,
+    beforeClose: aFunction,
     faults: withMethods("a fault table", "of"),
     runtime: withMethods("a runtime", "group"),
     ownsRuntime: boolean,
@@ -229,6 +239,7 @@ export function resolveDependencies(
     onOffer: provided.onOffer ?? null,
     authorize: provided.authorize ?? null,
     remoteProposals: provided.remoteProposals ?? true,
+    beforeClose: provided.beforeClose ?? null,
     faults: provided.faults ?? null,
     background,
   };

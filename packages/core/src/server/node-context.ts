@@ -3,6 +3,7 @@ import type { Rpc } from "@octopii/rpc";
 import type { ShippingLane } from "@octopii/shipping-lane";
 import type { Peers } from "../network/peers/peers.js";
 import type { MemberCalls } from "../protocol/member-calls.js";
+import type { RetryTimers } from "../protocol/retry-timers.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Admission } from "./admission.js";
@@ -19,6 +20,7 @@ export interface NodeContext {
   readonly lane: ShippingLane;
   readonly permissions: Permissions;
   readonly events: NodeEventEmitter;
+  readonly retryTimers: RetryTimers;
 }
 
 /** The components of a started node: the host's networking, and the Raft group that uses it. */

@@ -135,8 +135,11 @@ export interface Node extends ClusterAdmin {
    */
   peerProgress(): readonly PeerProgress[];
   /**
-   * Stops the node and releases all its resources. Pending calls reject. Repeated calls return the
-   * same promise.
+   * Stops the node and releases all its resources. New calls reject. A leader first transfers
+   * leadership to the most up-to-date voter that responds. Pending proposals and queries then
+   * finish, unless the leader is unreachable or three election timeouts pass. Repeated calls return
+   * the same promise.
+   * @throws {CoreError} `CLOSE_TIMEOUT` after `closeTimeoutMs`.
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -1,4 +1,13 @@
-import { integer, OptionValidator, oneOf, optional, type Rules, rule, text } from "@octopii/common";
+import {
+  integer,
+  maxTimerMs,
+  OptionValidator,
+  oneOf,
+  optional,
+  type Rules,
+  rule,
+  text,
+} from "@octopii/common";
 import {
   type RaftCoreConfig,
   type RaftNodeOptions,
@@ -41,6 +50,7 @@ const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true
   maxClients: true,
   reconnectMinMs: true,
   reconnectMaxMs: true,
+  closeTimeoutMs: true,
 };
 
 const memberRules: Rules<Member> = {
@@ -59,6 +69,7 @@ const rules: Partial<Rules<NodeOptions>> = {
   ),
   directory: text("a path"),
   maxRpcMemoryBytes: optional(integer(2 ** 20, 2 ** 40)),
+  closeTimeoutMs: optional(integer(1, maxTimerMs)),
   maxClients: optional(integer(1, 500_000)),
   transport: optional(oneOf("auto", "quic", "tcp")),
   listenAddress: optional(rule("host:port", (value) => isAddress(value, 0))),
@@ -91,6 +102,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     // An election is usually over by then.
     nonMemberDelayMs: 5 * raft.electionTicks * tickMs,
     tickMs,
+    electionTimeoutMs: raft.electionTicks * tickMs,
     clientRetryMs: 2 * raft.electionTicks * tickMs,
     logSegmentBytes: options.logSegmentBytes ?? walrusDefaults.segmentBytes,
     shippingLane: resolveShippingLaneOptions(options.shippingLane),
@@ -99,6 +111,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     reconnectMinMs: options.reconnectMinMs ?? 100,
     reconnectMaxMs:
       options.reconnectMaxMs ?? Math.max(options.reconnectMinMs ?? 100, defaultReconnectMaxMs),
+    closeTimeoutMs: options.closeTimeoutMs ?? 8_000,
     maxEntryBytes: raft.maxEntryBytes,
     maxAppendBytes: raft.maxAppendBytes,
     maxInflightBytes: raft.maxInflightBytes,

@@ -73,10 +73,10 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const closeOrder = [
       admission,
       listener,
-      group,
-      { close: () => rpc.close({ timeoutMs: 0 }) },
-      peers,
-      managedTransport ?? transport,
+      {
+        close: () =>
+          closeGroupAndNetwork(config, group, rpc, [peers, managedTransport ?? transport]),
+      },
       wal,
       { close: () => directory.drain() },
       dependencies.background,
@@ -98,6 +98,24 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     });
     throw error;
   }
+}
+
+/** The group's close waits for the disk, which must not keep the connections open. */
+async function closeGroupAndNetwork(
+  { electionTimeoutMs, closeTimeoutMs }: NodeContext["config"],
+  group: RaftGroup,
+  rpc: Rpc,
+  network: readonly { close(): unknown }[],
+): Promise<void> {
+  const groupClosed = group.close();
+  // Reported below.
+  groupClosed.catch(() => undefined);
+  const timeoutMs = Math.min(electionTimeoutMs, closeTimeoutMs / 4);
+  await closeAll([
+    () => rpc.close({ timeoutMs, waitForPeers: true }),
+    ...network.map((component) => () => component.close()),
+    () => groupClosed,
+  ]);
 }
 
 interface HostResources {
@@ -176,6 +194,8 @@ async function openGroup(
   return RaftGroup.open(config, stateMachine, host, {
     onEvent: (event) => {
       if (event.type === "entriesLost") onDataLost();
+      if ((event.type === "role" || event.type === "leader") && event.leaderId !== 0)
+        context.retryTimers.wake();
       events.observe(event);
       onEvent?.(event);
     },

@@ -46,6 +46,8 @@ import type {
  * - `STATE_MACHINE_MISMATCH`: the call, the data directory or the cluster is meant for a state
  *   machine with another name than the node's. Nothing was changed.
  * - `SNAPSHOT_FAILED`: a snapshot could not be taken. No data is lost.
+ * - `CLOSE_TIMEOUT`: `close()` did not finish within `closeTimeoutMs`, usually because the disk
+ *   does not respond. The data directory stays locked until it does, or until the process ends.
  * - `INTERNAL`: the member failed unexpectedly, for example in the state machine's `query`. See its
  *   log. Retrying does not help.
  */
@@ -73,6 +75,7 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_HALTED"
   | "OCTOPII_CORE_STATE_MACHINE_MISMATCH"
   | "OCTOPII_CORE_SNAPSHOT_FAILED"
+  | "OCTOPII_CORE_CLOSE_TIMEOUT"
   | "OCTOPII_CORE_INTERNAL";
 
 /** Constructor options of {@link CoreError}. `outcome` defaults to `failed`. */

@@ -105,6 +105,10 @@ export interface NodeOptions
    * reconnects within an election timeout.
    */
   readonly reconnectMaxMs?: number;
+  /**
+   * The deadline of `close()`. Default: 8,000, below the 10 s after which Docker kills a container.
+   */
+  readonly closeTimeoutMs?: number;
 }
 
 /** {@link NodeOptions} after validation, with defaults filled in. */
@@ -131,8 +135,10 @@ export interface NodeConfig {
   readonly maxRpcMemoryBytes: number;
   readonly maxClients: number;
   readonly tickMs: number;
+  readonly electionTimeoutMs: number;
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
+  readonly closeTimeoutMs: number;
   readonly maxEntryBytes: number;
   readonly maxAppendBytes: number;
   readonly maxInflightBytes: number;

@@ -361,6 +361,8 @@ export class SimulatedMember {
     const fileSystem = overrides.fileSystem ?? process.fileSystem;
     const timing = {
       requestTimeoutMs,
+      // Injected stalls can outlast the default, and `close()` must finish after them.
+      closeTimeoutMs: 600_000,
       snapshotStallMs,
       snapshotSyncMs: snapshotStallMs,
       shippingLane,

@@ -1,4 +1,4 @@
-import { getErrorCode, getErrorMessage, onAbort, toHex } from "@octopii/common";
+import { getErrorCode, getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
 import { CoreError, isCoreError } from "@octopii/core/client";
 import type { Clock, CodedError, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../definition/errors.js";
@@ -54,7 +54,7 @@ interface Group {
 
 const maxPendingCalls = 100_000;
 const maxPendingBytes = 256 * 1024 * 1024;
-/** Short compared with an election. */
+/** Short compared with an election. Nodes hold a batch during a leadership transfer. */
 const retryDelayMs = 50;
 /** About one election. A node that has lost power closes no connections. */
 const firstAttemptTimeoutMs = 2_000;
@@ -69,6 +69,7 @@ export class Batcher {
   /** The groups that still accept calls, by timeout. */
   readonly #open = new Map<number, Group>();
   readonly #groups = new Set<Group>();
+  readonly #work = new PendingWork();
   #sequence = 0;
   #pendingCalls = 0;
   #pendingBytes = 0;
@@ -110,6 +111,12 @@ export class Batcher {
     });
   }
 
+  /** Rejects later calls, and resolves when the pending ones have settled. */
+  drain(): Promise<void> {
+    this.#isClosed = true;
+    return this.#work.waitUntilIdle();
+  }
+
   /** Rejects the pending calls and all later ones. */
   close(): void {
     this.#isClosed = true;
@@ -132,6 +139,7 @@ export class Batcher {
     };
     this.#open.set(timeoutMs, group);
     this.#groups.add(group);
+    this.#work.begin();
     this.#scheduler.nextTurn(() => {
       if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
       void this.#attempt(group);
@@ -207,7 +215,7 @@ export class Batcher {
 
   /** Rejects the calls that are left with `error`. */
   #end(group: Group, error: unknown): void {
-    this.#groups.delete(group);
+    if (this.#groups.delete(group)) this.#work.end();
     this.#pendingCalls -= group.count;
     this.#pendingBytes -= group.bytes;
     group.timer?.cancel();

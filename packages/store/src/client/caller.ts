@@ -102,6 +102,11 @@ export class Caller {
     }
   }
 
+  /** Rejects later calls, and resolves when the pending ones have settled. */
+  async drain(): Promise<void> {
+    await Promise.all(Object.values(this.#batchers).map((batcher) => batcher.drain()));
+  }
+
   close(): void {
     for (const batcher of Object.values(this.#batchers)) batcher.close();
   }

@@ -24,6 +24,7 @@ import { skipLostRevisions } from "../feed/recovery.js";
 import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
 import { addServices } from "../rpc/add-services.js";
+import { LeaderWait } from "../rpc/leader-wait.js";
 import { SchemaKeeper } from "../schema/schema-keeper.js";
 import { resolveTaskOptions } from "../tasks/options.js";
 import { TaskRunner } from "../tasks/task-runner.js";
@@ -31,6 +32,7 @@ import { createHandlers } from "./create-handlers.js";
 import { Leadership } from "./leadership.js";
 import { createLocalFeed } from "./local-feed.js";
 import { serveCalls } from "./serve-calls.js";
+import { Shutdown } from "./shutdown.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
 /**
@@ -42,27 +44,26 @@ export function createStoreNode<D extends StoreDefinition>(
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies = {},
 ): StoreNode<D> {
-  const parts = createParts(definition, options, dependencies);
-  const { cluster, machine, handlers, reads, leadership } = parts;
+  const parts = createParts(definition, options, dependencies, (signal) => shutdown.drain(signal));
+  const { cluster, handlers, reads, leadership } = parts;
   const caller = serveCalls(definition, options, parts);
-  let closing: Promise<void> | undefined;
+  const shutdown: Shutdown = new Shutdown({ ...parts, caller }, options.closeTimeoutMs);
   const query = async (name: string, input: unknown, limits?: QueryOptions): Promise<unknown> => {
+    // A closed caller rejects with `CLOSED`.
+    if (shutdown.hasBegun) return caller.query(name, input, limits);
+    shutdown.queries.begin();
     try {
       await reads.barrier(limits);
     } catch (error) {
-      if (closing === undefined) throw error;
+      if (!shutdown.hasBegun) throw error;
+      return caller.query(name, input, limits);
+    } finally {
+      shutdown.queries.end();
     }
-    // A closed caller rejects with `CLOSED`.
-    if (closing !== undefined || !parts.schema.isMatching) return caller.query(name, input, limits);
+    if (!parts.schema.isMatching) return caller.query(name, input, limits);
     return reads.read((tx) => handlers.runQuery(tx, name, input));
   };
-  const close = (): Promise<void> => {
-    caller.close();
-    leadership.close();
-    parts.feed.close();
-    closing ??= closeInOrder(cluster, machine.engine);
-    return closing;
-  };
+  const close = (): Promise<void> => shutdown.close();
   return {
     cluster,
     get isExecuting() {
@@ -82,6 +83,7 @@ function createParts(
   definition: StoreDefinition,
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies,
+  beforeClose: (signal: AbortSignal) => Promise<void>,
 ) {
   checkArguments(definition, options, dependencies);
   const { engine = memoryEngine(), tasks, ...nodeOptions } = options;
@@ -98,6 +100,7 @@ function createParts(
     services: addServices(router, dependencies.services),
     // A raw entry would bypass the handlers.
     remoteProposals: false,
+    beforeClose,
     onEvent(event) {
       leadership.observe(event);
       onEvent?.(event);
@@ -123,21 +126,14 @@ function createParts(
     options.requestTimeoutMs,
   );
   const schema = new SchemaKeeper({ ...taskHost, cluster, engine }, router);
-  const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
-  return {
-    feed,
+  const leaderWait = new LeaderWait(clock, scheduler);
+  const leadership: Leadership = createLeadership(
+    { ...taskHost, leaderWait },
+    taskOptions,
     schema,
     cluster,
-    machine,
-    executor,
-    handlers,
-    reads,
-    leadership,
-    router,
-    clock,
-    scheduler,
-    random,
-  };
+  );
+  return { ...taskHost, feed, schema, cluster, leadership, leaderWait, router, clock };
 }
 
 /** Defines what a new leader does before its first command, and in the background afterwards. */
@@ -145,6 +141,7 @@ function createLeadership(
   host: ConstructorParameters<typeof TaskRunner>[0] & {
     definition: StoreDefinition;
     executor: Executor;
+    leaderWait: LeaderWait;
   },
   taskOptions: ReturnType<typeof resolveTaskOptions>,
   schema: SchemaKeeper,
@@ -166,6 +163,7 @@ function createLeadership(
       });
     },
     lead(signal) {
+      host.leaderWait.notify();
       new TaskRunner(host, taskOptions, signal).start();
       void schema.awaitUpgrade(signal);
     },
@@ -228,15 +226,4 @@ function checkArguments(
     optional(aFunction),
   );
   checkArgument(call, "dependencies.onEvent", dependencies.onEvent, optional(aFunction));
-}
-
-type Closable = { close(): Promise<void> };
-
-/** Closes `second` even if closing `first` fails. */
-async function closeInOrder(first: Closable, second: Closable): Promise<void> {
-  try {
-    await first.close();
-  } finally {
-    await second.close();
-  }
 }

@@ -43,9 +43,9 @@ export class Leadership {
     this.#dependencies.scheduler.nextTurn(() => void this.#takeOver(event.term, signal));
   }
 
+  /** Stops executing permanently. Entries in flight may still be applied. */
   close(): void {
     this.#isClosed = true;
-    this.#dependencies.executor.close();
     this.#resign();
   }
 

@@ -10,6 +10,7 @@ import type { Submitter } from "../executor/transaction.js";
 import type { WatchSource } from "../feed/watch.js";
 import { runBatch } from "../requests/run-batch.js";
 import { Gateway, type LocalStore } from "../rpc/gateway.js";
+import type { LeaderWait } from "../rpc/leader-wait.js";
 import { serveFeed } from "../rpc/serve-feed.js";
 import type { SchemaKeeper } from "../schema/schema-keeper.js";
 import type { Leadership } from "./leadership.js";
@@ -21,6 +22,7 @@ interface Parts extends BatcherDependencies {
   readonly handlers: Handlers;
   readonly reads: Reads;
   readonly leadership: Leadership;
+  readonly leaderWait: LeaderWait;
   readonly schema: SchemaKeeper;
   readonly feed: WatchSource;
 }
@@ -36,6 +38,7 @@ export function serveCalls(
   const local: LocalStore = {
     name,
     cluster,
+    leaderWait: parts.leaderWait,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
     execute: (batch) =>
       leadership.isExecuting

@@ -12,6 +12,7 @@ import {
   unpack,
 } from "../requests/batch.js";
 import { encodeError } from "../requests/wire-error.js";
+import type { LeaderWait } from "./leader-wait.js";
 import {
   type BatchReply,
   type BatchRequest,
@@ -29,6 +30,7 @@ export type RunQuery = (name: string, input: unknown) => unknown;
 export interface LocalStore {
   readonly name: string;
   readonly cluster: Node;
+  readonly leaderWait: LeaderWait;
   readonly maxEntryBytes: number;
   /** Runs commands. Rejects unless this node executes them. */
   execute(batch: Batch): Promise<BatchResponse>;
@@ -42,8 +44,8 @@ export interface LocalStore {
 const maxQueryResponseBytes = 1024 * 1024;
 
 /**
- * Authorizes batches, and runs them on this node or forwards them to the leader. It makes one
- * attempt: only the node or client where a call was made retries it.
+ * Authorizes batches, and runs them on this node or forwards them to the leader. It repeats a
+ * batch only across a change of leader: otherwise the node or client that made the call retries it.
  */
 export class Gateway {
   readonly #local: LocalStore;
@@ -58,6 +60,7 @@ export class Gateway {
         new StoreError("OCTOPII_STORE_UNAVAILABLE", message, { outcome: "unknown" }),
       );
       this.#forwarding = new AbortController();
+      local.leaderWait.notify();
     });
     router.handle(callMethod, (request, context) =>
       this.#serve(request, context).catch(toErrorReply),
@@ -69,7 +72,11 @@ export class Gateway {
   }
 
   /** Runs a batch with this node's own rights. */
-  async send(request: BatchRequest, timeoutMs: number): Promise<BatchResponse> {
+  send(request: BatchRequest, timeoutMs: number): Promise<BatchResponse> {
+    return this.#local.leaderWait.run((leftMs) => this.#sendOnce(request, leftMs), timeoutMs);
+  }
+
+  async #sendOnce(request: BatchRequest, timeoutMs: number): Promise<BatchResponse> {
     const { cluster, name } = this.#local;
     if (request.consistency !== undefined) {
       const response = await this.#query(request.calls, request.consistency, timeoutMs);
@@ -124,7 +131,12 @@ export class Gateway {
     }
     // The sender's view of the membership may be older than the leader's.
     if (caller !== undefined) this.authorize(caller, getOperation(request), store);
-    if (consistency === undefined) return this.#local.execute(request);
+    if (consistency === undefined) {
+      const { cluster, leaderWait } = this.#local;
+      const execute = () => this.#local.execute(request);
+      // A new leader is not ready for commands at once. A former one must not delay the sender.
+      return cluster.isLeader ? leaderWait.run(execute, context.remainingMs()) : execute();
+    }
     const response = await this.#query(calls, consistency, context.remainingMs());
     if (response === null) throw this.#createNoLeaderError();
     return response;

@@ -1,0 +1,83 @@
+import { onAbort, PendingWork, settlesWithin } from "@octopii/common";
+import { CoreError, isCoreError, type Node } from "@octopii/core";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { Caller } from "../client/caller.js";
+import type { Engine } from "../engine/engine.js";
+import type { Executor } from "../executor/executor.js";
+import type { Leadership } from "./leadership.js";
+
+/** The default of core. */
+const defaultCloseTimeoutMs = 8_000;
+
+interface Parts {
+  readonly cluster: Node;
+  readonly caller: Caller;
+  readonly executor: Executor;
+  readonly leadership: Leadership;
+  readonly feed: { close(): void };
+  readonly machine: { readonly engine: Engine };
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+}
+
+/** Closes the components of a store node in an order that lets pending calls finish. */
+export class Shutdown {
+  /** The queries that read this node's rows directly. */
+  readonly queries: PendingWork = new PendingWork();
+  readonly #parts: Parts;
+  readonly #timeoutMs: number;
+  #hasBegun = false;
+  #closing: Promise<void> | null = null;
+
+  constructor(parts: Parts, timeoutMs: number = defaultCloseTimeoutMs) {
+    this.#parts = parts;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  get hasBegun(): boolean {
+    return this.#hasBegun;
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  /** Core's `beforeClose`. The node's own calls need it to execute or forward until they finish. */
+  async drain(signal: AbortSignal): Promise<void> {
+    onAbort(signal, () => this.#stopCalls());
+    this.#hasBegun = true;
+    await Promise.all([this.#parts.caller.drain(), this.queries.waitUntilIdle()]);
+  }
+
+  #stopCalls(): void {
+    this.#parts.caller.close();
+    this.#parts.leadership.close();
+  }
+
+  async #close(): Promise<void> {
+    const { cluster, executor, feed, clock } = this.#parts;
+    const deadline = clock.now() + this.#timeoutMs;
+    feed.close();
+    const closed = cluster.close();
+    // A node that has not started does not call `drain`.
+    if (!this.#hasBegun) this.#stopCalls();
+    this.#hasBegun = true;
+    try {
+      await closed.finally(() => executor.close());
+    } catch (error) {
+      // After a timeout, Raft may still be using the engine.
+      if (!isCoreError(error, "OCTOPII_CORE_CLOSE_TIMEOUT")) await this.#closeEngine(deadline);
+      throw error;
+    }
+    await this.#closeEngine(deadline);
+  }
+
+  async #closeEngine(deadline: number): Promise<void> {
+    const { machine, clock, scheduler } = this.#parts;
+    const closed = Promise.resolve(machine.engine.close());
+    if (await settlesWithin(closed, Math.max(0, deadline - clock.now()), scheduler)) return;
+    const message = `The store's engine did not close within ${this.#timeoutMs} ms. Check the disk and end the process; acknowledged writes are safe.`;
+    throw new CoreError("OCTOPII_CORE_CLOSE_TIMEOUT", message, { outcome: "unknown" });
+  }
+}
