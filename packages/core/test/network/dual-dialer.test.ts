@@ -63,6 +63,7 @@ it.each<[string, Behavior, Behavior, string, number]>([
   ["the port is dead", silent, refused, "tcp_CONNECT_REFUSED", 253],
   ["the host is down", silent, silent, "tcp_CONNECT_TIMEOUT", 5_000],
   ["a peer without TCP rejects", [9, "PEER_REJECTED"], refused, "quic_PEER_REJECTED", 9],
+  ["both reject", [20, "PEER_REJECTED"], [10, "PEER_REJECTED"], "quic_PEER_REJECTED", 20],
   ["a peer without QUIC rejects", silent, [10, "PEER_REJECTED"], "tcp_PEER_REJECTED", 280],
 ])("settles promptly and keeps at most one connection if %s", async (_, quic, tcp, result, ms) => {
   const { dial, wait, open, warnings } = setUp({ quic, tcp });

@@ -126,7 +126,7 @@ export class DualDialer {
     if ("error" in tcp) {
       // A response over QUIC says more than a refusal or a timeout of TCP.
       const hasResponded = quic !== null && hasCode(quic, /_PEER_REJECTED$|_HANDSHAKE_FAILED$/);
-      throw (hasResponded && !isRejected(tcp) ? quic : tcp).error;
+      throw (hasResponded && (isRejected(quic) || !isRejected(tcp)) ? quic : tcp).error;
     }
     route.tcpUntil = clock.now() + memoryMs;
     this.#warn(address, quic === null ? "no response over UDP" : describeCause(quic.error));
