@@ -10,6 +10,7 @@ import {
   type PoolSettings,
 } from "./connection-pool.js";
 import { type ChannelPolicy, classify, type Failure } from "./policy.js";
+import type { SlowCalls } from "./slow-calls.js";
 import type { ChannelCallOptions } from "./types.js";
 
 /** What the calls of one channel share. */
@@ -20,6 +21,7 @@ export interface ChannelState extends PoolSettings {
   readonly maxTimeoutMs: number;
   /** The calls that are watched for a silent server. */
   readonly watched: DeadlineQueue;
+  readonly slowCalls: SlowCalls;
   /** Aborts when the channel closes. */
   readonly closing: AbortSignal;
 }
@@ -71,7 +73,8 @@ export class Attempts {
       const link = pool.find(address);
       if (link !== undefined) return link;
       try {
-        return await this.#wait(pool.connect(address, this.getRemainingMs()));
+        const dialed = await this.#wait(pool.connect(address, this.getRemainingMs()));
+        if (dialed !== null) return dialed;
       } catch (error) {
         this.#checkActive();
         if (address !== undefined || !isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) throw error;
@@ -105,7 +108,7 @@ export class Attempts {
     // Only a server that this call has already tried needs time to recover.
     if (this.#failovers++ < addresses.length - 1 && this.getRemainingMs() > minBackoffMs)
       this.#previous = reported;
-    else await this.#backOff(reported);
+    else if (!link.isAbandoned) await this.#backOff(reported);
   }
 
   /** Returns the error for the caller, which accounts for the earlier attempts. */
@@ -175,16 +178,21 @@ export class Attempts {
     });
   }
 
-  /** Runs an operation until it ends, the call is cancelled or the channel closes. */
-  async #wait<Value>(start: Operation<Value>): Promise<Value> {
+  /**
+   * Runs an operation until it ends, the call is cancelled or the channel closes. Returns null if
+   * another address is assigned first.
+   */
+  async #wait<Value>(start: Operation<Value>): Promise<Value | null> {
     let stops: (() => void)[] = [];
     try {
-      return await new Promise<Value>((resolve, reject) => {
+      return await new Promise<Value | null>((resolve, reject) => {
         stops = [
           start(resolve, reject),
           onAbort(this.signal, reject),
           onAbort(this.channel.closing, reject),
         ];
+        if (this.options.address === undefined)
+          stops.push(this.channel.pool.onMove(() => resolve(null)));
       });
     } finally {
       for (const stop of stops) stop();

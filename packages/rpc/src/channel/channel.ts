@@ -2,6 +2,7 @@ import {
   aNumber,
   anObject,
   aSignal,
+  aString,
   between,
   boolean,
   checkArgument,
@@ -26,6 +27,7 @@ import { createRpc } from "../rpc.js";
 import type { RpcStats } from "../stats.js";
 import type { ChannelState } from "./attempts.js";
 import { ConnectionPool } from "./connection-pool.js";
+import { SlowCalls } from "./slow-calls.js";
 import { StreamingCall } from "./streaming-call.js";
 import type {
   Channel,
@@ -79,6 +81,9 @@ export function createChannel(options: ChannelOptions, dependencies: ChannelDepe
 class FailoverChannel implements Channel {
   readonly #state: ChannelState;
   readonly #closing = new AbortController();
+  readonly #listed = rule("one of addresses", (value) =>
+    this.#state.addresses.includes(value as string),
+  );
   #closed: Promise<void> | null = null;
 
   constructor(
@@ -96,9 +101,11 @@ class FailoverChannel implements Channel {
     } = dependencies;
     const rpc = createRpc({ clock, scheduler, logger }, config);
     const settings = { ...options, transport, rpc, clock, scheduler, random };
+    const pool = new ConnectionPool(settings);
     this.#state = {
       ...settings,
-      pool: new ConnectionPool(settings),
+      pool,
+      slowCalls: new SlowCalls(pool, policy, clock, scheduler),
       policy,
       defaultTimeoutMs: config.defaultTimeoutMs,
       maxTimeoutMs: config.maxTimeoutMs,
@@ -112,9 +119,14 @@ class FailoverChannel implements Channel {
   }
 
   set preferredAddress(address: string) {
-    const listed = rule("one of addresses", () => this.#state.addresses.includes(address));
-    checkArgument("Channel", "preferredAddress", address, listed);
-    this.#state.pool.preferred = address;
+    checkArgument("Channel", "preferredAddress", address, this.#listed);
+    this.#state.pool.moveTo(address);
+  }
+
+  abandon(address: string, reason: string): void {
+    checkArgument("abandon()", "address", address, this.#listed);
+    checkArgument("abandon()", "reason", reason, aString);
+    this.#state.pool.abandon(address, reason);
   }
 
   call(method: string, payload: Uint8Array, options?: ChannelCallOptions): Promise<Uint8Array>;
@@ -199,12 +211,13 @@ class FailoverChannel implements Channel {
   }
 
   async #close(options: CloseOptions): Promise<void> {
-    const { rpc, transport, watched } = this.#state;
+    const { rpc, transport, watched, slowCalls } = this.#state;
     this.#closing.abort(
       new RpcError("CANCELLED", "The client is closed. Create a new one.", { outcome: "failed" }),
     );
     await rpc.close(options);
     await transport.close();
     watched.release();
+    slowCalls.close();
   }
 }

@@ -1,6 +1,6 @@
 import { getIdentityRejection } from "@octopii/common";
 import type { Clock, ConnectionClose, Random, Scheduler, Transport } from "@octopii/interfaces";
-import type { RpcClient } from "../connection/client.js";
+import type { ConnectionClient } from "../connection/client.js";
 import type { Rpc } from "../rpc.js";
 import { happyEyeballs } from "./happy-eyeballs.js";
 import { unreachableError } from "./unreachable-error.js";
@@ -13,7 +13,10 @@ export const minBackoffMs = 50;
 /** An established connection to one server. */
 export interface Link {
   readonly address: string;
-  readonly client: RpcClient;
+  readonly client: ConnectionClient;
+  /** The responses of the calls that `abandon` leaves running. */
+  readonly patient: WeakSet<object>;
+  isAbandoned: boolean;
   /** When the last successful call was sent, or null if there was none. */
   usedAt: number | null;
   close: ConnectionClose | null;
@@ -57,6 +60,9 @@ export class ConnectionPool {
   readonly #links = new Map<string, Link>();
   readonly #dials = new Map<string, Promise<Link>>();
   readonly #backoffs = new Map<string, Backoff>();
+  /** Until when failover skips each abandoned address. */
+  readonly #skippedUntil = new Map<string, number>();
+  readonly #moveListeners = new Set<() => void>();
   /** Whether any server has ever accepted a connection. */
   #wasAccepted = false;
 
@@ -72,11 +78,50 @@ export class ConnectionPool {
     return this.#links.get(pinned ?? this.preferred);
   }
 
+  get links(): Iterable<Link> {
+    return this.#links.values();
+  }
+
+  /** Prefers `address`, and wakes the calls that are waiting to connect or retry. */
+  moveTo(address: string): void {
+    if (this.preferred === address) return;
+    this.preferred = address;
+    for (const listener of [...this.#moveListeners]) listener();
+  }
+
+  /** Calls `listener` on {@link moveTo}. Returns a function that removes it. */
+  onMove(listener: () => void): () => void {
+    this.#moveListeners.add(listener);
+    return () => void this.#moveListeners.delete(listener);
+  }
+
+  /** Implements `Channel.abandon`. */
+  abandon(address: string, reason: string): void {
+    const { clock, connectTimeoutMs } = this.#settings;
+    this.#skippedUntil.set(address, clock.now() + connectTimeoutMs);
+    this.failOverFrom(address);
+    const link = this.#links.get(address);
+    if (link === undefined) return;
+    this.#links.delete(address);
+    link.isAbandoned = true;
+    const { client, patient } = link;
+    const remaining: Promise<unknown>[] = [];
+    for (const call of [...client.pendingCalls]) {
+      if (patient.has(call.response)) remaining.push(call.response);
+      else client.abandon(call, reason);
+    }
+    void Promise.allSettled(remaining).then(() => client.connection.close(0, "abandoned"));
+  }
+
   /** Prefers a later address, unless another call has already moved on from `address`. */
   failOverFrom(address: string, steps = 1): void {
-    const { addresses } = this.#settings;
+    const { addresses, clock } = this.#settings;
     if (this.preferred !== address) return;
-    this.preferred = addresses[(addresses.indexOf(address) + steps) % addresses.length] as string;
+    const at = (addresses.indexOf(address) + steps) % addresses.length;
+    const order = [...addresses.slice(at), ...addresses.slice(0, at)];
+    const isUsable = (one: string): boolean =>
+      clock.now() >= (this.#skippedUntil.get(one) ?? Number.NEGATIVE_INFINITY);
+    this.preferred = order.find(isUsable) ?? (order[0] as string);
   }
 
   /** Returns the jittered delay after a number of consecutive failures. */
@@ -123,11 +168,19 @@ export class ConnectionPool {
     const { transport, rpc, connectTimeoutMs } = this.#settings;
     try {
       const connection = await transport.connect(address, { timeoutMs: connectTimeoutMs });
-      const link: Link = { address, client: rpc.client(connection), usedAt: null, close: null };
+      const link: Link = {
+        address,
+        client: rpc.client(connection) as ConnectionClient,
+        patient: new WeakSet(),
+        isAbandoned: false,
+        usedAt: null,
+        close: null,
+      };
       this.#wasAccepted = true;
       this.#links.set(address, link);
       void connection.closed.then((close) => {
         link.close = close;
+        if (link.isAbandoned) return;
         this.#links.delete(address);
         // A server that accepts connections only to close them must not be dialed in a loop.
         if (link.usedAt !== null) this.#backoffs.delete(address);

@@ -43,6 +43,17 @@ export interface ChannelPolicy {
    * fails over without having been sent.
    */
   getProbe?(method: string): string | undefined;
+  /**
+   * Called every 100 ms while a connection has an open stream or a call that is at least that old,
+   * unless the server is sending much data.
+   * @param requestBytes - The size of the pending requests, which may still be in transit.
+   */
+  onSlow?(address: string, requestBytes: number): void;
+  /**
+   * Whether unhedged calls to `method` are exempt from `onSlow` and `Channel.abandon`, as unary
+   * calls with the `address` option are.
+   */
+  isPatient?(method: string): boolean;
 }
 
 /** The default classification. */

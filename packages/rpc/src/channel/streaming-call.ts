@@ -98,6 +98,7 @@ export class StreamingCall<Request, Response>
     this.#responses = link.client
       .stream(this.#method, this.#requests, options)
       [Symbol.asyncIterator]();
+    if (address === undefined) this.channel.slowCalls.watch();
     try {
       const first = await this.#responses.next();
       if (this.#isEnded) return done;

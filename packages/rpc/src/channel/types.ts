@@ -61,9 +61,17 @@ export type ChannelStreamOptions = Omit<ChannelCallOptions, "hedge">;
 export interface Channel extends RawCallTarget<ChannelCallOptions, ChannelStreamOptions> {
   /**
    * The address that the next call tries first. Assign one of `addresses` to move later calls
-   * there.
+   * there, and the calls that are waiting to connect or retry.
    */
   preferredAddress: string;
+  /**
+   * Leaves a server that is known to be lost although its connection is open. Its calls and streams
+   * are retried immediately on another server if that is safe, and otherwise fail with
+   * `UNAVAILABLE`. Failover skips the address for `connectTimeoutMs`.
+   * @param address - One of `addresses`.
+   * @param reason - A sentence for the error messages.
+   */
+  abandon(address: string, reason: string): void;
   /** The counters of all connections. Each attempt counts as a call. */
   stats(): RpcStats;
   /**

@@ -92,17 +92,21 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   }
 
   #send(link: Link, now: number, timeoutMs: number): Promise<Uint8Array> {
-    const { signal, metadata, address } = this.options;
+    const { signal, metadata, address, hedge } = this.options;
     if (address === undefined && this.channel.addresses.length > 1) {
       this.#link = link;
       this.#bytesReceived = null;
       this.#watch(now);
     }
-    return link.client.call(this.method, this.#payload, {
+    const response = link.client.call(this.method, this.#payload, {
       timeoutMs,
       signal,
       metadata,
     } as CallOptions);
+    if (address !== undefined || (!hedge && this.channel.policy.isPatient?.(this.method)))
+      link.patient.add(response);
+    else this.channel.slowCalls.watch();
+    return response;
   }
 
   #watch(now: number): void {

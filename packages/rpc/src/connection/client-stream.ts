@@ -56,6 +56,11 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     return this.#pending.size;
   }
 
+  /** The calls awaiting a response, oldest first. */
+  get calls(): Iterable<OutboundCall> {
+    return this.#pending.values();
+  }
+
   /** Whether no call is pending and the write queue is empty. */
   get idle(): boolean {
     return this.#pending.size === 0 && this.#frames.idle;
@@ -89,7 +94,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     return this.#pending.get(call.callId) === call;
   }
 
-  /** Cancels a streaming call with an error, unless it has ended. */
+  /** Cancels a call with an error, unless it has ended. */
   cancel(call: OutboundCall, status: RpcStatus, message: string, cause?: unknown): void {
     if (!this.isPending(call)) return;
     const outcome = this.#cancel(call, cancelReasons.caller);

@@ -161,6 +161,17 @@ export class ConnectionClient implements RpcClient {
     return this.connection.peer;
   }
 
+  /** The calls awaiting a response, oldest first. */
+  get pendingCalls(): Iterable<OutboundCall> {
+    return this.#stream?.calls ?? [];
+  }
+
+  /** Fails a pending call with `UNAVAILABLE`. */
+  abandon(call: OutboundCall, reason: string): void {
+    const message = `Call to "${call.method}" on ${this.peer.name} was abandoned. ${reason} Retry only if the method is idempotent.`;
+    this.#stream?.cancel(call, "UNAVAILABLE", message);
+  }
+
   call(method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   call<Request, Response>(
     method: Method<Request, Response>,

@@ -33,6 +33,7 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
   readonly methodBytes: Uint8Array;
   readonly metadataBytes: Uint8Array;
   payload: Uint8Array;
+  readonly requestBytes: number;
   frameState: FrameState = "idle";
   heapIndex = -1;
   /** The messages of a streaming call. Null for a unary call. */
@@ -52,6 +53,7 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
     this.methodBytes = fields.methodBytes;
     this.metadataBytes = fields.metadataBytes;
     this.payload = fields.payload;
+    this.requestBytes = fields.payload.length;
     this.timeoutMs = fields.timeoutMs;
     this.deadline = fields.deadline;
     this.signal = fields.signal;
