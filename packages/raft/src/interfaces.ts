@@ -119,6 +119,11 @@ export interface PeerNetwork {
    */
   send(to: NodeId, messages: readonly Message[]): void;
   /**
+   * Returns false if `send` would certainly drop a message to `peer`. A follower then rejects
+   * proposals with the outcome `failed` instead of forwarding them. Default: true.
+   */
+  isConnected?(peer: NodeId): boolean;
+  /**
    * Sends a snapshot without delaying other messages, pulling `chunks` no faster than the peer
    * consumes them. Resolves when the peer's `receiveSnapshot` resolves. Rejects if that call
    * rejects, the connection breaks or `signal` is aborted.

@@ -149,6 +149,7 @@ export class RaftNodeContext<Result> {
       restoringIndex: () => this.core.restoringIndex,
       hasAppliedChanges: () => this.core.hasAppliedChanges,
       isKnownMember: (id) => this.core.isKnownMember(id),
+      isConnected: (id) => this.dependencies.network.isConnected?.(id) ?? true,
       send: (message) => this.driver.post(message),
       trace: (event) => this.#traced(event),
     };

@@ -94,6 +94,10 @@ export class FaultyNetwork implements PeerNetwork {
     this.#random = random;
   }
 
+  isConnected(peer: NodeId): boolean {
+    return this.#network.isConnected?.(peer) ?? true;
+  }
+
   send(to: NodeId, messages: readonly Message[]): void {
     this.#applyFaults(to, messages, (passed) => this.#network.send(to, passed));
   }

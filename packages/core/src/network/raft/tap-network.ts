@@ -10,6 +10,7 @@ export function tapNetwork(network: PeerNetwork, tap: MessageTap): PeerNetwork {
       for (const message of messages) tap("sent", message);
       network.send(to, messages);
     },
+    isConnected: (peer) => network.isConnected?.(peer) ?? true,
     sendSnapshot: (to, message, chunks, signal) => {
       tap("sent", message);
       return network.sendSnapshot(to, message, chunks, signal);

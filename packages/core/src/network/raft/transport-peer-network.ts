@@ -87,6 +87,10 @@ export class TransportPeerNetwork implements PeerNetwork {
     return () => this.#receivers.delete(group);
   }
 
+  isConnected(peer: NodeId): boolean {
+    return this.#connectionTo(peer) !== null;
+  }
+
   send(to: NodeId, messages: readonly Message[]): void {
     const connection = this.#connectionTo(to);
     if (connection === null) return this.#reportUnreachable(to);

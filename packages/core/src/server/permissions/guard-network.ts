@@ -58,6 +58,7 @@ export function guardNetwork(
     type === "ForwardProposals" || (type === "PreVote" && getLeaderId() !== 0);
   return {
     send: (to, messages) => network.send(to, messages),
+    isConnected: (peer) => network.isConnected?.(peer) ?? true,
     sendSnapshot: (to, message, chunks, signal) =>
       network.sendSnapshot(to, message, chunks, signal),
     attach: (group, receiver) =>

@@ -28,6 +28,7 @@ export class ForwardedProposals<Result> {
   readonly #pending = new Map<number, Forwarded<Result>>();
   #leaderId: NodeId = 0;
   #term: Term = 0;
+  #appliedTerm: Term = 0;
   #nextRequestId: number;
   #count = 0;
   #bytes = 0;
@@ -102,6 +103,14 @@ export class ForwardedProposals<Result> {
     return [...this.#pending.values()].some(({ leaderId }) => leaderId === peer);
   }
 
+  /**
+   * Records the term of the last applied entry. Once a later leader has committed an entry, the
+   * response of a live predecessor is overdue, and requests wait only a tenth as long.
+   */
+  applied(term: Term): void {
+    this.#appliedTerm = Math.max(this.#appliedTerm, term);
+  }
+
   unreachable(peer: NodeId): void {
     this.#abandon((forwarded) => forwarded.leaderId === peer);
   }
@@ -115,9 +124,10 @@ export class ForwardedProposals<Result> {
         if (waiter.deadline <= now) waiter.reject(timeoutError("commit"));
       if (forwarded.waiters.every(({ settled }) => settled)) this.#remove(requestId, forwarded);
       const isCurrent = forwarded.leaderId === this.#leaderId && forwarded.term === this.#term;
+      const waitMs = this.#electionTimeoutMs / (forwarded.term < this.#appliedTerm ? 10 : 1);
       forwarded.responseDeadline = isCurrent
         ? null
-        : (forwarded.responseDeadline ?? now + this.#electionTimeoutMs);
+        : Math.min(forwarded.responseDeadline ?? Number.POSITIVE_INFINITY, now + waitMs);
     }
     this.#abandon(({ responseDeadline }) => responseDeadline !== null && responseDeadline <= now);
   }

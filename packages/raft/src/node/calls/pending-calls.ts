@@ -48,6 +48,7 @@ export interface PendingCallsHost {
   hasAppliedChanges(): boolean;
   /** Whether `id` is a member in this node's view. */
   isKnownMember(id: NodeId): boolean;
+  isConnected(id: NodeId): boolean;
   send(message: Message): void;
   trace(event: TraceEvent): void;
 }
@@ -137,7 +138,12 @@ export class PendingCalls<Result> {
    */
   takeInput(inbox: Inbox, now: number | undefined): RaftInput {
     const leaderId = this.#host.leaderId();
-    const isForwarding = this.#mayForward && leaderId !== 0 && leaderId !== this.#host.id;
+    const isForwarding =
+      this.#mayForward &&
+      leaderId !== 0 &&
+      leaderId !== this.#host.id &&
+      this.proposals.queuedCount > 0 &&
+      this.#host.isConnected(leaderId);
     if (isForwarding) this.#forward(leaderId);
     const own =
       isForwarding || this.proposals.queuedCount === 0 ? nothing : this.proposals.submit();
@@ -149,7 +155,7 @@ export class PendingCalls<Result> {
 
   /** Forwards queued proposals. Those over the limit stay queued until responses arrive. */
   #forward(leaderId: NodeId): void {
-    if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#maxInflightBytes) return;
+    if (this.forwarding.bytes >= this.#maxInflightBytes) return;
     const { commands, waiters } = this.proposals.takeQueued();
     for (let from = 0; from < commands.length; ) {
       if (this.forwarding.bytes >= this.#maxInflightBytes || from === maxForwardedCommands) {
@@ -264,6 +270,7 @@ export class PendingCalls<Result> {
   /** The state machine has applied `entries`. */
   applied(entries: readonly Entry[], results: readonly Result[]): void {
     this.proposals.applied(entries, results);
+    this.forwarding.applied(entries.at(-1)?.term ?? 0);
   }
 
   /**
