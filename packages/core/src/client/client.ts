@@ -40,7 +40,7 @@ import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateCommand } from "../types/errors.js";
 import type { NodeStatus } from "../types/status.js";
 import { classifyAttempt, createClosedError, isQuery, toClientError } from "./call-errors.js";
-import { LeaderSearch } from "./leader-search.js";
+import { LeaderTracker } from "./leader-tracker.js";
 
 const optionRules: Rules<ClientOptions> = {
   addresses: anything,
@@ -155,7 +155,7 @@ class ClusterClient extends AdminBase implements Client {
   readonly #clock: Clock;
   readonly #retryTimers: RetryTimers;
   readonly #channel: Channel;
-  readonly #search: LeaderSearch;
+  readonly #tracker: LeaderTracker;
   readonly #maxEntryBytes: number;
   readonly #requestTimeoutMs: number;
   #closing: Promise<void> | null = null;
@@ -174,9 +174,6 @@ class ClusterClient extends AdminBase implements Client {
     this.#retryTimers = new RetryTimers(scheduler);
     this.#maxEntryBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
     this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
-    this.#search = new LeaderSearch(addresses, clock, (address) =>
-      this.status(address, { timeoutMs: connectTimeoutMs }),
-    );
     const maxFrameBytes = this.#maxEntryBytes + envelopeBytes;
     this.#channel = createChannel(
       {
@@ -198,6 +195,7 @@ class ClusterClient extends AdminBase implements Client {
         ...(logger && { logger }),
       },
     );
+    this.#tracker = new LeaderTracker(this.#channel, addresses, clock, connectTimeoutMs);
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
@@ -299,24 +297,19 @@ class ClusterClient extends AdminBase implements Client {
     return {
       classify: (attempt) => {
         const failure = classifyAttempt(attempt);
-        if (failure.kind !== "request" && !attempt.isPinned) this.#search.avoid(attempt.address);
+        if (failure.kind === "unavailable" && !attempt.isPinned) this.#tracker.onFailure();
         return failure;
       },
       mapError: (error, method) => toClientError(error, method, this.#closing !== null),
       onResponse: (address, method) => {
         // Stale reads need no leader and are best spread across the members.
-        if (method !== staleQueryMethod.name && this.#search.isDue)
-          void this.#switchToLeader(address);
+        if (method !== staleQueryMethod.name) this.#tracker.onResponse(address);
       },
+      onSlow: (address, requestBytes) => this.#tracker.onSlow(address, requestBytes),
+      isPatient: isQuery,
       // A slow query is not repeated, and once it is sent, a dead member looks like a busy one.
       getProbe: (method) => (isQuery(method) ? statusMethod.name : undefined),
     };
-  }
-
-  async #switchToLeader(served: string): Promise<void> {
-    const leader = await this.#search.findLeader(served);
-    if (leader !== null && this.#channel.preferredAddress === served)
-      this.#channel.preferredAddress = leader;
   }
 }
 

@@ -1,3 +1,4 @@
+import type { NodeId } from "@octopii/interfaces";
 import { bytesCodec, cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
 import type { NodeStatus } from "../types/status.js";
 
@@ -30,6 +31,33 @@ export const statusMethod: Method<void, NodeStatus> = defineMethod("octopii.stat
   request: voidCodec,
   response: cborCodec<NodeStatus>(),
 });
+
+/** What one member knows about the leader. */
+export interface LeaderView {
+  readonly id: NodeId;
+  readonly term: number;
+  /** 0 if the member knows no leader, or cannot serve calls. */
+  readonly leaderId: NodeId;
+  readonly leaderAddress: string | null;
+}
+
+/** The longest time that a member holds a call of {@link leaderMethod}. */
+export const maxLeaderPollMs = 5_000;
+
+/**
+ * Returns the receiving node's view of the leader. Given a term instead of null, it first waits for
+ * a leader of a newer term (a long poll).
+ */
+export const leaderMethod: Method<number | null, LeaderView> = defineMethod("octopii.leader", {
+  request: cborCodec<number | null>(),
+  response: cborCodec({ check: checkLeaderView }),
+});
+
+function checkLeaderView(value: unknown): LeaderView {
+  const { id, term, leaderId } = Object(value) as LeaderView;
+  if ([id, term, leaderId].every(Number.isSafeInteger)) return value as LeaderView;
+  throw new TypeError("The view of the leader is malformed.");
+}
 
 /** Makes the receiving node take a snapshot. Returns the last index included. */
 export const snapshotMethod: Method<void, number> = defineMethod("octopii.snapshot", {

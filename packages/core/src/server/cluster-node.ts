@@ -14,6 +14,7 @@ import { createShippingLane } from "@octopii/shipping-lane";
 import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
 import { decodeEnvelope, encodePlain } from "../protocol/envelope.js";
+import { leaderMethod } from "../protocol/methods.js";
 import { noOptions, RetryContext, type RetryOptions } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
@@ -42,6 +43,7 @@ import { MemberLane, type NodeLane } from "./node-lane.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
 import { resolveNodeOptions } from "./resolve-options.js";
+import { LeaderPolls } from "./rpc/leader-polls.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
 import { QueryRunner } from "./rpc/query-runner.js";
 import { openNode } from "./start.js";
@@ -71,6 +73,7 @@ class ClusterNode extends AdminBase implements Node {
   readonly #queries: QueryRunner;
   /** The proposals and queries that `close()` waits for. */
   readonly #pending = new PendingWork();
+  readonly #leaderPolls: LeaderPolls;
   #running: RunningNode | null = null;
   #isAccepting = true;
   #isElectionEnabled = true;
@@ -102,6 +105,7 @@ class ClusterNode extends AdminBase implements Node {
       retryTimers: this.#retryTimers,
       events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
     };
+    this.#leaderPolls = new LeaderPolls(() => this.status(), this.events, scheduler);
   }
 
   get events(): NodeEvents {
@@ -302,6 +306,7 @@ class ClusterNode extends AdminBase implements Node {
     };
     serveNode(running.rpc.router, served, maxEntryBytes);
     serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
+    running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));
     const { config, dependencies } = this.#context;
     const { seedAddress } = config;
     if (seedAddress === null) return;
@@ -352,6 +357,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   async #shutDown(): Promise<void> {
+    this.#leaderPolls.close();
     if (this.#running === null) this.#isAccepting = false;
     else {
       const handover = new Handover(this.#context, this.#running);

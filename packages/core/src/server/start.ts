@@ -9,7 +9,7 @@ import { tapNetwork } from "../network/raft/tap-network.js";
 import { TransportPeerNetwork } from "../network/raft/transport-peer-network.js";
 import { adminMethod } from "../protocol/admin-request.js";
 import { MemberCalls } from "../protocol/member-calls.js";
-import { snapshotMethod, statusMethod } from "../protocol/methods.js";
+import { leaderMethod, snapshotMethod, statusMethod } from "../protocol/methods.js";
 import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory } from "../storage/directory/data-directory.js";
@@ -229,7 +229,9 @@ function openRpc({
     maxMemoryBytes: config.maxRpcMemoryBytes,
     maxTimeoutMs: maxCallTimeoutMs,
   };
-  const priorityMethods = [statusMethod.name, adminMethod.name, snapshotMethod.name];
+  const priorityMethods = [statusMethod, leaderMethod, adminMethod, snapshotMethod].map(
+    ({ name }) => name,
+  );
   return createRpc({ clock, scheduler, logger, router, priorityMethods }, limits);
 }
 

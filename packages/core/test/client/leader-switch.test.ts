@@ -55,18 +55,18 @@ describe("a client that connects to a follower first", () => {
   it("switches to the leader, stays after a rejection, and follows a leader change", async () => {
     const { world, leader, followers, client, servedBy } = await createHarness();
     expect(await servedBy(1)).toBe(followers[0].id);
-    expect(await servedBy(2)).toBe(leader.id);
+    expect(await servedBy(1)).toBe(leader.id);
     await expect(world.runUntilSettled(client.propose(bytes("x")))).rejects.toThrow(Rejection);
     expect(await servedBy(1)).toBe(leader.id);
     await world.runUntilSettled(leader.transferLeadership(followers[1].id));
     expect(await servedBy(3)).toBe(followers[1].id);
   });
 
-  it("dials an unreachable leader only once, without delaying calls", async () => {
+  it("dials an unreachable leader once per connect timeout, without delaying calls", async () => {
     const { world, leader, followers, dials, servedBy } = await createHarness();
     world.network.partition(["client"], [`n${leader.id}`]);
     expect(await servedBy(10)).toBe(followers[0].id);
-    expect(dials).toEqual([`n${followers[0].id}:7000`, `n${leader.id}:7000`]);
+    expect(dials).toEqual([followers[0], leader, leader, leader].map(({ id }) => `n${id}:7000`));
   });
 
   it("dials only the configured addresses", async () => {
@@ -89,7 +89,7 @@ describe("a client whose leader stops responding", () => {
     const [id] = await world.runUntilSettled(
       client.query(bytes(""), { timeoutMs: 3_000, hedge: true }),
     );
-    expect(id).toBe(followers[0].id);
+    expect(followers.map((node) => node.id)).toContain(id);
   });
 
   it("sends later commands to another member, but does not resend the pending one", async () => {
@@ -102,7 +102,7 @@ describe("a client whose leader stops responding", () => {
       world.runUntilSettled(client.propose(bytes("y"), { timeoutMs: 500 })),
     ).rejects.toThrow(Rejection);
     expect(await world.runUntilSettled(waiting)).toMatchObject({
-      code: "OCTOPII_CORE_TIMEOUT",
+      code: "OCTOPII_CORE_UNAVAILABLE",
       outcome: "unknown",
     });
   });

@@ -4,6 +4,7 @@ import { adminMethod } from "../../protocol/admin-request.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import {
   isOwnMethod,
+  leaderMethod,
   proposeMethod,
   queryMethod,
   snapshotMethod,
@@ -15,6 +16,7 @@ import type { AnyOperation, Permissions } from "../permissions/permissions.js";
 /** The operation of each built-in method. Only members may call a method that is not listed. */
 const operations = new Map<string, AnyOperation>([
   [statusMethod.name, "status"],
+  [leaderMethod.name, "status"],
   [queryMethod.name, "query"],
   [staleQueryMethod.name, "query"],
   [proposeMethod.name, "propose"],

@@ -1,0 +1,204 @@
+import type { Clock } from "@octopii/interfaces";
+import type { Channel } from "@octopii/rpc";
+import { type LeaderView, leaderMethod, maxLeaderPollMs } from "../protocol/methods.js";
+import { isCoreError } from "../types/errors.js";
+
+/** How often the channel reports a slow call. */
+const tickMs = 100;
+/** How often a client whose calls succeed checks that it uses the leader. */
+const checkIntervalMs = 1_000;
+/** The minimum time between pings of a member, and between polls that bring no news. */
+const quietMs = 500;
+/** How long a follower may be silent. A shorter pause is more likely a garbage collection. */
+const followerSilenceMs = 500;
+/** A ping waits behind the requests before it. Assume a slow link. */
+const bytesPerMs = 1_000;
+/** How long a term is remembered without confirmation. A rebuilt cluster starts at term 1. */
+const memoryMs = 10_000;
+
+const never = Number.NEGATIVE_INFINITY;
+
+/** What the client knows about one of its addresses. */
+class Member {
+  readonly address: string;
+  view: LeaderView | null = null;
+  viewedAt: number = never;
+  /** The highest term in which this member was seen leading. 0 after it has seen a later term. */
+  ledTerm = 0;
+  /** The newest term that was known when the last answered ping was sent. */
+  expectedTerm = 0;
+  roundTripMs: number = Number.POSITIVE_INFINITY;
+  isPinging = false;
+  pingedAt: number = never;
+  /**
+   * How long a ping has been unanswered. Counted in ticks, so that a pause of this process is not
+   * attributed to the member.
+   */
+  silentMs = 0;
+  slowAt: number = never;
+  requestBytes = 0;
+  nextPollAt: number = never;
+
+  constructor(address: string) {
+    this.address = address;
+  }
+}
+
+/**
+ * Keeps a channel on the leader, and abandons a member that is dead, frozen or partitioned. A dead
+ * member may close no connections, so while a call is slow, the tracker pings its member and
+ * long-polls the others for a leader of a newer term. Each member has at most one ping and one poll
+ * in flight, and no call waits for either.
+ */
+export class LeaderTracker {
+  readonly #channel: Channel;
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  readonly #members: readonly Member[];
+  /** The member that last reported the leader of the newest term. */
+  #witness: Member | null = null;
+  #term = 0;
+  #checkAt: number = never;
+  /** When calls were last abandoned, unless a call has succeeded since. */
+  #abandonedAt: number = never;
+
+  constructor(channel: Channel, addresses: readonly string[], clock: Clock, timeoutMs: number) {
+    this.#channel = channel;
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+    const unique = [...new Set(addresses)];
+    this.#members = unique.length > 1 ? unique.map((address) => new Member(address)) : [];
+  }
+
+  /** A call succeeded at `address`. */
+  onResponse(address: string): void {
+    this.#abandonedAt = never;
+    const now = this.#clock.now();
+    if (now < this.#checkAt) return;
+    this.#checkAt = now + checkIntervalMs;
+    const member = this.#find(address);
+    if (member !== undefined) void this.#ping(member);
+  }
+
+  /** A call failed for a reason that another member may not have. */
+  onFailure(): void {
+    this.#checkAt = Math.min(this.#checkAt, this.#clock.now() + tickMs);
+    for (const member of this.#members) void this.#poll(member);
+  }
+
+  /** Implements `ChannelPolicy.onSlow`. */
+  onSlow(address: string, requestBytes: number): void {
+    const slow = this.#find(address);
+    if (slow === undefined) return;
+    const now = this.#clock.now();
+    slow.slowAt = now;
+    slow.requestBytes = requestBytes;
+    if (slow.isPinging) slow.silentMs += tickMs;
+    if (now - slow.pingedAt >= quietMs || this.#isReplaced(slow)) void this.#ping(slow);
+    // A silent follower causes no election, so polls would report nothing.
+    const needsWitness = slow.silentMs > 0 && slow.ledTerm === 0;
+    for (const other of this.#members) {
+      if (other === slow) continue;
+      void this.#poll(other);
+      if (needsWitness && now - other.pingedAt >= quietMs) void this.#ping(other);
+    }
+    this.#abandonIfLost(slow);
+  }
+
+  #find(address: string | null): Member | undefined {
+    return this.#members.find((member) => member.address === address);
+  }
+
+  async #ping(member: Member): Promise<void> {
+    if (member.isPinging) return;
+    member.isPinging = true;
+    member.pingedAt = this.#clock.now();
+    const term = this.#term;
+    const view = await this.#request(member, null, this.#timeoutMs);
+    member.isPinging = false;
+    if (view !== "silent") member.silentMs = 0;
+    if (typeof view === "string") return;
+    member.roundTripMs = Math.min(member.roundTripMs, this.#clock.now() - member.pingedAt);
+    member.expectedTerm = term;
+    this.#learn(member, view);
+  }
+
+  async #poll(member: Member): Promise<void> {
+    const startedAt = this.#clock.now();
+    if (startedAt < member.nextPollAt) return;
+    member.nextPollAt = Number.POSITIVE_INFINITY;
+    const term = this.#term;
+    const view = await this.#request(member, term, maxLeaderPollMs + this.#timeoutMs);
+    const isNews = typeof view !== "string" && view.leaderId !== 0 && view.term > term;
+    member.nextPollAt = isNews ? never : startedAt + quietMs;
+    if (typeof view !== "string") this.#learn(member, view);
+  }
+
+  /** Never rejects, because nothing awaits a ping or a poll. */
+  async #request(
+    { address }: Member,
+    afterTerm: number | null,
+    timeoutMs: number,
+  ): Promise<LeaderView | "silent" | "failed"> {
+    try {
+      return await this.#channel.call(leaderMethod, afterTerm, { address, timeoutMs });
+    } catch (error) {
+      return isCoreError(error, "OCTOPII_CORE_TIMEOUT") ? "silent" : "failed";
+    }
+  }
+
+  #learn(member: Member, view: LeaderView): void {
+    const now = this.#clock.now();
+    const isCurrent =
+      view.term >= this.#term || now - (this.#witness?.viewedAt ?? never) >= memoryMs;
+    member.view = view;
+    member.viewedAt = now;
+    if (view.term > member.ledTerm) member.ledTerm = 0;
+    if (view.leaderId === view.id) member.ledTerm = view.term;
+    if (view.leaderId !== 0 && isCurrent) {
+      this.#term = view.term;
+      this.#witness = member;
+      const leader = view.leaderId === view.id ? member : this.#find(view.leaderAddress);
+      // Move only to a leader that has responded itself: this client may be unable to reach it.
+      if (leader === member) this.#channel.preferredAddress = member.address;
+      else if (leader !== undefined && leader.address !== this.#channel.preferredAddress)
+        void this.#ping(leader);
+    }
+    for (const other of this.#members)
+      if (now - other.slowAt <= 2 * tickMs) this.#abandonIfLost(other);
+  }
+
+  #isReplaced({ ledTerm }: Member): boolean {
+    return ledTerm !== 0 && ledTerm < this.#term;
+  }
+
+  /** Whether `member` is cut off from the leader that `witness` reports. */
+  #isLost(member: Member, witness: Member): boolean {
+    const { view, silentMs, roundTripMs } = member;
+    const { leaderId = 0, leaderAddress } = witness.view ?? {};
+    if (leaderId === 0 || leaderId === view?.id || leaderAddress === member.address) return false;
+    // A member that responds in the newest term finishes its calls, as a leader does that closes.
+    if (view !== null && view.term < Math.min(member.expectedTerm, this.#term)) return true;
+    const travelMs = Number.isFinite(roundTripMs) ? 2 * roundTripMs : 0;
+    if (silentMs <= travelMs) return false;
+    if (this.#isReplaced(member)) return true;
+    const isWitnessFresh = this.#clock.now() - witness.viewedAt <= 2 * quietMs;
+    return isWitnessFresh && silentMs >= followerSilenceMs + member.requestBytes / bytesPerMs;
+  }
+
+  #abandonIfLost(member: Member): void {
+    const witness = this.#witness;
+    if (witness === null || witness === member || !this.#isLost(member, witness)) return;
+    if (this.#channel.preferredAddress === member.address)
+      this.#channel.preferredAddress = witness.address;
+    // A request that blocks a member's event loop must not bring down one member after another.
+    const now = this.#clock.now();
+    if (now - this.#abandonedAt < memoryMs) return;
+    this.#abandonedAt = now;
+    member.silentMs = 0;
+    member.expectedTerm = 0;
+    member.slowAt = never;
+    const reason = `The member has lost contact with this client or with the leader of term ${this.#term}.`;
+    this.#channel.abandon(member.address, reason);
+  }
+}

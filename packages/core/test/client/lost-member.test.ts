@@ -1,0 +1,111 @@
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import { bytes, members, startCluster } from "../support/cluster.js";
+
+beforeAll(() => prepareWalrus());
+
+/** Starts a cluster, and a client that is on the leader and never detects a dead connection. */
+async function setUp(seed: number) {
+  let polls = 0;
+  const cluster = await startCluster(seed, keyValueStore, { tickMs: 40 }, () => ({
+    authorize: (peer, operation) => {
+      if (peer.nodeId === null && operation === "status") polls++;
+      return true;
+    },
+  }));
+  const { world, nodes } = cluster;
+  const host = world.process("client");
+  const { clock, scheduler, random } = host;
+  const client = createClient(
+    { addresses: members.map(({ address }) => address) },
+    { transport: host.createTransport({ idleTimeoutMs: 30_000 }), clock, scheduler, random },
+  );
+  const session = await world.runUntilSettled(client.openSession());
+  await world.runFor(200);
+  const leader = cluster.leader();
+  const others = nodes.filter((node) => node !== leader) as [Node, Node];
+  /** Returns the call's error or "ok", and how long after the election it settled. */
+  const measure = async (call: Promise<unknown>) => {
+    const settled = call.then(
+      () => ({ result: "ok", at: world.now() }),
+      (error: unknown) => ({ result: error, at: world.now() }),
+    );
+    await world.runUntil(() => others.some((node) => node.isLeader));
+    const electedAt = world.now();
+    const { result, at } = await world.runUntilSettled(settled);
+    return { result, lagMs: at - electedAt };
+  };
+  return { world, client, session, leader, others, measure, countPolls: () => polls };
+}
+
+const put = (target: Parameters<typeof keyValueClient>[0]) =>
+  keyValueClient(target).put("k", bytes("v"));
+
+describe.each(["killed", "frozen", "partitioned"])("a client whose leader is %s", (fault) => {
+  async function setUpFault(seed: number) {
+    const made = await setUp(seed);
+    const { world, leader, others } = made;
+    const name = `n${leader.id}`;
+    if (fault === "killed") world.process(name).kill();
+    else if (fault === "frozen") world.process(name).pause();
+    else
+      world.network.partition(
+        [name],
+        others.map(({ id }) => `n${id}`),
+      );
+    return made;
+  }
+  /** Allows for one retry delay. A leader that still responds is pinged up to 100 ms later. */
+  const maxLagMs = fault === "partitioned" ? 200 : 100;
+
+  it("completes a session command and a read right after the election", async () => {
+    const { client, session, measure } = await setUpFault(1);
+    const calls = Promise.all([put(session), keyValueClient(client).get("k")]);
+    const { result, lagMs } = await measure(calls);
+    expect(result).toBe("ok");
+    expect(lagMs).toBeLessThan(maxLagMs);
+  });
+
+  it("fails a plain command as unknown at the election, and completes the next", async () => {
+    const { client, measure } = await setUpFault(2);
+    const { result, lagMs } = await measure(put(client));
+    expect(result).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "unknown" });
+    expect(lagMs).toBeLessThan(maxLagMs);
+    expect((await measure(put(client))).result).toBe("ok");
+  });
+});
+
+describe("a client whose leader is slow but healthy", () => {
+  it("loses no call, and sends a few polls however many calls are slow", async () => {
+    const { world, client, leader, countPolls } = await setUp(3);
+    const process = world.process(`n${leader.id}`);
+    const before = countPolls();
+    for (let round = 0; round < 4; round++) {
+      process.pause();
+      const puts = Promise.all(Array.from({ length: 100 }, () => put(client)));
+      await world.runFor(250);
+      process.resume();
+      await world.runUntilSettled(puts);
+    }
+    expect(countPolls() - before).toBeGreaterThan(2);
+    expect(countPolls() - before).toBeLessThan(10);
+  });
+});
+
+describe("a caller inside a follower", () => {
+  it("stops waiting for a frozen leader soon after the election", async () => {
+    const { world, leader, others, measure } = await setUp(4);
+    world.process(`n${leader.id}`).pause();
+    const { result, lagMs } = await measure(put(others[0]));
+    expect(result).toMatchObject({ outcome: "unknown" });
+    expect(lagMs).toBeLessThan(150);
+  });
+
+  it("forwards nothing to a leader whose connection is closed", async () => {
+    const { world, leader, others, measure } = await setUp(5);
+    await world.runUntilSettled(world.process(`n${leader.id}`).transport.close());
+    await world.runFor(20);
+    expect((await measure(Promise.all(others.map((node) => put(node))))).result).toBe("ok");
+  });
+});
