@@ -62,7 +62,7 @@ async function startContender(
   { etcd, etcdFlags: flags, isEmbedded, ...shape }: Setup,
 ): Promise<Contender | null> {
   if (name === "floor") {
-    writeSelfSignedCertificate(directory);
+    writeSelfSignedCertificate(directory, ["127.0.0.1"]);
     return startClient(name, getScriptCommand("floor.ts", directory));
   }
   if (name === "etcd") {
