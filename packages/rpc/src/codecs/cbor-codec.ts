@@ -7,7 +7,7 @@ import {
   describeCause,
   integer,
 } from "@octopii/common";
-import { Encoder } from "cbor-x/encode";
+import { addExtension, Encoder } from "cbor-x/encode";
 import { RpcError } from "../errors.js";
 import { checkEncodable } from "./cbor-encodable.js";
 import { validateCbor } from "./cbor-validator.js";
@@ -44,6 +44,11 @@ const cbor = new Encoder({
   tagUint8Array: true,
   copyBuffers: true,
 });
+
+// cbor-x would copy a Uint8Array twice. Its argument is already a copy, with a buffer of its own.
+const decodeUint8Array = (copy: Uint8Array): Uint8Array =>
+  new Uint8Array(copy.buffer, copy.byteOffset, copy.length);
+addExtension({ tag: 64, decode: decodeUint8Array } as Parameters<typeof addExtension>[0]);
 
 /**
  * Encodes a value as CBOR.

@@ -64,8 +64,7 @@ class EncodableChecker {
   }
 
   #checkString(text: string): void {
-    if (/\p{Surrogate}/u.test(text))
-      this.#reject("an unpaired surrogate", "Call toWellFormed() first.");
+    if (!text.isWellFormed()) this.#reject("an unpaired surrogate", "Call toWellFormed() first.");
     // cbor-x drops the mark only from long strings. Reject it always, so that tests find the fault.
     if (text.charCodeAt(0) === 0xfeff)
       this.#reject("a leading byte order mark", "Remove it, or send the text as bytes.");
