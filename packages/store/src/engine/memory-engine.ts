@@ -3,15 +3,18 @@ import type { Engine, EngineReader } from "./engine.js";
 import { createTree, scanTree, type Tree } from "./tree.js";
 
 /**
- * A small value is kept as a one-byte string. A Uint8Array costs about 200 bytes more per row, and
- * the garbage collector has to trace it.
+ * A small value is a one-byte string, because a Buffer costs about 200 bytes more per row. A large
+ * one is the first `length` bytes of a Buffer, which later values reuse. Discarding such buffers
+ * would cause a full garbage collection for every 64 MiB written.
  */
 interface Row {
-  value: string | Uint8Array;
+  value: string | Buffer;
+  length: number;
 }
 
-/** Larger values stay outside the heap, and are read without a copy. */
-const maxStringBytes = 4096;
+const maxStringBytes = 1_024;
+const maxSpareBuffers = 8;
+const maxSpareBufferBytes = 1024 * 1024;
 
 /** One large Map would block the event loop when it grows, and holds at most 2 ** 24 keys. */
 const shardCount = 64;
@@ -23,29 +26,54 @@ const shardCount = 64;
 class Rows {
   readonly tree: Tree<Row> = createTree();
   readonly #shards = Array.from({ length: shardCount }, () => new Map<string, Row>());
+  readonly #spare: Buffer[] = [];
 
   get(key: string): Row | undefined {
     return this.#getShard(key).get(key);
   }
 
-  /**
-   * @param isShared - Whether a snapshot may contain the existing row, which then must not change.
-   */
+  /** @param isShared - Whether a snapshot may contain the old row, which then must not change. */
   set(key: string, bytes: Uint8Array, isShared: boolean): void {
-    const value =
-      bytes.length > maxStringBytes ? new Uint8Array(bytes) : asBuffer(bytes).toString("latin1");
     const shard = this.#getShard(key);
     const existing = isShared ? undefined : shard.get(key);
-    if (existing !== undefined) existing.value = value;
-    else {
-      const row = { value };
+    if (existing !== undefined) {
+      this.#recycle(existing);
+      existing.value = this.#copy(bytes);
+      existing.length = bytes.length;
+    } else {
+      const row = { value: this.#copy(bytes), length: bytes.length };
       shard.set(key, row);
       this.tree.set(key, row);
     }
   }
 
-  delete(key: string): void {
-    if (this.#getShard(key).delete(key)) this.tree.delete(key);
+  delete(key: string, isShared: boolean): void {
+    const shard = this.#getShard(key);
+    const row = shard.get(key);
+    if (row === undefined) return;
+    shard.delete(key);
+    this.tree.delete(key);
+    if (!isShared) this.#recycle(row);
+  }
+
+  #recycle({ value }: Row): void {
+    if (typeof value === "string" || value.length > maxSpareBufferBytes) return;
+    if (this.#spare.push(value) > maxSpareBuffers) this.#spare.shift();
+  }
+
+  #copy(bytes: Uint8Array): string | Buffer {
+    const { length } = bytes;
+    if (length <= maxStringBytes) return asBuffer(bytes).toString("latin1");
+    const index = this.#spare.findLastIndex(
+      (one) => length <= one.length && one.length <= 2 * length,
+    );
+    // The extra space lets a slightly larger value reuse the buffer.
+    const buffer =
+      index < 0
+        ? Buffer.allocUnsafeSlow(length + (length >> 5))
+        : (this.#spare.splice(index, 1)[0] as Buffer);
+    buffer.set(bytes);
+    return buffer;
   }
 
   #getShard(key: string): Map<string, Row> {
@@ -63,7 +91,7 @@ export function memoryEngine(): Engine {
     get: (key) => toBytes(rows.get(key)),
     range: (from, to, reverse) => scan(rows.tree, from, to, reverse),
     put: (key, value) => rows.set(key, value, snapshots.size > 0),
-    delete: (key) => rows.delete(key),
+    delete: (key) => rows.delete(key, snapshots.size > 0),
     snapshot() {
       const clone = rows.tree.clone();
       snapshots.add(clone);
@@ -94,7 +122,11 @@ function* scan(
 }
 
 function toBytes(row: Row | undefined): Uint8Array | undefined {
-  if (typeof row?.value !== "string") return row?.value;
-  const { buffer, byteOffset, length } = Buffer.from(row.value, "latin1");
-  return new Uint8Array(buffer, byteOffset, length);
+  if (row === undefined) return undefined;
+  const { value, length } = row;
+  const copy =
+    typeof value === "string"
+      ? Buffer.from(value, "latin1")
+      : Buffer.from(value.subarray(0, length));
+  return new Uint8Array(copy.buffer, copy.byteOffset, length);
 }
