@@ -6,9 +6,8 @@ import {
   type Batch,
   type BatchResponse,
   type Call,
-  getSize,
+  getCallSize,
   isFailure,
-  maxBatchBytes,
   maxBatchCalls,
   type Result,
   unpack,
@@ -63,6 +62,7 @@ const firstAttemptTimeoutMs = 2_000;
 export class Batcher {
   readonly #send: SendBatch;
   readonly #isReadOnly: boolean;
+  readonly #maxBytes: number;
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #idPrefix: string;
@@ -77,14 +77,19 @@ export class Batcher {
   #timeOffset: number;
   #isClosed = false;
 
-  /** @param isReadOnly - Whether the calls are queries, whose outcome is never `unknown`. */
+  /**
+   * @param isReadOnly - Whether the calls are queries, whose outcome is never `unknown`.
+   * @param maxBytes - Only a batch with a single call is larger.
+   */
   constructor(
     send: SendBatch,
     isReadOnly: boolean,
+    maxBytes: number,
     { clock, scheduler, random }: BatcherDependencies,
   ) {
     this.#send = send;
     this.#isReadOnly = isReadOnly;
+    this.#maxBytes = maxBytes;
     this.#clock = clock;
     this.#scheduler = scheduler;
     this.#idPrefix = toHex(random.bytes(12));
@@ -98,13 +103,14 @@ export class Batcher {
       const message = `${this.#pendingCalls} calls with ${this.#pendingBytes} bytes are pending. Wait for some of them, then retry.`;
       throw new StoreError("OCTOPII_STORE_BUSY", message);
     }
-    const group = this.#open.get(timeoutMs) ?? this.#openGroup(timeoutMs);
-    const bytes = getSize(call[1]) + call[0].length + (call[2]?.length ?? 0);
+    const bytes = getCallSize(call);
+    const open = this.#open.get(timeoutMs);
+    const hasRoom = open && open.count < maxBatchCalls && open.bytes + bytes <= this.#maxBytes;
+    const group = hasRoom ? open : this.#openGroup(timeoutMs);
     group.bytes += bytes;
     this.#pendingBytes += bytes;
     this.#pendingCalls++;
-    if (++group.count === maxBatchCalls || group.bytes >= maxBatchBytes)
-      this.#open.delete(timeoutMs);
+    group.count++;
     return new Promise((resolve, reject) => {
       const stopListening = signal && onAbort(signal, reject);
       group.calls.push({ call, signal, resolve, reject, stopListening });

@@ -14,8 +14,10 @@ import {
   type BatchResponse,
   type Call,
   getSize,
+  maxBatchBytes,
   maxIdempotencyKeyChars,
   pack,
+  safeBatchBytes,
 } from "../requests/batch.js";
 import type { BatchRequest } from "../rpc/protocol.js";
 import { Batcher, type BatcherDependencies } from "./batcher.js";
@@ -65,14 +67,16 @@ export class Caller {
   ) {
     this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
     this.#maxInputBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
+    const batchBytes = Math.min(maxBatchBytes, this.#maxInputBytes + safeBatchBytes);
     const forQueries = (consistency: Consistency) =>
       new Batcher(
         (batch, timeoutMs) => send({ ...batch, consistency }, timeoutMs),
         true,
+        batchBytes,
         dependencies,
       );
     this.#batchers = {
-      command: new Batcher(send, false, dependencies),
+      command: new Batcher(send, false, batchBytes, dependencies),
       linearizable: forQueries("linearizable"),
       lease: forQueries("lease"),
       stale: forQueries("stale"),

@@ -24,17 +24,18 @@ import {
   createTransport,
   type TransportName,
 } from "@octopii/core/client";
-import type { TlsCredentials } from "@octopii/interfaces";
+import type { Clock, TlsCredentials } from "@octopii/interfaces";
 import { isRpcError } from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import type { Store } from "../definition/store.js";
 import { watch } from "../feed/watch.js";
-import { type Call, getSize, maxBatchBytes } from "../requests/batch.js";
+import type { BatchResponse } from "../requests/batch.js";
 import { type BatchRequest, callMethod, fromReply, inputLimitMethod } from "../rpc/protocol.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
-import { Caller, createInputTooLargeError } from "./caller.js";
+import { Caller } from "./caller.js";
+import { isSmall, takeFitting } from "./input-limit.js";
 import { createRemoteFeed } from "./remote-feed.js";
 
 /**
@@ -52,6 +53,7 @@ export interface ConnectOptions extends ClientOptions, CertificateOptions {
 
 /** Longer than any handler's name. */
 const maxNameChars = 128;
+const maxCachedMethods = 1_024;
 
 const addressList = arrayOf(
   rule("host:port", (one) => typeof one === "string" && parseAddress(one, { minPort: 1 }) !== null),
@@ -93,23 +95,7 @@ export function connect<D extends ModuleDefinition>(
   const opening = openClient(options, { ...system, ...pickGiven(dependencies) });
   // Each call reports a failure to load the certificates.
   opening.catch(() => undefined);
-  const send = async (request: BatchRequest, timeoutMs: number) => {
-    const client = await opening;
-    let { calls } = request;
-    let remainingMs = timeoutMs;
-    if (calls.some(isLarge)) {
-      const startedAt = clock.now();
-      calls = await takeFittingCalls(client, calls, timeoutMs);
-      remainingMs = Math.max(1, timeoutMs - (clock.now() - startedAt));
-    }
-    const reply = client.call(
-      callMethod,
-      { ...request, calls, store: options.name },
-      { timeoutMs: remainingMs },
-    );
-    return fromReply(await reply.catch(explainMissingMethod));
-  };
-  const caller = new Caller(send, options, system);
+  const caller = new Caller(createSender(opening, options.name, clock), options, system);
   const feed = createRemoteFeed(opening, options, system);
   const close = (): Promise<void> => {
     feed.close();
@@ -154,25 +140,25 @@ async function openClient(
   }
 }
 
-/** A batch of smaller inputs fits in a frame, however small the node's `maxEntryBytes` is. */
-const isLarge = (call: Call): boolean => getSize(call[1]) > maxBatchBytes / 2;
-
-/**
- * Returns the calls before the first that exceeds the node's limit; the batcher sends the rest
- * again. An oversized frame would reset the stream, and fail every call in flight as `unknown`.
- * @throws {StoreError} `TOO_LARGE` if that is the first call.
- */
-async function takeFittingCalls(
-  client: Client,
-  calls: readonly Call[],
-  timeoutMs: number,
-): Promise<readonly Call[]> {
-  const maxBytes = await client
-    .call(inputLimitMethod, null, { timeoutMs, idempotent: true })
-    .catch(explainMissingMethod);
-  const index = calls.findIndex((call) => isLarge(call) && getSize(call[1]) > maxBytes);
-  if (index === 0) throw createInputTooLargeError(calls[0] as Call, maxBytes);
-  return index === -1 ? calls : calls.slice(0, index);
+function createSender(opening: Promise<Client>, store: string | undefined, clock: Clock) {
+  let nodeLimit: number | null = null;
+  return async (request: BatchRequest, timeoutMs: number): Promise<BatchResponse> => {
+    const client = await opening;
+    let { calls } = request;
+    const deadline = clock.now() + timeoutMs;
+    try {
+      if (!isSmall(calls)) {
+        nodeLimit ??= await client.call(inputLimitMethod, null, { timeoutMs, idempotent: true });
+        calls = takeFitting(calls, nodeLimit);
+      }
+      const limits = { timeoutMs: Math.max(1, deadline - clock.now()) };
+      return fromReply(await client.call(callMethod, { ...request, calls, store }, limits));
+    } catch (error) {
+      // The next node may have another limit.
+      nodeLimit = null;
+      return explainMissingMethod(error);
+    }
+  };
 }
 
 function explainMissingMethod(cause: unknown): never {
@@ -183,12 +169,18 @@ function explainMissingMethod(cause: unknown): never {
 
 /** The client does not know the names of the handlers, so every property is one. */
 function createCallers(call: (name: string, input: unknown, options: never) => unknown): object {
+  const methods = new Map<string, unknown>();
   return new Proxy(Object.create(null), {
-    // `await` and `JSON.stringify` look for these methods.
-    get: (_target, name) =>
-      typeof name === "symbol" || name === "then" || name === "toJSON"
-        ? undefined
-        : (input: unknown, options: never) => call(toEncodable(name), input, options),
+    get(_target, name) {
+      // `await` and `JSON.stringify` look for these methods.
+      if (typeof name === "symbol" || name === "then" || name === "toJSON") return undefined;
+      let method = methods.get(name);
+      if (method === undefined) {
+        method = call.bind(null, toEncodable(name));
+        if (methods.size < maxCachedMethods) methods.set(name, method);
+      }
+      return method;
+    },
   });
 }
 

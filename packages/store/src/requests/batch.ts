@@ -30,8 +30,13 @@ export interface BatchResponse {
 }
 
 export const maxBatchCalls = 256;
-/** A batch ends with the input, and a response with the result, that reaches this size. */
-export const maxBatchBytes: number = 32 * 1024;
+/** Only a batch with a single call is larger. */
+export const maxBatchBytes: number = 256 * 1024;
+/**
+ * Fits in a frame beside one value, however small `maxEntryBytes` is. A response ends with the
+ * result that reaches this size.
+ */
+export const safeBatchBytes: number = 32 * 1024;
 export const maxIdempotencyKeyChars = 256;
 
 /** @throws {StoreError} `UNENCODABLE`. */
@@ -44,6 +49,10 @@ export const unpack = (packed: Packed): unknown =>
   packed instanceof Uint8Array ? decodeValue(packed) : packed;
 
 export const isFailure = (result: Result): result is readonly [Uint8Array] => Array.isArray(result);
+
+/** Returns an upper bound of the encoded size. A character takes up to 3 bytes. */
+export const getCallSize = (call: Call): number =>
+  getSize(call[1]) + 3 * (call[0].length + (call[2]?.length ?? 0));
 
 /** Returns an upper bound of the encoded size. */
 export function getSize(result: Result): number {

@@ -7,9 +7,9 @@ import {
   type BatchResponse,
   type Call,
   getSize,
-  maxBatchBytes,
   pack,
   type Result,
+  safeBatchBytes,
   unpack,
 } from "./batch.js";
 import { deleteExpiredKeys, runWithKey } from "./idempotency.js";
@@ -96,7 +96,7 @@ function runCalls(
     tx.endRevision();
     results.push(result);
     bytes += getSize(result);
-    if (bytes >= maxBatchBytes || clock.now() >= deadline) break;
+    if (bytes >= safeBatchBytes || clock.now() >= deadline) break;
   }
   return results;
 }
