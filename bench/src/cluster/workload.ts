@@ -30,7 +30,10 @@ export function createSmallPuts(inFlight: number): Load {
   return { operation: "put", keyBytes: 8, valueBytes: 256, keys: 100_000, inFlight };
 }
 
-/** Runs interleaved rounds, after one that warms up the compiler and the connections. */
+/** One call at a time takes seconds to reach the optimizing compiler. */
+const warmUpRounds = 3;
+
+/** Runs interleaved rounds, after a longer one that warms up the compiler and the connections. */
 export async function sampleWorkload(
   { name, load, figure, contenders: names = defaultContenders }: Workload,
   contenders: Contenders,
@@ -39,7 +42,8 @@ export async function sampleWorkload(
   const samples: Samples = new Map();
   for (let round = 0; round <= rounds; round++) {
     for (const contender of names) {
-      const result = await contenders.get(contender)?.run({ ...load, durationMs: roundMs });
+      const durationMs = round === 0 ? warmUpRounds * roundMs : roundMs;
+      const result = await contenders.get(contender)?.run({ ...load, durationMs });
       if (round > 0 && result !== undefined)
         samples.set(contender, [...(samples.get(contender) ?? []), result[figure]]);
     }
