@@ -15,7 +15,10 @@ import {
 import { decodeError } from "../requests/wire-error.js";
 import { isTransient } from "../rpc/protocol.js";
 
-/** Makes one attempt. An error's `outcome` is `failed` only if the batch can no longer run. */
+/**
+ * Makes one attempt. An error's `outcome` is `failed` only if the batch can no longer run.
+ * `TOO_LARGE` refers to the first call alone.
+ */
 export type SendBatch = (batch: Batch, timeoutMs: number) => Promise<BatchResponse>;
 
 export interface BatcherDependencies {
@@ -168,11 +171,21 @@ export class Batcher {
       group.isSending = false;
       if (!this.#groups.has(group)) return;
       group.mayHaveRun ||= (error as CodedError | null)?.outcome !== "failed";
+      if (!group.mayHaveRun && isStoreError(error, "OCTOPII_STORE_TOO_LARGE"))
+        return this.#rejectFirst(group, error);
       if (!isTransient(error)) return this.#end(group, withOutcome(error, this.#getOutcome(group)));
       if (this.#clock.now() - startedAt >= 0.75 * timeoutMs) group.attemptTimeoutMs *= 2;
       group.lastError = error;
       this.#retry(group);
     }
+  }
+
+  #rejectFirst(group: Group, error: unknown): void {
+    const first = group.calls.shift();
+    first?.stopListening?.();
+    first?.reject(error);
+    group.batch = null;
+    void this.#attempt(group);
   }
 
   #retry(group: Group): void {
