@@ -38,14 +38,16 @@ export async function benchFailover(progress: Progress): Promise<Row[]> {
       progress(`failover, ${event}: skipped, because it needs network namespaces: ${obstacle}`);
       continue;
     }
-    // An outage is mostly waiting, so the systems run at the same time and share the same load.
-    const results = await Promise.all(
-      systems.map((name) => {
-        const system = name === "etcd" ? etcd : name;
-        const report: Progress = (line) => progress(`failover, ${event}, ${name}: ${line}`);
-        return system === null ? [] : runSeries({ system, event, count }, report);
-      }),
-    );
+    const running: Promise<Outage[]>[] = [];
+    for (const name of systems) {
+      const system = name === "etcd" ? etcd : name;
+      const report: Progress = (line) => progress(`failover, ${event}, ${name}: ${line}`);
+      running.push(system ? runSeries({ system, event, count }, report) : Promise.resolve([]));
+      // A planned stop is short, and another cluster's load would dominate it. Other outages are
+      // mostly waiting, so the systems run at the same time.
+      if ("medianMs" in goals[event]) await running.at(-1);
+    }
+    const results = await Promise.all(running);
     const etcdOutages = results[systems.indexOf("etcd")];
     const peer = etcdOutages && {
       name: `etcd ${etcd?.version ?? ""}`.trim(),
