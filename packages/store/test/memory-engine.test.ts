@@ -5,7 +5,7 @@ import { memoryEngine } from "../src/engine/memory-engine.js";
 const aStep = fc.record({
   action: fc.constantFrom("put", "put", "delete", "snapshot", "release"),
   key: fc.constantFrom("a", "b", "c"),
-  bytes: fc.constantFrom(1, 1_024, 1_025, 1_050, 2_000, 5_000),
+  bytes: fc.constantFrom(1, 4_096, 4_097, 4_200, 8_000, 20_000),
 });
 
 const describeValue = (value: Uint8Array | undefined): string | undefined =>

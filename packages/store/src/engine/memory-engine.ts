@@ -12,7 +12,7 @@ interface Row {
   length: number;
 }
 
-const maxStringBytes = 1_024;
+const maxStringBytes = 4_096;
 const maxSpareBuffers = 8;
 const maxSpareBufferBytes = 1024 * 1024;
 
