@@ -28,7 +28,6 @@ const fixedRate: Workload = {
   goals: { tcp: 1, quic: 1 },
 };
 
-/** Large values come last, because they make every later snapshot larger. */
 const workloads: readonly Workload[] = [
   saturation,
   {
@@ -69,9 +68,19 @@ const workloads: readonly Workload[] = [
 ];
 
 /** Compares three nodes and a remote client with etcd and with the floor. */
-export function benchClusterSpeed(progress: (line: string) => void): Promise<Row[]> {
+export async function benchClusterSpeed(progress: (line: string) => void): Promise<Row[]> {
   const settings = readSettings(progress);
   const selected = workloads.filter(({ name }) => settings.isRowSelected(name));
+  const rows: Row[] = [];
+  // Each value size gets new clusters, so that no row pays for the data of another.
+  for (const bytes of new Set(selected.map(({ load }) => load.valueBytes))) {
+    const group = selected.filter(({ load }) => load.valueBytes === bytes);
+    rows.push(...(await runOnNewClusters(group, settings)));
+  }
+  return rows;
+}
+
+function runOnNewClusters(selected: readonly Workload[], settings: Settings): Promise<Row[]> {
   const names = new Set(selected.flatMap(({ contenders = defaultContenders }) => contenders));
   return withContenders(
     settings.select([...names]),
