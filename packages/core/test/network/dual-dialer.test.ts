@@ -11,7 +11,8 @@ const silent: Behavior = [5_000, "CONNECT_TIMEOUT"];
 
 function setUp(network: { quic: Behavior; tcp: Behavior }) {
   const world = createSimulation({ seed: 1 });
-  const { clock, scheduler } = world.process("dialer");
+  const dialing = world.process("dialer");
+  const { clock, scheduler } = dialing;
   const open = new Map<Connection, (by: ConnectionClose["by"]) => void>();
   const createConnection = (remoteAddress: string): Connection => {
     const connection = { remoteAddress, close: () => void open.delete(connection) } as never;
@@ -50,7 +51,7 @@ function setUp(network: { quic: Behavior; tcp: Behavior }) {
   };
   const wait = (ms: number) =>
     world.runUntilSettled(new Promise<void>((resolve) => scheduler.setTimer(ms, resolve)));
-  return { dial, wait, open, warnings };
+  return { dial, wait, open, warnings, world, dialing };
 }
 
 it.each<[string, Behavior, Behavior, string, number]>([
@@ -111,4 +112,22 @@ it.each([
     await wait(10_000);
   }
   expect((await dial())[0]).toBe(expected);
+});
+
+it("keeps dialing QUIC after a killed peer lets two open connections time out", async () => {
+  const { dial, wait, open } = setUp({ quic: [5], tcp: [10] });
+  await dial();
+  await dial();
+  for (const close of open.values()) close("timeout");
+  await wait(1_000);
+  expect(await dial()).toEqual(["quic", 5]);
+});
+
+it("does not count a blocked event loop against QUIC", async () => {
+  const { dial, warnings, world, dialing } = setUp({ quic: [1_100], tcp: [10] });
+  const { scheduler } = world.process("other");
+  scheduler.setTimer(15, () => dialing.pause());
+  scheduler.setTimer(1_015, () => dialing.resume());
+  expect(await dial()).toEqual(["quic", 1_100]);
+  expect(warnings).toEqual([]);
 });

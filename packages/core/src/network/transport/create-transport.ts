@@ -33,6 +33,9 @@ export interface CreateTransportOptions
 /**
  * Creates the transport that nodes use, for a client or another program. No socket is opened until
  * `listen()` or `connect()` is called.
+ *
+ * With `auto`, the dialer must open a connection's first stream. Until then, an incoming TCP
+ * connection may not reach `onConnection`.
  * @throws RangeError that lists the invalid options.
  * @throws {CoreError} `CONFIGURATION_INVALID` if there is no `identify` and the certificate names
  *   no cluster.

@@ -16,6 +16,10 @@ import { deliverStream } from "./deliver-stream.js";
  * time that TCP took is added, for a slow path or a busy machine.
  */
 const graceMs = 250;
+/**
+ * The grace period is a series of timers, so that a blocked event loop uses up only one of them.
+ */
+const graceSteps = 10;
 /** How long the result of a dial affects later dials of the same address. */
 const memoryMs = 60_000;
 const maxRoutes = 1_024;
@@ -159,7 +163,12 @@ export class DualDialer {
         const isEvidence =
           "connection" in attempt || isRejected(attempt) || (isRefused(attempt) && !isQuicSlow);
         if (isSettled || !isEvidence) return;
-        timer = scheduler.setTimer(graceMs + 2 * (clock.now() - startedAt), () => resolve(null));
+        const stepMs = (graceMs + 2 * (clock.now() - startedAt)) / graceSteps;
+        const wait = (steps: number): void => {
+          if (steps === 0) resolve(null);
+          else timer = scheduler.setTimer(stepMs, () => wait(steps - 1));
+        };
+        wait(graceSteps);
       });
     });
   }
@@ -176,13 +185,14 @@ export class DualDialer {
 
   /**
    * Detects a path that carries handshakes but drops later datagrams. One timeout is not enough,
-   * because a killed peer causes one too.
+   * because a killed peer causes one too, on each connection that is open at the time.
    */
   #watch(route: Route, connection: Connection): void {
+    const { timedOutAt } = route;
     void connection.closed.then(({ by }) => {
       if (by !== "timeout") return;
       const now = this.#dependencies.clock.now();
-      if (now - route.timedOutAt < memoryMs) route.tcpUntil = now + memoryMs;
+      if (now - timedOutAt < memoryMs) route.tcpUntil = now + memoryMs;
       route.timedOutAt = now;
     });
   }

@@ -44,7 +44,10 @@ export class IdleConnections {
     };
   }
 
-  /** From now on, closes an idle connection instead of passing it on. */
+  /**
+   * From now on, closes an idle connection instead of passing it on. The others stay open, or
+   * members would take a node that is still draining for a killed one.
+   */
   close(): void {
     this.#onConnection = null;
   }
