@@ -8,8 +8,6 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import type { ClientRole, Connection, PeerIdentity, Transport } from "@octopii/interfaces";
-import { createQuicTransport } from "@octopii/transport-quic";
-import { createTcpTransport } from "@octopii/transport-tcp";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import {
@@ -18,6 +16,7 @@ import {
   createTransport,
   keyValueClient,
   keyValueStore,
+  type TransportName,
 } from "../../src/index.js";
 import { ConnectionLimit } from "../../src/server/transport/connection-limit.js";
 import { bytes, createRecordingLogger, members, startCluster } from "../support/cluster.js";
@@ -29,54 +28,65 @@ const refused = { code: "OCTOPII_CORE_TOO_MANY_CLIENTS", outcome: "failed" };
 
 describe("maxClients", () => {
   it.each([
-    ["auto", createTransport],
-    ["quic", createQuicTransport],
-    ["tcp", createTcpTransport],
-  ])("refuses a further client explicitly and admits an administrator on %s", async (_, create) => {
-    const authority = await createAuthority({ cluster });
-    const open = (own: { certificate: string; privateKey: string }): Transport =>
-      create({
-        credentials: { ...own, authorities: authority.certificate },
-        identify: identifyForCluster({ cluster }),
-      });
-    const inner = open(await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "n1" }));
-    let address = "";
-    const transport: Transport = {
-      listen: async (options) => {
-        const listener = await inner.listen({ ...options, address: "127.0.0.1:0" });
-        address = listener.address;
-        return listener;
-      },
-      connect: (to, options) => inner.connect(to, options),
-      close: () => inner.close(),
-    };
-    const directory = await mkdtemp(join(tmpdir(), "octopii-clients-"));
-    const node = createNode(
-      { id: 1, cluster, directory, members: members.slice(0, 1), tickMs: 10, maxClients: 1 },
-      { stateMachine: keyValueStore(), transport },
-    );
-    onTestFinished(() => node.close().then(() => rm(directory, { recursive: true })));
-    await node.start();
-    const connect = async (role: ClientRole) => {
-      const own = await issueClientCertificate(authority, { cluster, name: "app", role });
-      const client = createClient({ addresses: [address] }, { transport: open(own) });
-      onTestFinished(() => client.close());
-      return client;
-    };
-    const first = await connect("read-write");
-    await keyValueClient(first).put("k", bytes("1"));
-    const second = await connect("read-write");
-    for (const size of [1, 2_000_000])
-      await expect(keyValueClient(second).put("k", new Uint8Array(size))).rejects.toMatchObject(
-        refused,
+    ["auto", "auto"],
+    ["auto", "tcp"],
+    ["quic", "quic"],
+    ["tcp", "tcp"],
+  ] as const)(
+    "refuses a further client but admits an administrator on %s from %s",
+    async (listening, dialing) => {
+      const authority = await createAuthority({ cluster });
+      const open = (
+        own: { certificate: string; privateKey: string },
+        transport: TransportName,
+      ): Transport =>
+        createTransport({
+          transport,
+          credentials: { ...own, authorities: authority.certificate },
+          identify: identifyForCluster({ cluster }),
+        });
+      const inner = open(
+        await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "n1" }),
+        listening,
       );
-    await expect(second.status(address)).rejects.toMatchObject(refused);
-    const admin = await connect("admin");
-    expect(await admin.status(address)).toMatchObject({ role: "leader" });
-    await Promise.all([first.close(), admin.close()]);
-    const value = await vi.waitFor(() => keyValueClient(second).get("k"), { timeout: 20_000 });
-    expect(value).toEqual(bytes("1"));
-  });
+      let address = "";
+      const transport: Transport = {
+        listen: async (options) => {
+          const listener = await inner.listen({ ...options, address: "127.0.0.1:0" });
+          address = listener.address;
+          return listener;
+        },
+        connect: (to, options) => inner.connect(to, options),
+        close: () => inner.close(),
+      };
+      const directory = await mkdtemp(join(tmpdir(), "octopii-clients-"));
+      const node = createNode(
+        { id: 1, cluster, directory, members: members.slice(0, 1), tickMs: 10, maxClients: 1 },
+        { stateMachine: keyValueStore(), transport },
+      );
+      onTestFinished(() => node.close().then(() => rm(directory, { recursive: true })));
+      await node.start();
+      const connect = async (role: ClientRole) => {
+        const own = await issueClientCertificate(authority, { cluster, name: "app", role });
+        const client = createClient({ addresses: [address] }, { transport: open(own, dialing) });
+        onTestFinished(() => client.close());
+        return client;
+      };
+      const first = await connect("read-write");
+      await keyValueClient(first).put("k", bytes("1"));
+      const second = await connect("read-write");
+      for (const size of [1, 2_000_000])
+        await expect(keyValueClient(second).put("k", new Uint8Array(size))).rejects.toMatchObject(
+          refused,
+        );
+      await expect(second.status(address)).rejects.toMatchObject(refused);
+      const admin = await connect("admin");
+      expect(await admin.status(address)).toMatchObject({ role: "leader" });
+      await Promise.all([first.close(), admin.close()]);
+      const value = await vi.waitFor(() => keyValueClient(second).get("k"), { timeout: 20_000 });
+      expect(value).toEqual(bytes("1"));
+    },
+  );
 
   it("sends a refused client to another member, and fails once all are full", async () => {
     const { world } = await startCluster(410, keyValueStore, { maxClients: 1 });
