@@ -69,23 +69,28 @@ describe("a client of another cluster", () => {
     await run.ended;
   });
 
-  const cases = [
-    [
-      "rejects the cluster",
-      () => writeClientConfig("both", otherClient, otherAuthority),
-      /This client rejected the identity of 127\.0\.0\.1:\d+: TLS alert/,
-    ],
-    [
-      "is rejected by the cluster",
-      () => writeClientConfig("own", otherClient, node.authority),
-      /The identity of this client was rejected by 127\.0\.0\.1:\d+: TLS alert/,
-    ],
-    [
-      "expects another cluster name",
-      () => writeClientConfig("name", node.client, node.authority, { cluster: "shop" }),
-      /This client rejected the identity of 127\.0\.0\.1:\d+: 'node-1' belongs to cluster 'lone'/,
-    ],
+  // Each transport has its own wording, and with `auto` the timing decides which is reported.
+  const wordings = [
+    ["quic", "TLS alert"],
+    ["tcp", "unknown authority"],
   ] as const;
+  const cases = wordings.flatMap(([transport, cause]): [string, () => string, RegExp][] => [
+    [
+      `rejects the cluster over ${transport}`,
+      () => writeClientConfig("both", otherClient, otherAuthority, { transport }),
+      new RegExp(`This client rejected the identity of 127\\.0\\.0\\.1:\\d+: ${cause}`),
+    ],
+    [
+      `is rejected by the cluster over ${transport}`,
+      () => writeClientConfig("own", otherClient, node.authority, { transport }),
+      new RegExp(`The identity of this client was rejected by 127\\.0\\.0\\.1:\\d+: ${cause}`),
+    ],
+  ]);
+  cases.push([
+    "expects another cluster name",
+    () => writeClientConfig("name", node.client, node.authority, { cluster: "shop" }),
+    /This client rejected the identity of 127\.0\.0\.1:\d+: 'node-1' belongs to cluster 'lone'/,
+  ]);
 
   it.each(cases)("that %s gets the cause from status", async (_what, configure, expected) => {
     const config = configure();
@@ -175,15 +180,15 @@ describe("a node among members of another cluster", () => {
     writeFileSync(join(own.directory, "other.pem"), other.certificate);
     writeFileSync(join(own.directory, "other.key"), other.privateKey);
     writeFileSync(join(own.directory, "other-authority.pem"), otherAuthority.certificate);
-    const timing = { reconnectMinMs: 20, reconnectMaxMs: 50 };
+    const options = { transport: "quic", reconnectMinMs: 20, reconnectMaxMs: 50 };
     const files = {
       certificate: "other.pem",
       privateKey: "other.key",
       authorities: "other-authority.pem",
     };
     const configs = [
-      own.configure("one", { members, ...timing }),
-      own.configure("two", { id: 2, directory: "data-2", members, ...files, ...timing }),
+      own.configure("one", { members, ...options }),
+      own.configure("two", { id: 2, directory: "data-2", members, ...files, ...options }),
     ];
     const runs = configs.map((config) => start(["node", "--config", config]));
     try {
