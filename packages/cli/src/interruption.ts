@@ -1,4 +1,5 @@
 import { CliError } from "./errors.js";
+import { killProcess } from "./kill-process.js";
 
 /** Aborts its signal on SIGINT or SIGTERM. A second signal exits the process immediately. */
 export class Interruption {
@@ -21,8 +22,8 @@ export class Interruption {
     process.off("SIGTERM", this.#onSignal);
   }
 
-  readonly #onSignal = (): void => {
-    if (this.signal.aborted) process.exit(1);
+  readonly #onSignal = (signal: NodeJS.Signals): void => {
+    if (this.signal.aborted) killProcess(signal);
     this.#controller.abort(new CliError("OCTOPII_CLI_INTERRUPTED", this.#message));
   };
 }

@@ -8,6 +8,7 @@ import { CredentialsWatch } from "../config/credentials-watch.js";
 import { readNodeConfig } from "../config/node-config.js";
 import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
+import { killProcess } from "../kill-process.js";
 import { logInboxEvent, openInbox } from "../lane/inbox.js";
 import { createLineLogger, jsonLine, type LogLevel, logLevels, textLine } from "../log.js";
 import { signalDebounceMs } from "../signal-debounce.js";
@@ -106,16 +107,13 @@ async function runNode(
   }
 }
 
-/** `process.exit()` joins the thread pool, so it would wait for a hung disk forever. */
 async function closeOrKill(node: { close(): Promise<void> }, io: Io): Promise<void> {
   try {
     await node.close();
   } catch (error) {
     if (!isCoreError(error, "OCTOPII_CORE_CLOSE_TIMEOUT")) throw error;
     io.stderr.write(`octopii: ${describeError(error)}\n`);
-    process.kill(process.pid, "SIGKILL");
-    // The first process of a container ignores its own SIGKILL.
-    process.abort();
+    killProcess("SIGKILL");
   }
 }
 
@@ -173,16 +171,16 @@ class ShutdownListener {
     if (process.connected) process.disconnect();
   }
 
-  readonly #onSignal = (): void => {
+  readonly #onSignal = (signal: NodeJS.Signals): void => {
     const now = performance.now();
     this.#requestedAt ??= now;
     // A second signal exits immediately. This is safe because the log is crash-consistent.
-    if (now - this.#requestedAt > signalDebounceMs) process.exit(1);
+    if (now - this.#requestedAt > signalDebounceMs) killProcess(signal);
     this.end({ by: "request" });
   };
 
-  readonly #onInterrupt = (): void => {
-    if (!this.#supervised) this.#onSignal();
+  readonly #onInterrupt = (signal: NodeJS.Signals): void => {
+    if (!this.#supervised) this.#onSignal(signal);
   };
 
   readonly #onDisconnect = (): void => this.end({ by: "request" });
