@@ -76,6 +76,17 @@ describe.each(["killed", "frozen", "partitioned"])("a client whose leader is %s"
   });
 });
 
+describe("an idle client whose leader is frozen", () => {
+  it("sends a query that may be expensive to the new leader right after the election", async () => {
+    const { world, client, leader, measure } = await setUp(6);
+    await world.runFor(3_000);
+    world.process(`n${leader.id}`).pause();
+    const { result, lagMs } = await measure(keyValueClient(client).get("k", { hedge: false }));
+    expect(result).toBe("ok");
+    expect(lagMs).toBeLessThan(100);
+  });
+});
+
 describe("a client whose leader is slow but healthy", () => {
   it("loses no call, and sends a few polls however many calls are slow", async () => {
     const { world, client, leader, countPolls } = await setUp(3);

@@ -139,14 +139,21 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     return hedge || address !== undefined ? undefined : policy.getProbe?.(this.method);
   }
 
-  /** @throws {RpcError} `UNAVAILABLE` if the server is silent. The call reports other errors. */
+  /**
+   * @throws {RpcError} `UNAVAILABLE` if the server is silent or has been abandoned. The call
+   *   reports other errors.
+   */
   async #probe(link: Link, probe: string): Promise<void> {
     const timeoutMs = Math.min(this.getRemainingMs(), this.channel.connectTimeoutMs);
+    this.channel.slowCalls.watch();
     try {
       await link.client.call(probe, noBytes, { timeoutMs, signal: this.signal } as CallOptions);
     } catch (cause) {
-      if (!isRpcError(cause, "OCTOPII_RPC_DEADLINE_EXCEEDED")) return;
-      const message = `The request was not sent: ${link.address} did not respond within ${Math.round(timeoutMs)} ms.`;
+      if (!link.isAbandoned && !isRpcError(cause, "OCTOPII_RPC_DEADLINE_EXCEEDED")) return;
+      const reason = link.isAbandoned
+        ? "was abandoned"
+        : `did not respond within ${Math.round(timeoutMs)} ms`;
+      const message = `The request was not sent: ${link.address} ${reason}.`;
       throw new RpcError("UNAVAILABLE", message, { outcome: "failed", cause });
     }
   }

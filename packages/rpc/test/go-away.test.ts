@@ -1,0 +1,52 @@
+import { describe, expect, it } from "vitest";
+import { bytes, createHarness, defer, rejection, text } from "./support/harness.js";
+
+const none = new Uint8Array(0);
+const graceful = { timeoutMs: 1_000, waitForPeers: true };
+
+describe("close() with waitForPeers", () => {
+  it("fails a request in transit, and later ones, with the outcome failed", async () => {
+    const { client, server, near, time } = createHarness();
+    let runs = 0;
+    server.router.handle("count", () => bytes(String(++runs)));
+    const first = client.call("count", none);
+    await time.settle();
+    await first;
+    const inTransit = rejection(client.call("count", none));
+    const closed = server.close(graceful);
+    await time.settle();
+    await closed;
+    const failed = { status: "UNAVAILABLE", outcome: "failed" };
+    expect(await inTransit).toMatchObject({
+      ...failed,
+      message: expect.stringContaining("not run"),
+    });
+    expect(await rejection(client.call("count", none))).toMatchObject(failed);
+    expect([runs, near.streams.length, server.stats().openStreams]).toEqual([1, 1, 0]);
+  });
+
+  it("sends GOAWAY only after the last fragment of every response", async () => {
+    const { client, server, time } = createHarness({ windowBytes: 16_384 });
+    const result = defer<Uint8Array>();
+    server.router.handle("slow", () => result.promise);
+    const call = client.call("slow", none);
+    await time.settle();
+    const closed = server.close(graceful);
+    await time.advance(500);
+    result.resolve(bytes("x".repeat(1_000_000)));
+    await time.settle();
+    await closed;
+    expect(text(await call)).toHaveLength(1_000_000);
+  });
+
+  it("reports a handler that outlasts the deadline as unknown", async () => {
+    const { client, server, time } = createHarness();
+    server.router.handle("stuck", () => new Promise(() => undefined));
+    const call = rejection(client.call("stuck", none));
+    await time.settle();
+    const closed = server.close(graceful);
+    await time.advance(1_000);
+    await closed;
+    expect(await call).toMatchObject({ status: "UNAVAILABLE", outcome: "unknown" });
+  });
+});
