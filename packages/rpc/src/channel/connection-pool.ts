@@ -182,6 +182,8 @@ export class ConnectionPool {
         link.close = close;
         if (link.isAbandoned) return;
         this.#links.delete(address);
+        // On QUIC, a dial to a server that has shut down gets no response.
+        if (link.client.hasGoneAway) this.failOverFrom(address);
         // A server that accepts connections only to close them must not be dialed in a loop.
         if (link.usedAt !== null) this.#backoffs.delete(address);
         else this.#backOff(address, () => Promise.resolve(link));

@@ -161,6 +161,11 @@ export class ConnectionClient implements RpcClient {
     return this.connection.peer;
   }
 
+  /** Whether the server has sent GOAWAY. */
+  get hasGoneAway(): boolean {
+    return this.#stream?.hasGoneAway === true;
+  }
+
   /** The calls awaiting a response, oldest first. */
   get pendingCalls(): Iterable<OutboundCall> {
     return this.#stream?.calls ?? [];
@@ -356,7 +361,7 @@ export class ConnectionClient implements RpcClient {
     if (this.#drain !== null) return new Error("The client is closed. Create a new one.");
     if (this.#closeReason !== null) return new Error(this.#closeReason);
     if (this.#stream?.open) return this.#stream;
-    if (this.#stream?.hasGoneAway) return new Error("The server is closing.");
+    if (this.hasGoneAway) return new Error("The server is closing.");
     try {
       this.#stream = new ClientStream(
         this.#endpoint,

@@ -51,6 +51,38 @@ describe("close()", () => {
     },
   );
 
+  it.each([1, 2, 3])(
+    "loses and repeats no command in a rolling restart (seed %i)",
+    async (seed) => {
+      const { world, nodes, run, connect, restart } = await start(seed);
+      const clients = [connect(), connect(), connect()];
+      const counts: number[] = [];
+      let isFinished = false;
+      let longestGapMs = 0;
+      const loops = clients.map(async ({ commands, queries, process: { scheduler } }) => {
+        while (!isFinished) {
+          const startedAt = world.now();
+          const count = await commands.add({ by: 1 });
+          counts.push(count);
+          longestGapMs = Math.max(longestGapMs, world.now() - startedAt);
+          expect(await queries.count()).toBeGreaterThanOrEqual(count);
+          await new Promise<void>((resolve) => scheduler.setTimer(5, resolve));
+        }
+      });
+      const finished = Promise.all(loops).then(() => "finished");
+      for (const id of [1, 2, 3, 1]) {
+        await world.runFor(15);
+        expect(await run(Promise.resolve(nodes[id - 1]?.close()))).toBeUndefined();
+        await restart(id);
+      }
+      isFinished = true;
+      expect(await run(finished)).toBe("finished");
+      expect(counts.sort((a, b) => a - b)).toEqual(counts.map((_, index) => index + 1));
+      expect(await run(connect().queries.count())).toBe(counts.length);
+      expect(longestGapMs).toBeLessThan(goalMs);
+    },
+  );
+
   it("transfers leadership and rejects with CLOSE_TIMEOUT if the disk hangs", async () => {
     const { world, leader, nodes, run } = await start(1);
     leader.process.disk.stall(600_000);

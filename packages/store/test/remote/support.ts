@@ -80,7 +80,7 @@ export async function startCounter(
   const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
   const hooks: { onAdd?: () => void } = {};
   const processes = members.map(({ id }) => world.process(`n${id}`, { identity: asNode(id) }));
-  const nodes = processes.map((process, index) =>
+  const createNode = (process: SimulatedProcess, index: number) =>
     createStoreNode(
       defineCounter(hooks),
       {
@@ -92,8 +92,8 @@ export async function startCounter(
         ...getOptions(index + 1),
       },
       { ...getSystem(process), fileSystem: process.fileSystem, ...getDependencies(index + 1) },
-    ),
-  );
+    );
+  const nodes = processes.map(createNode);
   await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
   await world.runUntilSettled(Promise.all(nodes.map((node) => node.commands.add({ by: 0 }))));
   const find = (isLeader: boolean) => {
@@ -112,6 +112,15 @@ export async function startCounter(
     processes,
     hooks,
     createHost,
+    /** Starts node `id` again in a new process, and waits until it has caught up. */
+    async restart(id: number) {
+      world.process(`n${id}`).kill();
+      const process = world.process(`n${id}`).restart();
+      const node = createNode(process, id - 1);
+      processes[id - 1] = process;
+      nodes[id - 1] = node;
+      await world.runUntilSettled(node.start().then(() => node.queries.count()));
+    },
     leader: find(true),
     follower: find(false),
     /** Resolves with the call's value or its error. */
