@@ -47,6 +47,7 @@ const allowedImports = {
   },
   coordination: { packages: ["store"], inTests: ["walrus"], npm: ["croner"] },
   "store-lmdb": { packages: ["store"], npm: ["lmdb", "sorted-btree"] },
+  http: { packages: ["core"], inTests: ["store", "walrus"], npm: ["prom-client"] },
   cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },
 };

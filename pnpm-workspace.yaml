@@ -15,6 +15,7 @@ catalog:
   "@opentelemetry/api": 1.9.1
   "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 2.2.0
+  "@types/express": 5.0.6
   "@types/node": 20.19.43
   "@vitest/coverage-v8": 4.1.12
   cbor-x: 1.6.9
@@ -22,6 +23,7 @@ catalog:
   croner: 11.2.0
   dependency-cruiser: 17.4.3
   diff: 10.0.1
+  express: 5.3.0
   fast-check: 4.10.2
   hono: 4.13.28
   knip: 6.44.2
@@ -29,7 +31,9 @@ catalog:
   oxlint: 1.94.0
   oxlint-tsgolint: 7.0.2007
   piscina: 5.3.2
+  playwright-core: 1.64.1
   prettier: 3.10.3
+  prom-client: 15.1.3
   publint: 0.3.25
   reflect-metadata: 0.2.2
   sherif: 1.13.0

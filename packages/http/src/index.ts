@@ -1,0 +1,1 @@
+export type { ObservedNode } from "./observed-node.js";
