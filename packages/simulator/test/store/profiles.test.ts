@@ -4,16 +4,19 @@ import { runCluster } from "../../src/index.js";
 const plan = { operations: 60, meanMsBetweenFaults: 200 };
 
 it.each([
-  ["store", 5, ["timer fired", "effect retried", "engine reopened", "migration step"]],
-  ["store-leaders", 1, ["timer fired", "effect retried"]],
-  ["store-locks", 2, ["lock granted", "coordinator got a lock", "cron job ran"]],
-])(
-  "passes the checks of the profile %s (seed %i)",
-  { timeout: 120_000 },
-  async (profile, seed, marks) => {
+  ["store", ["timer fired", "effect retried", "engine reopened", "migration step"]],
+  ["store-leaders", ["timer fired", "effect retried"]],
+  ["store-locks", ["lock granted", "coordinator got a lock", "cron job ran"]],
+])("passes the checks of the profile %s", { timeout: 240_000 }, async (profile, marks) => {
+  // Any change to the protocol changes what a given seed reaches.
+  let faultCount = 0;
+  let missing = marks;
+  for (let seed = 1; seed <= 20 && missing.length > 0; seed++) {
     const { failure, reached, faults } = await runCluster({ profile, seed, plan });
     expect(failure).toBeNull();
-    expect(faults).not.toEqual({});
-    expect(Object.keys(reached)).toEqual(expect.arrayContaining(marks));
-  },
-);
+    missing = missing.filter((mark) => !(mark in reached));
+    faultCount += Object.keys(faults).length;
+  }
+  expect(missing).toEqual([]);
+  expect(faultCount).toBeGreaterThan(0);
+});
