@@ -49,6 +49,8 @@ export type { ClusterAdmin } from "./protocol/cluster-admin.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntriesOptions, LogEntry } from "./replication/log-entries.js";
 export * from "./runtime/index.js";
+export { closeOnSignal } from "./server/adapters/close-on-signal.js";
+export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
 export { createNode } from "./server/cluster-node.js";
 export type { NodeDependencies } from "./server/dependencies.js";
 export type { Node } from "./server/node.js";

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { closeOnSignal } from "@octopii/core";
 export type { CertificateOptions } from "./client/adapters/load-credentials.js";
 export { type ConnectOptions, connect } from "./client/connect.js";
 export type {

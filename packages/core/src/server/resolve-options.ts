@@ -224,3 +224,6 @@ function addEnvelopeOverhead(
     maxUncommittedBytes: Math.max(maxUncommittedBytes, bytes),
   };
 }
+
+/** The names of all node options. */
+export const nodeOptionNames: readonly string[] = [...Object.keys(ownOptions), ...raftNames];

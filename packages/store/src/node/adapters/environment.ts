@@ -1,6 +1,6 @@
 import { createServer } from "node:net";
 import { join as joinPath } from "node:path";
-import { CoreError, type Member, type NodeOptions } from "@octopii/core";
+import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import type { CertificateOptions } from "../../client/adapters/load-credentials.js";
 
@@ -17,7 +17,7 @@ const localNode = {
 };
 
 /**
- * Completes options that list no `members` from the `OCTOPII_*` variables. If neither describes a
+ * Completes the options from the `OCTOPII_*` variables. If neither describes a
  * cluster, returns the options of a single local node.
  * @throws {CoreError} `CONFIGURATION_INVALID` if they describe only part of one.
  */
@@ -26,11 +26,11 @@ export async function completeOptions(
   given: Options,
   logger: Logger | undefined,
 ): Promise<Options> {
-  if (given.members !== undefined) return given;
   const options: Options = {
-    ...withoutUndefined(readVariables(process.env)),
+    ...readEnvironment({ names: ["certificates", "dev", "tasks"], logger }),
     ...withoutUndefined(given),
   };
+  if (given.members !== undefined) return options;
   const { id, cluster, members, join, certificates, credentials, dev } = options;
   // A node that was meant for a cluster must never start alone and accept writes.
   if (
@@ -72,32 +72,6 @@ async function findListenAddress(logger: Logger | undefined): Promise<string> {
   if (logger === undefined) process.emitWarning(`${message} (${localAddress}).`);
   else logger.warn({ address: localAddress }, message);
   return "127.0.0.1:0";
-}
-
-function readVariables(variables: NodeJS.ProcessEnv): Record<string, unknown> {
-  const read = (name: string): string | undefined =>
-    variables[`OCTOPII_${name}`]?.trim() || undefined;
-  const [id, join] = [read("ID"), read("JOIN")];
-  if (id !== undefined && !/^[1-9]\d*$/.test(id))
-    throw createError([`OCTOPII_ID must be a positive integer, not "${id}"`]);
-  return {
-    id: id && Number(id),
-    cluster: read("CLUSTER"),
-    members: read("MEMBERS")?.split(",").map(parseMember),
-    directory: read("DIRECTORY"),
-    certificates: read("CERTIFICATES"),
-    listenAddress: read("LISTEN_ADDRESS"),
-    join: join === "true" || join === "false" ? join === "true" : join,
-    transport: read("TRANSPORT"),
-  };
-}
-
-function parseMember(member: string): Member {
-  const [, id, address] = /^\s*(\d+)=(\S+)\s*$/.exec(member) ?? [];
-  if (address !== undefined) return { id: Number(id), address };
-  throw createError([
-    `OCTOPII_MEMBERS must look like "1=a:7001,2=b:7001", but contains "${member}"`,
-  ]);
 }
 
 const withoutUndefined = (values: object): Options =>

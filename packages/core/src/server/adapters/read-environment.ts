@@ -1,0 +1,84 @@
+import { anObject, arrayOf, aString, checkOptions, withMethods } from "@octopii/common";
+import type { Logger } from "@octopii/interfaces";
+import { configurationError } from "../../types/errors.js";
+import type { Member, NodeOptions } from "../../types/node-options.js";
+import { nodeOptionNames } from "../resolve-options.js";
+
+/** Options of {@link readEnvironment}. */
+export interface EnvironmentOptions {
+  /** Default: `process.env`. */
+  readonly variables?: Readonly<Record<string, string | undefined>>;
+  /** More options to read, such as `httpPort` from `OCTOPII_HTTP_PORT`. Default: none. */
+  readonly names?: readonly string[];
+  /** Receives a warning for each variable that names no option. Default: `process.emitWarning`. */
+  readonly logger?: Logger | undefined;
+}
+
+const prefix = "OCTOPII_";
+
+/** Variables of the CLI and the development tools, and those that Kubernetes sets for a service. */
+const foreignPattern =
+  /^(CONFIG|CLIENT_CONFIG|HTTP|INBOX|LOG_(LEVEL|JSON)|SUPERVISED|COMMAND|NODE_VERSION|(BENCH|CONFORMANCE|TEST|LOCK|FENCING)_\w+)$|(^|_)(SERVICE_(HOST|PORT)\w*|PORT(_\d+_\w+)?)$/;
+
+/** The options whose values stay text, even if they look like a number. */
+const textPattern = /(^|_)(CLUSTER|DIRECTORY|CERTIFICATES|NAME)$/;
+
+/**
+ * Reads node options from environment variables. `maxEntryBytes` is `OCTOPII_MAX_ENTRY_BYTES`,
+ * `transportOptions.idleTimeoutMs` is `OCTOPII_TRANSPORT_OPTIONS_IDLE_TIMEOUT_MS`, and `members` is
+ * `OCTOPII_MEMBERS=1=a:7001,2=b:7001`. An empty variable counts as unset. `createNode` validates
+ * the values.
+ * @throws {CoreError} `CONFIGURATION_INVALID` if `OCTOPII_ID` or `OCTOPII_MEMBERS` is malformed.
+ */
+export function readEnvironment(settings: EnvironmentOptions = {}): Partial<NodeOptions> {
+  checkOptions("readEnvironment()", settings, {
+    variables: anObject,
+    names: arrayOf(aString),
+    logger: withMethods("a logger", "warn"),
+  });
+  const { variables = process.env, names = [], logger } = settings;
+  const known = new Map([...nodeOptionNames, ...names].map((name) => [toSnakeCase(name), name]));
+  const options: Record<string, unknown> = {};
+  for (const [variable, raw] of Object.entries(variables)) {
+    const text = raw?.trim();
+    if (!variable.startsWith(prefix) || !text) continue;
+    const path = variable.slice(prefix.length);
+    const group = [...known.keys()].find((one) => isGroup(one) && path.startsWith(`${one}_`));
+    const name = known.get(path);
+    if (name !== undefined) options[name] = parseValue(path, text);
+    else if (foreignPattern.test(path)) continue;
+    else if (group !== undefined) {
+      const owner = known.get(group) as string;
+      const field = toCamelCase(path.slice(group.length + 1));
+      options[owner] = { ...Object(options[owner]), [field]: parseValue(path, text) };
+    } else if (logger === undefined) process.emitWarning(`${variable} names no option of a node.`);
+    else logger.warn({ variable }, "Ignored an environment variable that names no option");
+  }
+  return options;
+}
+
+/** Whether an option is an object, with one variable for each field. */
+const isGroup = (path: string): boolean =>
+  /^(CREDENTIALS|TRANSPORT_OPTIONS|SHIPPING_LANE|DISCOVERY|BACKUPS?|TASKS)$/.test(path);
+
+const toSnakeCase = (name: string): string => name.replace(/[A-Z]/g, "_$&").toUpperCase();
+
+const toCamelCase = (path: string): string =>
+  path.toLowerCase().replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+
+function parseValue(path: string, text: string): unknown {
+  if (path === "MEMBERS") return text.split(",").map(parseMember);
+  if (path === "ID" && !/^[1-9]\d*$/.test(text))
+    throw configurationError([`OCTOPII_ID must be a positive integer, not "${text}"`]);
+  if (textPattern.test(path)) return text;
+  if (text === "true" || text === "false") return text === "true";
+  return Number.isNaN(Number(text)) ? text : Number(text);
+}
+
+function parseMember(member: string): Member {
+  const [, id, address] = /^\s*(\d+)=(\S+)\s*$/.exec(member) ?? [];
+  if (address !== undefined) return { id: Number(id), address };
+  throw configurationError([
+    `OCTOPII_MEMBERS must look like "1=a:7001,2=b:7001", but contains "${member}"`,
+  ]);
+}

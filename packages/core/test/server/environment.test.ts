@@ -1,0 +1,58 @@
+import { describe, expect, it, vi } from "vitest";
+import { readEnvironment } from "../../src/index.js";
+import { nodeOptionNames } from "../../src/server/resolve-options.js";
+
+function read(variables: Record<string, string>) {
+  const warn = vi.fn();
+  const logger = { trace: warn, debug: warn, info: warn, warn, error: warn, child: () => logger };
+  return { options: readEnvironment({ variables, logger }), warnings: warn.mock.calls };
+}
+
+describe("readEnvironment", () => {
+  it("has a variable for every option", () => {
+    const names = nodeOptionNames.filter((name) => name !== "members");
+    const toVariable = (name: string): string =>
+      `OCTOPII_${name.replace(/[A-Z]/g, "_$&").toUpperCase()}`;
+    const { options } = read(Object.fromEntries(names.map((name) => [toVariable(name), "7"])));
+    expect(Object.keys(options)).toEqual(names);
+  });
+
+  it("parses numbers, booleans, members and nested options", () => {
+    const { options, warnings } = read({
+      OCTOPII_CLUSTER: "2026",
+      OCTOPII_MEMBERS: "1=a:7001, 2=[::1]:7002",
+      OCTOPII_MAX_ENTRY_BYTES: "1e6",
+      OCTOPII_PRE_VOTE: "false",
+      OCTOPII_JOIN: "a:7001",
+      OCTOPII_TRANSPORT: "tcp",
+      OCTOPII_TRANSPORT_OPTIONS_IDLE_TIMEOUT_MS: "5000",
+      OCTOPII_TRANSPORT_OPTIONS_UDP_PAYLOAD_BYTES: "1350",
+      OCTOPII_LISTEN_ADDRESS: " ",
+      HOME: "/",
+    });
+    expect(options).toEqual({
+      cluster: "2026",
+      members: [
+        { id: 1, address: "a:7001" },
+        { id: 2, address: "[::1]:7002" },
+      ],
+      maxEntryBytes: 1_000_000,
+      preVote: false,
+      join: "a:7001",
+      transport: "tcp",
+      transportOptions: { idleTimeoutMs: 5_000, udpPayloadBytes: 1_350 },
+    });
+    expect(warnings).toEqual([]);
+  });
+
+  it("warns about a misspelled variable, but not about those of a Kubernetes service", () => {
+    const { options, warnings } = read({
+      OCTOPII_TICK: "50",
+      OCTOPII_SERVICE_HOST: "10.0.0.1",
+      OCTOPII_DISCOVERY_PORT: "tcp://10.0.0.1:7001",
+      OCTOPII_CLIENT_PORT_7001_TCP_ADDR: "10.0.0.1",
+    });
+    expect(options).toEqual({});
+    expect(warnings).toEqual([[{ variable: "OCTOPII_TICK" }, expect.any(String)]]);
+  });
+});
