@@ -6,7 +6,7 @@ import {
   type ClientConfig,
   connect,
   connectStore,
-  defaultClientConfigPath,
+  createClientConfigOption,
   readClientConfig,
 } from "./config/client-config.js";
 import type { CoordinationClient } from "./coordination-client.js";
@@ -26,7 +26,7 @@ export type StoreCall = ClusterCall<CoordinationClient>;
 /** Adds `--config`, `--timeout` and `--json`, which {@link withCluster} reads. */
 export function addClusterOptions(command: Command, defaultTimeoutMs: number): Command {
   return command
-    .option("--config <file>", "client configuration", defaultClientConfigPath)
+    .addOption(createClientConfigOption())
     .option(
       "--timeout <seconds>",
       `how long to wait for the cluster (default: ${defaultTimeoutMs / 1_000})`,

@@ -56,6 +56,7 @@ describe("octopii", () => {
   });
 
   const missingConfig = "required option '--config <file>' not specified";
+  const missingNodeConfig = "pass --config <file>, or set the OCTOPII_* variables";
   const valueOrFile = "kv put requires either a value or --file, but not both";
 
   it.each([
@@ -75,8 +76,8 @@ describe("octopii", () => {
     ["dev --base-port 65535", "--base-port must be at most 65527, not 65535"],
     ["dev --json", "--json requires --once"],
     ["dev --directory=", "option '--directory <dir>' argument '' is invalid. Expected a path"],
-    ["recover", missingConfig],
-    ["node", missingConfig],
+    ["recover", missingNodeConfig],
+    ["node", missingNodeConfig],
     [
       "node --config x --log-level loud",
       "option '--log-level <level>' argument 'loud' is invalid. Allowed choices are trace, debug, info, warn, error",

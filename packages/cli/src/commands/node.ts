@@ -24,6 +24,10 @@ The configuration requires "cluster", "id", "directory", "members" (a list of
 option. When the certificate files change, the node loads them without a
 restart.
 
+Each field that the file omits is read from a variable, so the file is optional:
+"maxClients" is OCTOPII_MAX_CLIENTS, and "members" is written as
+OCTOPII_MEMBERS=1=a:7001,2=b:7001,3=c:7001.
+
 To join a running cluster, list only the new node in "members" and set "join" to
 the HOST:PORT of any member.
 
@@ -38,7 +42,7 @@ because of invalid input, and changed nothing on disk.`;
 type StopReason = { readonly by: "request" } | { readonly by: "failure"; readonly error: unknown };
 
 interface NodeCommandOptions {
-  readonly config: string;
+  readonly config?: string;
   readonly inbox?: string;
   readonly logLevel: LogLevel;
   readonly json?: true;
@@ -48,10 +52,22 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
   program
     .command("node")
     .description("Run one node of a replicated store of keys, leases and locks")
-    .requiredOption("--config <file>", "node configuration, a JSON object")
-    .option("--inbox <dir>", "where to store files sent to this node (default: reject them)")
-    .addOption(new Option("--log-level <level>", "log level").choices(logLevels).default("info"))
-    .option("--json", "log one JSON object per line")
+    .addOption(
+      new Option("--config <file>", "node configuration, a JSON object").env("OCTOPII_CONFIG"),
+    )
+    .addOption(
+      new Option(
+        "--inbox <dir>",
+        "where to store files sent to this node (default: reject them)",
+      ).env("OCTOPII_INBOX"),
+    )
+    .addOption(
+      new Option("--log-level <level>", "log level")
+        .choices(logLevels)
+        .default("info")
+        .env("OCTOPII_LOG_LEVEL"),
+    )
+    .addOption(new Option("--json", "log one JSON object per line").env("OCTOPII_LOG_JSON"))
     .addHelpText("after", help)
     .action(async (options: NodeCommandOptions) => {
       context.exitCode = await runNode(options, context.io);

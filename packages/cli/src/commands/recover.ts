@@ -25,11 +25,11 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
   program
     .command("recover")
     .description("Rebuild a cluster from one node after losing the quorum")
-    .requiredOption("--config <file>", "configuration of a surviving node, which must be stopped")
+    .option("--config <file>", "a stopped survivor (default: the OCTOPII_* variables)")
     .option("--yes", "perform the recovery (default: only inspect the node's data)")
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
-    .action(async (options: { config: string; yes?: true; json?: true }) => {
+    .action(async (options: { config?: string; yes?: true; json?: true }) => {
       const node = readNodeConfig(options.config);
       const { cluster, id } = node;
       const recovered = options.yes === true;

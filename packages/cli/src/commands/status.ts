@@ -5,7 +5,7 @@ import type { CommandContext, Io } from "../command.js";
 import {
   type ClientConfig,
   connect,
-  defaultClientConfigPath,
+  createClientConfigOption,
   readClientConfig,
 } from "../config/client-config.js";
 import { type NodeRow, renderAlarms, renderTable } from "../dev/table.js";
@@ -36,7 +36,7 @@ export function addStatusCommand(program: Command, context: CommandContext): voi
   program
     .command("status")
     .description("Show the status of each node in a cluster")
-    .option("--config <file>", "client configuration", defaultClientConfigPath)
+    .addOption(createClientConfigOption())
     .option("--json", "print the status as JSON")
     .addHelpText("after", help)
     .action(async ({ config, json }: { config: string; json?: true }) => {

@@ -18,6 +18,7 @@ import {
 } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { connect as connectToStore } from "@octopii/store";
+import { Option } from "commander";
 import type { CoordinationClient } from "../coordination-client.js";
 import { ConfigFile, formatValue } from "./config-file.js";
 import {
@@ -49,6 +50,12 @@ export interface ClientConfig extends TransportConfig {
 
 /** Where `octopii dev` writes the client configuration for its cluster. */
 export const defaultClientConfigPath = ".octopii/dev/client.json";
+
+/** Creates the `--config` option of the commands that connect to a cluster. */
+export const createClientConfigOption = (): Option =>
+  new Option("--config <file>", "client configuration")
+    .env("OCTOPII_CLIENT_CONFIG")
+    .default(defaultClientConfigPath);
 
 /**
  * A connection that receives nothing for this long is closed. Short, because a client can fail over

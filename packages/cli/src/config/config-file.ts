@@ -15,10 +15,18 @@ export class ConfigFile {
   readonly problems: string[] = [];
   readonly #fields: Readonly<Record<string, unknown>>;
 
-  /** @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file is unreadable or not a JSON object. */
-  constructor(path: string, known: readonly string[], remedies: Remedies = {}) {
-    this.path = path;
-    this.#fields = readObject(path, remedies);
+  /**
+   * @param path - Undefined if there is no file, and all fields come from `defaults`.
+   * @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file is unreadable or not a JSON object.
+   */
+  constructor(
+    path: string | undefined,
+    known: readonly string[],
+    remedies: Remedies = {},
+    defaults: object = {},
+  ) {
+    this.path = path ?? "in the OCTOPII_* variables (no --config was given)";
+    this.#fields = { ...defaults, ...(path !== undefined && readObject(path, remedies)) };
     for (const name of Object.keys(this.#fields)) {
       if (!known.includes(name))
         this.problems.push(`unknown option "${name}"${suggest(name, known)}`);

@@ -11,7 +11,7 @@ const intervalMs = 2_000;
  * restart.
  */
 export class CredentialsWatch {
-  readonly #path: string;
+  readonly #path: string | undefined;
   readonly #node: Pick<Node, "replaceCredentials">;
   readonly #logger: Logger;
   readonly #timer: NodeJS.Timeout;
@@ -22,7 +22,7 @@ export class CredentialsWatch {
   #lastError: string | null = null;
 
   constructor(
-    path: string,
+    path: string | undefined,
     current: TlsCredentials,
     node: Pick<Node, "replaceCredentials">,
     logger: Logger,

@@ -1,11 +1,14 @@
+import { resolve } from "node:path";
 import {
   createNode,
   isCoreError,
   keyValueStore,
   type Member,
   type NodeOptions,
+  readEnvironment,
 } from "@octopii/core";
 import type { InvalidOption, TlsCredentials } from "@octopii/interfaces";
+import { usageError } from "../command.js";
 import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
 
 /**
@@ -71,11 +74,12 @@ export const nodeConfigFields: readonly string[] = [
 ];
 
 /**
- * Reads the configuration of `octopii node`. Changes nothing on disk.
+ * Reads the configuration of `octopii node` from a file, and what that omits from the environment.
+ * Changes nothing on disk.
  * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
  */
-export function readNodeConfig(path: string): NodeOptions {
-  const file = new ConfigFile(path, nodeConfigFields);
+export function readNodeConfig(path: string | undefined): NodeOptions {
+  const file = openNodeConfig(path);
   const plain = Object.fromEntries(
     Object.keys(plainOptions).map((name) => [name, readNonNull(file, name)]),
   );
@@ -86,7 +90,7 @@ export function readNodeConfig(path: string): NodeOptions {
     credentials: readCredentials(file),
   } as unknown as NodeOptions;
   const problems = [...file.problems, ...validateInCore(options, file.problems)];
-  if (problems.length > 0) throw createConfigError(path, problems);
+  if (problems.length > 0) throw createConfigError(file.path, problems);
   return options;
 }
 
@@ -94,11 +98,20 @@ export function readNodeConfig(path: string): NodeOptions {
  * Reads only the credentials that a node configuration names.
  * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
  */
-export function readNodeCredentials(path: string): TlsCredentials {
-  const file = new ConfigFile(path, nodeConfigFields);
+export function readNodeCredentials(path: string | undefined): TlsCredentials {
+  const file = openNodeConfig(path);
   const credentials = readCredentials(file);
   file.check();
   return credentials;
+}
+
+function openNodeConfig(path: string | undefined): ConfigFile {
+  const defaults: Record<string, unknown> = readEnvironment({ names: paths });
+  if (path === undefined && Object.keys(defaults).length === 0)
+    throw usageError("pass --config <file>, or set the OCTOPII_* variables");
+  // Paths in variables are relative to the working directory, not to the file.
+  for (const name of paths) if (name in defaults) defaults[name] = resolve(String(defaults[name]));
+  return new ConfigFile(path, nodeConfigFields, {}, defaults);
 }
 
 function readCredentials(file: ConfigFile): TlsCredentials {
