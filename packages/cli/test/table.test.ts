@@ -37,6 +37,7 @@ function status(
     halted: null,
     isRecovering: false,
     waitingFor: [],
+    disk: null,
     alarms: [],
     members: [],
   };

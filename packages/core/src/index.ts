@@ -90,4 +90,10 @@ export {
   type StateMachine,
   type StatePersistence,
 } from "./types/state-machine.js";
-export type { MemberStatus, NodeRole, NodeStatus, PeerProgress } from "./types/status.js";
+export type {
+  DiskUsage,
+  MemberStatus,
+  NodeRole,
+  NodeStatus,
+  PeerProgress,
+} from "./types/status.js";

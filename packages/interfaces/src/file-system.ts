@@ -115,6 +115,11 @@ export interface FileSystem {
   open(path: string, options: OpenOptions): Promise<File>;
   /** Describes the file at `path` without opening it. Follows symbolic links. */
   stat(path: string, options?: Pick<OpenOptions, "mayHang">): Promise<FileStats>;
+  /**
+   * Returns the size of the file system that contains `path`, and the bytes that an unprivileged
+   * process can still write to it (statfs). Without this method, a node cannot detect a low disk.
+   */
+  getSpace?(path: string): Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
   /** Lists the names in a directory, sorted by UTF-16 code unit. */
   readDirectory(path: string): Promise<string[]>;
   /**

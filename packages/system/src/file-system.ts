@@ -1,4 +1,5 @@
 import { readdir, rename, unlink } from "node:fs";
+import { statfs } from "node:fs/promises";
 import type { FileSystem } from "@octopii/interfaces";
 import { statPath } from "./file-system/attributes.js";
 import { openBlockingFile } from "./file-system/blocking-file.js";
@@ -31,6 +32,10 @@ export const nodeFileSystem: FileSystem = {
       : openNodeFile(path, options),
   stat: (path, options) =>
     options?.mayHang === true ? quota.run(path, () => statPath(path)) : statPath(path),
+  getSpace: async (path) => {
+    const { bsize, blocks, bavail } = await statfs(path);
+    return { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
+  },
   readDirectory: async (path) =>
     (await callForValue<string[]>((done) => readdir(path, done))).sort(),
   rename: (from, to) => callVoid((done) => rename(from, to, done)),

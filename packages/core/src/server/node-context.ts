@@ -8,6 +8,7 @@ import type { RaftGroup } from "../replication/raft-group.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Admission } from "./admission.js";
 import type { ResolvedDependencies } from "./dependencies.js";
+import type { DiskMonitor } from "./disk-monitor.js";
 import type { NodeEventEmitter } from "./node-event-emitter.js";
 import type { ConnectedPeers } from "./node-lane.js";
 import type { Permissions } from "./permissions/permissions.js";
@@ -34,6 +35,7 @@ export interface RunningNode {
   readonly memberCalls: MemberCalls;
   readonly group: RaftGroup;
   readonly admission: Admission;
+  readonly diskMonitor: DiskMonitor;
   /** Closes every component, even if some fail to close. */
   close(): Promise<void>;
 }

@@ -33,6 +33,7 @@ export function getStatus(
     isRecovering: running?.admission.isRecovering ?? false,
     waitingFor: running?.admission.waitingFor ?? [],
     alarms: group?.alarms.list() ?? [],
+    disk: running?.diskMonitor.usage ?? null,
     members: running === null || raft === undefined ? [] : toMemberStatuses(raft, running),
   };
 }

@@ -14,6 +14,7 @@ import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory } from "../storage/directory/data-directory.js";
 import { Admission } from "./admission.js";
+import { DiskMonitor } from "./disk-monitor.js";
 import { exchangeHashes } from "./exchange-hashes.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from "./open-storage.js";
@@ -90,6 +91,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       memberCalls,
       group,
       admission,
+      diskMonitor: new DiskMonitor(context, group),
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };
   } catch (error) {

@@ -42,6 +42,20 @@ export interface PeerProgress {
   readonly recentlyActive: boolean;
 }
 
+/** A node's storage, measured about once a second. */
+export interface DiskUsage {
+  /** The size of the files in the data directory: the log, snapshots and on-disk state. */
+  readonly directoryBytes: number;
+  /** The space left on the data directory's file system. Null if it cannot be measured. */
+  readonly freeBytes: number | null;
+  /** The size of that file system. Null if it cannot be measured. */
+  readonly totalBytes: number | null;
+  /** The size that counts towards the quota. Null if the state machine does not report it. */
+  readonly dataBytes: number | null;
+  /** The quota. Null if there is none. */
+  readonly maxDataBytes: number | null;
+}
+
 /** A node's view of itself and its cluster. */
 export interface NodeStatus {
   readonly id: NodeId;
@@ -73,6 +87,8 @@ export interface NodeStatus {
   readonly waitingFor: readonly NodeId[];
   /** The conditions on this node that need an operator. Empty on a healthy node. */
   readonly alarms: readonly Alarm[];
+  /** Null until the first measurement, shortly after the node has started. */
+  readonly disk: DiskUsage | null;
   /** The membership in effect on this node. Empty while the node waits to be added. */
   readonly members: readonly MemberStatus[];
 }

@@ -46,6 +46,15 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     });
   }
 
+  getSpace(path: string): Promise<{ totalBytes: number; freeBytes: number }> {
+    return this.run("stat", path, () => {
+      const { namespace, config } = this.disk;
+      namespace.find(path, "statfs");
+      const totalBytes = config.capacityBytes;
+      return { totalBytes, freeBytes: Math.max(0, totalBytes - namespace.usedBytes()) };
+    });
+  }
+
   readDirectory(path: string): Promise<string[]> {
     return this.run("readDirectory", path, () =>
       [...this.disk.namespace.directory(path, "scandir").cached.keys()].sort(),
