@@ -7,7 +7,7 @@ import type { Identities } from "../credentials.js";
 import { inParallel, messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
 
 const mebibyte = 1024 * 1024;
-const datagramBytes = 1_350;
+const datagramBytes = 1_200;
 
 /**
  * A minimal QUIC setup that shows what the engine can do: the native engine, one socket per end,
