@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-export { loadDevCertificates, readCertificateDirectory } from "./adapters/certificate-files.js";
+export { loadDevCertificates } from "./adapters/certificate-files.js";
 export type { IssuedCertificate } from "./adapters/issue.js";
 export {
   type CertificateDependencies,
@@ -12,6 +12,13 @@ export {
   issueClientCertificate,
   issueNodeCertificate,
 } from "./authority.js";
+export {
+  type CertificateFiles,
+  type ReadCertificatesOptions,
+  readCertificateDirectory,
+  readCertificateFiles,
+  selectCertificateFiles,
+} from "./certificate-directory.js";
 export { type CertificateInfo, readCertificate } from "./certificate-info.js";
 export { CertificatesError, type CertificatesErrorCode, isCertificatesError } from "./errors.js";
 export { type IdentifyOptions, identifyForCluster } from "./identify.js";

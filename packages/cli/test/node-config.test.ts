@@ -40,7 +40,7 @@ function collectProblems(read: () => unknown): readonly string[] {
 }
 
 describe("readNodeConfig", () => {
-  it("resolves paths relative to the file and reads the credentials", () => {
+  it("resolves paths relative to the file", () => {
     const options = readNodeConfig(write({ ...good, tickMs: 50, preVote: false }));
     const { cluster, id, members } = good;
     expect(options).toMatchObject({
@@ -51,11 +51,20 @@ describe("readNodeConfig", () => {
       tickMs: 50,
       preVote: false,
     });
-    expect(options.credentials).toEqual({
-      certificate: "text of own.crt",
-      privateKey: "text of own.key",
-      authorities: "text of authority.crt",
+    expect(options.certificates).toEqual({
+      certificate: join(directory, "own.crt"),
+      privateKey: join(directory, "own.key"),
+      authorities: join(directory, "authority.crt"),
     });
+  });
+
+  it("accepts a certificate directory in place of the three paths", () => {
+    const { certificate: _, privateKey: __, authorities, ...rest } = good;
+    const shared = { ...rest, certificates: "tls" };
+    expect(readNodeConfig(write(shared)).certificates).toBe(join(directory, "tls"));
+    expect(collectProblems(() => readNodeConfig(write({ ...shared, authorities })))).toEqual([
+      "authorities cannot be combined with certificates",
+    ]);
   });
 
   it("reports every problem exactly once", () => {

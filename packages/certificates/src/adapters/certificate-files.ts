@@ -1,4 +1,4 @@
-import { link, mkdir, open, readdir, readFile, rm } from "node:fs/promises";
+import { link, mkdir, open, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import {
@@ -20,44 +20,6 @@ import {
 } from "../authority.js";
 import { readCertificate } from "../certificate-info.js";
 import { CertificatesError } from "../errors.js";
-
-/**
- * Reads one identity from a directory in either of these layouts:
- * - a Kubernetes TLS secret: `ca.crt`, `tls.crt` and `tls.key`;
- * - the output of `octopii certs`: `authority.pem` or `authority/authority.pem`, and exactly one
- *   pair of `NAME.pem` and `NAME.key`.
- *
- * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if a file is missing or unreadable,
- *   or the directory holds several identities.
- */
-export async function readCertificateDirectory(directory: string): Promise<TlsCredentials> {
-  checkArgument("readCertificateDirectory()", "directory", directory, aPath);
-  const read = (file: string) => readFile(join(directory, file), "utf8");
-  try {
-    const [authorities, certificate, privateKey] = selectFiles(await readdir(directory));
-    return {
-      authorities: await read(authorities),
-      certificate: await read(certificate),
-      privateKey: await read(privateKey),
-    };
-  } catch (cause) {
-    throw new CertificatesError(
-      "OCTOPII_CERTIFICATES_UNREADABLE",
-      `Failed to read the certificates in ${directory}: ${describeCause(cause)}. The directory must contain ca.crt, tls.crt and tls.key, or authority.pem and one pair of NAME.pem and NAME.key.`,
-      { cause },
-    );
-  }
-}
-
-function selectFiles(files: readonly string[]): [ca: string, certificate: string, key: string] {
-  if (files.includes("tls.crt")) return ["ca.crt", "tls.crt", "tls.key"];
-  const keys = files.filter((file) => file.endsWith(".key") && file !== "authority.key").sort();
-  const [key] = keys;
-  if (key === undefined || keys.length > 1)
-    throw new Error(`expected one private key, but found ${keys.join(", ") || "none"}`);
-  const isNested = files.includes("authority") && !files.includes("authority.pem");
-  return [isNested ? "authority/authority.pem" : "authority.pem", key.replace(/key$/, "pem"), key];
-}
 
 /**
  * Returns credentials for development, and creates them on first use and after they expire. All

@@ -13,10 +13,11 @@ import type { ClientRole } from "@octopii/interfaces";
 import { type Command, Option } from "commander";
 import { integerParser, parseNodeId } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
+import { findCertificateFiles } from "../config/certificate-config.js";
 import { ConfigFile } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
 import { writePair } from "../dev/certificates.js";
-import { readIfExists } from "../dev/files.js";
+import { readIfExists, writeFileAtomic } from "../dev/files.js";
 import type { KeyPairPaths } from "../dev/layout.js";
 import { CliError } from "../errors.js";
 
@@ -24,6 +25,7 @@ const help = `
 Examples:
   octopii certs init --cluster shop
   octopii certs issue --node 1 --out node-1
+  octopii certs issue --nodes 5 --out tls
   octopii certs issue --client ada --role admin
 
 Anyone who has authority.key can join the cluster, so keep it off the nodes.
@@ -61,6 +63,11 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     .addOption(
       new Option("--node <id>", "issue for a node").argParser(parseNodeId).conflicts("client"),
     )
+    .addOption(
+      new Option("--nodes <count>", "issue for the nodes 1 to COUNT, and copy authority.pem")
+        .argParser(integerParser(1, 100))
+        .conflicts(["node", "client", "role"]),
+    )
     .option("--client <name>", "issue for a client")
     .addOption(
       new Option("--role <role>", "role of the client (default: read-write)")
@@ -68,7 +75,9 @@ export function addCertsCommand(program: Command, context: CommandContext): void
         .conflicts("node"),
     )
     .option("--out <dir>", "output directory", ".")
-    .action((_options, command: Command) => issue(command.optsWithGlobals(), io));
+    .action((options: { nodes?: number }, command: Command) =>
+      (options.nodes === undefined ? issue : issueForNodes)(command.optsWithGlobals(), io),
+    );
   addSubcommand("rotate", 365)
     .description("Replace a certificate in place; a running node loads it within seconds")
     .requiredOption("--config <file>", "node or client configuration that names the certificate")
@@ -114,17 +123,35 @@ async function issue(
   printPaths(options, io, paths);
 }
 
+/** Fills one directory that identical replicas can share. */
+async function issueForNodes(
+  options: IssueOptions & { readonly nodes: number; readonly out: string },
+  io: Io,
+): Promise<void> {
+  const { nodes, out } = options;
+  const authority = readAuthority(options);
+  const cluster = readCertificate(authority.certificate).cluster ?? "";
+  const all = Array.from({ length: nodes }, (_, i) => ({
+    certificate: join(out, `node-${i + 1}.pem`),
+    privateKey: join(out, `node-${i + 1}.key`),
+  }));
+  rejectExisting(all.flatMap((paths) => Object.values(paths)));
+  for (const [i, paths] of all.entries()) {
+    const subject = { cluster, name: `node-${i + 1}`, nodeId: i + 1, role: null };
+    writeNew(paths, await issueCertificate(authority, subject, options));
+    printPaths(options, io, paths);
+  }
+  const copy = join(out, "authority.pem");
+  if (!existsSync(copy)) writeFileAtomic(copy, authority.certificate, 0o644);
+}
+
 async function rotate(options: IssueOptions & { readonly config: string }, io: Io): Promise<void> {
   const file = new ConfigFile(options.config, [
     ...nodeConfigFields,
     "addresses",
     "connectTimeoutMs",
   ]);
-  const paths = {
-    certificate: file.filePath("certificate"),
-    privateKey: file.filePath("privateKey"),
-  };
-  const authorities = file.filePath("authorities");
+  const { authorities, ...paths } = findCertificateFiles(file);
   if (paths.certificate !== "" && paths.certificate === paths.privateKey)
     file.problems.push("certificate and privateKey must be separate files to be rotated");
   file.check();

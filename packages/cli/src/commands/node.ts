@@ -4,7 +4,6 @@ import type { OfferHandler } from "@octopii/shipping-lane";
 import { createStoreNode } from "@octopii/store";
 import { type Command, Option } from "commander";
 import type { CommandContext, Io } from "../command.js";
-import { CredentialsWatch } from "../config/credentials-watch.js";
 import { readNodeConfig } from "../config/node-config.js";
 import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
@@ -18,8 +17,10 @@ The node runs until SIGTERM or Ctrl-C. It then transfers leadership and finishes
 its requests. After "closeTimeoutMs" (8,000), the process kills itself.
 
 The configuration requires "cluster", "id", "directory", "members" (a list of
-{ "id", "address" }), and the paths "certificate", "privateKey" and
-"authorities", relative to the file. It may also set "listenAddress",
+{ "id", "address" }), and "certificates": a directory with ca.crt, tls.crt and
+tls.key, or with authority.pem, node-ID.pem and node-ID.key. The paths
+"certificate", "privateKey" and "authorities" can name the files instead. Paths
+are relative to the configuration. It may also set "listenAddress",
 "transport" ("auto", "quic" or "tcp"), "transportOptions" and any other node
 option. When the certificate files change, the node loads them without a
 restart.
@@ -98,11 +99,8 @@ async function runNode(
       if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
     },
   });
-  let watch: CredentialsWatch | null = null;
   try {
     await startUnlessStopping(node, shutdown);
-    if (!shutdown.isStopping && options.credentials !== undefined)
-      watch = new CredentialsWatch(configPath, options.credentials, node.cluster, logger);
     if (!shutdown.isStopping) {
       const { address } = node.cluster.status();
       logger.info(
@@ -118,7 +116,6 @@ async function runNode(
     if (reason.by === "request") logger.info({ node: options.id }, "Node closed");
     return reason.by === "request" ? 0 : 1;
   } finally {
-    watch?.close();
     shutdown.release();
   }
 }

@@ -20,6 +20,7 @@ import type { TlsCredentials } from "@octopii/interfaces";
 import { connect as connectToStore } from "@octopii/store";
 import { Option } from "commander";
 import type { CoordinationClient } from "../coordination-client.js";
+import { readCredentials } from "./certificate-config.js";
 import { ConfigFile, formatValue } from "./config-file.js";
 import {
   createConfiguredTransport,
@@ -64,8 +65,9 @@ export const createClientConfigOption = (): Option =>
 const idleTimeoutMs = 2_000;
 
 /**
- * Reads a client configuration: `cluster`, `addresses`, the paths `certificate`, `privateKey` and
- * `authorities`, and optionally `transport`, `transportOptions` and `connectTimeoutMs`.
+ * Reads a client configuration: `cluster`, `addresses`, the directory `certificates` or the paths
+ * `certificate`, `privateKey` and `authorities`, and optionally `transport`, `transportOptions` and
+ * `connectTimeoutMs`.
  * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
  */
 export function readClientConfig(path: string): ClientConfig {
@@ -75,6 +77,7 @@ export function readClientConfig(path: string): ClientConfig {
     "transport",
     "transportOptions",
     "connectTimeoutMs",
+    "certificates",
     "certificate",
     "privateKey",
     "authorities",
@@ -107,11 +110,7 @@ export function readClientConfig(path: string): ClientConfig {
       `connectTimeoutMs must be a positive integer, but it is ${formatValue(connectTimeoutMs)}`,
     );
   }
-  const credentials = {
-    certificate: file.fileText("certificate"),
-    privateKey: file.fileText("privateKey"),
-    authorities: file.fileText("authorities"),
-  };
+  const credentials = readCredentials(file);
   file.check();
   const config = {
     cluster: cluster as string,

@@ -48,8 +48,7 @@ export class ConfigFile {
   }
 
   /** Reads the file that a path field names. On failure, records a problem and returns "". */
-  fileText(name: string): string {
-    const path = this.filePath(name);
+  fileText(name: string, path: string = this.filePath(name)): string {
     if (path === "") return "";
     try {
       return readSmallFile(path);

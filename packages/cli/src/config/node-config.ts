@@ -7,8 +7,9 @@ import {
   type NodeOptions,
   readEnvironment,
 } from "@octopii/core";
-import type { InvalidOption, TlsCredentials } from "@octopii/interfaces";
+import type { InvalidOption } from "@octopii/interfaces";
 import { usageError } from "../command.js";
+import { readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
 
 /**
@@ -16,7 +17,7 @@ import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
  * omit a new core option.
  */
 const plainOptions: Record<
-  Exclude<keyof NodeOptions, "credentials" | "directory" | "members">,
+  Exclude<keyof NodeOptions, "certificates" | "credentials" | "directory" | "members">,
   true
 > = {
   id: true,
@@ -65,7 +66,7 @@ const plainOptions: Record<
   maxPendingReads: true,
 };
 
-const paths = ["directory", "certificate", "privateKey", "authorities"];
+const paths = ["directory", "certificates", "certificate", "privateKey", "authorities"];
 /** All fields allowed in a node configuration. */
 export const nodeConfigFields: readonly string[] = [
   ...Object.keys(plainOptions),
@@ -87,22 +88,11 @@ export function readNodeConfig(path: string | undefined): NodeOptions {
     ...plain,
     directory: file.filePath("directory"),
     members: readMembers(file),
-    credentials: readCredentials(file),
+    certificates: readCertificatesOption(file),
   } as unknown as NodeOptions;
   const problems = [...file.problems, ...validateInCore(options, file.problems)];
   if (problems.length > 0) throw createConfigError(file.path, problems);
   return options;
-}
-
-/**
- * Reads only the credentials that a node configuration names.
- * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
- */
-export function readNodeCredentials(path: string | undefined): TlsCredentials {
-  const file = openNodeConfig(path);
-  const credentials = readCredentials(file);
-  file.check();
-  return credentials;
 }
 
 function openNodeConfig(path: string | undefined): ConfigFile {
@@ -112,14 +102,6 @@ function openNodeConfig(path: string | undefined): ConfigFile {
   // Paths in variables are relative to the working directory, not to the file.
   for (const name of paths) if (name in defaults) defaults[name] = resolve(String(defaults[name]));
   return new ConfigFile(path, nodeConfigFields, {}, defaults);
-}
-
-function readCredentials(file: ConfigFile): TlsCredentials {
-  return {
-    certificate: file.fileText("certificate"),
-    privateKey: file.fileText("privateKey"),
-    authorities: file.fileText("authorities"),
-  };
 }
 
 /** Reads a field, and records `null` as a problem. Only an omitted field selects the default. */

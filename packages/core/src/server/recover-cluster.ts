@@ -14,6 +14,7 @@ import type { NodeOptions } from "../types/node-options.js";
 import type { NodeDependencies } from "./dependencies.js";
 import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from "./open-storage.js";
 import { resolveNodeOptions } from "./resolve-options.js";
+import { loadCertificates } from "./transport/certificate-files.js";
 
 /**
  * The log that {@link recoverCluster} would keep from a stopped node. Among several surviving
@@ -103,7 +104,10 @@ async function withSurvivor(
     random: provided.random ?? systemRandom,
     logger: provided.logger ?? noopLogger,
   };
-  const directory = createDataDirectory({ config, dependencies });
+  const directory = createDataDirectory({
+    config: await loadCertificates(config, dependencies.fileSystem),
+    dependencies,
+  });
   const damage = await directory.check();
   if (damage !== null) {
     const message = `${damage} Start and stop the node once, so that it quarantines its files, then run the recovery again.`;

@@ -41,6 +41,7 @@ const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true
   members: true,
   join: true,
   listenAddress: true,
+  certificates: true,
   credentials: true,
   transport: true,
   transportOptions: true,
@@ -68,6 +69,13 @@ const rules: Partial<Rules<NodeOptions>> = {
     ),
   ),
   directory: text("a path"),
+  certificates: optional(
+    rule("a directory, or the paths certificate, privateKey and authorities", (value) => {
+      const { certificate, privateKey, authorities } = Object(value) as Record<string, unknown>;
+      const paths = typeof value === "string" ? [value] : [certificate, privateKey, authorities];
+      return paths.every((path) => typeof path === "string" && path !== "");
+    }),
+  ),
   maxRpcMemoryBytes: optional(integer(2 ** 20, 2 ** 40)),
   closeTimeoutMs: optional(integer(1, maxTimerMs)),
   maxClients: optional(integer(1, 500_000)),
@@ -95,6 +103,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     seedAddress: typeof options.join === "string" ? options.join : null,
     address,
     listenAddress: options.listenAddress ?? address,
+    certificates: options.certificates ?? null,
     credentials: options.credentials ?? null,
     transport: options.transport ?? "auto",
     transportOptions: { ...options.transportOptions },
@@ -146,18 +155,31 @@ function validateNodeOptions(options: NodeOptions, hasTransport: boolean): void 
       "reconnectMinMs",
       `(${reconnectMinMs}) must be above 0 and at most reconnectMaxMs (${reconnectMaxMs})`,
     );
-  if (!hasTransport && options.credentials === undefined)
-    validator.add(
-      "credentials",
-      "are missing: pass the node's certificate, its key and the cluster's CA, or a transport",
-    );
-  if (options.credentials)
-    for (const name of findNonTextFields(options.credentials))
-      validator.add(`credentials.${name}`, pemTextReason);
+  validateCertificateOptions(options, hasTransport, validator);
   validator.throwIfInvalid(
     "node",
     (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
   );
+}
+
+function validateCertificateOptions(
+  { certificates, credentials }: NodeOptions,
+  hasTransport: boolean,
+  validator: OptionValidator,
+): void {
+  if (!hasTransport && credentials === undefined && certificates === undefined)
+    validator.add(
+      "credentials",
+      "are missing: set certificates to a directory, or pass credentials or a transport",
+    );
+  if (credentials !== undefined && certificates !== undefined)
+    validator.add("certificates", "cannot be combined with credentials: set only one");
+  // A failure to open such a path would put the private key into an error message.
+  if (Object.values(Object(certificates)).some((path) => String(path).includes("-----BEGIN")))
+    validator.add("certificates", "must hold paths: pass PEM text as credentials");
+  if (credentials)
+    for (const name of findNonTextFields(credentials))
+      validator.add(`credentials.${name}`, pemTextReason);
 }
 
 /** The transport validates the rest when it is loaded. */

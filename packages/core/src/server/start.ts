@@ -21,6 +21,7 @@ import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from ".
 import { type FetchStatus, guardNetwork } from "./permissions/guard-network.js";
 import { createNodeRouter } from "./rpc/node-router.js";
 import { trackAppliedIndex } from "./track-applied-index.js";
+import { loadCertificates } from "./transport/certificate-files.js";
 import { ConnectionLimit } from "./transport/connection-limit.js";
 import { listen } from "./transport/listen.js";
 import { ManagedTransport } from "./transport/managed-transport.js";
@@ -37,9 +38,10 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
   const { config, dependencies, lane } = context;
   const closers: (() => unknown)[] = [() => dependencies.background.close(), () => lane.close()];
   try {
-    const directory = createDataDirectory(context, dependencies.stateMachine.name ?? "");
+    const loaded = { ...context, config: await loadCertificates(config, dependencies.fileSystem) };
+    const directory = createDataDirectory(loaded, dependencies.stateMachine.name ?? "");
     const damage = await directory.check();
-    const { managedTransport, transport } = await openTransport(context);
+    const { managedTransport, transport } = await openTransport(loaded);
     closers.push(() => (managedTransport ?? transport).close());
     const rpc = openRpc(context);
     closers.push(() => rpc.close({ timeoutMs: 0 }));
@@ -63,6 +65,8 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const resources = { directory, peers, network, onDataLost, fetchStatus };
     const { wal, group } = await openOrQuarantine(context, resources, damage);
     context.permissions.group = group;
+    if (managedTransport !== null)
+      managedTransport.onRotated = (authorities) => directory.recordAuthorities(authorities);
     admission = new Admission(context, directory, peers, group);
     closers.push(
       () => wal.close(),

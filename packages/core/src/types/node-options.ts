@@ -1,3 +1,4 @@
+import type { CertificateFiles } from "@octopii/certificates";
 import type { NodeId, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import type { RaftNodeOptions } from "@octopii/raft";
 import type { ShippingLaneConfig, ShippingLaneOptions } from "@octopii/shipping-lane";
@@ -68,8 +69,14 @@ export interface NodeOptions
    */
   readonly listenAddress?: string;
   /**
-   * This node's certificate and private key, and the certificate authorities it trusts. Required
-   * unless a transport is passed in.
+   * A directory with `ca.crt`, `tls.crt` and `tls.key` (a Kubernetes TLS secret) or with
+   * `authority.pem`, `node-ID.pem` and `node-ID.key`; or the paths of the three files. The node
+   * reads them in `start()`, and loads renewed files within seconds.
+   */
+  readonly certificates?: string | CertificateFiles;
+  /**
+   * This node's certificate and private key, and the certificate authorities it trusts, as PEM
+   * text. Set either this or `certificates`, unless a transport is passed in.
    */
   readonly credentials?: TlsCredentials;
   /**
@@ -122,6 +129,7 @@ export interface NodeConfig {
   readonly seedAddress: string | null;
   readonly address: string;
   readonly listenAddress: string;
+  readonly certificates: string | CertificateFiles | null;
   readonly credentials: TlsCredentials | null;
   readonly transport: TransportName;
   readonly transportOptions: TransportOptions;

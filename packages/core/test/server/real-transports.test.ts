@@ -1,5 +1,4 @@
 import { mkdtemp, rm } from "node:fs/promises";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -22,6 +21,7 @@ import {
   type Node,
   type TransportName,
 } from "../../src/index.js";
+import { freePort } from "../support/free-port.js";
 
 const cluster = "reef";
 const ids = [1, 2, 3];
@@ -32,17 +32,6 @@ afterEach(async () => {
 
 const create = { quic: createQuicTransport, tcp: createTcpTransport };
 type Kind = keyof typeof create;
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const address = server.address();
-      server.close(() =>
-        resolve(typeof address === "object" && address !== null ? address.port : 0),
-      );
-    });
-  });
-}
 
 const toCredentials = (own: IssuedCertificate, authority: IssuedCertificate): TlsCredentials => ({
   ...own,

@@ -6,7 +6,7 @@ import { createStoreNode } from "./create-store-node.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
 /** Options of {@link startNode}. */
-export interface StartOptions extends Partial<StoreNodeOptions>, CertificateOptions {}
+export interface StartOptions extends Partial<StoreNodeOptions>, Pick<CertificateOptions, "dev"> {}
 
 /**
  * Creates and starts a node. Calls wait for a leader, so they can be made at once.
@@ -24,13 +24,16 @@ export async function startNode<D extends StoreDefinition>(
   dependencies: StoreNodeDependencies = {},
 ): Promise<StoreNode<D>> {
   checkArgument("startNode()", "options", options, anObject);
-  checkArgument("startNode()", "options.certificates", options.certificates, optional(aPath));
+  if (options.dev || typeof options.certificates !== "object")
+    checkArgument("startNode()", "options.certificates", options.certificates, optional(aPath));
   checkArgument("startNode()", "options.dev", options.dev, optional(boolean));
   checkArgument("startNode()", "dependencies", dependencies, anObject);
   const completed = await completeOptions(String(definition?.name), options, dependencies.logger);
   const { certificates, dev, ...rest } = completed;
-  const credentials = rest.credentials ?? (await loadCredentials(completed));
-  const nodeOptions = { ...rest, ...(credentials && { credentials }) } as StoreNodeOptions;
+  const credentials =
+    rest.credentials ?? (dev ? await loadCredentials(completed as CertificateOptions) : undefined);
+  const identity = credentials ? { credentials } : certificates && { certificates };
+  const nodeOptions = { ...rest, ...identity } as StoreNodeOptions;
   const node = createStoreNode(definition, nodeOptions, dependencies);
   try {
     await node.start();

@@ -1,20 +1,26 @@
 import type { RotatingTransport, TlsCredentials } from "@octopii/interfaces";
+import { getAuthorityFingerprints } from "../../network/tls/authorities.js";
 import { validateCredentials } from "../../network/tls/validate-credentials.js";
+import type { Task } from "../../runtime/task.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
+import { type ReloadDependencies, reloadCertificates } from "./certificate-files.js";
 import type { TransportDependencies } from "./default-transport.js";
 import { createDefaultTransport } from "./default-transport.js";
 import type { ExpiryWatchDependencies } from "./expiry-watch.js";
 import { ExpiryWatch } from "./expiry-watch.js";
 
-type Dependencies = TransportDependencies & ExpiryWatchDependencies;
+type Dependencies = TransportDependencies & ExpiryWatchDependencies & ReloadDependencies;
 
 /** A transport that the node created itself, with credential rotation and expiry warnings. */
 export class ManagedTransport {
   readonly transport: RotatingTransport;
+  /** Receives the fingerprints of the trusted authorities after each rotation. */
+  onRotated: ((authorities: readonly string[] | null) => Promise<void>) | null = null;
   readonly #config: NodeConfig;
   readonly #dependencies: Dependencies;
   readonly #watch: ExpiryWatch;
+  readonly #reload: Task<never> | null;
 
   private constructor(
     transport: RotatingTransport,
@@ -26,6 +32,10 @@ export class ManagedTransport {
     this.#config = config;
     this.#dependencies = dependencies;
     this.#watch = new ExpiryWatch(credentials, dependencies);
+    this.#reload =
+      config.certificates === null
+        ? null
+        : reloadCertificates(config, dependencies, (next) => this.replaceCredentials(next));
   }
 
   static async load(config: NodeConfig, dependencies: Dependencies): Promise<ManagedTransport> {
@@ -47,11 +57,14 @@ export class ManagedTransport {
     const { cluster, id } = this.#config;
     const problems = validateCredentials(credentials, cluster, id, this.#dependencies.clock);
     if (problems.length > 0) throw configurationError(problems);
+    const authorities = getAuthorityFingerprints(credentials.authorities);
     await this.transport.replaceCredentials(credentials);
     this.#watch.replace(credentials);
+    await this.onRotated?.(authorities);
   }
 
   close(): Promise<void> {
+    this.#reload?.cancel();
     this.#watch.close();
     return this.transport.close();
   }

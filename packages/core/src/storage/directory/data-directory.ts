@@ -38,7 +38,7 @@ export class DataDirectory {
   readonly quarantine: Quarantine;
   readonly #fileSystem: FileSystem;
   readonly #path: string;
-  readonly #owner: DirectoryOwner;
+  #owner: DirectoryOwner;
   readonly #appliedMarker: AppliedMarker;
   #appliedIndex = 0;
   #identity: DirectoryIdentity | null = null;
@@ -144,6 +144,13 @@ export class DataDirectory {
       this.#owner.authorities === null || sameItems(this.#owner.authorities, authorities ?? []);
     const isRenamed = (this.#owner.stateMachine ?? stateMachine) !== stateMachine;
     if (log !== logId || !isSame || isRenamed) await this.#write({ log: logId });
+  }
+
+  /** Durably records rotated authorities, so that the node can restart with only those. */
+  async recordAuthorities(authorities: readonly string[] | null): Promise<void> {
+    if (authorities === null || sameItems(authorities, this.#identity?.authorities ?? [])) return;
+    this.#owner = { ...this.#owner, authorities };
+    await this.#write({});
   }
 
   /** The applied index that an earlier run recorded, or 0. Valid after {@link verifyLogEnd}. */

@@ -4,7 +4,7 @@ import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import type { CertificateOptions } from "../../client/adapters/load-credentials.js";
 
-type Options = Partial<NodeOptions> & CertificateOptions;
+type Options = Partial<NodeOptions> & Pick<CertificateOptions, "dev">;
 
 const localAddress = "127.0.0.1:7001";
 /** The identity in the development certificate. */

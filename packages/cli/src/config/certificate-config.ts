@@ -1,0 +1,59 @@
+import { readdirSync } from "node:fs";
+import {
+  type CertificateFiles,
+  isCertificatesError,
+  selectCertificateFiles,
+} from "@octopii/certificates";
+import type { TlsCredentials } from "@octopii/interfaces";
+import { type ConfigFile, describeFileError } from "./config-file.js";
+
+const fileFields = ["certificate", "privateKey", "authorities"] as const;
+
+const mapFields = (get: (name: keyof TlsCredentials) => string): TlsCredentials => ({
+  certificate: get("certificate"),
+  privateKey: get("privateKey"),
+  authorities: get("authorities"),
+});
+
+/**
+ * Returns the files that a configuration names, with the directory `certificates` or with three
+ * paths. On failure, records a problem and returns empty paths.
+ */
+export function findCertificateFiles(file: ConfigFile): CertificateFiles {
+  if (file.get("certificates") === undefined) return mapFields((name) => file.filePath(name));
+  const directory = readDirectoryField(file);
+  const id = file.get("id");
+  const nodeId = Number.isSafeInteger(id) && (id as number) > 0 ? (id as number) : undefined;
+  try {
+    if (directory !== "") return selectCertificateFiles(directory, readdirSync(directory), nodeId);
+  } catch (error) {
+    const problem = isCertificatesError(error)
+      ? error.message
+      : describeFileError(error, directory);
+    file.problems.push(`certificates: ${problem.replace(/\.$/, "")}`);
+  }
+  return mapFields(() => "");
+}
+
+/** Reads the credentials that a configuration names, and records any problems. */
+export function readCredentials(file: ConfigFile): TlsCredentials {
+  const paths = findCertificateFiles(file);
+  return mapFields((name) => file.fileText(name, paths[name]));
+}
+
+/** Returns a node's `certificates` option, and records any problems. */
+export function readCertificatesOption(file: ConfigFile): string | CertificateFiles {
+  if (file.get("certificates") !== undefined) return readDirectoryField(file) || ".";
+  const paths = findCertificateFiles(file);
+  // Reports unreadable files together with the other problems.
+  for (const name of fileFields) file.fileText(name, paths[name]);
+  // An invalid path has been recorded, and the node must not report it again.
+  return mapFields((name) => paths[name] || name);
+}
+
+function readDirectoryField(file: ConfigFile): string {
+  for (const name of fileFields)
+    if (file.get(name) !== undefined)
+      file.problems.push(`${name} cannot be combined with certificates`);
+  return file.filePath("certificates");
+}

@@ -1,0 +1,130 @@
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  createAuthority,
+  type IssuedCertificate,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
+import { noopLogger } from "@octopii/common";
+import { systemScheduler } from "@octopii/system";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { createNode, createTransport, keyValueStore, type NodeOptions } from "../../src/index.js";
+import { freePort } from "../support/free-port.js";
+
+const cluster = "reef";
+const waitFor = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000 });
+
+async function setUp() {
+  const root = mkdtempSync(join(tmpdir(), "octopii-certificate-files-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const secret = join(root, "tls");
+  const address = `127.0.0.1:${await freePort()}`;
+  const logs: string[] = [];
+  const log = (fields: Record<string, unknown>, text: string) =>
+    logs.push(`${text} ${String(fields.error)}`);
+  let version = 0;
+  /** Updates the secret as the kubelet does. */
+  const mount = (files: Record<string, string>): void => {
+    const name = `..${++version}`;
+    mkdirSync(join(secret, name), { recursive: true });
+    for (const [file, text] of Object.entries(files)) {
+      writeFileSync(join(secret, name, file), text);
+      if (version === 1) symlinkSync(`..data/${file}`, join(secret, file));
+    }
+    symlinkSync(name, join(secret, "..data_tmp"));
+    renameSync(join(secret, "..data_tmp"), join(secret, "..data"));
+  };
+  const create = (changes: Partial<NodeOptions> = {}) => {
+    const { id = 1 } = changes;
+    const options = { id, cluster, directory: join(root, "data"), members: [{ id, address }] };
+    const node = createNode(
+      { ...options, certificates: secret, transport: "tcp", ...changes },
+      {
+        stateMachine: keyValueStore(),
+        logger: { ...noopLogger, info: log, warn: log },
+        // Shortens the polling interval.
+        scheduler: {
+          ...systemScheduler,
+          setTimer: (ms, callback) => systemScheduler.setTimer(ms === 2_000 ? 20 : ms, callback),
+        },
+      },
+    );
+    onTestFinished(() => node.close());
+    return node;
+  };
+  const getServerName = async (authority: IssuedCertificate): Promise<string> => {
+    const own = await issueClientCertificate(authority, { cluster, name: "ada" });
+    const credentials = { ...own, authorities: authority.certificate };
+    const transport = createTransport({ credentials, transport: "tcp" });
+    try {
+      return (await transport.connect(address)).peer.name;
+    } finally {
+      await transport.close();
+    }
+  };
+  const count = (text: string) => logs.filter((line) => line.includes(text)).length;
+  return { secret, mount, create, getServerName, count };
+}
+
+async function issueSecret(authority: IssuedCertificate, name: string) {
+  const own = await issueNodeCertificate(authority, { cluster, nodeId: 1, name });
+  return { "ca.crt": authority.certificate, "tls.crt": own.certificate, "tls.key": own.privateKey };
+}
+
+it("loads a renewed Kubernetes secret, and keeps the old certificate while it is invalid", async () => {
+  const { mount, create, getServerName, count } = await setUp();
+  const authority = await createAuthority({ cluster });
+  const first = await issueSecret(authority, "first");
+  const second = await issueSecret(authority, "second");
+  mount(first);
+  await create().start();
+  mount({ ...second, "tls.key": first["tls.key"] });
+  await waitFor(() => expect(count("does not match")).toBe(1));
+  expect(await getServerName(authority)).toBe("first");
+  mount({});
+  await waitFor(() => expect(count("ENOENT")).toBeGreaterThan(0));
+  mount(second);
+  await waitFor(() => expect(count("Loaded new certificate")).toBe(1));
+  expect(await getServerName(authority)).toBe("second");
+  expect([count("does not match"), count("Loaded new certificate")]).toEqual([1, 1]);
+});
+
+it("restarts with an authority that it loaded while running", async () => {
+  const { mount, create, getServerName, count } = await setUp();
+  const [old, next] = [await createAuthority({ cluster }), await createAuthority({ cluster })];
+  mount(await issueSecret(old, "first"));
+  const node = create();
+  await node.start();
+  mount(await issueSecret(next, "second"));
+  await waitFor(() => expect(count("Loaded new certificate")).toBe(1));
+  await node.close();
+  await create().start();
+  expect(await getServerName(next)).toBe("second");
+});
+
+it("selects its own pair in a directory that all replicas share", async () => {
+  const { mount, create, getServerName } = await setUp();
+  const authority = await createAuthority({ cluster });
+  const files: Record<string, string> = { "authority.pem": authority.certificate };
+  for (const nodeId of [1, 2, 3]) {
+    const name = `node-${nodeId}`;
+    const own = await issueNodeCertificate(authority, { cluster, nodeId, name });
+    Object.assign(files, { [`${name}.pem`]: own.certificate, [`${name}.key`]: own.privateKey });
+  }
+  mount(files);
+  await expect(create({ id: 4 }).start()).rejects.toMatchObject({
+    code: "OCTOPII_CORE_CONFIGURATION_INVALID",
+    message: expect.stringContaining("expected tls.key or node-4.key"),
+  });
+  await create({ id: 2 }).start();
+  expect(await getServerName(authority)).toBe("node-2");
+});
+
+it("rejects PEM text in place of paths without printing it", async () => {
+  const { create } = await setUp();
+  const own = await createAuthority({ cluster });
+  const certificates = { ...own, authorities: own.certificate };
+  expect(() => create({ certificates })).toThrow(/^[^-]*must hold paths[^-]*$/);
+});
