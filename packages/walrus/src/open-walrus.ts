@@ -77,6 +77,7 @@ export async function openWalrus(
       lock,
       clock: dependencies.clock ?? systemClock,
       scheduler,
+      onSync: dependencies.onSync ?? null,
       ...context,
       ...opened,
     });

@@ -1,4 +1,5 @@
 import {
+  aFunction,
   between,
   boolean,
   checkDependencies,
@@ -268,6 +269,7 @@ const dependencyNames: Record<keyof WalrusDependencies, true> = {
   clock: true,
   scheduler: true,
   random: true,
+  onSync: true,
 };
 
 /** Rejects unknown keys, such as an option that was passed in the wrong argument. */
@@ -275,7 +277,7 @@ export function validateDependencies(dependencies: WalrusDependencies): void {
   new OptionValidator()
     .rejectUnknown(dependencies, dependencyNames, "dependencies.")
     .throwIfInvalid("log", createOptionsError);
-  checkDependencies("openWalrus()", dependencies);
+  checkDependencies("openWalrus()", dependencies, { onSync: aFunction });
 }
 
 function createOptionsError(message: string, details: Record<string, unknown>): WalrusError {

@@ -13,6 +13,11 @@ export interface WalrusDependencies {
   readonly scheduler?: Scheduler | undefined;
   /** Generates the ID of a new log. */
   readonly random?: Random | undefined;
+  /**
+   * Called after each fsync of a group commit with its duration, which includes the write. It must
+   * not throw.
+   */
+  readonly onSync?: ((durationMs: number) => void) | undefined;
 }
 
 /** One entry of a topic. */

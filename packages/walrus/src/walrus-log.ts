@@ -46,6 +46,7 @@ export interface WalrusContext {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
+  readonly onSync: ((durationMs: number) => void) | null;
   readonly hasher: Hasher;
   readonly lock: FileLock;
   readonly state: LogState;

@@ -28,6 +28,7 @@ export interface LogWriterContext {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
+  readonly onSync: ((durationMs: number) => void) | null;
   readonly directory: string;
   readonly lock: FileLock;
   readonly segmentBytes: number;
@@ -206,13 +207,20 @@ export class LogWriter {
 
   async #sync(group: Group): Promise<WalrusError | null> {
     if (!group.durable || this.#active.unsyncedBytes === 0) return null;
+    const startedAt = this.#context.clock.now();
     try {
       await this.#active.sync();
     } catch (error) {
       return ioError("sync", this.#active.path, error, "unknown");
     }
-    this.#syncs++;
+    this.#countSync(startedAt);
     return null;
+  }
+
+  #countSync(startedAt: number): void {
+    const { clock, onSync } = this.#context;
+    this.#syncs++;
+    onSync?.(clock.now() - startedAt);
   }
 
   /** Writes the group's frame and syncs it if required. Returns the error on failure. */
@@ -238,6 +246,7 @@ export class LogWriter {
     }
     const durable = group.durable || policy.isDue(active.unsyncedBytes + frame.byteLength);
     this.#writingBytes = frame.byteLength;
+    const startedAt = this.#context.clock.now();
     try {
       await active.write(frame.buffers, frame.byteLength, frame.checksum, durable);
     } catch (error) {
@@ -250,7 +259,7 @@ export class LogWriter {
     } catch (error) {
       return changedPayloadError(active.path, error, "unknown");
     }
-    if (durable) this.#syncs++;
+    if (durable) this.#countSync(startedAt);
     state.segments.lengthen(frame.byteLength);
     const inconsistency = state.applyCommit(group.frame.records, active.number);
     return inconsistency === null
