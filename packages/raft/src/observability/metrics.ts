@@ -222,10 +222,13 @@ class Recorder {
   #appended(entries: readonly Entry[]): void {
     const to = this.#to;
     let bytes = 0;
+    let commands = 0;
     for (const { kind, data } of entries) {
-      to.entriesAppended[kind].add(1);
+      if (kind === "command") commands++;
+      else to.entriesAppended[kind].add(1);
       bytes += data.length;
     }
+    to.entriesAppended.command.add(commands);
     to.bytesAppended.add(bytes);
     to.appendBatch.record(entries.length);
     const last = entries[entries.length - 1];
