@@ -79,6 +79,7 @@ export {
 } from "./types/errors.js";
 export type { AlarmChanged, NodeEvent, ReplicaHalted } from "./types/events.js";
 export type { Halt } from "./types/halt.js";
+export type { Instrumentation, MetricSample } from "./types/instrumentation.js";
 export type { Member, NodeOptions, TransportName, TransportOptions } from "./types/node-options.js";
 export type { Authorize, Operation } from "./types/operation.js";
 export type { Replicated } from "./types/replicated.js";

@@ -8,7 +8,7 @@ import {
   rule,
   settlesWithin,
 } from "@octopii/common";
-import type { NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
+import type { Metrics, NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
@@ -23,6 +23,7 @@ import { readIndexForClient } from "../replication/read-index.js";
 import type { TaskContext } from "../runtime/task.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
+import type { Instrumentation } from "../types/instrumentation.js";
 import type { NodeConfig, NodeOptions } from "../types/node-options.js";
 import type { Operation } from "../types/operation.js";
 import { validateAddressee } from "../types/state-machine-name.js";
@@ -36,6 +37,8 @@ import {
 } from "./dependencies.js";
 import { Handover, serveHandover } from "./handover.js";
 import { joinCluster } from "./join-cluster.js";
+import { instrumentNode } from "./metrics/instrument-node.js";
+import { Recorders } from "./metrics/recorders.js";
 import type { Node } from "./node.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import { NodeEventEmitter, type NodeEvents } from "./node-event-emitter.js";
@@ -103,6 +106,7 @@ class ClusterNode extends AdminBase implements Node {
       lane,
       permissions,
       retryTimers: this.#retryTimers,
+      recorders: new Recorders(clock),
       events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
     };
     this.#leaderPolls = new LeaderPolls(() => this.status(), this.events, scheduler);
@@ -182,6 +186,11 @@ class ClusterNode extends AdminBase implements Node {
 
   status(): NodeStatus {
     return getStatus(this.#context, this.#running, this.#isStopped);
+  }
+
+  instrument(metrics: Metrics): Instrumentation {
+    const getRunning = (): RunningNode | null => this.#running;
+    return instrumentNode(metrics, this.#context.recorders, () => this.status(), getRunning);
   }
 
   get clusterId(): number {

@@ -1,6 +1,7 @@
 import type { Transport } from "@octopii/interfaces";
 import type { Rpc } from "@octopii/rpc";
 import type { ShippingLane } from "@octopii/shipping-lane";
+import type { Walrus } from "@octopii/walrus";
 import type { Peers } from "../network/peers/peers.js";
 import type { MemberCalls } from "../protocol/member-calls.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
@@ -9,6 +10,7 @@ import type { NodeConfig } from "../types/node-options.js";
 import type { Admission } from "./admission.js";
 import type { ResolvedDependencies } from "./dependencies.js";
 import type { DiskMonitor } from "./disk-monitor.js";
+import type { Recorders } from "./metrics/recorders.js";
 import type { NodeEventEmitter } from "./node-event-emitter.js";
 import type { ConnectedPeers } from "./node-lane.js";
 import type { Permissions } from "./permissions/permissions.js";
@@ -22,6 +24,7 @@ export interface NodeContext {
   readonly permissions: Permissions;
   readonly events: NodeEventEmitter;
   readonly retryTimers: RetryTimers;
+  readonly recorders: Recorders;
 }
 
 /** The components of a started node: the host's networking, and the Raft group that uses it. */
@@ -33,6 +36,7 @@ export interface RunningNode {
   readonly links: Pick<Peers, "getConnectionError" | "describeUnreachable">;
   readonly rpc: Rpc;
   readonly memberCalls: MemberCalls;
+  readonly wal: Pick<Walrus, "status">;
   readonly group: RaftGroup;
   readonly admission: Admission;
   readonly diskMonitor: DiskMonitor;

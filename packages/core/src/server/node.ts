@@ -1,9 +1,10 @@
-import type { NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
+import type { Metrics, NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import type { Method, NotifyOptions, OneWayMethod, RpcMetadata } from "@octopii/rpc";
 import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { Instrumentation } from "../types/instrumentation.js";
 import type { Operation } from "../types/operation.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeEvents } from "./node-event-emitter.js";
@@ -124,6 +125,12 @@ export interface Node extends ClusterAdmin {
    * `close()`.
    */
   status(): NodeStatus;
+  /**
+   * Records this node's metrics from now on, before or after `start()`. For Prometheus, use
+   * `collectMetrics` of `@octopii/http`, which calls this.
+   * @param metrics - Its instruments are called synchronously and must not throw.
+   */
+  instrument(metrics: Metrics): Instrumentation;
   /** Whether this node believes it is the leader. Another node may have been elected since. */
   readonly isLeader: boolean;
   /** The ID of the leader known to this node, or null. */

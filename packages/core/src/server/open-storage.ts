@@ -73,7 +73,11 @@ export function createSnapshotStorage({
 export async function openLog(
   { config, dependencies }: StorageContext,
   directory: DataDirectory,
-  { allowDataLoss = false, mayResume = false }: { allowDataLoss?: boolean; mayResume?: boolean },
+  {
+    allowDataLoss = false,
+    mayResume = false,
+    onSync,
+  }: { allowDataLoss?: boolean; mayResume?: boolean; onSync?: (durationMs: number) => void },
 ): Promise<Walrus> {
   const { fileSystem, clock, scheduler, logger } = dependencies;
   // A new log needs a unique ID, even if every start of every node uses the same random seed.
@@ -88,7 +92,7 @@ export async function openLog(
     ...limits,
   } as const;
   const open = (one: WalrusOptions): Promise<Walrus> =>
-    openWalrus(one, { fileSystem, clock, scheduler, random, logger });
+    openWalrus(one, { fileSystem, clock, scheduler, random, logger, onSync });
   try {
     return await open(expectedLogId === null ? options : { ...options, expectedLogId });
   } catch (error) {

@@ -93,6 +93,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       links: peers,
       rpc,
       memberCalls,
+      wal,
       group,
       admission,
       diskMonitor: new DiskMonitor(context, group),
@@ -155,7 +156,8 @@ async function openOrQuarantine(
   let wal: Walrus | null = null;
   try {
     const mayResume = context.dependencies.stateMachine.persistence !== undefined;
-    wal = await openLog(context, directory, { mayResume });
+    const onSync = (durationMs: number): void => context.recorders.recordFsync(durationMs);
+    wal = await openLog(context, directory, { mayResume, onSync });
     return { wal, group: await openGroup(context, resources, wal) };
   } catch (error) {
     // Report the original error, not a failure to close.
@@ -177,7 +179,7 @@ async function openGroup(
   await snapshots.prepare();
   const host = {
     wal,
-    snapshots,
+    snapshots: context.recorders.measureSnapshots(snapshots),
     network: guardNetwork(
       network,
       context.permissions,
@@ -202,6 +204,7 @@ async function openGroup(
       if (event.type === "entriesLost") onDataLost();
       if ((event.type === "role" || event.type === "leader") && event.leaderId !== 0)
         context.retryTimers.wake();
+      context.recorders.observe(event);
       events.observe(event);
       onEvent?.(event);
     },

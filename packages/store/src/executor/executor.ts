@@ -88,6 +88,11 @@ export class Executor implements Submitter {
     return Math.floor(this.#time);
   }
 
+  /** The number of jobs that have not run yet. */
+  get queueLength(): number {
+    return this.#queue.length;
+  }
+
   /** Starts to accept work, as the leader of `term`. */
   start(term: number): void {
     this.#abandon(0, "unknown", "the leader changed");

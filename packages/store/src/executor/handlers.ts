@@ -26,6 +26,8 @@ const reject = ((code: string, data: unknown) => {
 
 /** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
 export class Handlers {
+  /** The number of queries that have run. */
+  queryCount = 0;
   readonly #definition: ModuleDefinition;
   readonly #features: ContextFeatures;
   /** Has a getter for each table, so that a command pays only for the tables that it uses. */
@@ -81,6 +83,7 @@ export class Handlers {
   runQuery(tx: ReadTransaction, name: string, input: unknown): unknown {
     const handler = this.#definition.queries[name];
     if (handler === undefined) throw createUnknownError("QUERY", name);
+    this.queryCount++;
     const context = Object.assign(this.#createContext(tx), this.#features.forQuery(tx));
     return call(`Query ${name}`, handler, context, input);
   }

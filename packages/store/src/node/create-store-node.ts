@@ -33,6 +33,7 @@ import { Leadership } from "./leadership.js";
 import { createLocalFeed } from "./local-feed.js";
 import { serveCalls } from "./serve-calls.js";
 import { Shutdown } from "./shutdown.js";
+import { StoreMetrics } from "./store-metrics.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
 /**
@@ -46,7 +47,8 @@ export function createStoreNode<D extends StoreDefinition>(
 ): StoreNode<D> {
   const parts = createParts(definition, options, dependencies, (signal) => shutdown.drain(signal));
   const { cluster, handlers, reads, leadership } = parts;
-  const caller = serveCalls(definition, options, parts);
+  const storeMetrics = new StoreMetrics(parts);
+  const caller = serveCalls(definition, options, { ...parts, metrics: storeMetrics });
   const shutdown: Shutdown = new Shutdown({ ...parts, caller }, options.closeTimeoutMs);
   const query = async (name: string, input: unknown, limits?: QueryOptions): Promise<unknown> => {
     // A closed caller rejects with `CLOSED`.
@@ -72,6 +74,7 @@ export function createStoreNode<D extends StoreDefinition>(
     commands: bindAll(definition.commands, caller.command.bind(caller)),
     queries: bindAll(definition.queries, query),
     watch: watch.bind(null, parts.feed) as StoreNode<D>["watch"],
+    instrument: (metrics) => storeMetrics.instrument(metrics),
     start: () => cluster.start(),
     close,
     [Symbol.asyncDispose]: close,

@@ -14,6 +14,7 @@ import type { LeaderWait } from "../rpc/leader-wait.js";
 import { serveFeed } from "../rpc/serve-feed.js";
 import type { SchemaKeeper } from "../schema/schema-keeper.js";
 import type { Leadership } from "./leadership.js";
+import type { StoreMetrics } from "./store-metrics.js";
 
 interface Parts extends BatcherDependencies {
   readonly cluster: Node;
@@ -25,6 +26,7 @@ interface Parts extends BatcherDependencies {
   readonly leaderWait: LeaderWait;
   readonly schema: SchemaKeeper;
   readonly feed: WatchSource;
+  readonly metrics: StoreMetrics;
 }
 
 /** Serves the calls of clients and other members, and returns the caller for this node's own. */
@@ -42,7 +44,7 @@ export function serveCalls(
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
     execute: (batch) =>
       leadership.isExecuting
-        ? executor.submit((tx) => runBatch(tx, batch, runCommand, clock))
+        ? parts.metrics.measure(executor.submit((tx) => runBatch(tx, batch, runCommand, clock)))
         : Promise.reject(schema.explain() ?? createNotLeaderError()),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs }),
     getQueryRunner() {

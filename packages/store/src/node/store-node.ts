@@ -1,4 +1,11 @@
-import type { Node, NodeDependencies, NodeOptions, StateMachine } from "@octopii/core";
+import type {
+  Instrumentation,
+  Node,
+  NodeDependencies,
+  NodeOptions,
+  StateMachine,
+} from "@octopii/core";
+import type { Metrics } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
 import type { Store } from "../definition/store.js";
 import type { TaskOptions } from "../definition/tasks.js";
@@ -25,6 +32,8 @@ export interface StoreNode<D extends ModuleDefinition = ModuleDefinition> extend
   readonly cluster: Node;
   /** Whether this node is the leader and is ready for commands. */
   readonly isExecuting: boolean;
+  /** Like `instrument()` of `core`'s node, and adds the store's metrics. */
+  instrument(metrics: Metrics): Instrumentation;
   /** Starts a node from `createStoreNode`. Throws as `start()` of `core`'s node does. */
   start(): Promise<void>;
 }

@@ -17,6 +17,8 @@ export class ManagedTransport {
   readonly transport: RotatingTransport;
   /** Receives the fingerprints of the trusted authorities after each rotation. */
   onRotated: ((authorities: readonly string[] | null) => Promise<void>) | null = null;
+  /** The credentials in use. */
+  credentials: TlsCredentials;
   readonly #config: NodeConfig;
   readonly #dependencies: Dependencies;
   readonly #watch: ExpiryWatch;
@@ -29,6 +31,7 @@ export class ManagedTransport {
     dependencies: Dependencies,
   ) {
     this.transport = transport;
+    this.credentials = credentials;
     this.#config = config;
     this.#dependencies = dependencies;
     this.#watch = new ExpiryWatch(credentials, dependencies);
@@ -59,6 +62,7 @@ export class ManagedTransport {
     if (problems.length > 0) throw configurationError(problems);
     const authorities = getAuthorityFingerprints(credentials.authorities);
     await this.transport.replaceCredentials(credentials);
+    this.credentials = credentials;
     this.#watch.replace(credentials);
     await this.onRotated?.(authorities);
   }

@@ -1,0 +1,121 @@
+import { checkArgument, withMethods } from "@octopii/common";
+import type { Metrics, TlsCredentials } from "@octopii/interfaces";
+import type { RpcStats } from "@octopii/rpc";
+import type { WalrusStatus } from "@octopii/walrus";
+import { parseAuthorities } from "../../network/tls/authorities.js";
+import type { Alarm } from "../../types/alarm.js";
+import type { Instrumentation, MetricSample } from "../../types/instrumentation.js";
+import type { NodeStatus } from "../../types/status.js";
+import type { RunningNode } from "../node-context.js";
+import type { Recorders } from "./recorders.js";
+
+/** Every type has a series from the start. The compiler rejects an incomplete list. */
+const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
+  logDiverged: true,
+  stateDiverged: true,
+  digestFailed: true,
+};
+
+/** Implements `Node.instrument`. */
+export function instrumentNode(
+  metrics: Metrics,
+  recorders: Recorders,
+  getStatus: () => NodeStatus,
+  getRunning: () => RunningNode | null,
+): Instrumentation {
+  const aRegistry = withMethods("a registry", "counter", "gauge", "histogram");
+  checkArgument("instrument()", "metrics", metrics, aRegistry);
+  const recorder = recorders.add(metrics, getStatus().role === "leader");
+  const sample = (): MetricSample[] => {
+    const status = getStatus();
+    const running = getRunning();
+    if (running === null) return sampleStatus(status);
+    const raft = running.group.raft.status();
+    // Raft keeps its last role after it stops, and counts the entries that a halted replica
+    // ignores.
+    const { leaderId, appliedIndex } = status;
+    const stopped = status.role === "stopped" && { role: "follower" as const, progress: [] };
+    recorder.raft.sample({ ...raft, leaderId, appliedIndex, ...stopped });
+    if (stopped) return sampleStatus(status);
+    const { wal, rpc, managedTransport } = running;
+    return [
+      ...sampleStatus(status),
+      ...samplePeers(status, running),
+      ...sampleWal(wal.status()),
+      ...sampleRpc(rpc.stats()),
+      ...(managedTransport === null ? [] : sampleCertificates(managedTransport.credentials)),
+    ];
+  };
+  // Without this, the first commit would count every entry in the log.
+  sample();
+  return { sample, close: () => recorders.remove(recorder) };
+}
+
+function sampleStatus(status: NodeStatus): MetricSample[] {
+  const alarms = Object.keys(alarmTypes).map((type): MetricSample => {
+    const isActive = status.alarms.some((alarm) => alarm.type === type);
+    return ["octopii_alarm_active", Number(isActive), { type }];
+  });
+  return [
+    ["octopii_node_running", Number(status.role !== "stopped")],
+    ["octopii_node_has_leader", Number(status.leaderId !== 0)],
+    ["octopii_node_recovering", Number(status.isRecovering)],
+    ["octopii_node_halted", Number(status.halted !== null)],
+    ...alarms,
+  ];
+}
+
+/** Only current members have series, which bounds the `peer` label. */
+function* samplePeers(status: NodeStatus, { peers }: RunningNode): Generator<MetricSample> {
+  for (const { id, matchIndex } of status.members) {
+    if (id === status.id) continue;
+    const labels = { peer: String(id) };
+    const stats = peers.connectionTo(id)?.stats();
+    yield ["octopii_peer_connected", Number(stats !== undefined), labels];
+    if (matchIndex !== null)
+      yield ["octopii_peer_lag_entries", status.lastIndex - matchIndex, labels];
+    if (stats === undefined) continue;
+    yield ["octopii_peer_sent_bytes_total", stats.bytesSent, labels];
+    yield ["octopii_peer_received_bytes_total", stats.bytesReceived, labels];
+    if (stats.roundTripMs !== null)
+      yield ["octopii_peer_round_trip_seconds", stats.roundTripMs / 1000, labels];
+  }
+}
+
+const sampleWal = (wal: WalrusStatus): MetricSample[] => [
+  ["octopii_wal_size_bytes", wal.bytes],
+  ["octopii_wal_live_bytes", wal.liveBytes],
+  ["octopii_wal_queued_bytes", wal.queuedBytes],
+  ["octopii_wal_segments", wal.segments],
+  ["octopii_wal_records_total", wal.records],
+];
+
+const sampleRpc = (rpc: RpcStats): MetricSample[] => [
+  ["octopii_rpc_requests_total", rpc.requestsReceived],
+  ["octopii_rpc_request_failures_total", rpc.requestsRejected, { reason: "rejected" }],
+  ["octopii_rpc_request_failures_total", rpc.requestsTimedOut, { reason: "timedOut" }],
+  ["octopii_rpc_request_failures_total", rpc.requestsCancelled, { reason: "cancelled" }],
+  ["octopii_rpc_request_failures_total", rpc.handlersFailed, { reason: "handlerFailed" }],
+  ["octopii_rpc_calls_total", rpc.callsStarted],
+  ["octopii_rpc_call_failures_total", rpc.callsRejected, { reason: "rejected" }],
+  ["octopii_rpc_call_failures_total", rpc.callsTimedOut, { reason: "timedOut" }],
+  ["octopii_rpc_call_failures_total", rpc.callsCancelled, { reason: "cancelled" }],
+  ["octopii_rpc_call_failures_total", rpc.callsFailed, { reason: "failed" }],
+  ["octopii_rpc_sent_bytes_total", rpc.bytesSent],
+  ["octopii_rpc_received_bytes_total", rpc.bytesReceived],
+  ["octopii_rpc_running_handlers", rpc.runningHandlers],
+  ["octopii_rpc_pending_calls", rpc.pendingCalls],
+  ["octopii_rpc_memory_bytes", rpc.memoryBytes],
+];
+
+/** Ignores an authority that did not issue the certificate, such as the old one of a rotation. */
+function* sampleCertificates(credentials: TlsCredentials): Generator<MetricSample> {
+  const chain = parseAuthorities(credentials.certificate);
+  const issuers = parseAuthorities(credentials.authorities).filter((authority) =>
+    chain.some((link) => link.checkIssued(authority) && link.verify(authority.publicKey)),
+  );
+  const toSeconds = ({ validTo }: { validTo: string }): number => Date.parse(validTo) / 1000;
+  const name = "octopii_certificate_expiration_timestamp_seconds";
+  if (chain.length > 0) yield [name, Math.min(...chain.map(toSeconds)), { kind: "node" }];
+  if (issuers.length > 0) yield [name, Math.max(...issuers.map(toSeconds)), { kind: "authority" }];
+}
