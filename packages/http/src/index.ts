@@ -1,1 +1,6 @@
+export {
+  type CollectMetricsOptions,
+  collectMetrics,
+  type MetricsCollector,
+} from "./metrics/collect-metrics.js";
 export type { ObservedNode } from "./observed-node.js";

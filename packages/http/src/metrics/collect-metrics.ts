@@ -1,0 +1,44 @@
+import { checkArgument, checkOptions, withMethods } from "@octopii/common";
+import { type Registry, type RegistryContentType, register } from "prom-client";
+import type { ObservedNode } from "../observed-node.js";
+import { Exporter } from "./exporter.js";
+
+/** Options of {@link collectMetrics}. */
+export interface CollectMetricsOptions {
+  /** Receives the metrics. Default: prom-client's global `register`. */
+  readonly registry?: Registry<RegistryContentType> | undefined;
+}
+
+/** The result of {@link collectMetrics}. */
+export interface MetricsCollector {
+  /** Removes the node's series. Until then, a closed node is exported as not running. */
+  close(): void;
+}
+
+const exporters = new WeakMap<object, Exporter>();
+const aNode = withMethods("a node of @octopii/core or @octopii/store", "instrument");
+const aRegistry = withMethods("a prom-client registry", "registerMetric", "removeSingleMetric");
+
+/**
+ * Exports a node's metrics to a prom-client registry, before or after the node's start. Every
+ * series of the node has the labels `cluster` and `node`, so several nodes can share a registry. A
+ * node replaces an earlier one with the same labels.
+ */
+export function collectMetrics(
+  node: ObservedNode,
+  options: CollectMetricsOptions = {},
+): MetricsCollector {
+  checkArgument("collectMetrics()", "node", node, aNode);
+  checkOptions("collectMetrics()", options, { registry: aRegistry });
+  const { registry = register } = options;
+  const exporter = exporters.get(registry) ?? new Exporter(registry);
+  exporters.set(registry, exporter);
+  const { cluster, id } = ("cluster" in node ? node.cluster : node).status();
+  let remove: (() => void) | null = exporter.add(node, { cluster, node: String(id) });
+  return {
+    close() {
+      remove?.();
+      remove = null;
+    },
+  };
+}
