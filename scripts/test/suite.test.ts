@@ -226,6 +226,8 @@ describe(".ci/run", () => {
     mkdirSync(join(directory, "project/.ci"), { recursive: true });
     mkdirSync(bin);
     cpSync(join(repositoryRoot, ".ci/run"), join(directory, "project/.ci/run"));
+    const installer = `#!/bin/sh\necho installed > "${directory}/tools"\nexit 1\n`;
+    writeFileSync(join(directory, "project/.ci/install-tools"), installer, { mode: 0o755 });
     writeFileSync(
       join(bin, "npx"),
       `#!/bin/sh\necho "$*" > "${directory}/args"\necho "$OCTOPII_CONFORMANCE_DIR" > "${directory}/data"\nprintf '${lines}'\nexit ${code}\n`,
@@ -249,6 +251,11 @@ describe(".ci/run", () => {
       status: 0,
       npx: "-y pnpm@12 test",
     });
+  });
+
+  it("installs the optional programs, and runs the tests even if that fails", () => {
+    expect(ci("12 passed, 0 failed\\n", 0).status).toBe(0);
+    expect(readFileSync(join(directory, "tools"), "utf8")).toBe("installed\n");
   });
 
   it("uses a conformance directory that exists next to the checkout", () => {
