@@ -46,6 +46,7 @@ catalog:
   valibot: 1.6.0
   vitest: 4.1.12
   xxhash-wasm: 1.1.0
+  yaml: 2.9.1
   zod: 4.6.7
 
 # These install scripts are not needed, because the binaries ship as separate packages.

@@ -1,0 +1,18 @@
+# Build from the repository's root: docker build -f deploy/Dockerfile -t octopii .
+# The QUIC binary needs glibc, so the image is based on Debian rather than Alpine.
+FROM node:24-bookworm-slim AS build
+WORKDIR /source
+COPY . .
+RUN npx -y pnpm@12 install --frozen-lockfile
+RUN npx -y pnpm@12 build --js
+RUN npx -y pnpm@12 --filter @octopii/cli deploy --prod /opt/octopii
+
+FROM node:24-bookworm-slim
+COPY --from=build /opt/octopii /opt/octopii
+RUN ln -s /opt/octopii/dist/main.js /usr/local/bin/octopii \
+  && install -d -o 1000 -g 1000 /var/lib/octopii
+# A numeric user lets Kubernetes verify runAsNonRoot.
+USER 1000:1000
+EXPOSE 7001/tcp 7001/udp 9100/tcp
+ENTRYPOINT ["octopii"]
+CMD ["node"]

@@ -1,0 +1,153 @@
+# A cluster of three nodes. docs/OPERATIONS.md shows how to create its secrets and how to scale it.
+apiVersion: v1
+kind: Service
+metadata:
+  name: octopii
+spec:
+  clusterIP: None
+  # A node is ready only once there is a leader, and electing one requires these DNS records.
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: octopii }
+  ports:
+    - { name: quic, port: 7001, protocol: UDP }
+    - { name: tcp, port: 7001, protocol: TCP }
+    - { name: http, port: 9100, protocol: TCP }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: octopii
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: octopii }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: octopii
+spec:
+  serviceName: octopii
+  replicas: 3
+  # The default would wait for the first pod to be ready, which it cannot be without the others.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app.kubernetes.io/name: octopii }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: octopii }
+    spec:
+      # Longer than closeTimeoutMs (8 s), so that the node can transfer leadership.
+      terminationGracePeriodSeconds: 30
+      # A service named octopii-* would add OCTOPII_* variables that are not options.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app.kubernetes.io/name: octopii }
+      containers:
+        - name: octopii
+          image: octopii
+          args: [node, --json]
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - { name: OCTOPII_CLUSTER, value: octopii }
+            - name: OCTOPII_DISCOVERY_NAME
+              value: octopii.$(POD_NAMESPACE).svc.cluster.local:7001
+            # The size at which the cluster was created. Do not change it when you scale.
+            - { name: OCTOPII_DISCOVERY_SIZE, value: "3" }
+            - { name: OCTOPII_LISTEN_ADDRESS, value: "0.0.0.0:7001" }
+            - { name: OCTOPII_HTTP, value: "0.0.0.0:9100" }
+            # A subdirectory, because the root of a volume may contain lost+found.
+            - { name: OCTOPII_DIRECTORY, value: /var/lib/octopii/data }
+            - { name: OCTOPII_CERTIFICATES, value: /etc/octopii/certificates/$(POD_NAME) }
+          ports:
+            - { name: quic, containerPort: 7001, protocol: UDP }
+            - { name: tcp, containerPort: 7001, protocol: TCP }
+            - { name: http, containerPort: 9100, protocol: TCP }
+          # Allows ten minutes for loading a large snapshot and replaying the log.
+          startupProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: /livez, port: http }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            requests: { cpu: 500m, memory: 1Gi }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/octopii }
+            - { name: certificates, mountPath: /etc/octopii/certificates, readOnly: true }
+      volumes:
+        # A certificate names one node, and a pod template cannot select a secret by ordinal. So
+        # every pod mounts all of them. subPathExpr would hide the others, but also block renewals.
+        - name: certificates
+          projected:
+            defaultMode: 288 # 0440
+            sources:
+              - secret:
+                  name: octopii-0
+                  optional: true
+                  items:
+                    - { key: tls.crt, path: octopii-0/tls.crt }
+                    - { key: tls.key, path: octopii-0/tls.key }
+                    - { key: ca.crt, path: octopii-0/ca.crt }
+              - secret:
+                  name: octopii-1
+                  optional: true
+                  items:
+                    - { key: tls.crt, path: octopii-1/tls.crt }
+                    - { key: tls.key, path: octopii-1/tls.key }
+                    - { key: ca.crt, path: octopii-1/ca.crt }
+              - secret:
+                  name: octopii-2
+                  optional: true
+                  items:
+                    - { key: tls.crt, path: octopii-2/tls.crt }
+                    - { key: tls.key, path: octopii-2/tls.key }
+                    - { key: ca.crt, path: octopii-2/ca.crt }
+              - secret:
+                  name: octopii-3
+                  optional: true
+                  items:
+                    - { key: tls.crt, path: octopii-3/tls.crt }
+                    - { key: tls.key, path: octopii-3/tls.key }
+                    - { key: ca.crt, path: octopii-3/ca.crt }
+              - secret:
+                  name: octopii-4
+                  optional: true
+                  items:
+                    - { key: tls.crt, path: octopii-4/tls.crt }
+                    - { key: tls.key, path: octopii-4/tls.key }
+                    - { key: ca.crt, path: octopii-4/ca.crt }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }

@@ -1,0 +1,104 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { generateKeyPairSync, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { request } from "node:https";
+import { type AddressInfo, createServer } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+
+interface ApiResponse {
+  readonly status: number | undefined;
+  readonly warning: string | undefined;
+  readonly body: string;
+}
+
+/** A kube-apiserver with its own etcd, on loopback. It has no controllers and no nodes. */
+export interface ApiServer {
+  /** Resolves once the server is ready. Rejects with its log if either program exits first. */
+  waitUntilReady(): Promise<void>;
+  post(path: string, resource: unknown): Promise<ApiResponse>;
+  close(): Promise<void>;
+}
+
+export async function startApiServer(
+  programs: { readonly etcd: string; readonly apiServer: string },
+  directory: string,
+): Promise<ApiServer> {
+  const token = randomUUID();
+  const port = await findFreePort();
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  writeFileSync(join(directory, "account.key"), privateKey.export({ type: "sec1", format: "pem" }));
+  writeFileSync(join(directory, "tokens.csv"), `${token},admin,admin,system:masters\n`);
+  let log = "";
+  const children = [
+    [programs.etcd, ...etcdArguments],
+    [programs.apiServer, `--secure-port=${port}`, ...apiServerArguments],
+  ].map(([program = "", ...args]) => {
+    const child = spawn(program, args, { cwd: directory, stdio: ["ignore", "ignore", "pipe"] });
+    child.stderr.on("data", (chunk) => {
+      log = `${log}${chunk}`.slice(-4_000);
+    });
+    return child;
+  });
+  const send = async (path: string, resource?: unknown): Promise<ApiResponse> => {
+    const outgoing = request(`https://127.0.0.1:${port}${path}`, {
+      method: resource === undefined ? "GET" : "POST",
+      headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
+      ca: readFileSync(join(directory, "apiserver.crt")),
+      agent: false,
+    });
+    const [response] = await once(outgoing.end(JSON.stringify(resource)), "response");
+    const { statusCode: status, headers } = response;
+    return { status, warning: headers.warning, body: await text(response) };
+  };
+  return {
+    async waitUntilReady() {
+      while ((await send("/readyz").catch(() => null))?.status !== 200) {
+        if (!children.every(isRunning)) throw new Error(`The API server did not start:\n${log}`);
+        await sleep(200);
+      }
+    },
+    post: send,
+    async close() {
+      const running = children.filter(isRunning);
+      for (const child of running) child.kill("SIGKILL");
+      await Promise.all(running.map((child) => once(child, "exit")));
+    },
+  };
+}
+
+// etcd requires the form HOST:PORT even for the file name of a Unix socket.
+const etcdUrl = "unix://etcd:0";
+const etcdArguments = [
+  `--listen-client-urls=${etcdUrl}`,
+  `--advertise-client-urls=${etcdUrl}`,
+  "--listen-peer-urls=unix://peer:0",
+];
+const apiServerArguments = [
+  `--etcd-servers=${etcdUrl}`,
+  "--bind-address=127.0.0.1",
+  "--advertise-address=127.0.0.1",
+  "--endpoint-reconciler-type=none",
+  "--cert-dir=.",
+  "--token-auth-file=tokens.csv",
+  "--service-cluster-ip-range=10.96.0.0/24",
+  "--service-account-issuer=https://kubernetes.default.svc",
+  "--service-account-key-file=account.key",
+  "--service-account-signing-key-file=account.key",
+  // No controller creates the default service account.
+  "--disable-admission-plugins=ServiceAccount",
+  "--watch-cache=false",
+];
+
+const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean =>
+  exitCode === null && signalCode === null;
+
+async function findFreePort(): Promise<number> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), "close");
+  return port;
+}
