@@ -29,12 +29,14 @@ export async function benchStoreBlocking(progress: (line: string) => void): Prom
   return rows;
 }
 
+type Planned = NodeOptions & Required<Pick<NodeOptions, "members">>;
+
 async function measureEngine(
   directory: string,
   engine: EngineName,
   count: number,
 ): Promise<Record<string, Block>> {
-  const [first, second] = (await planCluster(directory, 2)) as [NodeOptions, NodeOptions];
+  const [first, second] = (await planCluster(directory, 2)) as [Planned, Planned];
   // Without trailing entries, a new member can catch up only from the snapshot.
   const alone = { ...first, members: first.members.slice(0, 1), trailingEntries: 0 };
   const leader = await startRowsNode(alone, engine);

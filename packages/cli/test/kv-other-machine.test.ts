@@ -16,7 +16,7 @@ function crash(): never {
 it("changes and halts nothing in a cluster with another state machine", async () => {
   const files = await createSingleNode(join(directory, "node"));
   const options = readNodeConfig(files.configure("node", {}));
-  const config = await writeClient(directory, "lone", files.authority, options.members);
+  const config = await writeClient(directory, "lone", files.authority, options.members ?? []);
   await using node = createNode(options, { stateMachine: { apply: crash, query: crash } });
   await node.start();
   await expect.poll(() => node.status().appliedIndex, { timeout: 20_000 }).toBeGreaterThan(0);

@@ -53,6 +53,7 @@ export { closeOnSignal } from "./server/adapters/close-on-signal.js";
 export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
 export { createNode } from "./server/cluster-node.js";
 export type { NodeDependencies } from "./server/dependencies.js";
+export { identifyReplica } from "./server/discovery/replica.js";
 export type { Node } from "./server/node.js";
 export type { NodeEventMap, NodeEvents } from "./server/node-event-emitter.js";
 export type { NodeLane, NodeSendOptions } from "./server/node-lane.js";
@@ -80,7 +81,13 @@ export {
 export type { AlarmChanged, NodeEvent, ReplicaHalted } from "./types/events.js";
 export type { Halt } from "./types/halt.js";
 export type { Instrumentation, MetricSample } from "./types/instrumentation.js";
-export type { Member, NodeOptions, TransportName, TransportOptions } from "./types/node-options.js";
+export type {
+  DiscoveryOptions,
+  Member,
+  NodeOptions,
+  TransportName,
+  TransportOptions,
+} from "./types/node-options.js";
 export type { Authorize, Operation } from "./types/operation.js";
 export type { Replicated } from "./types/replicated.js";
 export type { Restorable } from "./types/state-machine.js";

@@ -104,16 +104,16 @@ async function runNode(
     if (!shutdown.isStopping) {
       const { address } = node.cluster.status();
       logger.info(
-        { node: options.id, cluster: options.cluster, address, directory: options.directory },
+        { node: node.cluster.id, cluster: options.cluster, address, directory: options.directory },
         "Node started",
       );
       process.send?.({ type: "started" } satisfies NodeMessage);
     }
     const reason = await shutdown.stopped;
     if (reason.by === "failure")
-      io.stderr.write(`octopii: Node ${options.id} stopped: ${describeError(reason.error)}\n`);
+      io.stderr.write(`octopii: Node ${node.cluster.id} stopped: ${describeError(reason.error)}\n`);
     await closeOrKill(node, io);
-    if (reason.by === "request") logger.info({ node: options.id }, "Node closed");
+    if (reason.by === "request") logger.info({ node: node.cluster.id }, "Node closed");
     return reason.by === "request" ? 0 : 1;
   } finally {
     shutdown.release();

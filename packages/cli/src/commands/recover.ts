@@ -1,4 +1,4 @@
-import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
+import { identifyReplica, inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
 import type { Command } from "commander";
 import type { CommandContext } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
@@ -31,7 +31,8 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
     .addHelpText("after", help)
     .action(async (options: { config?: string; yes?: true; json?: true }) => {
       const node = readNodeConfig(options.config);
-      const { cluster, id } = node;
+      const { cluster, discovery } = node;
+      const id = discovery === undefined ? Number(node.id) : identifyReplica(discovery).id;
       const recovered = options.yes === true;
       const log = await (recovered ? recoverCluster(node) : inspectNode(node));
       const nextSteps = recovered

@@ -23,6 +23,7 @@ const plainOptions: Record<
   id: true,
   cluster: true,
   join: true,
+  discovery: true,
   listenAddress: true,
   transport: true,
   transportOptions: true,
@@ -87,7 +88,7 @@ export function readNodeConfig(path: string | undefined): NodeOptions {
   const options = {
     ...plain,
     directory: file.filePath("directory"),
-    members: readMembers(file),
+    members: plain.discovery === undefined ? readMembers(file) : file.get("members"),
     certificates: readCertificatesOption(file),
   } as unknown as NodeOptions;
   const problems = [...file.problems, ...validateInCore(options, file.problems)];

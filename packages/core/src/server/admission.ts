@@ -32,7 +32,8 @@ const warningDelayMs = { first: 5_000, next: 30_000 };
  * 3. Each initial member bootstraps once the coordinator reports its storage ID as one of those.
  *
  * Only one member counts the reports, because a report could otherwise be outdated by another
- * member's bootstrap.
+ * member's bootstrap. With `discovery`, the coordinator also needs a survey in which every replica
+ * is empty, because a replica that joined later may hold the only data.
  */
 export class Admission {
   readonly #context: AdmissionContext;
@@ -45,8 +46,10 @@ export class Admission {
   /** The initial members' latest reports. */
   readonly #reports = new Map<NodeId, StorageReport>();
   #identity: StorageIdentity;
-  /** The time before which a single initial member does not bootstrap. */
+  /** The time before which the coordinator does not bootstrap. */
   readonly #listenUntil: number;
+  /** Whether discovery cannot rule out that a replica has data. */
+  #needsSurvey: boolean;
   #warnAt = 0;
   /** A bootstrap or a change of the storage ID is in progress. */
   #isBusy = false;
@@ -74,7 +77,9 @@ export class Admission {
       hasHistory,
     };
     // A single initial member has no reports to wait for. Members added since will dial it.
-    const listenMs = this.#initialIds.length === 1 ? twoElectionTimeoutsMs : 0;
+    // They also dial a replica whose DNS server does not list them yet.
+    this.#needsSurvey = context.config.discovery !== null;
+    const listenMs = this.#initialIds.length === 1 || this.#needsSurvey ? twoElectionTimeoutsMs : 0;
     this.#listenUntil = context.dependencies.clock.now() + listenMs;
   }
 
@@ -112,6 +117,15 @@ export class Admission {
     this.#poll();
   }
 
+  /** Records whether the replicas that DNS lists have data. `incomplete` means unknown. */
+  recordSurvey(result: "empty" | "used" | "incomplete"): void {
+    this.#needsSurvey = result !== "empty";
+    const isCoordinator = this.#initialIds[0] === this.#context.config.id;
+    if (result !== "used" || !isCoordinator || !this.#isNew || this.#isBusy) return;
+    // The replica with the data may be gone at the next survey, so the finding must be durable.
+    if (this.#identity.clusterId === 0) this.#beginRepair({});
+  }
+
   /** Whether the node has lost data and has not been repaired yet. */
   get isRecovering(): boolean {
     return this.#raft.isRecovering && this.#identity.hasHistory;
@@ -133,11 +147,15 @@ export class Admission {
     const { id, directory } = this.#context.config;
     if (this.isRecovering)
       return `Node ${id} is recovering from data loss and needs a leader to repair it. If the other voters cannot form a quorum without it, see "octopii recover". Any damaged files are in ${directory}/quarantine.`;
+    const { discovery } = this.#context.config;
+    if (discovery !== null && this.#initialIds.length === 0)
+      return `Node ${id} has not joined the cluster yet. It joins when a replica of ${discovery.name} is the leader.`;
     if (this.#initialIds.length === 0)
       return `Node ${id} has not joined the cluster yet. Wait, or add it with "octopii members add".`;
     const { waitingFor } = this;
     if (waitingFor.length === 0) return `Node ${id} is bootstrapping the cluster. Retry shortly.`;
-    return `Node ${id} is waiting for node ${waitingFor.join(" and node ")} to bootstrap the cluster. Start every initial member with the same members option. If the cluster existed before and has lost its quorum, see "octopii recover".`;
+    const option = discovery === null ? "members option" : "discovery.size";
+    return `Node ${id} is waiting for node ${waitingFor.join(" and node ")} to bootstrap the cluster. Start every initial member with the same ${option}. If the cluster existed before and has lost its quorum, see "octopii recover".`;
   }
 
   close(): void {
@@ -162,6 +180,9 @@ export class Admission {
     for (const { id } of this.#group.addressBook.members()) this.#peers.connectionTo(id);
     const [coordinator] = this.#initialIds;
     if (this.#isNew && coordinator !== undefined) this.#peers.refresh(coordinator);
+    // A member may have learned the cluster ID from a replica that this node cannot reach.
+    if (config.discovery !== null && this.#identity.clusterId === 0)
+      for (const { id } of this.#group.addressBook.members()) this.#peers.refresh(id);
     this.#bootstrapIfAllowed();
     // The join task reports the problems of a new joining node.
     const isJoining = this.#isNew && coordinator === undefined;
@@ -183,9 +204,20 @@ export class Admission {
     const wasReplaced = report.firstStorageId !== 0 && report.firstStorageId !== storageId;
     const [coordinator] = this.#initialIds;
     if (!wasReplaced && coordinator !== id && coordinator !== this.#context.config.id) return;
+    // The coordinator counted this directory, but the node has restarted with other members.
+    if (report.bootstrapStorageId === storageId) return;
+    const { config, dependencies } = this.#context;
+    if (config.discovery === null || wasReplaced || coordinator === config.id)
+      return this.#beginRepair({ peer: id });
+    // A replica that was added together with a larger `size` takes itself for an initial member.
+    this.#record({ hasHistory: true });
+    dependencies.logger.info({ peer: id }, "The cluster exists already; joining it");
+  }
+
+  #beginRepair(fields: { peer?: NodeId }): void {
     this.#record({ hasHistory: true });
     this.#context.dependencies.logger.error(
-      { peer: id, directory: this.#context.config.directory },
+      { ...fields, directory: this.#context.config.directory },
       "The data directory is empty, but this node was a member before; recovering from the leader",
     );
   }
@@ -194,10 +226,10 @@ export class Admission {
     const [coordinator] = this.#initialIds;
     if (!this.#isNew || coordinator === undefined) return;
     const { id } = this.#context.config;
+    const report = this.#reports.get(coordinator);
+    if (report !== undefined && report.membersHash !== this.#identity.membersHash) return;
     const bootstrapStorageId =
-      coordinator === id
-        ? this.#getBootstrapStorageId(id)
-        : this.#reports.get(coordinator)?.bootstrapStorageId;
+      coordinator === id ? this.#getBootstrapStorageId(id) : report?.bootstrapStorageId;
     if (bootstrapStorageId === this.#identity.storageId) this.#run(() => this.#bootstrap());
     else if (coordinator === id && this.#isClusterNew()) this.#run(() => this.#createCluster());
   }
@@ -206,7 +238,8 @@ export class Admission {
   #isClusterNew(): boolean {
     const { config, dependencies } = this.#context;
     const { clusterId, membersHash } = this.#identity;
-    if (clusterId !== 0 || dependencies.clock.now() < this.#listenUntil) return false;
+    if (clusterId !== 0 || this.#needsSurvey || dependencies.clock.now() < this.#listenUntil)
+      return false;
     return this.#initialIds.every((id) => {
       const report = id === config.id ? this.#identity : this.#reports.get(id);
       return report?.membersHash === membersHash && !report.hasHistory;
@@ -219,14 +252,21 @@ export class Admission {
       (id) => [id, this.#reports.get(id)?.storageId ?? storageId] as const,
     );
     const clusterId = hashText(bootstrapStorageIds.join(" "));
-    await this.#directory.update({ clusterId, bootstrapStorageIds });
+    await this.#directory.update({
+      clusterId,
+      bootstrapStorageIds,
+      bootstrapSize: this.#initialIds.length,
+    });
     this.#identity = { ...this.#identity, clusterId };
     await this.#bootstrap();
   }
 
   async #bootstrap(): Promise<void> {
     // The cluster ID must be durable before the node votes.
-    await this.#directory.update({ clusterId: this.#identity.clusterId });
+    await this.#directory.update({
+      clusterId: this.#identity.clusterId,
+      bootstrapSize: this.#initialIds.length,
+    });
     await this.#raft.bootstrap();
     // From now on the coordinator's report must not admit this node again, even if its log is lost.
     this.#record({ hasHistory: true });

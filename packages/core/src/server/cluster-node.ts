@@ -20,7 +20,6 @@ import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import { readIndexForClient } from "../replication/read-index.js";
-import type { TaskContext } from "../runtime/task.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
 import type { Instrumentation } from "../types/instrumentation.js";
@@ -35,8 +34,8 @@ import {
   resolveDependencies,
   validateDependencies,
 } from "./dependencies.js";
+import { withReadmission } from "./discovery/admit-replicas.js";
 import { Handover, serveHandover } from "./handover.js";
-import { joinCluster } from "./join-cluster.js";
 import { instrumentNode } from "./metrics/instrument-node.js";
 import { Recorders } from "./metrics/recorders.js";
 import type { Node } from "./node.js";
@@ -50,6 +49,7 @@ import { LeaderPolls } from "./rpc/leader-polls.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
 import { QueryRunner } from "./rpc/query-runner.js";
 import { openNode } from "./start.js";
+import { startJoining } from "./start-joining.js";
 
 const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 
@@ -96,6 +96,7 @@ class ClusterNode extends AdminBase implements Node {
     );
     const { authorize, onOffer } = dependencies;
     const permissions = new Permissions(config.cluster, authorize, logger);
+    permissions.showsStatusToRemoved = config.discovery !== null;
     lane.onOffer = onOffer && permissions.guardOffers(onOffer);
     this.shippingLane = new MemberLane(lane, (getConnection, options) =>
       this.#createRetryContext(options).run(async () => getConnection(this.#expectRunning().peers)),
@@ -308,7 +309,10 @@ class ClusterNode extends AdminBase implements Node {
       query: (request, options, context) => this.#query(request, { ...options, retryMs }, context),
       operate: (message, options, sender) => {
         const caller = this.#context.permissions.getCaller(sender, message);
-        return this.#operate({ ...message, caller }, { ...options, retryMs });
+        const host = { context: this.#context, running, signal: options.signal };
+        return withReadmission(host, caller, message.request, () =>
+          this.#operate({ ...message, caller }, { ...options, retryMs }),
+        );
       },
       snapshot: (options) => this.snapshot(options),
       status: () => this.status(),
@@ -316,14 +320,9 @@ class ClusterNode extends AdminBase implements Node {
     serveNode(running.rpc.router, served, maxEntryBytes);
     serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
     running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));
-    const { config, dependencies } = this.#context;
-    const { seedAddress } = config;
-    if (seedAddress === null) return;
-    const join = (task: TaskContext): Promise<void> =>
-      joinCluster(this.#context, running, seedAddress, task, (cause) => {
-        this.#joinFailure = cause;
-      });
-    dependencies.background.tasks.spawn(join, { name: "join", onClose: "cancel" });
+    startJoining(this.#context, running, (cause) => {
+      this.#joinFailure = cause;
+    });
   }
 
   get #isStopped(): boolean {

@@ -1,7 +1,7 @@
 import { getErrorMessage } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
-import { createClient } from "../client/client.js";
+import { type Client, createClient } from "../client/client.js";
 import type { TaskContext } from "../runtime/task.js";
 import { isCoreError } from "../types/errors.js";
 import type { Halt } from "../types/halt.js";
@@ -35,19 +35,9 @@ export async function joinCluster(
   onFailure: (cause: string | null) => void,
 ): Promise<void> {
   const { config, dependencies } = context;
-  const { clock, scheduler, random, logger } = dependencies;
-  const { transport } = running;
+  const { logger } = dependencies;
   const { raft } = running.group;
-  // The client borrows the node's transport and must not close it.
-  const shared = {
-    connect: transport.connect.bind(transport),
-    listen: transport.listen.bind(transport),
-    close: () => Promise.resolve(),
-  };
-  const client = createClient(
-    { addresses: [seedAddress] },
-    { transport: shared, clock, scheduler, random: random.fork("joining"), logger },
-  );
+  const client = createNodeClient(context, running, seedAddress);
   let listings = 0;
   let inconclusivePolls = 0;
   let wasHalted = false;
@@ -94,6 +84,23 @@ export async function joinCluster(
     onFailure(null);
     await client.close();
   }
+}
+
+/** Creates a client of one address. It borrows the node's transport and does not close it. */
+export function createNodeClient(
+  { dependencies: { clock, scheduler, random, logger } }: NodeContext,
+  { transport }: RunningNode,
+  address: string,
+): Client {
+  const shared = {
+    connect: transport.connect.bind(transport),
+    listen: transport.listen.bind(transport),
+    close: () => Promise.resolve(),
+  };
+  return createClient(
+    { addresses: [address] },
+    { transport: shared, clock, scheduler, random: random.fork("joining"), logger },
+  );
 }
 
 /**
@@ -149,7 +156,8 @@ function notContactedMessage({
   return `Node ${id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${address}. If they have another address for it, call updateAddress() or run "octopii members add ${id} ${address}".`;
 }
 
-function validateSeed(
+/** Returns an error if a member runs another state machine than `own`. */
+export function validateSeed(
   { address, stateMachine }: NodeStatus,
   own: string | undefined,
 ): Error | null {

@@ -50,6 +50,8 @@ export type NodeEvents = EventEmitter<NodeEventMap>;
  */
 export class NodeEventEmitter {
   readonly emitter: NodeEvents = new EventEmitter<NodeEventMap>();
+  /** Whether the node has known a leader since it started. */
+  hasSeenLeader = false;
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
   /** Events to emit in the next turn, in order. */
@@ -113,6 +115,7 @@ export class NodeEventEmitter {
   #leader(leaderId: NodeId, term: Term): void {
     if (leaderId === this.#leaderId) return;
     this.#leaderId = leaderId;
+    this.hasSeenLeader = true;
     this.emit("leader:changed", { leaderId: leaderId || null, term });
   }
 }

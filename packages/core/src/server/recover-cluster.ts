@@ -74,16 +74,17 @@ export function recoverCluster(
   options: NodeOptions,
   provided: StorageDependencies = {},
 ): Promise<RecoveryInfo> {
-  return withSurvivor(options, provided, async ({ directory, wal, groupStorage, found }) => {
+  return withSurvivor(options, provided, async ({ id, directory, wal, groupStorage, found }) => {
     // Change the cluster ID first. After a crash here the node matches no cluster, and another call
     // completes the recovery.
     await directory.startNewCluster();
     await directory.record(wal.status().logId);
-    await recoverGroup(groupStorage, options.id, found);
+    await recoverGroup(groupStorage, id, found);
   });
 }
 
 interface Survivor {
+  readonly id: number;
   readonly directory: DataDirectory;
   readonly wal: Walrus;
   readonly groupStorage: GroupStorage;
@@ -125,7 +126,7 @@ async function withSurvivor(
       snapshots: createSnapshotStorage({ config, dependencies }),
     };
     const found = await inspectGroup(groupStorage);
-    await use({ directory, wal, groupStorage, found });
+    await use({ id: config.id, directory, wal, groupStorage, found });
     const { lastTerm, lastIndex, commitIndex } = found;
     info = { lastTerm, lastIndex, commitIndex };
   } catch (error) {

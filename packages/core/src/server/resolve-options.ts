@@ -29,6 +29,7 @@ import {
   type NodeOptions,
   raftOnlyOptions,
 } from "../types/node-options.js";
+import { deriveMembers, resolveDiscovery } from "./discovery/replica.js";
 
 /** Half of the default election timeout, so that a member that returns is dialed within one. */
 const defaultReconnectMaxMs = 500;
@@ -40,6 +41,7 @@ const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true
   directory: true,
   members: true,
   join: true,
+  discovery: true,
   listenAddress: true,
   certificates: true,
   credentials: true,
@@ -87,10 +89,12 @@ const rules: Partial<Rules<NodeOptions>> = {
  * Validates the options and fills in defaults.
  * @throws {CoreError} `CONFIGURATION_INVALID`, listing every problem.
  */
-export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean): NodeConfig {
-  if (typeof options !== "object" || options === null)
+export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): NodeConfig {
+  if (typeof given !== "object" || given === null)
     throw configurationError(["options must be an object with id, cluster, directory and members"]);
-  validateNodeOptions(options, hasTransport);
+  const discovery = given.discovery === undefined ? null : resolveDiscovery(given.discovery);
+  const options = { ...given, ...(discovery && deriveMembers(discovery)) };
+  validateNodeOptions(options, given, hasTransport);
   const raft = { ...raftCoreDefaults, ...pickRaftOptions(options) };
   const { requestTimeoutMs, tickMs } = resolveRaftNodeOptions(options);
   const address = options.members.find(({ id }) => id === options.id)?.address ?? "";
@@ -100,6 +104,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     directory: options.directory,
     members: [...options.members].sort((a, b) => a.id - b.id),
     join: options.join !== undefined && options.join !== false,
+    discovery,
     seedAddress: typeof options.join === "string" ? options.join : null,
     address,
     listenAddress: options.listenAddress ?? address,
@@ -128,13 +133,21 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
   };
 }
 
-function validateNodeOptions(options: NodeOptions, hasTransport: boolean): void {
+/** @param given - The options before those that `discovery` stands for were added. */
+function validateNodeOptions(
+  options: NodeOptions,
+  given: NodeOptions,
+  hasTransport: boolean,
+): asserts options is NodeOptions & Pick<NodeConfig, "id" | "members"> {
   const validator = new OptionValidator()
     .rejectUnknown(options, {
       ...ownOptions,
       ...Object.fromEntries(raftNames.map((name) => [name, true])),
     })
     .check(options, rules);
+  for (const name of ["id", "members", "join"] as const)
+    if (given.discovery !== undefined && given[name] !== undefined)
+      validator.add(name, "cannot be combined with discovery, which derives it");
   validateMembers(options, validator);
   validateTransportOptions(options, hasTransport, validator);
   validator

@@ -14,6 +14,7 @@ import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory } from "../storage/directory/data-directory.js";
 import { Admission } from "./admission.js";
+import { pinInitialMembers } from "./discovery/replica.js";
 import { DiskMonitor } from "./disk-monitor.js";
 import { exchangeHashes } from "./exchange-hashes.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
@@ -63,11 +64,12 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const fetchStatus: FetchStatus = (member) =>
       memberCalls.callNow(member, statusMethod, undefined, { timeoutMs: config.nonMemberDelayMs });
     const resources = { directory, peers, network, onDataLost, fetchStatus };
-    const { wal, group } = await openOrQuarantine(context, resources, damage);
+    const pinned = { ...context, config: pinInitialMembers(config, directory.state) };
+    const { wal, group } = await openOrQuarantine(pinned, resources, damage);
     context.permissions.group = group;
     if (managedTransport !== null)
       managedTransport.onRotated = (authorities) => directory.recordAuthorities(authorities);
-    admission = new Admission(context, directory, peers, group);
+    admission = new Admission(pinned, directory, peers, group);
     closers.push(
       () => wal.close(),
       () => group.close(),

@@ -25,6 +25,34 @@ export interface TransportOptions extends Omit<TlsTransportOptions, "credentials
   readonly [name: string]: unknown;
 }
 
+/** Forms a cluster from identical replicas, such as the pods of a Kubernetes StatefulSet. */
+export interface DiscoveryOptions {
+  /**
+   * The service's DNS name and the replicas' port, such as `octopii.default.svc:7001`. The name
+   * must resolve to every running replica, ready or not, and `HOSTNAME.NAME` to each one.
+   */
+  readonly name: string;
+  /**
+   * The number of replicas that bootstrap the cluster, from 1 to 100. Replicas with higher ordinals
+   * join it. A replica ignores this once it has been a member.
+   */
+  readonly size: number;
+  /**
+   * This replica's host name, which ends in its ordinal: `octopii-0` is node 1. Default: the
+   * machine's host name.
+   */
+  readonly hostname?: string;
+}
+
+/** {@link DiscoveryOptions} after validation. */
+export interface DiscoveryConfig {
+  readonly name: string;
+  readonly size: number;
+  /** The host name without its ordinal. */
+  readonly prefix: string;
+  readonly id: NodeId;
+}
+
 /** Raft options that only the conformance tests against other implementations change. */
 type ConformanceOnly = "confirmChanges" | "stepDownOnRemoval" | "validateChanges" | "eagerCommits";
 
@@ -39,8 +67,11 @@ export const raftOnlyOptions = ["quiesceTicks", "traceSteps"] as const;
  */
 export interface NodeOptions
   extends Omit<RaftNodeOptions, ConformanceOnly | (typeof raftOnlyOptions)[number]> {
-  /** This node's ID: a positive safe integer, unique for the lifetime of the cluster. */
-  readonly id: NodeId;
+  /**
+   * This node's ID: a positive safe integer, unique for the lifetime of the cluster. Required
+   * unless `discovery` is set.
+   */
+  readonly id?: NodeId;
   /**
    * The cluster name: 1 to 63 characters from `a-z`, `0-9` and `-`. It is stored in every
    * certificate and data directory.
@@ -53,9 +84,14 @@ export interface NodeOptions
    * joins later lists only itself and learns the others from the cluster.
    *
    * These addresses apply until `updateAddress` changes them, so initial members that move together
-   * can restart with their new addresses.
+   * can restart with their new addresses. Required unless `discovery` is set.
    */
-  readonly members: readonly Member[];
+  readonly members?: readonly Member[];
+  /**
+   * Derives `id`, `members` and `join` from the host name and DNS. The leader then promotes each
+   * replica that joins, once it has caught up.
+   */
+  readonly discovery?: DiscoveryOptions;
   /**
    * Set this on a node that joins an existing cluster. Given the address of any member, the node
    * asks to be added as a learner and retries until it succeeds. It does not ask if it is a member
@@ -125,6 +161,7 @@ export interface NodeConfig {
   readonly directory: string;
   readonly members: readonly Member[];
   readonly join: boolean;
+  readonly discovery: DiscoveryConfig | null;
   /** The member to ask when joining; null if this node does not ask to be added. */
   readonly seedAddress: string | null;
   readonly address: string;

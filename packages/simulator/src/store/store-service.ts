@@ -110,7 +110,8 @@ function createHost<D extends StoreDefinition>(
     createNode: (options, dependencies, observe) => {
       const { definition } = scenario;
       const files = dependencies.fileSystem as FileSystem;
-      const engine = options.id % 2 === 1 ? persistentEngine(files, commits) : memoryEngine();
+      const engine =
+        Number(options.id) % 2 === 1 ? persistentEngine(files, commits) : memoryEngine();
       const wrapStateMachine = (machine: StateMachine): StateMachine => {
         const db = readTables(definition, engine);
         replicas.set(machine, { definition, rows: new StoreReplica(engine), db, node: () => node });

@@ -58,6 +58,10 @@ const learnerOperations: readonly Operation[] = ["addLearner", "updateAddress", 
 export class Permissions {
   /** Null until the group has opened. Until then no node is a member. */
   group: RaftGroup | null = null;
+  /** With `discovery`, a removed replica needs the status to find the leader and rejoin. */
+  showsStatusToRemoved = false;
+  /** The removed nodes that may join now, because they were found at their replica's address. */
+  readonly readmitted: Set<NodeId> = new Set();
   readonly #cluster: string;
   readonly #authorize: Authorize | null;
   readonly #logger: Logger;
@@ -79,7 +83,7 @@ export class Permissions {
     const roles = permittedRoles[operation];
     const isOpenToLearner = targetsSelf || roles.includes("learner");
     const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);
-    if (!roles.includes(role))
+    if (!roles.includes(role) && !(role === "removed" && this.#mayReturn(peer, operation)))
       return createDeniedError(peer, role, operation, getRemedy(peer, role, operation));
     if (operation === "internal" || operation === "service" || this.#isAuthorized(peer, operation))
       return null;
@@ -126,6 +130,11 @@ export class Permissions {
   #getRole({ cluster, nodeId, role = "read-write" }: PeerIdentity): Role {
     if (cluster !== null && cluster !== this.#cluster) return "foreign";
     return nodeId === null ? role : this.getNodeRole(nodeId);
+  }
+
+  #mayReturn({ nodeId }: PeerIdentity, operation: AnyOperation): boolean {
+    if (operation === "status") return this.showsStatusToRemoved;
+    return operation === "join" && nodeId !== null && this.readmitted.has(nodeId);
   }
 
   #isLearner(peer: PeerIdentity): boolean {

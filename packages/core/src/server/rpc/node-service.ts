@@ -13,11 +13,14 @@ import type { CallOptions, QueryOptions } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
 import type { NodeStatus } from "../../types/status.js";
 
+/** The limits of a remote call. */
+type ServedOptions = CallOptions & { readonly signal: AbortSignal };
+
 /** The operations that a node exposes over RPC. */
 export interface ServedNode {
   propose(command: Uint8Array, options: CallOptions): Promise<Uint8Array>;
   query(request: Uint8Array, options: QueryOptions, context: RpcContext): Promise<Uint8Array>;
-  operate(message: AdminMessage, options: CallOptions, sender: PeerIdentity): Promise<void>;
+  operate(message: AdminMessage, options: ServedOptions, sender: PeerIdentity): Promise<void>;
   snapshot(options: CallOptions): Promise<number>;
   status(): NodeStatus;
 }
@@ -70,7 +73,7 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
  * retains them.
  */
 function wrapHandler<Request, Response>(
-  handler: (request: Request, options: CallOptions, context: RpcContext) => Promise<Response>,
+  handler: (request: Request, options: ServedOptions, context: RpcContext) => Promise<Response>,
 ) {
   return async (request: Request, context: RpcContext): Promise<Response> => {
     try {

@@ -27,7 +27,7 @@ export interface DirectoryOwner {
 /** The fields of `node.json` that describe the node's place in its cluster. */
 export type DirectoryState = Pick<
   DirectoryIdentity,
-  "storageId" | "clusterId" | "hasHistory" | "peers" | "bootstrapStorageIds"
+  "storageId" | "clusterId" | "hasHistory" | "peers" | "bootstrapStorageIds" | "bootstrapSize"
 >;
 
 /**

@@ -31,10 +31,10 @@ export async function completeOptions(
     ...withoutUndefined(given),
   };
   if (given.members !== undefined) return options;
-  const { id, cluster, members, join, certificates, credentials, dev } = options;
+  const { id, cluster, members, join, discovery, certificates, credentials, dev } = options;
   // A node that was meant for a cluster must never start alone and accept writes.
   if (
-    [id, cluster, members, join, credentials, dev ? undefined : certificates].every(
+    [id, cluster, members, join, discovery, credentials, dev ? undefined : certificates].every(
       (one) => one === undefined,
     )
   ) {
@@ -48,9 +48,9 @@ export async function completeOptions(
     };
   }
   const required = {
-    id,
+    ...(discovery === undefined && { id }),
     cluster,
-    members,
+    ...(discovery === undefined && { members }),
     directory: options.directory,
     certificates: certificates ?? credentials ?? dev,
   };

@@ -1,0 +1,94 @@
+import { getErrorMessage } from "@octopii/common";
+import type { TaskContext } from "../../runtime/task.js";
+import type { DiscoveryConfig } from "../../types/node-options.js";
+import type { NodeStatus } from "../../types/status.js";
+import { validateSeed } from "../join-cluster.js";
+import { type DiscoveryHost, type Sighting, surveyReplicas, withClient } from "./survey.js";
+
+/** The first and the longest delay between two surveys. */
+const surveyDelayMs = { initial: 250, max: 2_000 };
+/** The delay before the first warning of a replica without a cluster, and between warnings. */
+const warningDelayMs = { first: 10_000, next: 30_000 };
+
+/**
+ * Surveys the replicas until a leader contacts this node. Meanwhile it tells `Admission` whether
+ * the cluster may be new, and asks a leader that does not list this node to add it. It runs once
+ * per start, so a replica that is removed while it runs stays removed.
+ * @param onFailure - Receives the reason why the node has no cluster yet, and finally null.
+ */
+export async function findCluster(
+  host: DiscoveryHost,
+  discovery: DiscoveryConfig,
+  sleep: TaskContext["sleep"],
+  onFailure: (cause: string | null) => void,
+): Promise<void> {
+  const { clock, logger } = host.context.dependencies;
+  const { admission, group } = host.running;
+  let warnAt = clock.now() + warningDelayMs.first;
+  for (let delayMs = surveyDelayMs.initial; ; delayMs = Math.min(2 * delayMs, surveyDelayMs.max)) {
+    await sleep(delayMs);
+    if (hasFinished(host)) return onFailure(null);
+    let cause: string | null;
+    try {
+      const sightings = await surveyReplicas(host, discovery.name);
+      const statuses = listStatuses(sightings);
+      const isUsed = statuses.some(({ term, isRecovering }) => term > 0 || isRecovering);
+      cause = isUsed ? null : findGap(sightings, discovery);
+      admission.recordSurvey(isUsed ? "used" : cause === null ? "empty" : "incomplete");
+      await askLeader(host, sightings);
+    } catch (error) {
+      if (host.signal.aborted) return;
+      admission.recordSurvey("incomplete");
+      cause = `Discovery through ${discovery.name} failed; retrying: ${getErrorMessage(error)}`;
+    }
+    onFailure(cause);
+    if (cause === null || clock.now() < warnAt || group.raft.leaderId !== 0) continue;
+    warnAt = clock.now() + warningDelayMs.next;
+    logger.warn({ name: discovery.name }, cause);
+  }
+}
+
+function hasFinished({ context, running }: DiscoveryHost): boolean {
+  return context.events.hasSeenLeader || running.group.raft.stoppedBy !== null;
+}
+
+function listStatuses(sightings: readonly Sighting[]): NodeStatus[] {
+  return sightings.flatMap(({ response }) => (typeof response === "string" ? [] : [response]));
+}
+
+/**
+ * Explains why the survey may have missed a replica that has data, or returns null. One complete
+ * address family is enough, because a node may listen on only one.
+ */
+function findGap(sightings: readonly Sighting[], { name, size }: DiscoveryConfig): string | null {
+  const gaps = [...new Set(sightings.map(({ family }) => family))].sort().map((family) => {
+    const records = sightings.filter((one) => one.family === family);
+    for (const { address, response } of records)
+      if (typeof response === "string")
+        return `No cluster is created until ${address}, an address of ${name}, responds. Start that replica or remove its record. Cause: ${response}`;
+    const ids = listStatuses(records).map(({ id }) => id);
+    for (let id = 1; id <= size; id++)
+      if (!ids.includes(id))
+        return `No cluster is created until ${name} has an address for the replica with ordinal ${id - 1}. The name must list every replica, also those that are not ready.`;
+    return null;
+  });
+  return gaps.includes(null) ? null : (gaps[0] ?? `${name} has no addresses.`);
+}
+
+/** Asks the newest leader to add this node as a learner, unless it is a member. */
+async function askLeader(host: DiscoveryHost, sightings: readonly Sighting[]): Promise<void> {
+  const { config, dependencies } = host.context;
+  const [leader] = sightings
+    .flatMap(({ address, response }) =>
+      typeof response !== "string" && response.role === "leader" ? [{ ...response, address }] : [],
+    )
+    .sort((a, b) => b.term - a.term);
+  if (leader === undefined || hasFinished(host)) return;
+  if (leader.members.some(({ id }) => id === config.id)) return;
+  const mismatch = validateSeed(leader, dependencies.stateMachine.name);
+  if (mismatch !== null) return host.running.group.raft.fail(mismatch);
+  await withClient(host, leader.address, (client) =>
+    client.addLearner(config.id, config.address, { signal: host.signal }),
+  );
+  dependencies.logger.info({ leader: leader.id }, "Joined the cluster as a learner");
+}

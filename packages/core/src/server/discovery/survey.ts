@@ -1,0 +1,73 @@
+import { formatAddress, getErrorMessage, parseAddress } from "@octopii/common";
+import type { ResolvedHost } from "@octopii/interfaces";
+import type { Client } from "../../client/client.js";
+import type { NodeStatus } from "../../types/status.js";
+import { createNodeClient } from "../join-cluster.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
+
+/** The deadline of one status request, including the dial. */
+const statusTimeoutMs = 3_000;
+
+/** What the functions of discovery need from their node. */
+export interface DiscoveryHost {
+  readonly context: NodeContext;
+  readonly running: RunningNode;
+  readonly signal: AbortSignal;
+}
+
+/** One address record of the service name, and the response from that address. */
+export interface Sighting {
+  readonly address: string;
+  readonly family: ResolvedHost["family"];
+  /** The replica's status, or the reason why there is none. */
+  readonly response: NodeStatus | string;
+}
+
+/**
+ * Requests the status from every address of the service name.
+ * @throws the resolver's error.
+ */
+export async function surveyReplicas(host: DiscoveryHost, name: string): Promise<Sighting[]> {
+  const service = parseAddress(name, { minPort: 1 }) ?? { host: name, port: 0 };
+  const records = await untilAborted(
+    host.context.dependencies.resolveHost(service.host),
+    host.signal,
+  );
+  return Promise.all(
+    records.map(async (record) => {
+      const address = formatAddress(record.host, service.port);
+      return { address, family: record.family, response: await fetchStatus(host, address) };
+    }),
+  );
+}
+
+/** Dials `address` and returns the status of the node there, or the reason why there is none. */
+export function fetchStatus(host: DiscoveryHost, address: string): Promise<NodeStatus | string> {
+  const options = { signal: host.signal, timeoutMs: statusTimeoutMs };
+  return withClient(host, address, (client) => client.status(address, options)).catch(
+    getErrorMessage,
+  );
+}
+
+/** Calls `use` with a client of one address, and closes the client afterwards. */
+export async function withClient<Result>(
+  { context, running }: DiscoveryHost,
+  address: string,
+  use: (client: Client) => Promise<Result>,
+): Promise<Result> {
+  const client = createNodeClient(context, running, address);
+  try {
+    return await use(client);
+  } finally {
+    await client.close();
+  }
+}
+
+/** A lookup cannot be cancelled, and must not delay `close()`. */
+function untilAborted<Value>(lookup: Promise<Value>, signal: AbortSignal): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason);
+    signal.addEventListener("abort", onAbort);
+    void lookup.then(resolve, reject).then(() => signal.removeEventListener("abort", onAbort));
+  });
+}

@@ -1,0 +1,225 @@
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import { createNode, identifyReplica, keyValueStore } from "../../src/index.js";
+import { ReplicaSet } from "../support/replica-set.js";
+
+beforeAll(prepareWalrus);
+
+const name = "octopii.ns.svc:7001";
+const five = [1, 2, 3, 4, 5];
+
+/** Starts a cluster with size 3 and these replicas, and writes a key. */
+async function startSet(seed: number, ids: number[]): Promise<ReplicaSet> {
+  const set = new ReplicaSet(seed);
+  set.start(3, ...ids);
+  await set.expectVoters(...ids);
+  await set.write(1);
+  return set;
+}
+
+const remove = (set: ReplicaSet, id: number): Promise<void> =>
+  set.world.runUntilSettled(set.node(1).remove(id));
+
+describe("discovery options", () => {
+  it.each([
+    ["octopii-0", 1, "octopii-0"],
+    ["my-2nd-app-12.octopii.ns.svc.cluster.local", 13, "my-2nd-app-12"],
+  ])("derives the ID and address from %s", (hostname, id, label) => {
+    expect(identifyReplica({ name, size: 3, hostname })).toEqual({
+      id,
+      address: `${label}.${name}`,
+    });
+  });
+
+  it.each([
+    [{ hostname: "web-7d9f8b-x2x" }, {}, "discovery.hostname must be a host name that ends in"],
+    [{ hostname: "web-01" }, {}, "discovery.hostname must be"],
+    [{ name: "octopii" }, {}, "discovery.name must be"],
+    [{ name: "10.0.0.1:7001" }, {}, "discovery.name must be"],
+    [{ size: 0 }, {}, "discovery.size must be"],
+    [{ replicas: 3 }, {}, "discovery.replicas is not an option"],
+    [{}, { id: 1 }, "id cannot be combined with discovery"],
+    [{}, { join: true }, "join cannot be combined with discovery"],
+  ])("rejects %o with %o", (own, others, message) => {
+    const discovery = { name, size: 3, hostname: "octopii-0", ...own };
+    const options = { cluster: "test", directory: "/data", discovery, ...others };
+    expect(() => createNode(options, { stateMachine: keyValueStore() })).toThrow(message);
+  });
+});
+
+describe("bootstrap through DNS", () => {
+  it("waits for late DNS and names the missing record", async () => {
+    const set = new ReplicaSet(1);
+    set.isHidden = (_, id) => id === 3;
+    set.start(3, 1, 2, 3);
+    await set.world.runFor(13_000);
+    expect(set.clusterIds.size).toBe(0);
+    expect(set.logs.join("\n")).toMatch(/1 warn .* has an address for the replica with ordinal 2/);
+    set.isHidden = () => false;
+    await set.expectVoters(1, 2, 3);
+  });
+
+  it("waits for a listed replica that does not respond", async () => {
+    const set = new ReplicaSet(2);
+    set.start(3, 1, 2, 3);
+    set.records.add(4);
+    await set.world.runFor(13_000);
+    expect(set.clusterIds.size).toBe(0);
+    expect(set.logs.join("\n")).toContain("1 warn No cluster is created until 10.0.0.4:7001");
+    set.records.delete(4);
+    await set.expectVoters(1, 2, 3);
+  });
+
+  it("waits while the initial members disagree on the size", async () => {
+    const set = new ReplicaSet(3);
+    set.start(3, 1, 2);
+    set.start(5, 3, 4, 5);
+    await set.world.runFor(5_000);
+    expect(set.clusterIds.size).toBe(0);
+    set.start(3, 3);
+    await set.expectVoters(...five);
+    await set.expectOneCluster();
+  });
+
+  it("ignores a size that changes between the bootstrap and the first entry", async () => {
+    const set = new ReplicaSet(4);
+    set.start(3, 1, 2, 3);
+    await set.world.runUntil(() => [1, 2, 3].every((id) => set.node(id).clusterId !== 0));
+    await set.world.runFor(150);
+    expect(set.node(1).status().lastIndex).toBe(0);
+    set.stop(1, 2, 3);
+    set.start(1, 1);
+    await set.world.runFor(3_000);
+    expect(set.clusterIds.size).toBe(0);
+    set.start(1, 2, 3);
+    await set.expectVoters(1, 2, 3);
+  });
+});
+
+describe("replaced volumes", () => {
+  it.each([1, 3, 5])("repairs the first replica, restarted with size %i", async (size) => {
+    const set = await startSet(size, [1, 2, 3]);
+    set.wipe(1);
+    await set.world.runFor(2_000);
+    set.start(size, 1);
+    await set.expectVoters(1, 2, 3);
+    await set.expectOneCluster();
+  });
+
+  it("creates no cluster if only DNS reveals the later members, even once they stop", async () => {
+    const set = await startSet(5, five);
+    set.wipe(1, 2, 3);
+    set.isHidden = (asker) => asker > 3;
+    set.start(3, 1, 2, 3);
+    await set.world.runFor(3_000);
+    set.stop(4, 5);
+    set.start(3, 1, 2, 3);
+    await set.world.runFor(5_000);
+    expect(set.clusterIds.size).toBe(1);
+    expect(set.node(1).status().isRecovering).toBe(true);
+  });
+
+  it("creates no cluster if a later member that DNS omits dials any initial member", async () => {
+    const set = await startSet(6, five);
+    set.wipe(1, 2, 3);
+    set.isHidden = (asker, id) => (asker > 3 ? id !== 3 : id > 3);
+    set.start(3, 1, 2, 3);
+    await set.world.runFor(6_000);
+    expect(set.clusterIds.size).toBe(1);
+    expect(set.node(1).status().isRecovering).toBe(true);
+  });
+
+  it("creates no cluster while a replica below the size is stopped", async () => {
+    const set = await startSet(7, five);
+    set.wipe(1, 2, 3, 4);
+    set.stop(5);
+    set.start(5, 1, 2, 3, 4);
+    await set.world.runFor(6_000);
+    expect(set.clusterIds.size).toBe(1);
+  });
+});
+
+describe("scaling", () => {
+  it.each([
+    [3, "kept"],
+    [3, "replaced"],
+    [5, "kept"],
+    [5, "replaced"],
+  ])("goes from 3 to 5, 3 and 5 replicas with size %i and %s volumes", async (size, volumes) => {
+    const set = await startSet(size, [1, 2, 3]);
+    const seen = new Set<string>();
+    set.node(1).events.on("membership:changed", ({ learners }) => {
+      for (const id of learners) seen.add(`learner ${id}`);
+    });
+    set.start(size, 4, 5);
+    await set.expectVoters(...five);
+    expect(seen).toEqual(new Set(["learner 4", "learner 5"]));
+    expect(set.logs.filter((line) => line.includes(" error "))).toEqual([]);
+    // Node 5 sees its removal and keeps running. Node 4 misses its own.
+    await remove(set, 5);
+    set.stop(4);
+    await set.world.runFor(4_000);
+    await remove(set, 4);
+    await set.expectVoters(1, 2, 3);
+    set[volumes === "kept" ? "stop" : "wipe"](4, 5);
+    await set.write(2);
+    set.start(size, 4, 5);
+    await set.expectVoters(...five);
+    set.stop(1, 2);
+    await set.expectOneCluster();
+  });
+
+  it("keeps replicas that were stopped but not removed as voters", async () => {
+    const set = await startSet(8, five);
+    set.stop(4, 5);
+    await set.world.runFor(5_000);
+    await set.write(1);
+    expect(set.node(1).membership()).toHaveLength(5);
+    set.start(3, 4, 5);
+    await set.expectVoters(...five);
+    await set.expectOneCluster();
+  });
+
+  it("neither promotes nor readmits a node that is not at its replica's address", async () => {
+    const set = await startSet(9, [1, 2, 3, 4]);
+    await remove(set, 4);
+    set.isHidden = (_, id) => id > 3;
+    set.start(3, 4, 5);
+    await set.world.runFor(12_000);
+    expect(set.node(1).membership().slice(3)).toMatchObject([{ id: 5, membership: "learner" }]);
+    set.isHidden = () => false;
+    await set.expectVoters(...five);
+  });
+});
+
+// DISCOVERY_SEEDS=1000 runs more.
+const seeds = Array.from({ length: Number(process.env.DISCOVERY_SEEDS ?? 20) }, (_, seed) => seed);
+
+it.each(seeds)("forms one cluster under random starts, DNS and wipes, seed %i", async (seed) => {
+  const set = new ReplicaSet(seed);
+  const { random } = set.world.process("operator");
+  const pick = (count: number): number => random.uint32() % count;
+  const disturb = async (getSize: () => number, wipeable: number[]): Promise<void> => {
+    for (let step = 0; step < 12; step++) {
+      const id = 1 + pick(5);
+      const hidden = Array.from({ length: 36 }, () => pick(8) === 0);
+      set.isHidden = (asker, other) => hidden[6 * asker + other] === true;
+      if (wipeable.includes(id) && pick(2) === 0) set.wipe(id);
+      if (pick(5) === 0) set.stop(id);
+      else set.start(getSize(), id);
+      await set.world.runFor(pick(3) === 0 ? pick(2_500) : pick(60));
+    }
+    set.isHidden = () => false;
+  };
+  const size = [1, 3, 3, 5][pick(4)] ?? 3;
+  // Only replicas that cannot hold a quorum's data lose their volumes.
+  await disturb(() => size, size === 1 ? [] : [2 + pick(4)]);
+  set.start(size, ...five.filter((id) => !set.nodes.has(id)));
+  await set.expectVoters(...five);
+  await set.write(1 + pick(5));
+  // With size 1, a wiped first replica and a DNS server that hides all others look like a new set.
+  await disturb(() => 3 + pick(4), [1 + pick(5), 1 + pick(5)]);
+  set.start(size, ...five.filter((id) => !set.nodes.has(id)));
+  await set.expectVoters(...five);
+  await set.expectOneCluster();
+});
