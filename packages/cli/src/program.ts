@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { arrayOf, aString, checkArgument, withMethods } from "@octopii/common";
 import { Command, CommanderError } from "commander";
 import { type CommandContext, type Io, usageError } from "./command.js";
+import { addBackupCommand } from "./commands/backup.js";
 import { addCertsCommand } from "./commands/certs.js";
 import { addDevCommand } from "./commands/dev.js";
 import { addKvCommand } from "./commands/kv.js";
@@ -10,6 +11,7 @@ import { addMembersCommand } from "./commands/members.js";
 import { addNodeCommand } from "./commands/node.js";
 import { addReceiveCommand } from "./commands/receive.js";
 import { addRecoverCommand } from "./commands/recover.js";
+import { addRestoreCommand } from "./commands/restore.js";
 import { addSendCommand } from "./commands/send.js";
 import { addSimCommand } from "./commands/sim.js";
 import { addSkipCommand } from "./commands/skip.js";
@@ -28,6 +30,8 @@ const commands = [
   addMembersCommand,
   addTransferCommand,
   addSnapshotCommand,
+  addBackupCommand,
+  addRestoreCommand,
   addSkipCommand,
   addRecoverCommand,
   addKvCommand,

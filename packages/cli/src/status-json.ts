@@ -21,6 +21,8 @@ export interface NodeJson {
   readonly waitingFor: NodeStatus["waitingFor"];
   /** The conditions on the node that need an operator. */
   readonly alarms: NodeStatus["alarms"];
+  /** When the node's last scheduled backup began, in milliseconds since 1970. */
+  readonly lastBackupAt: number | null;
   /** Why the node could not be queried. */
   readonly error: string | null;
   /** The members that this node cannot reach, and why. */
@@ -64,6 +66,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       isRecovering: row.status?.isRecovering ?? false,
       waitingFor: row.status?.waitingFor ?? [],
       alarms: row.status?.alarms ?? [],
+      lastBackupAt: row.status?.lastBackupAt ?? null,
       error: row.error ?? null,
       unreachable: findUnreachable(row),
     })),

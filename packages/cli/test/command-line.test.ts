@@ -9,6 +9,8 @@ const commands = [
   "members",
   "transfer",
   "snapshot",
+  "backup",
+  "restore",
   "skip",
   "recover",
   "kv",

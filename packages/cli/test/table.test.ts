@@ -38,6 +38,7 @@ function status(
     isRecovering: false,
     waitingFor: [],
     disk: null,
+    lastBackupAt: null,
     alarms: [],
     members: [],
   };

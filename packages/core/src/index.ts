@@ -51,6 +51,7 @@ export type { LogEntriesOptions, LogEntry } from "./replication/log-entries.js";
 export * from "./runtime/index.js";
 export { closeOnSignal } from "./server/adapters/close-on-signal.js";
 export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
+export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
 export { createNode } from "./server/cluster-node.js";
 export type { NodeDependencies } from "./server/dependencies.js";
 export { identifyReplica } from "./server/discovery/replica.js";
@@ -71,6 +72,13 @@ export type {
   LogDivergedAlarm,
   StateDivergedAlarm,
 } from "./types/alarm.js";
+export type {
+  BackupInfo,
+  BackupOptions,
+  BackupProgress,
+  BackupSchedule,
+  BackupTarget,
+} from "./types/backup.js";
 export type { CallOptions, Consistency, QueryOptions } from "./types/call-options.js";
 export {
   CoreError,

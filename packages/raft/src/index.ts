@@ -99,4 +99,5 @@ export type {
   Term,
   TermRun,
 } from "./types.js";
+export { recoveringIndex } from "./types.js";
 export { decodeMessages, encodeMessages, messageFormatVersion } from "./wire/message-codec.js";

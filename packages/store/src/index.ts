@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export { closeOnSignal } from "@octopii/core";
+export { type BackupInfo, closeOnSignal, verifyBackup } from "@octopii/core";
 export type { CertificateOptions } from "./client/adapters/load-credentials.js";
 export { type ConnectOptions, connect } from "./client/connect.js";
 export type {
@@ -68,5 +68,6 @@ export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
 export { memoryEngine } from "./engine/memory-engine.js";
 export { decodeRow, readTables } from "./executor/inspect.js";
 export { createStoreNode } from "./node/create-store-node.js";
+export { restoreNode } from "./node/restore-node.js";
 export { type StartOptions, startNode } from "./node/start-node.js";
 export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";

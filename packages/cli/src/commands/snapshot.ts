@@ -7,8 +7,8 @@ import { describeError } from "../errors.js";
 import { fetchLeaderStatus } from "../leader-status.js";
 
 const help = `
-Nodes take snapshots automatically as their logs grow. Use this command before a
-backup or an upgrade. Reads and writes continue while it runs.
+Nodes take snapshots automatically as their logs grow. Use this command before
+an upgrade. Reads and writes continue while it runs.
 
 Examples:
   octopii snapshot

@@ -1,4 +1,4 @@
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import {
   createNode,
   isCoreError,
@@ -31,6 +31,7 @@ const plainOptions: Record<
   shippingLane: true,
   maxRpcMemoryBytes: true,
   maxClients: true,
+  backup: true,
   reconnectMinMs: true,
   reconnectMaxMs: true,
   closeTimeoutMs: true,
@@ -88,6 +89,7 @@ export function readNodeConfig(path: string | undefined): NodeOptions {
   const options = {
     ...plain,
     directory: file.filePath("directory"),
+    backup: resolveDirectory(dirname(file.path), plain.backup),
     members: plain.discovery === undefined ? readMembers(file) : file.get("members"),
     certificates: readCertificatesOption(file),
   } as unknown as NodeOptions;
@@ -102,7 +104,15 @@ function openNodeConfig(path: string | undefined): ConfigFile {
     throw usageError("pass --config <file>, or set the OCTOPII_* variables");
   // Paths in variables are relative to the working directory, not to the file.
   for (const name of paths) if (name in defaults) defaults[name] = resolve(String(defaults[name]));
+  defaults.backup &&= resolveDirectory(".", defaults.backup);
   return new ConfigFile(path, nodeConfigFields, {}, defaults);
+}
+
+/** Makes the `directory` of the `backup` option absolute. Core reports invalid values. */
+function resolveDirectory(base: string, backup: unknown): unknown {
+  const { directory } = Object(backup);
+  if (typeof directory !== "string" || directory === "") return backup;
+  return { ...(backup as object), directory: resolve(base, directory) };
 }
 
 /** Reads a field, and records `null` as a problem. Only an omitted field selects the default. */

@@ -18,7 +18,10 @@ export class ProgressLine {
     this.#stderr = stderr;
   }
 
-  update(name: string, { transferredBytes, totalBytes }: TransferProgress): void {
+  update(
+    name: string,
+    { transferredBytes, totalBytes }: Pick<TransferProgress, "transferredBytes" | "totalBytes">,
+  ): void {
     const now = performance.now();
     const isTerminal = this.#stderr.isTTY === true;
     if (now - this.#printedAt < (isTerminal ? terminalIntervalMs : lineIntervalMs)) return;
@@ -33,6 +36,12 @@ export class ProgressLine {
       isTerminal ? `\r\x1b[K${line.slice(0, (this.#stderr.columns ?? 80) - 1)}` : `${line}\n`,
     );
     this.#isOnLine = isTerminal;
+  }
+
+  /** Erases the progress line. */
+  clear(): void {
+    if (this.#isOnLine) this.#stderr.write("\r\x1b[K");
+    this.#isOnLine = false;
   }
 
   /** Replaces the progress line with a permanent one. */

@@ -10,7 +10,7 @@ import {
   type Rules,
   withMethods,
 } from "@octopii/common";
-import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
+import type { Clock, FileSystem, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
 import {
   type CallTarget,
   type Channel,
@@ -21,11 +21,12 @@ import {
   type Method,
   type StreamMethod,
 } from "@octopii/rpc";
-import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { type AdminRequest, adminMethod, validateAdminRequest } from "../protocol/admin-request.js";
 import { AdminBase, type ClusterAdmin } from "../protocol/cluster-admin.js";
 import { encodePlain } from "../protocol/envelope.js";
 import {
+  backupMethod,
   proposeMethod,
   queryMethod,
   snapshotMethod,
@@ -35,7 +36,9 @@ import {
 import { maxCallTimeoutMs, validateCallOptions } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
+import { writeBackup } from "../storage/backups/write-backup.js";
 import { isAddress } from "../types/address.js";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateCommand } from "../types/errors.js";
 import type { NodeStatus } from "../types/status.js";
@@ -80,6 +83,8 @@ export interface ClientDependencies {
   readonly scheduler?: Scheduler;
   readonly random?: Random;
   readonly logger?: Logger;
+  /** Where `backup` writes a path. */
+  readonly fileSystem?: FileSystem;
 }
 
 /**
@@ -117,6 +122,11 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions, Cha
    */
   snapshotAt(address: string, options?: CallOptions): Promise<number>;
   /**
+   * Like `Node.backup`, taken by any member and written on this machine. Needs the `admin` role. An
+   * interrupted transfer is not resumed.
+   */
+  backup(target: BackupTarget, options?: BackupOptions): Promise<BackupInfo>;
+  /**
    * Closes the connections and the transport. Pending calls reject. Repeated calls return the same
    * promise.
    */
@@ -153,6 +163,7 @@ export function createClient(options: ClientOptions, provided: ClientDependencie
 
 class ClusterClient extends AdminBase implements Client {
   readonly #clock: Clock;
+  readonly #files: { readonly fileSystem: FileSystem; readonly random: Random };
   readonly #retryTimers: RetryTimers;
   readonly #channel: Channel;
   readonly #tracker: LeaderTracker;
@@ -171,6 +182,7 @@ class ClusterClient extends AdminBase implements Client {
       logger,
     } = provided;
     this.#clock = clock;
+    this.#files = { fileSystem: provided.fileSystem ?? nodeFileSystem, random };
     this.#retryTimers = new RetryTimers(scheduler);
     this.#maxEntryBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
     this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
@@ -230,6 +242,12 @@ class ClusterClient extends AdminBase implements Client {
 
   snapshotAt(address: string, options: CallOptions = {}): Promise<number> {
     return this.#call(snapshotMethod, undefined, options, pinTo(address));
+  }
+
+  backup(target: BackupTarget, options: BackupOptions = {}): Promise<BackupInfo> {
+    const open = (signal?: AbortSignal) =>
+      this.stream(backupMethod, [], { idempotent: true, ...(signal && { signal }) });
+    return writeBackup(open, target, options, this.#files);
   }
 
   call<Request, Response>(

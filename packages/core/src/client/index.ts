@@ -25,6 +25,7 @@ export type {
   LogDivergedAlarm,
   StateDivergedAlarm,
 } from "../types/alarm.js";
+export type { BackupInfo, BackupOptions, BackupProgress, BackupTarget } from "../types/backup.js";
 export type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 export {
   CoreError,

@@ -1,5 +1,14 @@
 import type { NodeId } from "@octopii/interfaces";
-import { bytesCodec, cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
+import {
+  bytesCodec,
+  cborCodec,
+  defineMethod,
+  defineStream,
+  type Method,
+  type StreamMethod,
+  voidCodec,
+} from "@octopii/rpc";
+import type { BackupInfo } from "../types/backup.js";
 import type { NodeStatus } from "../types/status.js";
 
 /** Whether the name is reserved for built-in methods, and never routed to the application. */
@@ -64,3 +73,12 @@ export const snapshotMethod: Method<void, number> = defineMethod("octopii.snapsh
   request: voidCodec,
   response: cborCodec<number>(),
 });
+
+/** Makes the receiving node take a backup. Streams its description, then its bytes. */
+export const backupMethod: StreamMethod<void, BackupInfo | Uint8Array> = defineStream(
+  "octopii.backup",
+  {
+    request: voidCodec,
+    response: cborCodec<BackupInfo | Uint8Array>(),
+  },
+);

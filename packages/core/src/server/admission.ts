@@ -34,6 +34,8 @@ const warningDelayMs = { first: 5_000, next: 30_000 };
  * Only one member counts the reports, because a report could otherwise be outdated by another
  * member's bootstrap. With `discovery`, the coordinator also needs a survey in which every replica
  * is empty, because a replica that joined later may hold the only data.
+ *
+ * Directories that were restored from a backup bootstrap in the same way, but without a survey.
  */
 export class Admission {
   readonly #context: AdmissionContext;
@@ -64,9 +66,9 @@ export class Admission {
     this.#group = group;
     this.#raft = group.raft;
     this.#initialIds = join ? [] : members.map(({ id }) => id).sort((a, b) => a - b);
-    const { storageId, clusterId, hasHistory } = directory.state;
+    const { storageId, clusterId, hasHistory, backup } = directory.state;
     const stateMachineHash = hashText(context.dependencies.stateMachine.name ?? "");
-    const membersHash = join ? 0 : hashText(this.#initialIds.join(" "));
+    const membersHash = join ? 0 : hashText(this.#initialIds.join(" ") + (backup ?? ""));
     // A joining node forgets its cluster until it has entries, so that its seed can be corrected.
     const isUnbound = join && !hasHistory && group.isLogEmpty;
     this.#identity = {
@@ -78,7 +80,7 @@ export class Admission {
     };
     // A single initial member has no reports to wait for. Members added since will dial it.
     // They also dial a replica whose DNS server does not list them yet.
-    this.#needsSurvey = context.config.discovery !== null;
+    this.#needsSurvey = context.config.discovery !== null && backup === undefined;
     const listenMs = this.#initialIds.length === 1 || this.#needsSurvey ? twoElectionTimeoutsMs : 0;
     this.#listenUntil = context.dependencies.clock.now() + listenMs;
   }
@@ -87,12 +89,22 @@ export class Admission {
     return this.#identity.clusterId;
   }
 
+  get isRestored(): boolean {
+    return this.#directory.state.backup !== undefined;
+  }
+
+  /** Whether the node was restored and still waits for the other restored members. */
+  get isRestoring(): boolean {
+    return this.isRestored && this.clusterId === 0;
+  }
+
   /** Enables handshakes and dials the members. */
   start(): void {
     const directory = this.#directory;
     this.#peers.start(
       new KnownPeers(directory.state.peers, {
-        getIdentity: () => this.#identity,
+        getIdentity: () =>
+          this.isRestoring ? { ...this.#identity, isRestoring: true } : this.#identity,
         getBootstrapStorageId: (id) => this.#getBootstrapStorageId(id),
         onReport: (id, report) => this.#onReport(id, report),
         save: (peers) => this.#save(directory.update({ peers })),
@@ -119,6 +131,7 @@ export class Admission {
 
   /** Records whether the replicas that DNS lists have data. `incomplete` means unknown. */
   recordSurvey(result: "empty" | "used" | "incomplete"): void {
+    if (this.isRestored) return;
     this.#needsSurvey = result !== "empty";
     const isCoordinator = this.#initialIds[0] === this.#context.config.id;
     if (result !== "used" || !isCoordinator || !this.#isNew || this.#isBusy) return;

@@ -20,6 +20,7 @@ import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import { readIndexForClient } from "../replication/read-index.js";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
 import type { Instrumentation } from "../types/instrumentation.js";
@@ -29,6 +30,7 @@ import { validateAddressee } from "../types/state-machine-name.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { runOrForward } from "./admin/run-or-forward.js";
 import type { Admission } from "./admission.js";
+import { NodeBackups } from "./backup/node-backups.js";
 import {
   type NodeDependencies,
   resolveDependencies,
@@ -77,6 +79,7 @@ class ClusterNode extends AdminBase implements Node {
   /** The proposals and queries that `close()` waits for. */
   readonly #pending = new PendingWork();
   readonly #leaderPolls: LeaderPolls;
+  readonly #backups: NodeBackups;
   #running: RunningNode | null = null;
   #isAccepting = true;
   #isElectionEnabled = true;
@@ -110,6 +113,10 @@ class ClusterNode extends AdminBase implements Node {
       recorders: new Recorders(clock),
       events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
     };
+    this.#backups = new NodeBackups(this.#context, {
+      expectReady: () => this.#expectReady(),
+      attempts: (options) => this.#createRetryContext(options),
+    });
     this.#leaderPolls = new LeaderPolls(() => this.status(), this.events, scheduler);
   }
 
@@ -186,7 +193,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   status(): NodeStatus {
-    return getStatus(this.#context, this.#running, this.#isStopped);
+    return getStatus(this.#context, this.#running, this.#isStopped, this.#backups.lastScheduledAt);
   }
 
   instrument(metrics: Metrics): Instrumentation {
@@ -196,6 +203,10 @@ class ClusterNode extends AdminBase implements Node {
 
   get clusterId(): number {
     return this.#running?.admission.clusterId ?? 0;
+  }
+
+  get isRestored(): boolean {
+    return this.#running?.admission.isRestored ?? false;
   }
 
   get isLeader(): boolean {
@@ -223,6 +234,10 @@ class ClusterNode extends AdminBase implements Node {
     return this.#createRetryContext(options).once(
       async (attempt) => (await this.#expectRunning().group.raft.snapshot(attempt)).index,
     );
+  }
+
+  backup(target: BackupTarget, options: BackupOptions = {}): Promise<BackupInfo> {
+    return this.#backups.write(target, options);
   }
 
   campaign(): void {
@@ -318,6 +333,7 @@ class ClusterNode extends AdminBase implements Node {
       status: () => this.status(),
     };
     serveNode(running.rpc.router, served, maxEntryBytes);
+    this.#backups.start(running.rpc.router);
     serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
     running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));
     startJoining(this.#context, running, (cause) => {

@@ -6,6 +6,7 @@ import type { Peers } from "../network/peers/peers.js";
 import type { MemberCalls } from "../protocol/member-calls.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import type { RaftGroup } from "../replication/raft-group.js";
+import type { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Admission } from "./admission.js";
 import type { ResolvedDependencies } from "./dependencies.js";
@@ -38,6 +39,7 @@ export interface RunningNode {
   readonly memberCalls: MemberCalls;
   readonly wal: Pick<Walrus, "status">;
   readonly group: RaftGroup;
+  readonly snapshots: FileSnapshotStorage;
   readonly admission: Admission;
   readonly diskMonitor: DiskMonitor;
   /** Closes every component, even if some fail to close. */

@@ -10,6 +10,7 @@ export function getStatus(
   { config: { id, cluster, address }, dependencies }: NodeContext,
   running: RunningNode | null,
   isStopped: boolean,
+  lastBackupAt: number | null,
 ): NodeStatus {
   const group = running?.group;
   const raft = group?.raft.status();
@@ -34,6 +35,7 @@ export function getStatus(
     waitingFor: running?.admission.waitingFor ?? [],
     alarms: group?.alarms.list() ?? [],
     disk: running?.diskMonitor.usage ?? null,
+    lastBackupAt,
     members: running === null || raft === undefined ? [] : toMemberStatuses(raft, running),
   };
 }

@@ -3,6 +3,7 @@ import type { Method, NotifyOptions, OneWayMethod, RpcMetadata } from "@octopii/
 import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import type { Instrumentation } from "../types/instrumentation.js";
 import type { Operation } from "../types/operation.js";
@@ -14,10 +15,12 @@ import type { NodeLane } from "./node-lane.js";
 export interface Node extends ClusterAdmin {
   readonly id: NodeId;
   /**
-   * A random number that all members share, and that `recoverCluster` changes. It is 0 until the
-   * running node has learned it.
+   * A random number that all members share, and that `recoverCluster` and `restoreBackup` change.
+   * It is 0 until the running node has learned it.
    */
   readonly clusterId: number;
+  /** Whether `restoreBackup` created the data directory of this running node. */
+  readonly isRestored: boolean;
   /**
    * Validates the data directory and certificate, listens, loads the log and starts Raft. If it
    * fails, no existing file has changed and nothing is left open; create a new node to try again.
@@ -53,6 +56,13 @@ export interface Node extends ClusterAdmin {
    * @throws {CoreError} `SNAPSHOT_FAILED`.
    */
   snapshot(options?: CallOptions): Promise<number>;
+  /**
+   * Writes a checksummed backup that contains every write acknowledged before the call. Any member
+   * can take one while it serves requests. It needs a quorum, and disk space for a snapshot.
+   * @throws {CoreError} `BACKUP_FAILED`, `SNAPSHOT_FAILED`, `UNAVAILABLE`, `TIMEOUT`, `HALTED` or
+   *   `NOT_RUNNING`.
+   */
+  backup(target: BackupTarget, options?: BackupOptions): Promise<BackupInfo>;
   /**
    * Starts an election now. Does nothing on a candidate, a leader or a learner. It also does
    * nothing while the node replays its log or restores a snapshot, or, with `leaseReads`, within an

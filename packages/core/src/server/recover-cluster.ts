@@ -12,7 +12,13 @@ import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeOptions } from "../types/node-options.js";
 import type { NodeDependencies } from "./dependencies.js";
-import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from "./open-storage.js";
+import {
+  createDataDirectory,
+  createSnapshotStorage,
+  isDamage,
+  openLog,
+  type StorageContext,
+} from "./open-storage.js";
 import { resolveNodeOptions } from "./resolve-options.js";
 import { loadCertificates } from "./transport/certificate-files.js";
 
@@ -31,7 +37,7 @@ export interface RecoveryInfo {
   readonly commitIndex: number;
 }
 
-/** The dependencies of {@link inspectNode} and {@link recoverCluster}. */
+/** The dependencies of the functions that work on the files of a stopped node. */
 export type StorageDependencies = Pick<
   NodeDependencies,
   "fileSystem" | "clock" | "scheduler" | "random" | "logger"
@@ -83,6 +89,19 @@ export function recoverCluster(
   });
 }
 
+/** Fills in the defaults. */
+export function resolveStorageDependencies(
+  provided: StorageDependencies,
+): StorageContext["dependencies"] {
+  return {
+    fileSystem: provided.fileSystem ?? nodeFileSystem,
+    clock: provided.clock ?? systemClock,
+    scheduler: provided.scheduler ?? systemScheduler,
+    random: provided.random ?? systemRandom,
+    logger: provided.logger ?? noopLogger,
+  };
+}
+
 interface Survivor {
   readonly id: number;
   readonly directory: DataDirectory;
@@ -98,13 +117,7 @@ async function withSurvivor(
 ): Promise<RecoveryInfo> {
   checkDependencies("Recovery", provided);
   const config = resolveNodeOptions(options, true);
-  const dependencies = {
-    fileSystem: provided.fileSystem ?? nodeFileSystem,
-    clock: provided.clock ?? systemClock,
-    scheduler: provided.scheduler ?? systemScheduler,
-    random: provided.random ?? systemRandom,
-    logger: provided.logger ?? noopLogger,
-  };
+  const dependencies = resolveStorageDependencies(provided);
   const directory = createDataDirectory({
     config: await loadCertificates(config, dependencies.fileSystem),
     dependencies,

@@ -22,6 +22,7 @@ import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { findNonTextFields, pemTextReason } from "../network/tls/validate-credentials.js";
 import { maxEnvelopeOverheadBytes } from "../protocol/envelope.js";
 import { isAddress } from "../types/address.js";
+import type { BackupSchedule } from "../types/backup.js";
 import { CoreError, configurationError } from "../types/errors.js";
 import {
   type Member,
@@ -51,6 +52,7 @@ const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true
   shippingLane: true,
   maxRpcMemoryBytes: true,
   maxClients: true,
+  backup: true,
   reconnectMinMs: true,
   reconnectMaxMs: true,
   closeTimeoutMs: true,
@@ -59,6 +61,12 @@ const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true
 const memberRules: Rules<Member> = {
   id: integer(1),
   address: rule("host:port", (value) => isAddress(value, 1)),
+};
+
+const backupRules: Rules<BackupSchedule> = {
+  directory: text("a path"),
+  intervalMs: optional(integer(1, maxTimerMs)),
+  keep: optional(integer(1)),
 };
 
 const rules: Partial<Rules<NodeOptions>> = {
@@ -122,6 +130,7 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     shippingLane: resolveShippingLaneOptions(options.shippingLane),
     maxRpcMemoryBytes: options.maxRpcMemoryBytes ?? rpcDefaults.maxMemoryBytes,
     maxClients: options.maxClients ?? 2_048,
+    backup: options.backup === undefined ? null : resolveBackupSchedule(options.backup),
     reconnectMinMs: options.reconnectMinMs ?? 100,
     reconnectMaxMs:
       options.reconnectMaxMs ?? Math.max(options.reconnectMinMs ?? 100, defaultReconnectMaxMs),
@@ -149,6 +158,10 @@ function validateNodeOptions(
     if (given.discovery !== undefined && given[name] !== undefined)
       validator.add(name, "cannot be combined with discovery, which derives it");
   validateMembers(options, validator);
+  if (options.backup !== undefined)
+    validator
+      .rejectUnknown(options.backup, backupRules, "backup.")
+      .check({ ...options.backup }, backupRules, "backup.");
   validateTransportOptions(options, hasTransport, validator);
   validator
     .include(() => resolveRaftCoreOptions(pickRaftOptions(options)))
@@ -230,6 +243,14 @@ function validateMembers(options: NodeOptions, validator: OptionValidator): void
   });
   if (memberRules.id.accepts(options.id) && !members.some(({ id }) => id === options.id))
     validator.add("members", `must include this node, ${options.id}`);
+}
+
+function resolveBackupSchedule({
+  directory,
+  intervalMs = 3_600_000,
+  keep = 24,
+}: BackupSchedule): Required<BackupSchedule> {
+  return { directory, intervalMs, keep };
 }
 
 const raftNames = [...Object.keys(raftCoreDefaults), ...Object.keys(raftNodeDefaults)].filter(

@@ -13,6 +13,7 @@ import { leaderMethod, snapshotMethod, statusMethod } from "../protocol/methods.
 import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory } from "../storage/directory/data-directory.js";
+import type { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
 import { Admission } from "./admission.js";
 import { pinInitialMembers } from "./discovery/replica.js";
 import { DiskMonitor } from "./disk-monitor.js";
@@ -65,7 +66,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       memberCalls.callNow(member, statusMethod, undefined, { timeoutMs: config.nonMemberDelayMs });
     const resources = { directory, peers, network, onDataLost, fetchStatus };
     const pinned = { ...context, config: pinInitialMembers(config, directory.state) };
-    const { wal, group } = await openOrQuarantine(pinned, resources, damage);
+    const { wal, group, snapshots } = await openOrQuarantine(pinned, resources, damage);
     context.permissions.group = group;
     if (managedTransport !== null)
       managedTransport.onRotated = (authorities) => directory.recordAuthorities(authorities);
@@ -97,6 +98,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       memberCalls,
       wal,
       group,
+      snapshots,
       admission,
       diskMonitor: new DiskMonitor(context, group),
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
@@ -145,7 +147,7 @@ async function openOrQuarantine(
   context: NodeContext,
   resources: HostResources,
   damage: string | null,
-): Promise<{ wal: Walrus; group: RaftGroup }> {
+): Promise<{ wal: Walrus; group: RaftGroup; snapshots: FileSnapshotStorage }> {
   const { directory } = resources;
   if (damage === null) await directory.claim();
   else {
@@ -160,7 +162,8 @@ async function openOrQuarantine(
     const mayResume = context.dependencies.stateMachine.persistence !== undefined;
     const onSync = (durationMs: number): void => context.recorders.recordFsync(durationMs);
     wal = await openLog(context, directory, { mayResume, onSync });
-    return { wal, group: await openGroup(context, resources, wal) };
+    const snapshots = createSnapshotStorage(context);
+    return { wal, snapshots, group: await openGroup(context, resources, wal, snapshots) };
   } catch (error) {
     // Report the original error, not a failure to close.
     await wal?.close().catch(() => undefined);
@@ -174,10 +177,10 @@ async function openGroup(
   context: NodeContext,
   { directory, peers, network, onDataLost, fetchStatus }: HostResources,
   wal: Walrus,
+  snapshots: FileSnapshotStorage,
 ): Promise<RaftGroup> {
   const { config, dependencies, events } = context;
   const { stateMachine, clock, scheduler, random, logger, background, onEvent } = dependencies;
-  const snapshots = createSnapshotStorage(context);
   await snapshots.prepare();
   const host = {
     wal,

@@ -46,6 +46,8 @@ import type {
  * - `STATE_MACHINE_MISMATCH`: the call, the data directory or the cluster is meant for a state
  *   machine with another name than the node's. Nothing was changed.
  * - `SNAPSHOT_FAILED`: a snapshot could not be taken. No data is lost.
+ * - `BACKUP_FAILED`: a backup could not be produced or written. `cause` has the reason.
+ * - `BACKUP_INVALID`: the backup at `details.path` is unreadable, truncated or corrupt.
  * - `CLOSE_TIMEOUT`: `close()` did not finish within `closeTimeoutMs`, usually because the disk
  *   does not respond. The data directory stays locked until it does, or until the process ends.
  * - `INTERNAL`: the member failed unexpectedly, for example in the state machine's `query`. See its
@@ -75,6 +77,8 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_HALTED"
   | "OCTOPII_CORE_STATE_MACHINE_MISMATCH"
   | "OCTOPII_CORE_SNAPSHOT_FAILED"
+  | "OCTOPII_CORE_BACKUP_FAILED"
+  | "OCTOPII_CORE_BACKUP_INVALID"
   | "OCTOPII_CORE_CLOSE_TIMEOUT"
   | "OCTOPII_CORE_INTERNAL";
 

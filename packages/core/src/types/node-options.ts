@@ -2,6 +2,7 @@ import type { CertificateFiles } from "@octopii/certificates";
 import type { NodeId, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import type { RaftNodeOptions } from "@octopii/raft";
 import type { ShippingLaneConfig, ShippingLaneOptions } from "@octopii/shipping-lane";
+import type { BackupSchedule } from "./backup.js";
 
 /**
  * `auto` listens on QUIC and TCP at one port number. It dials QUIC, and falls back to TCP if the
@@ -140,6 +141,11 @@ export interface NodeOptions
    * connections than this. Default: 2,048.
    */
   readonly maxClients?: number;
+  /**
+   * Makes this node write backups periodically and delete its oldest ones. A failure is logged and
+   * retried within a minute. Default: no scheduled backups.
+   */
+  readonly backup?: BackupSchedule;
   /** The initial backoff after a failed dial. Default: 100. */
   readonly reconnectMinMs?: number;
   /**
@@ -179,6 +185,7 @@ export interface NodeConfig {
   readonly shippingLane: ShippingLaneConfig;
   readonly maxRpcMemoryBytes: number;
   readonly maxClients: number;
+  readonly backup: Required<BackupSchedule> | null;
   readonly tickMs: number;
   readonly electionTimeoutMs: number;
   readonly reconnectMinMs: number;

@@ -13,6 +13,7 @@ export type Operation =
   | "offer"
   | "join"
   | "snapshot"
+  | "backup"
   | "addLearner"
   | "addVoter"
   | "promote"

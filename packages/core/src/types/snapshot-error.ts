@@ -30,7 +30,9 @@ export const SnapshotError: CodedErrorClass<SnapshotError> = defineError("Snapsh
 
 export function corruptionError(path: string, offset: number, problem: string): SnapshotError {
   const message = `Snapshot ${path} is corrupt at offset ${offset}: ${problem}. Restore the file from a backup, or replace this node.`;
-  return new SnapshotError("OCTOPII_CORE_SNAPSHOT_CORRUPT", message, { details: { path, offset } });
+  return new SnapshotError("OCTOPII_CORE_SNAPSHOT_CORRUPT", message, {
+    details: { path, offset, problem },
+  });
 }
 
 export function unknownVersionError(path: string, found: number, known: number): SnapshotError {

@@ -89,6 +89,11 @@ export interface NodeStatus {
   readonly alarms: readonly Alarm[];
   /** Null until the first measurement, shortly after the node has started. */
   readonly disk: DiskUsage | null;
+  /**
+   * When this node's last successful scheduled backup began, in milliseconds since 1970; null if
+   * there is none.
+   */
+  readonly lastBackupAt: number | null;
   /** The membership in effect on this node. Empty while the node waits to be added. */
   readonly members: readonly MemberStatus[];
 }

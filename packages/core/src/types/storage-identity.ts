@@ -13,6 +13,10 @@ export interface StorageIdentity {
   readonly stateMachineHash: number;
   /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
   readonly hasHistory: boolean;
+  /**
+   * True from a restore until the node has a cluster ID. `membersHash` then covers the backup too.
+   */
+  readonly isRestoring?: boolean;
 }
 
 /** What a node reports to one peer in a handshake. */

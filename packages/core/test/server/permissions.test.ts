@@ -90,6 +90,7 @@ const calls: Record<string, (client: Client) => Promise<unknown>> = {
   propose: (client) => keyValueClient(client).put("k", bytes("v")),
   openSession: (client) => client.openSession(),
   snapshot: (client) => client.snapshotAt(address(1)),
+  backup: (client) => client.backup(new WritableStream()),
   addLearner: (client) => client.addLearner(7, address(7)),
   addVoter: (client) => client.addVoter(1, address(1)),
   promote: (client) => client.promote(1),
@@ -106,7 +107,7 @@ const everything = [...Object.keys(calls), "service", "offer"];
 
 it.each([
   ["an admin", asClient("admin"), everything],
-  ["a voter", asNode(3), everything],
+  ["a voter", asNode(3), everything.filter((name) => name !== "backup")],
   ["a learner", asNode(4), writes],
   ["a read-write client", asClient("read-write"), writes],
   ["a client without a role", asClient(), writes],

@@ -1,3 +1,4 @@
+import type { Node } from "@octopii/core";
 import { StoreError } from "../definition/errors.js";
 import { encodeKey } from "../encoding/keys.js";
 import { decodeValue } from "../encoding/values.js";
@@ -11,15 +12,19 @@ const minSkippedRevisions = 2 ** 32;
 const recoveryKey = encodeKey("$settings", "recoveryRevision");
 
 /**
- * After a forced recovery, skips every revision that the lost entries may have used. The new
- * revision comes from the time, because a fixed step would repeat if a backup is restored twice.
- * It must commit before any other write of a new leader.
+ * After a forced recovery or a restore, skips every revision that the lost entries may have used.
+ * The new revision comes from the time, because a fixed step would repeat if a backup is restored
+ * twice. It must commit before any other write of a new leader.
  */
-export function skipLostRevisions(tx: Transaction, clusterId: number): void {
+export function skipLostRevisions(
+  tx: Transaction,
+  { clusterId, isRestored }: Pick<Node, "clusterId" | "isRestored">,
+): void {
   const settings = tx.table<number>("$settings");
   const stored = settings.get("clusterId");
   if (clusterId === 0 || stored === clusterId) return;
-  if (stored !== undefined) {
+  // A backup has no cluster ID if it precedes the first leader's first transaction.
+  if (stored !== undefined || isRestored) {
     tx.skipToRevision(Math.max(tx.now * revisionsPerMs, tx.revision + minSkippedRevisions));
     settings.set("recoveryRevision", tx.revision - 1);
   }
@@ -35,7 +40,7 @@ export function checkNotLost(engine: EngineReader, table: string, revision: numb
   const oldestRevision = decodeValue(bytes) as number;
   // Even the survivor's last revision is unsafe: its log may end with entries that never committed.
   if (revision >= oldestRevision) return;
-  const message = `Revision ${revision} precedes a forced recovery, which may have discarded changes. Read the table again and watch from the revision of that read.`;
+  const message = `Revision ${revision} precedes a forced recovery or the restore of a backup, which may have discarded changes. Read the table again and watch from the revision of that read.`;
   const details = { table, oldestRevision };
   throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
 }

@@ -76,6 +76,7 @@ export function createStoreNode<D extends StoreDefinition>(
     watch: watch.bind(null, parts.feed) as StoreNode<D>["watch"],
     instrument: (metrics) => storeMetrics.instrument(metrics),
     start: () => cluster.start(),
+    backup: (target, limits) => cluster.backup(target, limits),
     close,
     [Symbol.asyncDispose]: close,
   };
@@ -157,7 +158,7 @@ function createLeadership(
     logger,
     catchUp: () => reads.barrier(),
     async prepare(signal) {
-      await executor.submit((tx) => skipLostRevisions(tx, cluster.clusterId));
+      await executor.submit((tx) => skipLostRevisions(tx, cluster));
       await schema.prepare(signal);
       if (signal.aborted) return;
       await executor.submit((tx) => {

@@ -36,4 +36,6 @@ export interface StoreNode<D extends ModuleDefinition = ModuleDefinition> extend
   instrument(metrics: Metrics): Instrumentation;
   /** Starts a node from `createStoreNode`. Throws as `start()` of `core`'s node does. */
   start(): Promise<void>;
+  /** Writes a backup to a path or a stream, as `backup()` of `core`'s node does. */
+  readonly backup: Node["backup"];
 }

@@ -34,7 +34,7 @@ const kinds = [
   "clusterIdMismatch",
   "stateMachineMismatch",
 ] as const;
-/** The u32 fields, which follow one byte for the kind and precede one for `hasHistory`. */
+/** The u32 fields, which follow one byte for the kind and precede one for the flags. */
 const fields = [
   "incarnation",
   "helloCount",
@@ -45,6 +45,7 @@ const fields = [
   "firstStorageId",
   "bootstrapStorageId",
 ] as const;
+const flags = { hasHistory: 1, isRestoring: 2 };
 const handshakeBytes = 2 + 4 * fields.length;
 /** Stream reset codes: the message is invalid; the handshake was cancelled. */
 const malformed = 1;
@@ -55,7 +56,10 @@ function encode(handshake: Handshake): Uint8Array {
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kinds.indexOf(handshake.kind));
   for (const [at, field] of fields.entries()) view.setUint32(1 + 4 * at, handshake[field]);
-  view.setUint8(handshakeBytes - 1, handshake.hasHistory ? 1 : 0);
+  view.setUint8(
+    handshakeBytes - 1,
+    (handshake.hasHistory ? flags.hasHistory : 0) | (handshake.isRestoring ? flags.isRestoring : 0),
+  );
   return bytes;
 }
 
@@ -66,7 +70,13 @@ function decode(bytes: Uint8Array): Handshake | null {
   const numbers = Object.fromEntries(
     fields.map((field, at) => [field, view.getUint32(1 + 4 * at)]),
   ) as Record<(typeof fields)[number], number>;
-  return { kind, ...numbers, hasHistory: view.getUint8(handshakeBytes - 1) !== 0 };
+  const bits = view.getUint8(handshakeBytes - 1);
+  return {
+    kind,
+    ...numbers,
+    hasHistory: (bits & flags.hasHistory) !== 0,
+    ...((bits & flags.isRestoring) !== 0 && { isRestoring: true }),
+  };
 }
 
 /**

@@ -56,8 +56,18 @@ export class KnownPeers {
   }
 
   /** Checks a peer's identity. A new storage ID is safe, because a new directory does not vote. */
-  verify(id: NodeId, peer: StorageIdentity): "accept" | HandshakeError {
+  verify(id: NodeId, peer: StorageReport): "accept" | HandshakeError {
     const own = this.#host.getIdentity();
+    // A restored node has data but no cluster ID yet. It must not adopt the ID of any cluster
+    // except the one that was bootstrapped with its directory.
+    if (own.isRestoring && !peer.isRestoring && peer.bootstrapStorageId !== own.storageId)
+      return "clusterIdMismatch";
+    if (
+      peer.isRestoring &&
+      !own.isRestoring &&
+      this.#host.getBootstrapStorageId(id) !== peer.storageId
+    )
+      return "clusterIdMismatch";
     const field = own.clusterId === 0 && peer.clusterId === 0 ? "membersHash" : "clusterId";
     if (own[field] !== 0 && peer[field] !== 0 && own[field] !== peer[field])
       return "clusterIdMismatch";

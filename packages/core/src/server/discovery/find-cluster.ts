@@ -35,7 +35,8 @@ export async function findCluster(
       const isUsed = statuses.some(({ term, isRecovering }) => term > 0 || isRecovering);
       cause = isUsed ? null : findGap(sightings, discovery);
       admission.recordSurvey(isUsed ? "used" : cause === null ? "empty" : "incomplete");
-      await askLeader(host, sightings);
+      // A leader that a restored node finds may belong to the old cluster.
+      if (!admission.isRestoring) await askLeader(host, sightings);
     } catch (error) {
       if (host.signal.aborted) return;
       admission.recordSurvey("incomplete");

@@ -33,6 +33,7 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   offer: writers,
   join: ["non-member"],
   snapshot: admins,
+  backup: ["admin"],
   addLearner: admins,
   addVoter: admins,
   promote: admins,

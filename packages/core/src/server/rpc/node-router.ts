@@ -3,6 +3,7 @@ import { createRouter, type RpcContext, type RpcHandler, type RpcRouter } from "
 import { adminMethod } from "../../protocol/admin-request.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import {
+  backupMethod,
   isOwnMethod,
   leaderMethod,
   proposeMethod,
@@ -21,6 +22,7 @@ const operations = new Map<string, AnyOperation>([
   [staleQueryMethod.name, "query"],
   [proposeMethod.name, "propose"],
   [snapshotMethod.name, "snapshot"],
+  [backupMethod.name, "backup"],
 ]);
 
 type Handler<Input, Result> = (input: Input, context: RpcContext) => Result;

@@ -27,7 +27,13 @@ export interface DirectoryOwner {
 /** The fields of `node.json` that describe the node's place in its cluster. */
 export type DirectoryState = Pick<
   DirectoryIdentity,
-  "storageId" | "clusterId" | "hasHistory" | "peers" | "bootstrapStorageIds" | "bootstrapSize"
+  | "storageId"
+  | "clusterId"
+  | "hasHistory"
+  | "backup"
+  | "peers"
+  | "bootstrapStorageIds"
+  | "bootstrapSize"
 >;
 
 /**
@@ -91,7 +97,8 @@ export class DataDirectory {
     if (identity === "corrupt") return `${this.#path}/${identityFile} is corrupt.`;
     this.#identity = identity;
     if (identity !== null) this.#checkOwner(identity);
-    if (identity?.hasHistory === true) this.#checkStateMachine(identity.stateMachine);
+    if (identity?.hasHistory === true || identity?.backup !== undefined)
+      this.#checkStateMachine(identity.stateMachine);
     if (await this.quarantine.isInterrupted())
       return `Moving the damaged files of ${this.#path} was interrupted.`;
     if (identity !== null || !(await this.quarantine.hasFiles())) return null;
@@ -110,9 +117,11 @@ export class DataDirectory {
       try {
         await lock.confirm();
         return await this.quarantine.moveFiles(() => {
-          const { clusterId, peers } = this.state;
+          const { clusterId, peers, backup } = this.state;
           // A node records its cluster ID before it votes, so this file shows if it has.
-          const hasHistory = this.#identity?.hasHistory !== false || clusterId !== 0;
+          // A restored node must not bootstrap an empty cluster either.
+          const hasHistory =
+            this.#identity?.hasHistory !== false || clusterId !== 0 || backup !== undefined;
           this.#identity = null;
           return this.update({ clusterId, peers, hasHistory });
         });
@@ -180,6 +189,11 @@ export class DataDirectory {
   startNewCluster(): Promise<void> {
     const clusterId = this.#owner.newStorageId;
     return this.update({ clusterId, hasHistory: true, peers: [], bootstrapStorageIds: [] });
+  }
+
+  /** Claims a directory whose log and snapshot come from the backup with this checksum. */
+  recordRestore(logId: string, backup: string): Promise<void> {
+    return this.#write({ log: logId, backup });
   }
 
   /** Durably changes the state. */

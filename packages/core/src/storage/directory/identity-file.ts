@@ -26,6 +26,8 @@ export interface DirectoryIdentity {
   readonly clusterId: number;
   /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
   readonly hasHistory: boolean;
+  /** The checksum of the backup that the directory was restored from, if any. */
+  readonly backup?: string;
   /** The storage IDs of known peers, as `[nodeId, storageId]`, oldest first. */
   readonly peers: readonly (readonly [NodeId, number])[];
   /** On the node that bootstrapped the cluster, the initial members' storage IDs at that time. */

@@ -73,12 +73,7 @@ export class FileSnapshotStorage implements SnapshotStorage {
    */
   async *read(group: GroupId, index: Index): AsyncGenerator<Uint8Array, void, void> {
     const entry = await this.#directory.find(group, index);
-    if (entry === null) {
-      const message = `Group ${group} has no snapshot at index ${index}. It was replaced by a newer one or never completed.`;
-      throw new SnapshotError("OCTOPII_CORE_SNAPSHOT_MISSING", message, {
-        details: { group, index },
-      });
-    }
+    if (entry === null) throw missingError(group, index);
     try {
       const file = await this.#open(entry);
       try {
@@ -90,6 +85,17 @@ export class FileSnapshotStorage implements SnapshotStorage {
       if (getErrorCode(error) === "OCTOPII_CORE_SNAPSHOT_CORRUPT")
         this.#directory.corruptPath = entry.path;
       throw error;
+    } finally {
+      await this.#directory.release(entry);
+    }
+  }
+
+  /** @throws {SnapshotError} `SNAPSHOT_MISSING`; or the file system's error. */
+  async getFileBytes(group: GroupId, index: Index): Promise<number> {
+    const entry = await this.#directory.find(group, index);
+    if (entry === null) throw missingError(group, index);
+    try {
+      return (await this.#fileSystem.stat(entry.path)).size;
     } finally {
       await this.#directory.release(entry);
     }
@@ -129,4 +135,9 @@ export class FileSnapshotStorage implements SnapshotStorage {
       });
     });
   }
+}
+
+function missingError(group: GroupId, index: Index): SnapshotError {
+  const message = `Group ${group} has no snapshot at index ${index}. It was replaced by a newer one or never completed.`;
+  return new SnapshotError("OCTOPII_CORE_SNAPSHOT_MISSING", message, { details: { group, index } });
 }

@@ -50,7 +50,7 @@ export async function checkSnapshot(
 export async function* readSnapshotChunks(
   file: File,
   path: string,
-  name: SnapshotName,
+  name?: SnapshotName,
 ): AsyncGenerator<Uint8Array, void, void> {
   const header = await readHeader(file, path, name);
   let position = header.byteLength;
@@ -84,9 +84,15 @@ export async function* readSnapshotChunks(
   }
 }
 
-async function readHeader(file: File, path: string, name: SnapshotName): Promise<SnapshotHeader> {
+/** @param name - The name that the header must match, if any. */
+export async function readHeader(
+  file: File,
+  path: string,
+  name?: SnapshotName,
+): Promise<SnapshotHeader> {
   const bytes = new Uint8Array(maxHeaderBytes);
   const header = decodeHeader(bytes.subarray(0, await file.read(bytes, 0)), path);
+  if (name === undefined) return header;
   const { index, term } = header.metadata;
   if (header.group === name.group && index === name.index && term === name.term) return header;
   const own = formatSnapshotName({ ...name, group: header.group, index, term });

@@ -15,7 +15,7 @@ import {
  * Fsync after this many bytes, so that neither the final fsync nor the WAL's fsyncs on the same
  * disk wait for gigabytes.
  */
-const maxUnsyncedBytes = 8 * 1024 * 1024;
+export const maxUnsyncedBytes: number = 8 * 1024 * 1024;
 
 /**
  * Starts writing a snapshot to a temporary file.

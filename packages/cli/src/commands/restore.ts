@@ -1,0 +1,36 @@
+import { restoreBackup } from "@octopii/core";
+import { type Command, Option } from "commander";
+import type { CommandContext } from "../command.js";
+import { readNodeConfig } from "../config/node-config.js";
+import { describeBackup } from "./backup.js";
+
+const help = `
+Run this command for every initial member of the new cluster, with the same
+backup and an empty data directory, then start the nodes. Their names, IDs and
+addresses may differ from the old ones. The new cluster rejects the old nodes.
+The whole backup is verified before anything is written.
+
+Examples:
+  octopii restore today.backup --config node-1.json
+
+Exit codes: 0 success; 1 failure or a corrupt backup; 2 invalid input.`;
+
+export function addRestoreCommand(program: Command, { io }: CommandContext): void {
+  program
+    .command("restore")
+    .description("Create a member of a new cluster from a backup")
+    .argument("<file>", "the backup")
+    .addOption(
+      new Option("--config <file>", "the new node (default: the OCTOPII_* variables)").env(
+        "OCTOPII_CONFIG",
+      ),
+    )
+    .option("--json", "print the result as JSON")
+    .addHelpText("after", help)
+    .action(async (file: string, options: { config?: string; json?: true }) => {
+      const node = readNodeConfig(options.config);
+      const info = await restoreBackup(file, node);
+      const text = `Restored the ${describeBackup(info)} into ${node.directory}. Restore the other initial members from the same file, then start all of them.`;
+      io.stdout.write(`${options.json ? JSON.stringify(info) : text}\n`);
+    });
+}

@@ -1,0 +1,68 @@
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { temporaryDirectory } from "../support/directories.js";
+import { octopii } from "../support/in-process.js";
+import { checkBuild, start } from "../support/program.js";
+import { createSingleNode } from "../support/single-node.js";
+
+const directory = temporaryDirectory();
+
+it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, async () => {
+  checkBuild();
+  const node = await createSingleNode(directory);
+  const path = (name: string): string => join(directory, name);
+  writeFileSync(path("client.pem"), node.client.certificate);
+  writeFileSync(path("client.key"), node.client.privateKey);
+  const client = {
+    cluster: "lone",
+    addresses: [`127.0.0.1:${node.port}`],
+    certificate: "client.pem",
+    privateKey: "client.key",
+    authorities: "authority.pem",
+  };
+  writeFileSync(path("client.json"), JSON.stringify(client));
+  const options = ["--config", path("client.json"), "--timeout", "60"];
+  const startNode = async (config: string, ready: RegExp) => {
+    const run = start(["node", "--config", config]);
+    const stop = async (): Promise<void> => {
+      run.child.kill("SIGTERM");
+      await run.ended;
+    };
+    onTestFinished(stop);
+    await run.seen(ready);
+    return stop;
+  };
+  const stop = await startNode(node.configure("old", {}), /Node started/);
+  await octopii("kv", "put", "colour", "green", ...options);
+  const taken = await octopii("backup", path("a.backup"), "--json", ...options);
+  expect(taken).toMatchObject({ code: 0, stderr: "" });
+  const { size, mode } = statSync(path("a.backup"));
+  expect([size, mode & 0o777]).toEqual([JSON.parse(taken.stdout).bytes, 0o600]);
+  const piped = start(["backup", "-", ...options]);
+  expect(await piped.ended).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^OCTOSNAP.*green/s),
+    stderr: expect.stringContaining("Wrote a backup of cluster lone"),
+  });
+  await octopii("kv", "put", "colour", "red", ...options);
+  await stop();
+
+  expect((await octopii("backup", "verify", path("a.backup"), "--json")).stdout).toBe(taken.stdout);
+  const config = node.configure("new", { directory: "new", backup: { directory: "scheduled" } });
+  writeFileSync(path("b.backup"), readFileSync(path("a.backup")).subarray(0, -1));
+  for (const args of [
+    ["backup", "verify"],
+    ["restore", "--config", config],
+  ])
+    expect(await octopii(...args, path("b.backup"))).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("is corrupt at offset"),
+    });
+  expect(existsSync(path("new"))).toBe(false);
+  expect((await octopii("restore", path("a.backup"), "--config", config)).code).toBe(0);
+  expect((await octopii("restore", path("a.backup"), "--config", config)).code).toBe(2);
+  await startNode(config, /Scheduled backup written/);
+  expect((await octopii("kv", "get", "colour", ...options)).stdout).toContain("green");
+  expect(readdirSync(path("scheduled"))).toHaveLength(1);
+});

@@ -1,0 +1,141 @@
+import { getParentDirectory } from "@octopii/common";
+import type { RpcRouter } from "@octopii/rpc";
+import { toRpcError } from "../../protocol/error-mapping.js";
+import { backupMethod } from "../../protocol/methods.js";
+import type { RetryContext, RetryOptions } from "../../protocol/retry.js";
+import { readIndexForClient } from "../../replication/read-index.js";
+import type { TaskContext } from "../../runtime/task.js";
+import { type BackupMessages, writeBackup } from "../../storage/backups/write-backup.js";
+import { ifMissing } from "../../storage/directory/identity-file.js";
+import type {
+  BackupInfo,
+  BackupOptions,
+  BackupSchedule,
+  BackupTarget,
+} from "../../types/backup.js";
+import { haltedError } from "../../types/halt.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
+import { takeBackup } from "./take-backup.js";
+
+/** What {@link NodeBackups} needs from its node. */
+interface BackupsHost {
+  /** @throws {CoreError} `NOT_RUNNING`, or `UNAVAILABLE` before the node has been admitted. */
+  expectReady(): RunningNode;
+  attempts(options: RetryOptions): RetryContext;
+}
+
+const maxRetryDelayMs = 60_000;
+/** What follows the cluster name and node ID in a file name. Windows forbids colons. */
+const namePattern = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)\.backup(\.\d+\.tmp)?$/;
+
+/** Takes a node's backups: on request, for remote clients, and on a schedule. */
+export class NodeBackups {
+  /** When the newest scheduled backup began, in milliseconds since 1970. */
+  lastScheduledAt: number | null = null;
+  readonly #context: NodeContext;
+  readonly #host: BackupsHost;
+  readonly #prefix: string;
+
+  constructor(context: NodeContext, host: BackupsHost) {
+    this.#context = context;
+    this.#host = host;
+    this.#prefix = `${context.config.cluster}.${context.config.id}.`;
+  }
+
+  write(target: BackupTarget, options: BackupOptions): Promise<BackupInfo> {
+    const open = (signal?: AbortSignal): BackupMessages => this.#take(signal, false);
+    return writeBackup(open, target, options, this.#context.dependencies);
+  }
+
+  /** Serves clients and starts the schedule. */
+  start(router: RpcRouter): void {
+    router.handleStream(backupMethod, (_requests, { signal }) => this.#serve(signal));
+    const { backup } = this.#context.config;
+    if (backup === null) return;
+    const run = (task: TaskContext): Promise<void> => this.#runSchedule(backup, task);
+    this.#context.dependencies.background.tasks.spawn(run, { name: "backups", onClose: "cancel" });
+  }
+
+  async *#serve(signal: AbortSignal): BackupMessages {
+    try {
+      yield* this.#take(signal, true);
+    } catch (error) {
+      throw toRpcError(error);
+    }
+  }
+
+  /** @param isRemote - Fail quickly without a leader, so that the client tries another member. */
+  #take(signal: AbortSignal | undefined, isRemote: boolean): BackupMessages {
+    const expectRunning = (): RunningNode => this.#host.expectReady();
+    const limits = isRemote ? { timeoutMs: this.#context.config.clientRetryMs, retryMs: 0 } : {};
+    const catchUp = (): Promise<void> =>
+      this.#host.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
+        const { group } = expectRunning();
+        group.expectConsistentLog();
+        await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
+        if (group.stateMachine.halt !== null) throw haltedError(group.stateMachine.halt, "failed");
+      }, true);
+    return takeBackup({ context: this.#context, catchUp, expectRunning }, signal);
+  }
+
+  async #runSchedule(schedule: Required<BackupSchedule>, task: TaskContext): Promise<void> {
+    const { clock, logger } = this.#context.dependencies;
+    const { directory, intervalMs } = schedule;
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        // Continue the schedule of the last run, so that restarts neither delay nor add backups.
+        if (isFirst) this.lastScheduledAt = (await this.#list(directory)).at(-1)?.time ?? null;
+        const dueInMs = (this.lastScheduledAt ?? -Infinity) + intervalMs - clock.wallTime();
+        await task.sleep(Math.ceil(Math.min(Math.max(dueInMs, 0), intervalMs)));
+        await this.#writeScheduled(schedule, task.signal);
+      } catch (error) {
+        if (task.signal.aborted) return;
+        const retryMs = Math.min(intervalMs, maxRetryDelayMs);
+        logger.error({ error, directory, retryMs }, "Scheduled backup failed");
+        await task.sleep(retryMs);
+      }
+    }
+  }
+
+  async #writeScheduled(
+    { directory, keep }: Required<BackupSchedule>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, fileSystem, logger } = this.#context.dependencies;
+    const time = Math.floor(clock.wallTime());
+    const stamp = new Date(time).toISOString().replaceAll(":", "");
+    const path = `${directory}/${this.#prefix}${stamp}.backup`;
+    await this.#makeDirectory(directory);
+    const { index, bytes } = await this.write(path, { signal });
+    this.lastScheduledAt = time;
+    logger.info({ path, index, bytes }, "Scheduled backup written");
+    // The new file is not the last one if the clock has been set back.
+    const others = (await this.#list(directory)).filter((file) => file.path !== path);
+    for (const file of others.reverse().slice(keep - 1)) await fileSystem.remove(file.path);
+  }
+
+  /** Creates a directory and its missing parents durably. */
+  async #makeDirectory(path: string): Promise<void> {
+    const { fileSystem } = this.#context.dependencies;
+    const parent = getParentDirectory(path);
+    if (parent === null || (await fileSystem.readDirectory(path).catch(ifMissing(null)))) return;
+    await this.#makeDirectory(parent);
+    await fileSystem.makeDirectory(path);
+    await fileSystem.syncDirectory(parent);
+  }
+
+  /** Lists this node's backups, oldest first. Removes the partial files that a crash left. */
+  async #list(directory: string): Promise<{ path: string; time: number }[]> {
+    const { fileSystem } = this.#context.dependencies;
+    const files = [];
+    for (const name of await fileSystem.readDirectory(directory).catch(ifMissing([]))) {
+      const match =
+        name.startsWith(this.#prefix) && namePattern.exec(name.slice(this.#prefix.length));
+      if (!match) continue;
+      const path = `${directory}/${name}`;
+      if (match[4] !== undefined) await fileSystem.remove(path);
+      else files.push({ path, time: Date.parse(match.slice(1, 4).join(":")) });
+    }
+    return files;
+  }
+}

@@ -1,0 +1,157 @@
+import { aPath, checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
+import type { FileSystem } from "@octopii/interfaces";
+import {
+  emptyConfiguration,
+  encodeConfiguration,
+  recoveringIndex,
+  type SnapshotMetadata,
+} from "@octopii/raft";
+import { AddressBook } from "../../replication/address-book.js";
+import {
+  invalidBackupError,
+  readBackup,
+  type VerifiedBackup,
+} from "../../storage/backups/backup-format.js";
+import { ifMissing } from "../../storage/directory/identity-file.js";
+import { WalrusLogStorage } from "../../storage/log/walrus-log-storage.js";
+import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
+import type { BackupInfo } from "../../types/backup.js";
+import { CoreError, configurationError } from "../../types/errors.js";
+import type { NodeOptions } from "../../types/node-options.js";
+import {
+  createDataDirectory,
+  createSnapshotStorage,
+  openLog,
+  type StorageContext,
+} from "../open-storage.js";
+import { resolveStorageDependencies, type StorageDependencies } from "../recover-cluster.js";
+import { resolveNodeOptions } from "../resolve-options.js";
+
+/**
+ * A session's ID is a log index. The new log starts beyond the indexes that the old cluster used
+ * after the backup, so that a client of the old cluster cannot share a session with a new client.
+ */
+const skippedIndexes = 2 ** 32;
+
+/**
+ * Reads a whole backup and verifies its checksums.
+ * @throws {CoreError} `BACKUP_INVALID` if it is unreadable, truncated or corrupt.
+ */
+export async function verifyBackup(
+  path: string,
+  provided: StorageDependencies = {},
+): Promise<BackupInfo> {
+  checkArgument("verifyBackup()", "path", path, aPath);
+  checkDependencies("verifyBackup()", provided);
+  return withBackup(path, resolveStorageDependencies(provided).fileSystem, () => undefined);
+}
+
+/**
+ * Fills an empty data directory from a backup, for one initial member of a new cluster. Call it for
+ * each of them with the same backup, then start them as usual. The cluster name, IDs and addresses
+ * may differ from the old ones.
+ *
+ * The members bootstrap with a new cluster ID once all of them run. They reject nodes of the old
+ * cluster, of another backup, and of an earlier restore of this backup.
+ *
+ * `BACKUP_INVALID` and a directory that is not empty are reported before anything is written. After
+ * any other failure or a crash, empty the directory and call this function again.
+ * @param options - The options that the node will start with.
+ * @throws {CoreError} `BACKUP_INVALID`, `CONFIGURATION_INVALID` or `DIRECTORY_UNUSABLE`.
+ */
+export async function restoreBackup(
+  path: string,
+  options: NodeOptions,
+  provided: StorageDependencies = {},
+): Promise<BackupInfo> {
+  checkArgument("restoreBackup()", "path", path, aPath);
+  checkDependencies("restoreBackup()", provided);
+  const config = resolveNodeOptions(options, true);
+  if (config.join)
+    throw configurationError([
+      `node ${config.id} joins an existing cluster, so start it with an empty directory and restore only the initial members`,
+    ]);
+  const dependencies = resolveStorageDependencies(provided);
+  const { fileSystem } = dependencies;
+  const fail = (problem: string, cause?: unknown): never => {
+    const message = `Cannot restore into ${config.directory}: ${problem}. Use an empty directory that this process can write.`;
+    throw new CoreError("OCTOPII_CORE_DIRECTORY_UNUSABLE", message, { cause });
+  };
+  const onError = (error: unknown): never => fail(getErrorMessage(error), error);
+  const names = await fileSystem
+    .readDirectory(config.directory)
+    .catch(ifMissing([]))
+    .catch(onError);
+  // The root of a new ext4 volume has this entry.
+  const found = names.find((name) => name !== "lost+found");
+  if (found !== undefined) fail(`it is not empty (it contains ${found})`);
+  return withBackup(path, fileSystem, (backup) =>
+    fillDirectory({ config, dependencies }, backup).catch(onError),
+  );
+}
+
+async function withBackup(
+  path: string,
+  fileSystem: FileSystem,
+  use: (backup: VerifiedBackup) => Promise<void> | undefined,
+): Promise<BackupInfo> {
+  const file = await fileSystem.open(path, { mode: "read", mayHang: true }).catch((error) => {
+    throw invalidBackupError(path, error);
+  });
+  try {
+    const backup = await readBackup(file, path);
+    await use(backup);
+    return backup.info;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Writes `node.json` last. Without it, a node quarantines the files and does not bootstrap. */
+async function fillDirectory(context: StorageContext, backup: VerifiedBackup): Promise<void> {
+  const { info, term, checksum } = backup;
+  const index = info.index + skippedIndexes;
+  const voters = context.config.members.map(({ id }) => id);
+  const metadata = { index, term, configuration: { ...emptyConfiguration, voters } };
+  const directory = createDataDirectory(context, info.stateMachine ?? "");
+  // The log's lock excludes a node or a second restore.
+  const wal = await openLog(context, directory, {});
+  try {
+    await writeSnapshot(context, backup, metadata);
+    // The node votes only after the members have agreed on a cluster ID.
+    const hardState = {
+      currentTerm: term,
+      votedFor: 0,
+      commitIndex: index,
+      nonVotingUntilIndex: recoveringIndex,
+    };
+    await new WalrusLogStorage(wal).install(0, hardState, metadata);
+    await directory.recordRestore(wal.status().logId, checksum);
+  } catch (error) {
+    // Report the original error, not a failure to close.
+    await wal.close().catch(() => undefined);
+    throw error;
+  }
+  await wal.close();
+}
+
+/** Copies the snapshot without the old members' addresses and removals. */
+async function writeSnapshot(
+  context: StorageContext,
+  backup: VerifiedBackup,
+  metadata: SnapshotMetadata,
+): Promise<void> {
+  const reader = new ChunkReader(backup.read());
+  await new AddressBook([]).restore(reader);
+  const addressBook = new AddressBook([]);
+  const data = encodeConfiguration(metadata.configuration);
+  addressBook.applyChanges([{ ...metadata, kind: "bootstrap", data }]);
+  const writer = await createSnapshotStorage(context).create(0, metadata);
+  try {
+    await writer.write(addressBook.encode());
+    for await (const chunk of reader.remaining()) await writer.write(chunk);
+    await writer.commit();
+  } finally {
+    await writer.abort();
+  }
+}

@@ -1,0 +1,65 @@
+import { getErrorCode, getErrorMessage } from "@octopii/common";
+import { toCallerError } from "../../protocol/error-mapping.js";
+import { maxCallTimeoutMs } from "../../protocol/retry.js";
+import { encodeBackup } from "../../storage/backups/backup-format.js";
+import type { BackupMessages } from "../../storage/backups/write-backup.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
+
+/** What a backup needs from its node. */
+interface BackupHost {
+  readonly context: NodeContext;
+  /** Resolves when the node has applied every write that was acknowledged before the call. */
+  catchUp(): Promise<unknown>;
+  /** @throws {CoreError} `NOT_RUNNING`. */
+  expectRunning(): RunningNode;
+}
+
+/** A snapshot is missing if a newer one replaced it before it was opened, which is rare. */
+const maxAttempts = 3;
+
+/**
+ * Takes a snapshot and streams its file. A slow consumer therefore holds one file open, but no
+ * transaction or memory of the state machine.
+ */
+export async function* takeBackup(host: BackupHost, signal?: AbortSignal): BackupMessages {
+  const { config, dependencies } = host.context;
+  const manifest = {
+    cluster: config.cluster,
+    stateMachine: dependencies.stateMachine.name ?? null,
+    createdAt: Math.floor(dependencies.clock.wallTime()),
+  };
+  await host.catchUp();
+  const {
+    group: { raft },
+    snapshots,
+  } = host.expectRunning();
+  const { appliedIndex } = raft.status();
+  // `snapshotStallMs` limits a snapshot that makes no progress.
+  const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
+  let hasStarted = false;
+  for (let attempt = 1; !hasStarted; attempt++) {
+    try {
+      let metadata = await raft.snapshot(limits);
+      // The call may have joined a snapshot that began before the last write.
+      while (metadata.index < appliedIndex) metadata = await raft.snapshot(limits);
+      const { info, chunks } = encodeBackup(manifest, metadata, {
+        fileBytes: await snapshots.getFileBytes(0, metadata.index),
+        chunks: snapshots.read(0, metadata.index),
+      });
+      for await (const chunk of chunks) {
+        host.expectRunning();
+        if (!hasStarted) yield info;
+        hasStarted = true;
+        yield chunk;
+      }
+    } catch (error) {
+      const isReplaced = getErrorCode(error) === "OCTOPII_CORE_SNAPSHOT_MISSING";
+      if (isReplaced && !hasStarted && attempt < maxAttempts) continue;
+      const cause = toCallerError(error);
+      if (isCoreError(cause)) throw cause;
+      const message = `Node ${config.id} could not read its snapshot for the backup: ${getErrorMessage(cause)}`;
+      throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
+    }
+  }
+}

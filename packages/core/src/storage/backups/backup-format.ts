@@ -1,0 +1,135 @@
+import {
+  concatBytes,
+  getErrorCode,
+  getErrorMessage,
+  readU32,
+  toHex,
+  writeU32,
+} from "@octopii/common";
+import type { File } from "@octopii/interfaces";
+import type { SnapshotMetadata } from "@octopii/raft";
+import type { BackupInfo } from "../../types/backup.js";
+import { CoreError } from "../../types/errors.js";
+import type { SnapshotError } from "../../types/snapshot-error.js";
+import {
+  checksumBytes,
+  chunkLengthBytes,
+  chunkOverheadBytes,
+  computeChecksum,
+  encodeFooter,
+  encodeHeader,
+} from "../snapshots/snapshot-format.js";
+import { readHeader, readSnapshotChunks } from "../snapshots/snapshot-reader.js";
+
+/**
+ * A backup is a snapshot file (see snapshot-format.ts) with one more chunk at the start:
+ * `OCTOBKUP`, this version as a little-endian u32, and the {@link Manifest} as JSON.
+ */
+const formatVersion = 1;
+const magic = "OCTOBKUP";
+const manifestOffset = magic.length + 4;
+
+type Manifest = Pick<BackupInfo, "cluster" | "stateMachine" | "createdAt">;
+
+/** A backup that is being produced. The consumer must read `chunks` to the end or close it. */
+export interface BackupSource {
+  readonly info: BackupInfo;
+  readonly chunks: AsyncIterableIterator<Uint8Array>;
+}
+
+/**
+ * Encodes a snapshot as a backup.
+ * @param snapshot - The size of its file, and the chunks that are read from that file.
+ */
+export function encodeBackup(
+  manifest: Manifest,
+  metadata: SnapshotMetadata,
+  snapshot: { readonly fileBytes: number; readonly chunks: AsyncIterable<Uint8Array> },
+): BackupSource {
+  const first = new TextEncoder().encode(`${magic}\0\0\0\0${JSON.stringify(manifest)}`);
+  writeU32(first, magic.length, formatVersion);
+  const bytes = snapshot.fileBytes + first.length + chunkOverheadBytes;
+  return {
+    info: { ...manifest, index: metadata.index, bytes },
+    chunks: encodeFile(encodeHeader(0, metadata), first, snapshot.chunks),
+  };
+}
+
+async function* encodeFile(
+  header: Uint8Array,
+  first: Uint8Array,
+  rest: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void, void> {
+  const extent = { chunks: 0, bytes: 0 };
+  let checksum = header.subarray(-checksumBytes);
+  const encodeChunk = (data: Uint8Array): Uint8Array => {
+    const length = new Uint8Array(chunkLengthBytes);
+    writeU32(length, 0, data.length);
+    checksum = computeChecksum(checksum, length, data);
+    extent.chunks += 1;
+    extent.bytes += data.length;
+    return concatBytes([length, data, checksum]);
+  };
+  const start = concatBytes([header, encodeChunk(first)]);
+  // Yield nothing before the first read, which keeps a newer snapshot from deleting the file.
+  for await (const data of rest) {
+    if (extent.chunks === 1) yield start;
+    yield encodeChunk(data);
+  }
+  yield encodeFooter(extent, checksum);
+}
+
+/** A backup whose checksums have all been verified. */
+export interface VerifiedBackup {
+  readonly info: BackupInfo;
+  readonly term: number;
+  /** Differs between any two backups with different contents. */
+  readonly checksum: string;
+  /** Reads the snapshot's data, and verifies it again. */
+  read(): AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Reads and verifies a whole backup file.
+ * @throws {CoreError} `BACKUP_INVALID`.
+ */
+export async function readBackup(file: File, path: string): Promise<VerifiedBackup> {
+  try {
+    const { index, term } = (await readHeader(file, path)).metadata;
+    let manifest: Manifest | undefined;
+    for await (const chunk of readSnapshotChunks(file, path)) manifest ??= decodeManifest(chunk);
+    manifest ??= decodeManifest(new Uint8Array(0));
+    const bytes = await file.size();
+    const checksum = new Uint8Array(checksumBytes);
+    await file.read(checksum, bytes - checksumBytes);
+    async function* read(): AsyncGenerator<Uint8Array, void, void> {
+      const chunks = readSnapshotChunks(file, path);
+      await chunks.next();
+      yield* chunks;
+    }
+    return { info: { ...manifest, index, bytes }, term, checksum: toHex(checksum), read };
+  } catch (error) {
+    throw invalidBackupError(path, error);
+  }
+}
+
+function decodeManifest(chunk: Uint8Array): Manifest {
+  const decoder = new TextDecoder();
+  if (decoder.decode(chunk.subarray(0, magic.length)) !== magic)
+    throw new Error("it is a node's snapshot, not a backup");
+  const version = readU32(chunk, magic.length);
+  if (version !== formatVersion)
+    throw new Error(`it has format ${version}, but this release reads format ${formatVersion}`);
+  return JSON.parse(decoder.decode(chunk.subarray(manifestOffset))) as Manifest;
+}
+
+/** Creates the `BACKUP_INVALID` error for a failure to open or read a backup. */
+export function invalidBackupError(path: string, cause: unknown): CoreError {
+  if (getErrorCode(cause) !== "OCTOPII_CORE_SNAPSHOT_CORRUPT") {
+    const message = `Cannot read the backup ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the path and the release, or use another backup.`;
+    return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { cause, details: { path } });
+  }
+  const { offset, problem } = (cause as SnapshotError).details;
+  const message = `The backup ${path} is corrupt at offset ${offset}: ${problem}. Use another copy or an earlier backup.`;
+  return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path, offset } });
+}

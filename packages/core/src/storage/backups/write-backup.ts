@@ -1,0 +1,105 @@
+import { pipeline } from "node:stream/promises";
+import {
+  aFunction,
+  aPath,
+  aSignal,
+  checkArgument,
+  checkOptions,
+  getErrorMessage,
+  getParentDirectory,
+  rule,
+} from "@octopii/common";
+import type { FileSystem, Random } from "@octopii/interfaces";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../../types/backup.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import { ifMissing } from "../directory/identity-file.js";
+import { maxUnsyncedBytes } from "../snapshots/snapshot-writer.js";
+
+/** A backup's description, followed by its bytes. */
+export type BackupMessages = AsyncIterable<BackupInfo | Uint8Array>;
+
+interface WriterDependencies {
+  readonly fileSystem: FileSystem;
+  readonly random: Random;
+}
+
+const aTarget = rule(
+  "a path or a writable stream",
+  (value) =>
+    aPath.accepts(value) ||
+    value instanceof WritableStream ||
+    (aFunction.accepts(Object(value).write) && aFunction.accepts(Object(value).on)),
+);
+
+/**
+ * Implements `backup()` for the node and the client.
+ * @param open - Starts the backup.
+ */
+export async function writeBackup(
+  open: (signal: AbortSignal | undefined) => BackupMessages,
+  target: BackupTarget,
+  options: BackupOptions,
+  dependencies: WriterDependencies,
+): Promise<BackupInfo> {
+  checkArgument("backup()", "target", target, aTarget);
+  checkOptions("backup()", options, { signal: aSignal, onProgress: aFunction });
+  const { signal, onProgress } = options;
+  let info: BackupInfo | undefined;
+  async function* readChunks(): AsyncGenerator<Uint8Array, void, void> {
+    let transferredBytes = 0;
+    for await (const message of open(signal)) {
+      signal?.throwIfAborted();
+      if (message instanceof Uint8Array) {
+        yield message;
+        transferredBytes += message.length;
+        onProgress?.({ transferredBytes, totalBytes: info?.bytes ?? 0 });
+      } else info = message;
+    }
+    if (transferredBytes !== info?.bytes)
+      throw new Error(`it ended after ${transferredBytes} of ${info?.bytes} bytes`);
+  }
+  try {
+    if (typeof target === "string") await writeFile(readChunks(), target, dependencies);
+    else await pipeline(readChunks(), target as NodeJS.WritableStream, signal ? { signal } : {});
+    return info as BackupInfo;
+  } catch (cause) {
+    signal?.throwIfAborted();
+    if (isCoreError(cause)) throw cause;
+    const name = typeof target === "string" ? target : "the stream";
+    const message = `The backup to ${name} failed: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the destination and its free space, then retry.`;
+    throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
+  }
+}
+
+async function writeFile(
+  chunks: AsyncIterable<Uint8Array>,
+  path: string,
+  { fileSystem, random }: WriterDependencies,
+): Promise<void> {
+  // The rename would replace a device or a pipe, such as /dev/stdout.
+  const existing = await fileSystem.stat(path, { mayHang: true }).catch(ifMissing(null));
+  if (existing?.isFile === false) throw new Error("it is not a regular file");
+  const temporary = `${path}.${random.uint32()}.tmp`;
+  const options = { mode: "create", permissions: 0o600, mayHang: true } as const;
+  const file = await fileSystem.open(temporary, options);
+  try {
+    let position = 0;
+    let syncedTo = 0;
+    for await (const chunk of chunks) {
+      await file.write([chunk], position);
+      position += chunk.length;
+      if (position - syncedTo < maxUnsyncedBytes) continue;
+      await file.sync();
+      syncedTo = position;
+    }
+    await file.sync();
+    await file.close();
+    await fileSystem.rename(temporary, path);
+  } catch (error) {
+    // Report the original error, not a failure to clean up.
+    await file.close().catch(() => undefined);
+    await fileSystem.remove(temporary).catch(() => undefined);
+    throw error;
+  }
+  await fileSystem.syncDirectory(getParentDirectory(path) ?? ".");
+}

@@ -1,0 +1,56 @@
+import { createWriteStream, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { defineStore, restoreNode, startNode, table } from "@octopii/store";
+import { expect, it, onTestFinished } from "vitest";
+import { lmdbEngine } from "../src/index.js";
+
+const store = defineStore({
+  name: "counting",
+  tables: { count: table<number>() },
+  commands: {
+    add({ db, revision }) {
+      const count = (db.count.get("n") ?? 0) + 1;
+      db.count.set("n", count);
+      return { count, revision };
+    },
+  },
+});
+
+it("restores a backup into LMDB, and resumes from it after a restart", {
+  timeout: 120_000,
+}, async () => {
+  const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const path = join(root, "a.backup");
+  const getOptions = (name: string) =>
+    ({
+      id: 1,
+      cluster: "development",
+      directory: join(root, name),
+      members: [{ id: 1, address: "127.0.0.1:7001" }],
+      listenAddress: "127.0.0.1:0",
+      transport: "tcp",
+      dev: true,
+      tickMs: 10,
+      requestTimeoutMs: 60_000,
+      engine: lmdbEngine(),
+    }) as const;
+  const add = async (name: string, isBackedUp = false) => {
+    const node = await startNode(store, getOptions(name));
+    try {
+      const result = await node.commands.add();
+      if (isBackedUp) await node.backup(createWriteStream(path));
+      return result;
+    } finally {
+      await node.close();
+    }
+  };
+  await add("old", true);
+  await add("old");
+  await restoreNode(store, path, getOptions("new"));
+  const { count, revision } = await add("new");
+  expect(count).toBe(2);
+  expect(revision).toBeGreaterThan(2 ** 32);
+  expect(await add("new")).toEqual({ count: 3, revision: revision + 1 });
+});

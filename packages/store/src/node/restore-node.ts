@@ -1,0 +1,41 @@
+import { anObject, checkArgument } from "@octopii/common";
+import {
+  type BackupInfo,
+  CoreError,
+  type NodeOptions,
+  restoreBackup,
+  type StorageDependencies,
+  verifyBackup,
+} from "@octopii/core";
+import type { StoreDefinition } from "../definition/definition.js";
+import { completeOptions } from "./adapters/environment.js";
+import type { StartOptions } from "./start-node.js";
+
+/**
+ * Fills the empty data directory of one initial member of a new cluster from a backup, as
+ * `restoreBackup` of `core` does. Call it on each of them, then `startNode` with the same options.
+ * The engine may differ from the one that was backed up.
+ * @param options - Completed from the environment like those of `startNode`.
+ * @throws {CoreError} as `restoreBackup`, or `STATE_MACHINE_MISMATCH` for another store's backup.
+ */
+export async function restoreNode(
+  definition: StoreDefinition,
+  path: string,
+  options: StartOptions = {},
+  dependencies: StorageDependencies = {},
+): Promise<BackupInfo> {
+  checkArgument("restoreNode()", "definition", definition, anObject);
+  checkArgument("restoreNode()", "options", options, anObject);
+  const { stateMachine } = await verifyBackup(path, dependencies);
+  if (stateMachine !== `store/${definition.name}`) {
+    const message = `${path} is a backup of ${stateMachine ?? "an unnamed state machine"}, not of store/${definition.name}. Use a backup of this store.`;
+    throw new CoreError("OCTOPII_CORE_STATE_MACHINE_MISMATCH", message);
+  }
+  const completed: StartOptions = await completeOptions(
+    definition.name,
+    options,
+    dependencies.logger,
+  );
+  const { certificates, dev, engine, tasks, ...nodeOptions } = completed;
+  return restoreBackup(path, nodeOptions as NodeOptions, dependencies);
+}
