@@ -82,6 +82,14 @@ export const descriptions: Readonly<Record<string, string>> = {
   octopii_store_queued_transactions: "Transactions that wait to run on this leader.",
   octopii_store_revision: "The last applied revision.",
   octopii_store_dead_letters: "Timers and effects that failed permanently, up to 100.",
+  octopii_disk_used_bytes: "The size of the files in the data directory.",
+  octopii_disk_free_bytes: "The space left on the data directory's file system.",
+  octopii_disk_size_bytes: "The size of the data directory's file system.",
+  octopii_data_size_bytes: "The size of the data that counts towards the quota.",
+  octopii_data_quota_bytes: "The storage quota, maxDataBytes.",
+  octopii_backup_last_success_timestamp_seconds:
+    "When the last successful scheduled backup began, or 0.",
+  octopii_backup_interval_seconds: "The interval of scheduled backups.",
   octopii_certificate_expiration_timestamp_seconds: "When the certificate expires.",
   octopii_event_loop_delay_seconds: "How late a periodic timer of this process runs.",
 };

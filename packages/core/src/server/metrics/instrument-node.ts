@@ -5,7 +5,7 @@ import type { WalrusStatus } from "@octopii/walrus";
 import { parseAuthorities } from "../../network/tls/authorities.js";
 import type { Alarm } from "../../types/alarm.js";
 import type { Instrumentation, MetricSample } from "../../types/instrumentation.js";
-import type { NodeStatus } from "../../types/status.js";
+import type { DiskUsage, NodeStatus } from "../../types/status.js";
 import type { RunningNode } from "../node-context.js";
 import type { Recorders } from "./recorders.js";
 
@@ -62,7 +62,18 @@ function sampleStatus(status: NodeStatus): MetricSample[] {
     ["octopii_node_recovering", Number(status.isRecovering)],
     ["octopii_node_halted", Number(status.halted !== null)],
     ...alarms,
+    ...(status.disk === null ? [] : sampleDisk(status.disk)),
   ];
+}
+
+function sampleDisk(disk: DiskUsage): MetricSample[] {
+  return Object.entries({
+    octopii_disk_used_bytes: disk.directoryBytes,
+    octopii_disk_free_bytes: disk.freeBytes,
+    octopii_disk_size_bytes: disk.totalBytes,
+    octopii_data_size_bytes: disk.dataBytes,
+    octopii_data_quota_bytes: disk.maxDataBytes,
+  }).flatMap(([name, bytes]): MetricSample[] => (bytes === null ? [] : [[name, bytes]]));
 }
 
 /** Only current members have series, which bounds the `peer` label. */
