@@ -1,0 +1,227 @@
+# Alert rules for Octopii. Add this file to `rule_files` in prometheus.yml.
+# docs/OPERATIONS.md has a runbook entry for each alert.
+groups:
+  - name: octopii
+    rules:
+      - alert: OctopiiNoLeader
+        expr: octopii_node_has_leader == 0 and octopii_node_running == 1
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} has no leader.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiinoleader
+
+      - alert: OctopiiClusterMissing
+        expr: |
+          count by (cluster) (max_over_time(octopii_node_running[1d]))
+          unless count by (cluster) (octopii_node_running)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            No node of {{ $labels.cluster }} can be scraped.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiiclustermissing
+
+      - alert: OctopiiNodeDown
+        expr: |
+          octopii_node_running == 0
+          or up == 0 and on (job, instance) max_over_time(octopii_node_running[1d])
+          or up{job="octopii"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The node at {{ $labels.instance }} is not running.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiinodedown
+
+      - alert: OctopiiPeerUnreachable
+        expr: octopii_peer_connected == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} cannot reach node {{ $labels.peer }}.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiipeerunreachable
+
+      - alert: OctopiiFrequentElections
+        expr: increase(octopii_raft_leader_changes_total[15m]) > 5
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} sees frequent leader changes.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiifrequentelections
+
+      - alert: OctopiiFollowerLagging
+        expr: octopii_peer_lag_entries > 1000 and octopii_peer_connected == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.peer }} of {{ $labels.cluster }} trails the leader.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiifollowerlagging
+
+      - alert: OctopiiNodeRecovering
+        expr: octopii_node_recovering == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} does not vote.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiinoderecovering
+
+      - alert: OctopiiStateMachineHalted
+        expr: octopii_node_halted == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} has stopped applying entries.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiistatemachinehalted
+
+      - alert: OctopiiReplicaDiverged
+        expr: octopii_alarm_active{type=~"logDiverged|stateDiverged"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiireplicadiverged
+
+      - alert: OctopiiDigestFailed
+        expr: octopii_alarm_active{type="digestFailed"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} cannot compute its state digest.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiidigestfailed
+
+      - alert: OctopiiQuotaExceeded
+        expr: octopii_alarm_active{type="quotaExceeded"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The data of {{ $labels.cluster }} has reached its quota.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiiquotaexceeded
+
+      - alert: OctopiiDiskLow
+        expr: octopii_alarm_active{type="diskLow"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} is out of disk space.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiidisklow
+
+      - alert: OctopiiSpaceRunningOut
+        expr: |
+          octopii_data_size_bytes / octopii_data_quota_bytes > 0.8
+          or octopii_disk_free_bytes / octopii_disk_size_bytes < 0.1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} is close to its quota or to a full disk.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiispacerunningout
+
+      - alert: OctopiiSlowFsync
+        expr: histogram_quantile(0.99, rate(octopii_wal_fsync_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} has a slow disk.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiislowfsync
+
+      - alert: OctopiiNodeStalled
+        expr: increase(octopii_raft_stalls_total[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} had a stall in its {{ $labels.part }}.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiinodestalled
+
+      - alert: OctopiiEventLoopBlocked
+        expr: |
+          increase(octopii_event_loop_delay_seconds_count[5m])
+          - ignoring (le) increase(octopii_event_loop_delay_seconds_bucket{le="0.25"}[5m]) > 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The event loop at {{ $labels.instance }} is often blocked.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiieventloopblocked
+
+      - alert: OctopiiSnapshotsFailing
+        expr: increase(octopii_raft_snapshots_total{phase="failed"}[30m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} failed to take a snapshot.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiisnapshotsfailing
+
+      - alert: OctopiiCertificateExpiring
+        expr: octopii_certificate_expiration_timestamp_seconds - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} needs a new {{ $labels.kind }} certificate.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiicertificateexpiring
+
+      - alert: OctopiiBackupOverdue
+        expr: |
+          time() - octopii_backup_last_success_timestamp_seconds
+          > 2 * octopii_backup_interval_seconds
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} has no recent backup.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiibackupoverdue
+
+      - alert: OctopiiDeadLetters
+        expr: max by (cluster) (octopii_store_dead_letters) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Timers or effects of {{ $labels.cluster }} failed permanently.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiideadletters

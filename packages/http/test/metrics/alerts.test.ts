@@ -1,0 +1,115 @@
+import { spawnSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { descriptions } from "../../src/metrics/descriptions.js";
+import { createDirectory, requireProgram, root, rulesFile } from "./programs.js";
+
+const rules = readFileSync(rulesFile, "utf8");
+const findAll = (text: string, pattern: RegExp): string[] => text.match(pattern) ?? [];
+const alerts = findAll(rules, /(?<=alert: )\w+/g);
+
+/** The values of each series, one per minute, in promtool's notation. A number is constant. */
+type Series = Readonly<Record<string, number | string>>;
+
+const healthy: Series = {
+  up: 1,
+  node_running: 1,
+  node_has_leader: 1,
+  node_recovering: 0,
+  node_halted: 0,
+  'peer_connected{peer="2"}': 1,
+  'peer_lag_entries{peer="2"}': 20,
+  raft_leader_changes_total: "1x50 4x10",
+  'raft_stalls_total{part="storage"}': 1,
+  'raft_snapshots_total{phase="failed"}': 1,
+  'raft_snapshots_total{phase="available"}': "0+1x60",
+  'alarm_active{type="diskLow"}': 0,
+  data_size_bytes: 70,
+  data_quota_bytes: 100,
+  disk_free_bytes: 20,
+  disk_size_bytes: 100,
+  'wal_fsync_duration_seconds_bucket{le="0.25"}': "0+999x60",
+  'wal_fsync_duration_seconds_bucket{le="1"}': "0+1000x60",
+  'wal_fsync_duration_seconds_bucket{le="+Inf"}': "0+1000x60",
+  'event_loop_delay_seconds_bucket{le="0.25"}': "0+1200x60",
+  event_loop_delay_seconds_count: "0+1200x60",
+  'certificate_expiration_timestamp_seconds{kind="node"}': 15 * 86_400,
+  backup_last_success_timestamp_seconds: "0+60x60",
+  backup_interval_seconds: 600,
+  store_dead_letters: 0,
+};
+
+/** How each case differs from a healthy node, and the alerts that fire after an hour. */
+const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
+  [{}],
+  [{ node_has_leader: 0 }, "NoLeader"],
+  [{ node_running: 0, node_has_leader: 0 }, "NodeDown"],
+  [{ up: "1x9 0x50", node_running: "1x9 stale" }, "NodeDown", "ClusterMissing"],
+  [{ 'peer_connected{peer="2"}': 0, 'peer_lag_entries{peer="2"}': 5_000 }, "PeerUnreachable"],
+  [{ 'peer_lag_entries{peer="2"}': 5_000 }, "FollowerLagging"],
+  [{ raft_leader_changes_total: "0+1x60" }, "FrequentElections"],
+  [{ node_recovering: 1 }, "NodeRecovering"],
+  [{ node_halted: 1 }, "StateMachineHalted"],
+  [{ 'alarm_active{type="logDiverged"}': 1 }, "ReplicaDiverged"],
+  [{ 'alarm_active{type="stateDiverged"}': 1 }, "ReplicaDiverged"],
+  [{ 'alarm_active{type="digestFailed"}': 1 }, "DigestFailed"],
+  [{ 'alarm_active{type="quotaExceeded"}': 1 }, "QuotaExceeded"],
+  [{ 'alarm_active{type="diskLow"}': 1 }, "DiskLow"],
+  [{ data_size_bytes: 90 }, "SpaceRunningOut"],
+  [{ disk_free_bytes: 5 }, "SpaceRunningOut"],
+  [{ 'wal_fsync_duration_seconds_bucket{le="0.25"}': "0+900x60" }, "SlowFsync"],
+  [{ 'raft_stalls_total{part="storage"}': "0x55 1x5" }, "NodeStalled"],
+  [{ event_loop_delay_seconds_count: "0+1203x60" }, "EventLoopBlocked"],
+  [{ 'raft_snapshots_total{phase="failed"}': "0x55 1x5" }, "SnapshotsFailing"],
+  [{ 'certificate_expiration_timestamp_seconds{kind="node"}': 86_400 }, "CertificateExpiring"],
+  [{ backup_last_success_timestamp_seconds: 0 }, "BackupOverdue"],
+  [{ store_dead_letters: 1 }, "DeadLetters"],
+];
+
+function toInput([selector, values]: [string, number | string]): object {
+  const [name, labels = ""] = selector.split(/[{}]/);
+  const target = 'job="shop",instance="a"';
+  return {
+    series:
+      name === "up" ? `up{${target}}` : `octopii_${name}{${target},cluster="c",node="1",${labels}}`,
+    values: typeof values === "number" ? `${values}+0x60` : values,
+  };
+}
+
+test("has a runbook entry and a test case for each alert", () => {
+  const guide = readFileSync(join(root, "docs/OPERATIONS.md"), "utf8");
+  expect(findAll(guide, /(?<=^### )Octopii\w+$/gm).sort()).toEqual(alerts.toSorted());
+  expect(findAll(rules, /(?<=OPERATIONS\.md#)\w+/g)).toEqual(alerts.map((a) => a.toLowerCase()));
+  const tested = cases.flatMap(([, ...names]) => names.map((name) => `Octopii${name}`));
+  expect(new Set(tested)).toEqual(new Set(alerts));
+});
+
+test("uses only metrics that exist", () => {
+  for (const name of findAll(rules, /octopii_\w+/g))
+    expect(descriptions).toHaveProperty(name.replace(/_(bucket|count)$/, ""));
+});
+
+test("passes promtool, and fires each alert only for its cause", { timeout: 60_000 }, (context) => {
+  const promtool = requireProgram("promtool", context);
+  const tests = cases.map(([changes, ...names]) => ({
+    interval: "1m",
+    input_series: Object.entries({ ...healthy, ...changes }).map(toInput),
+    promql_expr_test: [
+      {
+        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+        eval_time: "60m",
+        exp_samples: names.map((name) => ({ labels: `{alertname="Octopii${name}"}`, value: 1 })),
+      },
+    ],
+  }));
+  const file = join(createDirectory(), "test.json");
+  writeFileSync(file, JSON.stringify({ rule_files: [rulesFile], tests }));
+  for (const args of [
+    ["check", "rules", rulesFile],
+    ["test", "rules", file],
+  ]) {
+    const { status, stdout, stderr } = spawnSync(promtool, args, { encoding: "utf8" });
+    expect(status, stdout + stderr).toBe(0);
+  }
+});
