@@ -37,6 +37,7 @@ function status(
     halted: null,
     isRecovering: false,
     waitingFor: [],
+    commitLatency: { count: 0, totalMs: 0 },
     disk: null,
     lastBackupAt: null,
     alarms: [],

@@ -107,6 +107,7 @@ export {
   type StatePersistence,
 } from "./types/state-machine.js";
 export type {
+  CommitLatency,
   DiskUsage,
   MemberStatus,
   NodeRole,

@@ -14,7 +14,7 @@ import { createShippingLane } from "@octopii/shipping-lane";
 import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
 import { decodeEnvelope, encodePlain } from "../protocol/envelope.js";
-import { leaderMethod } from "../protocol/methods.js";
+import { leaderMethod, statusMethod } from "../protocol/methods.js";
 import { noOptions, RetryContext, type RetryOptions } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
@@ -31,6 +31,7 @@ import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js"
 import { runOrForward } from "./admin/run-or-forward.js";
 import type { Admission } from "./admission.js";
 import { NodeBackups } from "./backup/node-backups.js";
+import { CommitTimer } from "./commit-timer.js";
 import {
   type NodeDependencies,
   resolveDependencies,
@@ -111,6 +112,7 @@ class ClusterNode extends AdminBase implements Node {
       permissions,
       retryTimers: this.#retryTimers,
       recorders: new Recorders(clock),
+      commitTimer: new CommitTimer(clock),
       events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
     };
     this.#backups = new NodeBackups(this.#context, {
@@ -199,6 +201,10 @@ class ClusterNode extends AdminBase implements Node {
   instrument(metrics: Metrics): Instrumentation {
     const getRunning = (): RunningNode | null => this.#running;
     return instrumentNode(metrics, this.#context.recorders, () => this.status(), getRunning);
+  }
+
+  async memberStatus(member: NodeId, options: CallOptions = {}): Promise<NodeStatus> {
+    return member === this.id ? this.status() : this.call(member, statusMethod, undefined, options);
   }
 
   get clusterId(): number {

@@ -9,6 +9,7 @@ import type { RaftGroup } from "../replication/raft-group.js";
 import type { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Admission } from "./admission.js";
+import type { CommitTimer } from "./commit-timer.js";
 import type { ResolvedDependencies } from "./dependencies.js";
 import type { DiskMonitor } from "./disk-monitor.js";
 import type { Recorders } from "./metrics/recorders.js";
@@ -26,6 +27,7 @@ export interface NodeContext {
   readonly events: NodeEventEmitter;
   readonly retryTimers: RetryTimers;
   readonly recorders: Recorders;
+  readonly commitTimer: CommitTimer;
 }
 
 /** The components of a started node: the host's networking, and the Raft group that uses it. */

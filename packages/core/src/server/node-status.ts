@@ -7,7 +7,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
  * @param running - Null if the node has not been started.
  */
 export function getStatus(
-  { config: { id, cluster, address }, dependencies }: NodeContext,
+  { config: { id, cluster, address }, dependencies, commitTimer }: NodeContext,
   running: RunningNode | null,
   isStopped: boolean,
   lastBackupAt: number | null,
@@ -36,6 +36,7 @@ export function getStatus(
     alarms: group?.alarms.list() ?? [],
     disk: running?.diskMonitor.usage ?? null,
     lastBackupAt,
+    commitLatency: commitTimer.latency,
     members: running === null || raft === undefined ? [] : toMemberStatuses(raft, running),
   };
 }

@@ -141,6 +141,11 @@ export interface Node extends ClusterAdmin {
    * @param metrics - Its instruments are called synchronously and must not throw.
    */
   instrument(metrics: Metrics): Instrumentation;
+  /**
+   * Requests the status of a member, which may be this node.
+   * @throws as {@link Node.call}.
+   */
+  memberStatus(member: NodeId, options?: CallOptions): Promise<NodeStatus>;
   /** Whether this node believes it is the leader. Another node may have been elected since. */
   readonly isLeader: boolean;
   /** The ID of the leader known to this node, or null. */

@@ -210,6 +210,7 @@ async function openGroup(
       if ((event.type === "role" || event.type === "leader") && event.leaderId !== 0)
         context.retryTimers.wake();
       context.recorders.observe(event);
+      context.commitTimer.observe(event);
       events.observe(event);
       onEvent?.(event);
     },

@@ -56,6 +56,15 @@ export interface DiskUsage {
   readonly maxDataBytes: number | null;
 }
 
+/**
+ * The time from append to commit, for a sample of the entries that a node has appended as leader
+ * since it started. Subtract an earlier value to get the mean of an interval.
+ */
+export interface CommitLatency {
+  readonly count: number;
+  readonly totalMs: number;
+}
+
 /** A node's view of itself and its cluster. */
 export interface NodeStatus {
   readonly id: NodeId;
@@ -94,6 +103,7 @@ export interface NodeStatus {
    * there is none.
    */
   readonly lastBackupAt: number | null;
+  readonly commitLatency: CommitLatency;
   /** The membership in effect on this node. Empty while the node waits to be added. */
   readonly members: readonly MemberStatus[];
 }
