@@ -25,6 +25,11 @@ export function parseAddress(address: string, rules: AddressRules): HostPort | n
   return { host: host.startsWith("[") ? host.slice(1, -1) : host, port };
 }
 
+/** Parses `host:port`, or a port alone, which means 127.0.0.1. Returns null if it is invalid. */
+export function parseListenAddress(address: string): HostPort | null {
+  return parseAddress(address.replace(/^:?(?=\d+$)/, "127.0.0.1:"), { minPort: 0 });
+}
+
 /** The inverse of {@link parseAddress}. */
 export function formatAddress(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;

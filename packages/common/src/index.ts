@@ -1,5 +1,11 @@
 export { addAbortListener, onAbort, removeAbortListener } from "./abort.js";
-export { formatAddress, type HostPort, isLoopback, parseAddress } from "./address.js";
+export {
+  formatAddress,
+  type HostPort,
+  isLoopback,
+  parseAddress,
+  parseListenAddress,
+} from "./address.js";
 export {
   aClock,
   aConnection,

@@ -1,6 +1,19 @@
+export { type HttpServer, serveHttp } from "./adapters/serve-http.js";
+export {
+  createHttpHandler,
+  type HttpHandlerDependencies,
+  type HttpHandlerOptions,
+} from "./create-http-handler.js";
+export {
+  createDashboardHandler,
+  type DashboardHandler,
+} from "./dashboard/create-dashboard-handler.js";
+export type { MemberReport } from "./dashboard/monitor.js";
+export { HttpError, isHttpError } from "./errors.js";
 export {
   type CollectMetricsOptions,
   collectMetrics,
   type MetricsCollector,
 } from "./metrics/collect-metrics.js";
 export type { ObservedNode } from "./observed-node.js";
+export type { HttpHandler } from "./router.js";

@@ -1,0 +1,96 @@
+import {
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  integer,
+  maxTimerMs,
+  text,
+  withMethods,
+} from "@octopii/common";
+import type { Node } from "@octopii/core";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import { systemClock, systemScheduler } from "@octopii/system";
+import { Registry, type RegistryContentType } from "prom-client";
+import { type MemberReport, Monitor } from "./dashboard/monitor.js";
+import { createDashboardRoutes } from "./dashboard/page.js";
+import { createHealthRoutes } from "./health.js";
+import { collectMetrics } from "./metrics/collect-metrics.js";
+import type { ObservedNode } from "./observed-node.js";
+import { createReply, createRouter, type HttpHandler } from "./router.js";
+
+/** Options of {@link createHttpHandler}. */
+export interface HttpHandlerOptions {
+  /**
+   * Receives the node's metrics. `/metrics` serves all of its contents. Default: a new registry.
+   */
+  readonly registry?: Registry<RegistryContentType>;
+  /** A prefix of all paths, such as `/ops`. Omit it if the framework removes the prefix. */
+  readonly basePath?: string;
+  /**
+   * How long `/readyz` waits for the leader's commit index, and then for this node to apply it.
+   * Default: 1,000.
+   */
+  readonly maxLagMs?: number;
+}
+
+/** The dependencies of {@link createHttpHandler}. Default: those of the system. */
+export interface HttpHandlerDependencies {
+  readonly clock?: Clock;
+  readonly scheduler?: Scheduler;
+}
+
+/** The dashboard shows a member as down if it does not respond within this time. */
+const statusTimeoutMs = 1_000;
+
+/**
+ * Creates a read-only handler for `/metrics`, `/livez`, `/readyz` and the dashboard at `/`. The
+ * node need not have started. The handler authenticates no requests and needs no cleanup.
+ */
+export function createHttpHandler(
+  node: ObservedNode,
+  options: HttpHandlerOptions = {},
+  dependencies: HttpHandlerDependencies = {},
+): HttpHandler {
+  const call = "createHttpHandler()";
+  const core = "cluster" in Object(node) ? (node as { cluster: Node }).cluster : (node as Node);
+  checkArgument(call, "node", core, withMethods("a node", "status", "memberStatus"));
+  checkOptions(call, options, {
+    registry: withMethods("a prom-client registry", "metrics", "registerMetric"),
+    basePath: text("a path that starts with /", /^\/[^?#]*$/),
+    maxLagMs: integer(1, maxTimerMs),
+  });
+  checkDependencies(call, dependencies);
+  const { registry = new Registry(), basePath, maxLagMs = 1_000 } = options;
+  const { clock = systemClock, scheduler = systemScheduler } = dependencies;
+  collectMetrics(node, { registry });
+  const routes = {
+    "/metrics": async () =>
+      createReply(200, await registry.metrics(), { "content-type": registry.contentType }),
+    ...createHealthRoutes(core, { maxLagMs, clock, scheduler }),
+    ...createDashboardRoutes(createMonitor(core, clock)),
+  };
+  return createRouter(routes, basePath);
+}
+
+/** Creates a monitor that records the node's elections and alarms even while no page is open. */
+function createMonitor(node: Node, clock: Clock): Monitor {
+  const monitor = new Monitor(() => pollMembers(node), clock);
+  const { log } = monitor;
+  log.observe(node.status());
+  node.events.on("leader:changed", ({ leaderId, term }) => log.observeLeader(leaderId ?? 0, term));
+  node.events.on("alarm", (alarm) => log.raiseAlarm(node.id, alarm));
+  node.events.on("alarm:cleared", ({ type }) => log.clearAlarm(node.id, type));
+  return monitor;
+}
+
+function pollMembers(node: Node): Promise<MemberReport[]> {
+  const own = node.status();
+  const members = own.members.some(({ id }) => id === own.id) ? own.members : [...own.members, own];
+  return Promise.all(
+    members.map(async ({ id, address }) => ({
+      id,
+      address,
+      status: await node.memberStatus(id, { timeoutMs: statusTimeoutMs }).catch(() => null),
+    })),
+  );
+}

@@ -1,0 +1,168 @@
+import type { NodeStatus } from "@octopii/core";
+import type { Clock, NodeId } from "@octopii/interfaces";
+import { findProblems, type Problem } from "../problems.js";
+import { type ClusterEvent, EventLog } from "./event-log.js";
+
+/** The result of polling one member. */
+export interface MemberReport {
+  readonly id: NodeId;
+  readonly address: string | null;
+  /** Null if the member did not respond. */
+  readonly status: NodeStatus | null;
+}
+
+/** Polls the members of a cluster. */
+export type PollMembers = () => readonly MemberReport[] | Promise<readonly MemberReport[]>;
+
+/** One row of the member table. A member that is down keeps its last known figures. */
+interface MemberRow {
+  readonly id: NodeId;
+  readonly address: string | null;
+  readonly role: NodeStatus["role"] | "learner" | "down";
+  readonly term: number | null;
+  readonly appliedIndex: number | null;
+  /** The number of committed entries that the member lacks. */
+  readonly lag: number | null;
+  readonly disk: NodeStatus["disk"] | null;
+  readonly problems: readonly Problem[];
+  /** Why another member cannot reach it. */
+  readonly connectionError: string | null;
+}
+
+/** One point of the charts. Null leaves a gap. */
+interface Sample {
+  readonly time: number;
+  readonly entriesPerSecond: number | null;
+  readonly commitLatencyMs: number | null;
+  readonly lag: Readonly<Record<NodeId, number | null>>;
+}
+
+/** The body of `/dashboard.json`. Fields are copied one by one, so that no stored value leaks. */
+export interface DashboardState {
+  readonly cluster: string;
+  readonly leaderId: NodeId | null;
+  readonly term: number;
+  readonly members: readonly MemberRow[];
+  readonly samples: readonly Sample[];
+  readonly events: readonly ClusterEvent[];
+}
+
+/** The page polls once per second. More viewers cause no more polls. */
+const minIntervalMs = 900;
+/** A rate over a longer interval would hide when the writes happened. */
+const maxIntervalMs = 5_000;
+const maxSamples = 330;
+
+/** Polls a cluster on demand and keeps about five minutes of history. */
+export class Monitor {
+  readonly log: EventLog;
+  readonly #poll: PollMembers;
+  readonly #clock: Clock;
+  readonly #samples: Sample[] = [];
+  /** The last status received from each current member. */
+  #known = new Map<NodeId, NodeStatus | undefined>();
+  #previous: readonly MemberReport[] = [];
+  #polledAt = Number.NEGATIVE_INFINITY;
+  #isPolling = false;
+  #state: Promise<DashboardState> | null = null;
+
+  constructor(poll: PollMembers, clock: Clock) {
+    this.#poll = poll;
+    this.#clock = clock;
+    this.log = new EventLog(clock);
+  }
+
+  /** Polls the members, unless a poll is running or recent. */
+  read(): Promise<DashboardState> {
+    const elapsedMs = this.#clock.now() - this.#polledAt;
+    if (this.#state !== null && (this.#isPolling || elapsedMs < minIntervalMs)) return this.#state;
+    this.#polledAt = this.#clock.now();
+    this.#isPolling = true;
+    this.#state = this.#update(elapsedMs).finally(() => {
+      this.#isPolling = false;
+    });
+    return this.#state;
+  }
+
+  async #update(elapsedMs: number): Promise<DashboardState> {
+    const time = this.#clock.wallTime();
+    const reports = await this.#poll();
+    this.#recordEvents(reports);
+    const before = this.#previous.flatMap(({ status }) => status ?? []);
+    const now = reports.flatMap(({ status }) => status ?? []);
+    this.#previous = reports;
+    this.#known = new Map(reports.map(({ id, status }) => [id, status ?? this.#known.get(id)]));
+    const known = [...this.#known.values()].flatMap((status) => status ?? []);
+    const term = Math.max(0, ...known.map((status) => status.term));
+    const [leader] = now.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
+    const members = reports.map((report) => toRow(report, known, now, leader));
+    const hasRates = elapsedMs <= maxIntervalMs && before.length > 0 && now.length > 0;
+    const entries = Math.max(0, getCommitIndex(now) - getCommitIndex(before));
+    this.#samples.push({
+      time,
+      entriesPerSecond: hasRates ? (entries * 1_000) / elapsedMs : null,
+      commitLatencyMs: hasRates ? getMeanLatencyMs(before, now) : null,
+      lag: Object.fromEntries(members.map(({ id, lag }) => [id, lag])),
+    });
+    this.#samples.splice(0, this.#samples.length - maxSamples);
+    return {
+      cluster: known[0]?.cluster ?? "",
+      leaderId: leader?.id ?? null,
+      term,
+      members,
+      samples: this.#samples,
+      events: this.log.events,
+    };
+  }
+
+  #recordEvents(reports: readonly MemberReport[]): void {
+    for (const { id, status } of reports) {
+      const previous = this.#previous.find((report) => report.id === id)?.status;
+      if (previous && status === null) this.log.add("down", `Node ${id} is not responding`);
+      if (previous === null && status !== null) this.log.add("up", `Node ${id} is responding`);
+    }
+    for (const { status } of reports) if (status !== null) this.log.observe(status);
+  }
+}
+
+function getCommitIndex(statuses: readonly NodeStatus[]): number {
+  return Math.max(0, ...statuses.map(({ commitIndex }) => commitIndex));
+}
+
+function getMeanLatencyMs(before: readonly NodeStatus[], now: readonly NodeStatus[]) {
+  let count = 0;
+  let totalMs = 0;
+  for (const { id, commitLatency: to } of now) {
+    const from = before.find((status) => status.id === id)?.commitLatency;
+    // A restart resets the totals.
+    if (from === undefined || to.count <= from.count || to.totalMs < from.totalMs) continue;
+    count += to.count - from.count;
+    totalMs += to.totalMs - from.totalMs;
+  }
+  return count === 0 ? null : totalMs / count;
+}
+
+function toRow(
+  { id, address, status }: MemberReport,
+  known: readonly NodeStatus[],
+  responding: readonly NodeStatus[],
+  leader: NodeStatus | undefined,
+): MemberRow {
+  const last = known.find((other) => other.id === id);
+  const findIn = (view: NodeStatus | undefined) => view?.members.find((member) => member.id === id);
+  const isLearner = findIn(leader ?? last)?.membership === "learner";
+  // A new leader reports a match index of 0 until the member has responded to it.
+  const replicated = findIn(leader)?.matchIndex || (last?.commitIndex ?? null);
+  const committed = leader?.commitIndex ?? getCommitIndex(known);
+  return {
+    id,
+    address,
+    role: status === null ? "down" : isLearner ? "learner" : status.role,
+    term: last?.term ?? null,
+    appliedIndex: last?.appliedIndex ?? null,
+    lag: replicated === null ? null : Math.max(0, committed - replicated),
+    disk: last?.disk ?? null,
+    problems: status === null ? [] : findProblems(status),
+    connectionError: responding.map((view) => findIn(view)?.connectionError).find(Boolean) ?? null,
+  };
+}

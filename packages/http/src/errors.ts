@@ -1,0 +1,15 @@
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
+
+/** An error from this package. `LISTEN_FAILED`: the server could not bind to its address. */
+export interface HttpError extends CodedError {
+  readonly code: "OCTOPII_HTTP_LISTEN_FAILED";
+}
+
+/** The class of {@link HttpError}. */
+export const HttpError: CodedErrorClass<HttpError> = defineError("HttpError", {
+  outcome: "failed",
+});
+
+/** Tests for an {@link HttpError}, optionally with a given code. */
+export const isHttpError: CodedErrorGuard<HttpError> = defineErrorGuard({ name: "HttpError" });

@@ -1,0 +1,71 @@
+import { getErrorCode } from "@octopii/common";
+import type { Node } from "@octopii/core";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import { findProblems, type Problem } from "./problems.js";
+import { createReply, type Reply, type Routes } from "./router.js";
+
+interface HealthOptions {
+  readonly maxLagMs: number;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+}
+
+const pollIntervalMs = 20;
+
+/** Creates `/livez` and `/readyz`. */
+export function createHealthRoutes(node: Node, options: HealthOptions): Routes {
+  let hasFailed = false;
+  node.events.once("node:stopped", () => {
+    hasFailed = true;
+  });
+  // Concurrent requests share one check, so that they cannot flood the leader.
+  let check: Promise<Problem[]> | null = null;
+  return {
+    "/livez": () => {
+      const { role, term } = node.status();
+      // A node that is still loading its log reports term 0. A restart would only delay it.
+      const hasStopped = hasFailed || (role === "stopped" && term > 0);
+      const message = "The node has stopped. See its log, then restart it.";
+      return toReply(hasStopped ? [{ reason: "notRunning", message }] : []);
+    },
+    "/readyz": async () => {
+      check ??= checkReadiness(node, options).finally(() => {
+        check = null;
+      });
+      return toReply(await check);
+    },
+  };
+}
+
+function toReply(problems: readonly Problem[]): Reply {
+  if (problems.length === 0) return createReply(200, "ok\n");
+  return createReply(
+    503,
+    problems.map(({ reason, message }) => `${reason}: ${message}\n`).join(""),
+  );
+}
+
+/**
+ * Lag is measured against the leader's commit index. A follower's own commit index never exceeds
+ * its log, so it does not show how much the follower lacks.
+ */
+async function checkReadiness(node: Node, options: HealthOptions): Promise<Problem[]> {
+  const { maxLagMs, clock, scheduler } = options;
+  const status = node.status();
+  const problems = findProblems(status);
+  if (problems.length > 0) return problems;
+  let commitIndex: number;
+  try {
+    ({ commitIndex } = await node.memberStatus(status.leaderId, { timeoutMs: maxLagMs }));
+  } catch (error) {
+    const message = `The leader, node ${status.leaderId}, did not respond (${getErrorCode(error)}).`;
+    return [{ reason: "noLeader", message }];
+  }
+  const deadline = clock.now() + maxLagMs;
+  while (node.status().appliedIndex < commitIndex && clock.now() < deadline)
+    await new Promise<void>((resolve) => scheduler.setTimer(pollIntervalMs, resolve));
+  const latest = node.status();
+  if (latest.appliedIndex >= commitIndex) return findProblems(latest);
+  const message = `The node has applied entry ${latest.appliedIndex}, but the leader committed entry ${commitIndex} more than ${maxLagMs} ms ago.`;
+  return [...findProblems(latest), { reason: "lagging", message }];
+}

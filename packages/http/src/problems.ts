@@ -1,0 +1,42 @@
+import type { Alarm, NodeStatus } from "@octopii/core";
+
+/** One reason why a node is not ready. */
+export interface Problem {
+  readonly reason:
+    | "notRunning"
+    | "notMember"
+    | "noLeader"
+    | "lagging"
+    | "recovering"
+    | "halted"
+    | "alarm";
+  readonly message: string;
+}
+
+/**
+ * Lists the problems that a status shows. Messages omit errors thrown by application code, because
+ * they may quote stored values.
+ */
+export function findProblems(status: NodeStatus): Problem[] {
+  const { id, role, leaderId, members, waitingFor, isRecovering, halted, alarms } = status;
+  if (role === "stopped")
+    return [{ reason: "notRunning", message: "The node is starting or has stopped." }];
+  const problems: Problem[] = [];
+  const add = (reason: Problem["reason"], message: string) => problems.push({ reason, message });
+  if (waitingFor.length > 0)
+    add("noLeader", `Bootstrap is waiting for node ${waitingFor.join(" and node ")}.`);
+  else if (leaderId === 0)
+    add("noLeader", "No leader is known. Check that a majority of the voters is reachable.");
+  if (waitingFor.length === 0 && !members.some((member) => member.id === id))
+    add("notMember", "The node was removed or has not been added yet.");
+  if (isRecovering) add("recovering", "The node lost data and is being repaired by the leader.");
+  if (halted !== null)
+    add("halted", `The state machine halted at entry ${halted.index}. See the node's log.`);
+  for (const alarm of alarms) add("alarm", describeAlarm(alarm));
+  return problems;
+}
+
+/** Returns an alarm's type and message, without text from application code. */
+export function describeAlarm({ type, message }: Alarm): string {
+  return `${type}: ${type === "digestFailed" ? "digest() failed. See the node's log." : message}`;
+}

@@ -1,0 +1,62 @@
+import { describe, expect, it, vi } from "vitest";
+import type { DashboardState } from "../src/dashboard/monitor.js";
+import { createSimulatedCluster } from "./support/simulated-cluster.js";
+
+const createCluster = () =>
+  createSimulatedCluster(() => ({ apply: () => new Uint8Array(), query: () => new Uint8Array() }));
+const read = async ({ get }: { get(path: string): Promise<string> }): Promise<DashboardState> =>
+  JSON.parse((await get("/dashboard.json")).slice("200 ".length));
+
+describe("/dashboard.json", () => {
+  it("shows the whole cluster's roles, throughput, latency and disks on a follower", async () => {
+    const { start, run } = await createCluster();
+    const [leader, follower] = await start();
+    await follower.sleep(1_000);
+    await read(follower);
+    for (let i = 0; i < 20; i++) await run(leader.node.propose(new Uint8Array(1)));
+    await follower.sleep(1_000);
+    const { leaderId, members, samples } = await read(follower);
+    expect(leaderId).toBe(leader.node.id);
+    expect(members.map(({ role }) => role).sort()).toEqual(["follower", "follower", "leader"]);
+    expect(members.map(({ lag }) => lag)).toEqual([0, 0, 0]);
+    for (const { disk } of members) expect(disk?.directoryBytes).toBeGreaterThan(0);
+    const elapsedMs = (samples[1]?.time ?? 0) - (samples[0]?.time ?? 0);
+    expect(samples[1]?.entriesPerSecond).toBeCloseTo(20_000 / elapsedMs, 1);
+    expect(samples[1]?.commitLatencyMs).toBeGreaterThan(0);
+    expect(samples[1]?.commitLatencyMs).toBeLessThanOrEqual((elapsedMs - 1_000) / 20);
+    expect(follower.node.status().commitLatency.count).toBe(0);
+  });
+
+  it("keeps the figures of a member that is down, and shows its growing lag", async () => {
+    const { start, run } = await createCluster();
+    const [leader, follower] = await start();
+    await follower.sleep(1_000);
+    await read(follower);
+    const { id, appliedIndex } = leader.node.status();
+    await run(leader.node.close());
+    for (let i = 0; i < 5; i++) await run(follower.node.propose(new Uint8Array(1)));
+    await follower.sleep(1_000);
+    const { members, events } = await read(follower);
+    expect(members[id - 1]).toMatchObject({ role: "down", appliedIndex, lag: 5 });
+    expect(events.map(({ kind }) => kind)).toEqual(["down", "election", "election"]);
+  });
+
+  it("lists an alarm that was raised and cleared while no page was open", async () => {
+    const [leader] = await (await createCluster()).start();
+    const alarm = { type: "logDiverged", index: 1, message: "Why." } as const;
+    for (const name of ["alarm", "alarm", "alarm:cleared"] as const)
+      leader.node.events.emit(name, alarm);
+    const { events } = await read(leader);
+    expect(events.filter(({ kind }) => kind !== "election").map(({ text }) => text)).toEqual([
+      `Node ${leader.node.id} cleared logDiverged`,
+      `Node ${leader.node.id} raised logDiverged: Why.`,
+    ]);
+  });
+
+  it("polls once for many viewers", async () => {
+    const [leader] = await (await createCluster()).start();
+    const requests = vi.spyOn(leader.node, "memberStatus");
+    for (let i = 0; i < 5; i++) await read(leader);
+    expect(requests).toHaveBeenCalledTimes(3);
+  });
+});

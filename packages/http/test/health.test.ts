@@ -1,0 +1,84 @@
+import type { NodeStatus, StateMachine } from "@octopii/core";
+import { describe, expect, it, vi } from "vitest";
+import { createSimulatedCluster } from "./support/simulated-cluster.js";
+
+describe("/livez and /readyz", () => {
+  it("follow a node from before its start until after its close", async () => {
+    const { hosts, start, run } = await createSimulatedCluster();
+    const [{ node, get }] = hosts;
+    expect(await get("/livez")).toBe("200 ok\n");
+    expect(await get("/readyz")).toMatch(/^503 notRunning: /);
+    for (const host of await start()) expect(await host.get("/readyz")).toBe("200 ok\n");
+    await run(node.close());
+    expect(await get("/livez")).toMatch(/^503 notRunning: /);
+    expect(await get("/readyz")).toMatch(/^503 notRunning: /);
+  });
+
+  it("report a node without a quorum as live but not ready", async () => {
+    const { start, run, world } = await createSimulatedCluster();
+    const [leader, first, second] = await start();
+    await run(Promise.all([first.node.close(), second.node.close()]));
+    await world.runUntil(() => leader.node.leader === null);
+    expect(await leader.get("/readyz")).toMatch(/^503 noLeader: No leader is known/);
+    expect(await leader.get("/livez")).toBe("200 ok\n");
+  });
+
+  it("name the members that a bootstrap waits for", async () => {
+    const { hosts, run } = await createSimulatedCluster();
+    await run(hosts[0].node.start());
+    expect(await hosts[0].get("/readyz")).toMatch(/^503 noLeader: .* node 2 and node 3/);
+  });
+
+  it("report a follower that lacks entries, although it has applied its own log", async () => {
+    const { start } = await createSimulatedCluster();
+    const [leader, follower] = await start();
+    const status = leader.node.status();
+    const ahead = vi.spyOn(leader.node, "status").mockReturnValue({ ...status, commitIndex: 99 });
+    expect(await follower.get("/readyz")).toMatch(/^503 lagging: .* entry 99 more than 1000 ms/);
+    ahead.mockRestore();
+    expect(await follower.get("/readyz")).toBe("200 ok\n");
+  });
+
+  it("report a leader that does not respond, with one request for all callers", async () => {
+    const { start, run } = await createSimulatedCluster();
+    const [leader, { node, handler }] = await start();
+    vi.spyOn(node, "status").mockReturnValue(node.status());
+    await run(leader.node.close());
+    const requests = vi.spyOn(node, "memberStatus");
+    const probes = [1, 2, 3].map(() => handler.fetch(new Request("http://localhost/readyz")));
+    for (const response of await run(Promise.all(probes)))
+      expect(await response.text()).toMatch(/^noLeader: .* did not respond \(OCTOPII_/);
+    expect(requests).toHaveBeenCalledTimes(1);
+  });
+
+  it.each<[Partial<NodeStatus>, RegExp]>([
+    [{ isRecovering: true }, /^503 recovering: /],
+    [{ members: [] }, /^503 notMember: /],
+    [
+      { alarms: [{ type: "logDiverged", index: 1, message: "Why." }] },
+      /^503 alarm: logDiverged: Why/,
+    ],
+  ])("report %o", async (change, expected) => {
+    const [{ node, get }] = await (await createSimulatedCluster()).start();
+    vi.spyOn(node, "status").mockReturnValue({ ...node.status(), ...change });
+    expect(await get("/readyz")).toMatch(expected);
+    expect(await get("/livez")).toBe("200 ok\n");
+  });
+
+  it("omit errors of the state machine, which may quote stored values", async () => {
+    const failing: StateMachine = {
+      apply() {
+        throw new Error("cannot parse hunter2");
+      },
+      query: () => new Uint8Array(),
+    };
+    const { start, run } = await createSimulatedCluster(() => failing);
+    const [{ node, get }] = await start();
+    await expect(run(node.propose(new Uint8Array(1)))).rejects.toThrow("hunter2");
+    const alarms = [{ type: "digestFailed", message: "cannot hash hunter2" }] as const;
+    vi.spyOn(node, "status").mockReturnValue({ ...node.status(), alarms });
+    expect(await get("/readyz")).toMatch(/^503 halted: .*\nalarm: digestFailed/);
+    for (const path of ["/readyz", "/livez", "/metrics", "/dashboard.json", "/"])
+      expect(await get(path)).not.toContain("hunter2");
+  });
+});
