@@ -1,4 +1,4 @@
-import { parseAddress } from "@octopii/common";
+import { parseAddress, parseListenAddress } from "@octopii/common";
 import { InvalidArgumentError } from "commander";
 
 /** Creates a commander parser for a decimal integer from `min` to `max`, inclusive. */
@@ -24,4 +24,10 @@ export function parsePath(text: string): string {
 export function parseNodeAddress(text: string): string {
   if (parseAddress(text, { minPort: 1 }) !== null) return text;
   throw new InvalidArgumentError("Expected host:port.");
+}
+
+/** Validates the address of an HTTP server: `port` or `host:port`. */
+export function parseHttpAddress(text: string): string {
+  if (parseListenAddress(text) !== null) return text;
+  throw new InvalidArgumentError("Expected port or host:port.");
 }

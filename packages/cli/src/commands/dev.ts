@@ -1,8 +1,10 @@
 import { createInterface } from "node:readline";
+import type { HttpServer } from "@octopii/http";
 import type { Command } from "commander";
-import { integerParser, parsePath } from "../argument-parsers.js";
+import { integerParser, parseHttpAddress, parsePath } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { type DevCluster, openDevCluster } from "../dev/cluster.js";
+import { serveDashboard } from "../dev/dashboard.js";
 import { Shell } from "../dev/shell.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
@@ -33,6 +35,7 @@ interface DevOptions {
   readonly directory: string;
   readonly nodes?: number;
   readonly basePort?: number | "auto";
+  readonly http?: string;
   readonly once?: boolean;
   readonly json?: boolean;
 }
@@ -52,6 +55,11 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
       'first of consecutive UDP ports, or "auto" for free ones (default: the ports of the last run)',
       (text) => (text === "auto" ? text : integerParser(1, 65_535)(text)),
     )
+    .option(
+      "--http <address>",
+      "PORT or HOST:PORT of the dashboard (default: 7700, or a free port)",
+      parseHttpAddress,
+    )
     .option("--once", "wait for a leader, print the status, stop the nodes and exit")
     .option("--json", "with --once, print the status as JSON")
     .addHelpText("after", help)
@@ -65,10 +73,11 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
 }
 
 async function runDev(
-  { once = false, json = false, ...clusterOptions }: DevOptions,
+  { once = false, json = false, http, ...clusterOptions }: DevOptions,
   io: Io,
 ): Promise<void> {
   let cluster: DevCluster | null = null;
+  let dashboard: HttpServer | null = null;
   const stopper = new Stopper(() => cluster?.killAll());
   const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
   const commands = new CommandQueue();
@@ -98,11 +107,14 @@ async function runDev(
       onChange: () => view?.update(),
       signal: stopper.signal,
     });
-    if (view === null) await showOnce(cluster, json, stopper.signal, io);
-    else await serve(cluster, view, commands, stopper, interactive ? null : io.stdin);
+    if (view === null) return await showOnce(cluster, json, stopper.signal, io);
+    dashboard = await serveDashboard(cluster, http);
+    view.printMessage(` The dashboard is at ${dashboard.url}`);
+    await serve(cluster, view, commands, stopper, interactive ? null : io.stdin);
   } catch (error) {
     if (!stopper.signal.aborted) throw error;
   } finally {
+    await dashboard?.close();
     await cluster?.close();
     view?.update();
     view?.close();

@@ -1,8 +1,10 @@
 import { coordinationStore } from "@octopii/coordination";
 import { isCoreError } from "@octopii/core";
+import { createHttpHandler, type HttpServer, serveHttp } from "@octopii/http";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import { createStoreNode } from "@octopii/store";
 import { type Command, Option } from "commander";
+import { parseHttpAddress } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
 import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
@@ -29,6 +31,9 @@ Each field that the file omits is read from a variable, so the file is optional:
 "maxClients" is OCTOPII_MAX_CLIENTS, and "members" is written as
 OCTOPII_MEMBERS=1=a:7001,2=b:7001,3=c:7001.
 
+--http serves /metrics, /livez, /readyz and a dashboard, without authentication.
+A PORT binds to 127.0.0.1. Use 0.0.0.0:PORT to allow other machines.
+
 To join a running cluster, list only the new node in "members" and set "join" to
 the HOST:PORT of any member.
 
@@ -44,6 +49,7 @@ type StopReason = { readonly by: "request" } | { readonly by: "failure"; readonl
 
 interface NodeCommandOptions {
   readonly config?: string;
+  readonly http?: string;
   readonly inbox?: string;
   readonly logLevel: LogLevel;
   readonly json?: true;
@@ -55,6 +61,11 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
     .description("Run one node of a replicated store of keys, leases and locks")
     .addOption(
       new Option("--config <file>", "node configuration, a JSON object").env("OCTOPII_CONFIG"),
+    )
+    .addOption(
+      new Option("--http <address>", "PORT or HOST:PORT for monitoring")
+        .env("OCTOPII_HTTP")
+        .argParser(parseHttpAddress),
     )
     .addOption(
       new Option(
@@ -76,7 +87,7 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
 }
 
 async function runNode(
-  { config: configPath, inbox, logLevel: level, json }: NodeCommandOptions,
+  { config: configPath, http, inbox, logLevel: level, json }: NodeCommandOptions,
   io: Io,
 ): Promise<number> {
   const options = readNodeConfig(configPath);
@@ -99,7 +110,13 @@ async function runNode(
       if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
     },
   });
+  let server: HttpServer | null = null;
   try {
+    // Listen first, so that the probes respond while the node loads its log.
+    if (http !== undefined) {
+      server = await serveHttp(createHttpHandler(node), http);
+      logger.info({ url: server.url }, "HTTP server started");
+    }
     await startUnlessStopping(node, shutdown);
     if (!shutdown.isStopping) {
       const { address } = node.cluster.status();
@@ -116,6 +133,7 @@ async function runNode(
     if (reason.by === "request") logger.info({ node: node.cluster.id }, "Node closed");
     return reason.by === "request" ? 0 : 1;
   } finally {
+    await server?.close();
     shutdown.release();
   }
 }
