@@ -52,6 +52,10 @@ export class Member {
     this.#logFile = logFile;
   }
 
+  get isRunning(): boolean {
+    return this.#child !== null && running.has(this.#child);
+  }
+
   /** Spawns the process, without waiting for it to listen. */
   start(): void {
     const [program = "", ...args] = this.#command;

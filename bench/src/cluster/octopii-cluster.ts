@@ -101,7 +101,8 @@ async function configureMembers(
   );
 }
 
-function writeCertificates(
+/** Writes the files of a Kubernetes TLS secret to `directory`. */
+export function writeCertificates(
   directory: string,
   authority: IssuedCertificate,
   { certificate, privateKey }: IssuedCertificate,

@@ -23,13 +23,13 @@ export function checkNamespaces(): string | null {
   return status === 0 ? null : (error?.message ?? stderr.trim());
 }
 
-/** Creates three hosts. Call it only in a process that was started with {@link isolate}. */
-export async function createNetwork(): Promise<Network> {
+/** Creates `size` hosts. Call it only in a process that was started with {@link isolate}. */
+export async function createNetwork(size = 3): Promise<Network> {
   // A fixed address keeps the bridge from taking that of a port, which changes in a partition.
   run(addBridge, "ip link set hub address 02:00:00:00:00:01 up", "ip link set lo up");
   run("ip address add 10.0.0.254/24 dev hub");
   // Each namespace lasts until its holder's input is closed and its member has exited.
-  const holders = [0, 1, 2].map(() =>
+  const holders = Array.from({ length: size }, () =>
     spawn("unshare", ["--net", "sh", "-c", "echo; exec cat"], {
       stdio: ["pipe", "pipe", "inherit"],
     }),

@@ -1,0 +1,145 @@
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { findFreePort, type Host, loopback, Member } from "../../bench/src/cluster/cluster.js";
+import { writeCertificates } from "../../bench/src/cluster/octopii-cluster.js";
+import { createNetwork } from "../../bench/src/failover/network.js";
+import {
+  createAuthority,
+  type IssuedCertificate,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "../../packages/certificates/src/index.js";
+import {
+  type Client,
+  createClient,
+  createTransport,
+  type NodeStatus,
+} from "../../packages/core/src/index.js";
+import { describeError } from "./history.js";
+
+const cluster = "chaos";
+const size = 5;
+const cli = join(import.meta.dirname, "../../packages/cli/dist/main.js");
+/** The mount option of a healthy disk. A tmpfs uses memory only for what it stores. */
+export const diskSize = "size=16g";
+
+/** A host with its disk and its process. A membership change can give it a new node ID. */
+export class ChaosNode extends Member {
+  id = 0;
+  /** Whether a fault has damaged the disk, which allows the process to exit. */
+  isDamaged = false;
+  readonly host: Host;
+  readonly home: string;
+  readonly data: string;
+
+  constructor(host: Host, port: number, home: string) {
+    const command = [process.execPath, cli, "node", "--config", join(home, "config.json")];
+    super(`${host.ip}:${port}`, [...host.commandPrefix, ...command], join(home, "log.txt"));
+    this.host = host;
+    this.home = home;
+    this.data = join(home, "data");
+    mkdirSync(this.data, { recursive: true });
+  }
+
+  /** Kills the process and empties its data directory. */
+  async wipe(): Promise<void> {
+    await this.stop("SIGKILL");
+    for (const name of readdirSync(this.data)) rmSync(join(this.data, name), { recursive: true });
+  }
+}
+
+export interface ChaosCluster {
+  readonly nodes: readonly ChaosNode[];
+  readonly admin: Client;
+  /** The directory with the clients' certificate. */
+  readonly certificates: string;
+  /** Gives a stopped node a new ID, and a configuration with which it waits to be added. */
+  renumber(node: ChaosNode): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Starts the nodes. If `isIsolated`, each gets its own network namespace and file system. */
+export async function startCluster(directory: string, isIsolated: boolean): Promise<ChaosCluster> {
+  const network = isIsolated ? await createNetwork(size) : null;
+  const authority = await createAuthority({ cluster });
+  const nodes: ChaosNode[] = [];
+  let lastId = 0;
+  while (lastId < size) {
+    const host = network?.hosts[lastId] ?? loopback;
+    const node = new ChaosNode(host, await findFreePort(), join(directory, `host-${++lastId}`));
+    if (isIsolated) execFileSync("mount", ["-t", "tmpfs", "-o", diskSize, cluster, node.data]);
+    node.id = lastId;
+    nodes.push(node);
+  }
+  for (const node of nodes) {
+    await configure(node, nodes, authority);
+    node.start();
+  }
+  const certificates = join(directory, "client");
+  const issued = await issueClientCertificate(authority, { cluster, name: "chaos", role: "admin" });
+  writeCertificates(certificates, authority, issued);
+  const { certificate, privateKey } = issued;
+  const credentials = { certificate, privateKey, authorities: authority.certificate };
+  const admin = createClient(
+    { addresses: nodes.map(({ address }) => address) },
+    { transport: createTransport({ transport: "tcp", credentials }) },
+  );
+  return {
+    nodes,
+    admin,
+    certificates,
+    renumber(node) {
+      node.id = ++lastId;
+      return configure(node, nodes, authority);
+    },
+    async close() {
+      await admin.close();
+      await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
+      network?.close();
+    },
+  };
+}
+
+async function configure(
+  { id, home }: ChaosNode,
+  nodes: readonly ChaosNode[],
+  authority: IssuedCertificate,
+): Promise<void> {
+  const name = `node-${id}`;
+  const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
+  writeCertificates(home, authority, issued);
+  const config = {
+    cluster,
+    id,
+    members: nodes.map((node) => ({ id: node.id, address: node.address })),
+    ...(id > size && { join: true }),
+    directory: "data",
+    certificate: "tls.crt",
+    privateKey: "tls.key",
+    authorities: "ca.crt",
+    // Small segments make faults coincide with rotation and compaction.
+    logSegmentBytes: 64 * 1024,
+  };
+  writeFileSync(join(home, "config.json"), JSON.stringify(config));
+}
+
+/** Returns the leader if every node is a working voter that follows it, and otherwise why not. */
+export async function findHealthyLeader({
+  nodes,
+  admin,
+}: ChaosCluster): Promise<ChaosNode | string> {
+  const statuses: NodeStatus[] = [];
+  for (const { id, address } of nodes) {
+    const status = await admin.status(address, { timeoutMs: 5_000 }).catch(describeError);
+    if (typeof status === "string") return `node ${id} does not respond: ${status}`;
+    const voters = status.members.filter(({ membership }) => membership === "voter");
+    if (status.isRecovering) return `node ${id} is recovering`;
+    if (status.halted !== null) return `node ${id} has halted`;
+    if (status.alarms.length > 0) return `node ${id} has alarms: ${JSON.stringify(status.alarms)}`;
+    if (voters.length !== size) return `node ${id} has ${voters.length} voters`;
+    statuses.push(status);
+  }
+  const leader = nodes.find(({ id }) => statuses.every(({ leaderId }) => leaderId === id));
+  return leader ?? `the nodes follow ${statuses.map(({ leaderId }) => leaderId).join(", ")}`;
+}

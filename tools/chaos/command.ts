@@ -1,0 +1,40 @@
+import { spawnSync } from "node:child_process";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { checkNamespaces, isolate } from "../../bench/src/failover/network.js";
+
+export interface ChaosOptions {
+  readonly minutes: number;
+  readonly seed: string;
+  readonly hasStaleReads: boolean;
+  /** Receives the history, and each node's configuration, data and log. */
+  readonly directory: string;
+}
+
+/** The argument of main.ts. */
+export interface RunOptions extends ChaosOptions {
+  /** Why the run has no namespaces of its own, or null if it has them. */
+  readonly isolationProblem: string | null;
+}
+
+/** The kernel removes the run's processes, mounts and interfaces, however the run ends. */
+const namespaces = [...isolate, "--mount", "--pid", "--mount-proc", "--kill-child"];
+
+/** Returns the command that starts a run, in its own namespaces if this machine allows that. */
+export function createChaosCommand(options: ChaosOptions): [program: string, args: string[]] {
+  const isolationProblem = checkNamespaces() ?? checkMounts();
+  const argument = JSON.stringify({ ...options, isolationProblem } satisfies RunOptions);
+  const node = [process.execPath, "--import", "tsx", join(import.meta.dirname, "main.ts")];
+  const [program = "", ...args] = [...(isolationProblem === null ? namespaces : []), ...node];
+  return [program, [...args, argument]];
+}
+
+function checkMounts(): string | null {
+  return findProblem([...namespaces, "mount", "-t", "tmpfs", "probe", tmpdir()]);
+}
+
+/** Runs a command. Returns why it failed, or null if it succeeded. */
+export function findProblem([program = "", ...args]: readonly string[]): string | null {
+  const { status, error, stderr } = spawnSync(program, args, { encoding: "utf8" });
+  return status === 0 ? null : (error?.message ?? stderr.trim());
+}

@@ -1,0 +1,75 @@
+/** One chaos run. Start it with `createChaosCommand`, which passes the options as JSON. */
+import { cpSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { createRandom } from "../../packages/testing/src/random/seeded-random.js";
+import { findHealthyLeader, startCluster } from "./cluster.js";
+import type { RunOptions } from "./command.js";
+import { faults } from "./faults.js";
+import { describeError, History } from "./history.js";
+import { Nemesis, waitFor } from "./nemesis.js";
+import { Workload } from "./workload.js";
+
+const { minutes, seed, hasStaleReads, directory, isolationProblem } = JSON.parse(
+  process.argv[2] ?? "",
+) as RunOptions;
+// The exit handler kills the nodes. The first process of a PID namespace has no default handlers.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(130));
+
+console.log(`Seed: ${seed}`);
+const available = faults.filter(({ name, changes, probe }) => {
+  const reason =
+    changes !== undefined && isolationProblem !== null
+      ? `it needs Linux namespaces and root (${isolationProblem})`
+      : (probe?.() ?? null);
+  if (reason !== null) console.log(`Skipped ${name}: ${reason}`);
+  return reason === null;
+});
+
+mkdirSync(directory, { recursive: true });
+const historyFile = join(directory, "history.jsonl");
+const history = new History(historyFile);
+const random = createRandom(seed);
+const cluster = await startCluster(directory, isolationProblem === null);
+const workload = new Workload(cluster, history, random.fork("workload"), hasStaleReads);
+const nemesis = new Nemesis(cluster, workload, history);
+const { counts, locks, watches } = workload;
+try {
+  await waitFor(history, () => findHealthyLeader(cluster));
+  workload.start();
+  await nemesis.run(available, minutes, random.fork("nemesis"));
+  await workload.stopCalls();
+  const stored = await waitFor(history, async () => {
+    const { revision } = watches;
+    const entries = await workload.readAll();
+    const last = entries.flat().reduce((max, entry) => Math.max(max, entry.modRevision), revision);
+    // A write with an unknown outcome can still commit during the read.
+    const isQuiet = watches.deliveredRevision === last && last === revision;
+    return isQuiet ? entries : `a watcher has not reached revision ${last}`;
+  });
+  watches.finish(stored);
+} catch (error) {
+  history.fail(describeError(error));
+}
+await workload.close();
+await cluster.close();
+history.close();
+
+const faultCounts = available.map(({ name }) => `${name} ${nemesis.counts.get(name) ?? 0}`);
+console.log(`Faults: ${faultCounts.join(", ")}
+Registers: ${counts.read} reads, ${counts.write} writes, ${counts.cas} compare-and-swaps, ${counts.fail} failed, ${counts.info} unknown
+Locks: ${locks.grants} grants
+Watches: ${watches.deliveries} changes delivered
+Slowest recovery: ${(nemesis.slowestRecoveryMs / 1_000).toFixed(1)} s
+History: ${historyFile}`);
+const run = `${(history.elapsedMs / 60_000).toFixed(1)} minutes with seed ${seed}`;
+if (history.violation === null) {
+  console.log(`PASSED after ${run}: linearizable, locks exclusive, watches complete`);
+} else {
+  const [summary, ...details] = history.violation.split("\n");
+  console.log([...details, `FAILED after ${run}: ${summary}`].join("\n"));
+  process.exitCode = 1;
+  // The nodes' file systems disappear with the mount namespace.
+  const filter = (path: string) => !/lock/i.test(path.slice(directory.length));
+  if (isolationProblem === null)
+    for (const { data } of cluster.nodes) cpSync(data, `${data}-copy`, { recursive: true, filter });
+}

@@ -1,0 +1,89 @@
+import { describe, expect, it } from "vitest";
+import { LockChecker } from "../lock-checker.js";
+import { waitFor } from "../nemesis.js";
+import { type Completion, RegisterChecker } from "../register-checker.js";
+import { WatchChecker } from "../watch-checker.js";
+
+function createRecorder() {
+  const violations: string[] = [];
+  return { violations, record: () => undefined, fail: (text: string) => violations.push(text) };
+}
+
+describe("RegisterChecker", () => {
+  it.each<[Completion, string | null, number]>([
+    [{ type: "ok", output: { kind: "write" } }, "a", 0],
+    [{ type: "ok", output: { kind: "write" } }, null, 1],
+    [{ type: "fail", error: "" }, "a", 1],
+    [{ type: "info", error: "" }, "a", 0],
+    [{ type: "info", error: "" }, null, 0],
+  ])("checks a full key after the write %j and reads of %j", (completion, value, count) => {
+    const recorder = createRecorder();
+    const register = new RegisterChecker("key", recorder);
+    register.invoke(0, { kind: "write", value: "a" })(completion);
+    while (!register.isFull)
+      register.invoke(1, { kind: "read" })({ type: "ok", output: { kind: "read", value } });
+    expect(recorder.violations).toHaveLength(count);
+  });
+});
+
+describe("LockChecker", () => {
+  it.each([
+    { isReleased: true, token: 6, violations: [] },
+    { isReleased: false, token: 6, violations: [expect.stringContaining("held together")] },
+    { isReleased: true, token: 5, violations: [expect.stringContaining("granted after")] },
+  ])("checks token $token after token 5 (released: $isReleased)", (given) => {
+    const recorder = createRecorder();
+    const locks = new LockChecker(recorder);
+    const first = new AbortController();
+    locks.acquired(0, { token: 5, assertHeld: () => first.signal.throwIfAborted() });
+    if (given.isReleased) first.abort();
+    locks.acquired(1, { token: given.token, assertHeld: () => undefined });
+    expect(recorder.violations).toEqual(given.violations);
+  });
+});
+
+describe("WatchChecker", () => {
+  const a = { key: "key", value: "a", modRevision: 3, version: 1 };
+  const b = { key: "key", value: "b", modRevision: 7, version: 2 };
+
+  function check(changes: (typeof a)[], result: number | "not written" | "unknown", stored = b) {
+    const recorder = createRecorder();
+    const watches = new WatchChecker(2, recorder);
+    watches.sent("key", "a");
+    watches.sent("key", "b");
+    watches.settled("a", 3);
+    for (const change of [a, b]) watches.delivered(0, change);
+    for (const change of changes) watches.delivered(1, change);
+    watches.settled("b", result);
+    watches.finish([[b], [stored]]);
+    return recorder.violations.join("\n");
+  }
+
+  it("accepts complete watches", () => {
+    expect(check([a, b], 7)).toBe("");
+    expect(check([a, b], "unknown")).toBe("");
+  });
+
+  it("rejects a gap, a duplicate, a wrong order and a missing end", () => {
+    expect(check([b], 7)).toContain("after version 0");
+    expect(check([a, a, b], 7)).toContain("after revision 3");
+    expect(check([b, a], 7)).toContain("after revision 7");
+    expect(check([a], "unknown", a)).toContain("1 of 2 watchers");
+  });
+
+  it("rejects changes that contradict the writer or the stored keys", () => {
+    expect(check([a, b], "not written")).toContain("saw it fail");
+    expect(check([a, b], 8)).toContain("revisions 7 and 8");
+    expect(check([a, { ...b, value: "c" }], 7)).toContain("never sent");
+    expect(check([a, b], 7, a)).toContain("differ");
+  });
+});
+
+it("fails a cluster that makes no progress", async () => {
+  const history = { violation: null, elapsedMs: 0 };
+  const attempt = async () => {
+    history.elapsedMs += 100_000;
+    return "no write succeeded";
+  };
+  await expect(waitFor(history, attempt)).rejects.toThrow("progress: no write succeeded");
+});
