@@ -167,6 +167,7 @@ describe("the status as JSON", () => {
           lag: null,
           halted: null,
           isRecovering: false,
+          lastBackupAt: null,
           waitingFor: [],
           alarms: [],
           error: null,

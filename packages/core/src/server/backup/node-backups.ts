@@ -25,8 +25,8 @@ interface BackupsHost {
 }
 
 const maxRetryDelayMs = 60_000;
-/** What follows the cluster name and node ID in a file name. Windows forbids colons. */
-const namePattern = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)\.backup(\.\d+\.tmp)?$/;
+/** What follows the cluster name and node ID in a file name: the time in milliseconds. */
+const namePattern = /^(\d+)\.backup(\.\d+\.tmp)?$/;
 
 /** Takes a node's backups: on request, for remote clients, and on a schedule. */
 export class NodeBackups {
@@ -103,8 +103,7 @@ export class NodeBackups {
   ): Promise<void> {
     const { clock, fileSystem, logger } = this.#context.dependencies;
     const time = Math.floor(clock.wallTime());
-    const stamp = new Date(time).toISOString().replaceAll(":", "");
-    const path = `${directory}/${this.#prefix}${stamp}.backup`;
+    const path = `${directory}/${this.#prefix}${time}.backup`;
     await this.#makeDirectory(directory);
     const { index, bytes } = await this.write(path, { signal });
     this.lastScheduledAt = time;
@@ -133,9 +132,9 @@ export class NodeBackups {
         name.startsWith(this.#prefix) && namePattern.exec(name.slice(this.#prefix.length));
       if (!match) continue;
       const path = `${directory}/${name}`;
-      if (match[4] !== undefined) await fileSystem.remove(path);
-      else files.push({ path, time: Date.parse(match.slice(1, 4).join(":")) });
+      if (match[2] !== undefined) await fileSystem.remove(path);
+      else files.push({ path, time: Number(match[1]) });
     }
-    return files;
+    return files.sort((a, b) => a.time - b.time);
   }
 }
