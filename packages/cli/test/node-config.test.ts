@@ -40,6 +40,16 @@ function collectProblems(read: () => unknown): readonly string[] {
 }
 
 describe("readNodeConfig", () => {
+  it("accepts discovery in place of id and members, but not beside them", () => {
+    const discovery = { name: "shop.svc:7001", size: 3, hostname: "shop-1" };
+    const replica = { ...good, id: undefined, members: undefined, discovery };
+    expect(readNodeConfig(write(replica)).discovery).toEqual(discovery);
+    expect(collectProblems(() => readNodeConfig(write({ ...good, discovery })))).toEqual([
+      "id cannot be combined with discovery, which derives it",
+      "members cannot be combined with discovery, which derives it",
+    ]);
+  });
+
   it("resolves paths relative to the file", () => {
     const options = readNodeConfig(write({ ...good, tickMs: 50, preVote: false }));
     const { cluster, id, members } = good;

@@ -37,6 +37,9 @@ A PORT binds to 127.0.0.1. Use 0.0.0.0:PORT to allow other machines.
 To join a running cluster, list only the new node in "members" and set "join" to
 the HOST:PORT of any member.
 
+Identical replicas set "discovery": { "name": "HOST:PORT", "size": 3 } in place
+of "id" and "members". The host web-0 is then node 1 at web-0.HOST:PORT.
+
 Examples:
   octopii node --config /etc/octopii/node-1.json
   octopii node --config node-1.json --inbox /var/lib/octopii/inbox

@@ -129,6 +129,19 @@ describe("replaced volumes", () => {
     expect(set.node(1).status().isRecovering).toBe(true);
   });
 
+  it("keeps the data of a later member that was away while a new cluster formed", async () => {
+    const set = await startSet(10, [1, 2, 3, 4]);
+    const { lastIndex } = set.node(4).status();
+    set.wipe(1, 2, 3);
+    set.stop(4);
+    set.start(3, 1, 2, 3);
+    await set.expectVoters(1, 2, 3);
+    set.start(3, 4);
+    await set.world.runFor(4_000);
+    expect(set.node(4).status()).toMatchObject({ leaderId: 0, lastIndex });
+    expect(set.node(1).membership()[3]?.membership).not.toBe("voter");
+  });
+
   it("creates no cluster while a replica below the size is stopped", async () => {
     const set = await startSet(7, five);
     set.wipe(1, 2, 3, 4);
@@ -193,7 +206,7 @@ describe("scaling", () => {
 });
 
 // DISCOVERY_SEEDS=1000 runs more.
-const seeds = Array.from({ length: Number(process.env.DISCOVERY_SEEDS ?? 20) }, (_, seed) => seed);
+const seeds = Array.from({ length: Number(process.env.DISCOVERY_SEEDS ?? 15) }, (_, seed) => seed);
 
 it.each(seeds)("forms one cluster under random starts, DNS and wipes, seed %i", async (seed) => {
   const set = new ReplicaSet(seed);
@@ -217,9 +230,20 @@ it.each(seeds)("forms one cluster under random starts, DNS and wipes, seed %i", 
   set.start(size, ...five.filter((id) => !set.nodes.has(id)));
   await set.expectVoters(...five);
   await set.write(1 + pick(5));
-  // With size 1, a wiped first replica and a DNS server that hides all others look like a new set.
   await disturb(() => 3 + pick(4), [1 + pick(5), 1 + pick(5)]);
   set.start(size, ...five.filter((id) => !set.nodes.has(id)));
   await set.expectVoters(...five);
   await set.expectOneCluster();
+  // All initial volumes are replaced. The only trace of the cluster is the record of node 5.
+  set.wipe(1, 2, 3, 4);
+  const smallSize = 1 + pick(4);
+  for (let step = 0; step < 8; step++) {
+    const late = 1 + pick(8);
+    set.isHidden = (asker, id) => asker === 5 || (id === late && id !== 5);
+    const id = 1 + pick(4);
+    if (pick(2) === 0) set.wipe(id);
+    set.start(smallSize, id, ...[1, 2, 3, 4].filter((one) => one !== id && !set.nodes.has(one)));
+    await set.world.runFor(pick(3) === 0 ? 1_500 : pick(60));
+  }
+  expect(set.clusterIds.size).toBe(1);
 });

@@ -78,7 +78,30 @@ it("takes its identity, members and certificates from the variables", async () =
   }
 });
 
+it("forms a cluster from the discovery variables", async () => {
+  const [, port] = (await findAddress()).split(":");
+  const authority = await createAuthority({ cluster: "shop" });
+  const issued = await issueNodeCertificate(authority, { cluster: "shop", nodeId: 1, name: "n1" });
+  const { certificate, privateKey } = issued;
+  const variables = {
+    CLUSTER: "shop",
+    LISTEN_ADDRESS: `127.0.0.1:${port}`,
+    DISCOVERY_NAME: `shop.svc:${port}`,
+    DISCOVERY_SIZE: "1",
+    DISCOVERY_HOSTNAME: "shop-0",
+  };
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(`OCTOPII_${name}`, value);
+  await using node = await startNode(
+    defineCounter(),
+    { credentials: { certificate, privateKey, authorities: authority.certificate }, tickMs: 20 },
+    { resolveHost: async () => [{ host: "127.0.0.1", family: 4 }] },
+  );
+  expect(node.cluster.status()).toMatchObject({ id: 1, address: `shop-0.shop.svc:${port}` });
+  expect(await node.commands.add({ by: 2 }, { timeoutMs: 25_000 })).toBe(2);
+});
+
 it.each([
+  ["OCTOPII_DISCOVERY_SIZE", "3", "set OCTOPII_CLUSTER"],
   ["OCTOPII_ID", "2", "set OCTOPII_MEMBERS"],
   ["OCTOPII_ID", "two", "OCTOPII_ID must be"],
   ["OCTOPII_MEMBERS", "a:7001", "OCTOPII_MEMBERS must look like"],
