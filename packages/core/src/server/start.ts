@@ -56,11 +56,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     closers.push(() => directory.drain());
     let admission: Admission | null = null;
     const onDataLost = (): void => admission?.watch();
-    const connectionTo = (member: NodeId): Connection | null => {
-      if (member === config.id)
-        throw new RangeError(`Node ${member} is this node. Pass the ID of another member.`);
-      return dependencies.faults?.of(member).isCut ? null : peers.connectionTo(member);
-    };
+    const connectionTo = createConnectionLookup(context, peers);
     const memberCalls = new MemberCalls(rpc, connectionTo);
     const fetchStatus: FetchStatus = (member) =>
       memberCalls.callNow(member, statusMethod, undefined, { timeoutMs: config.nonMemberDelayMs });
@@ -109,6 +105,17 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     });
     throw error;
   }
+}
+
+function createConnectionLookup(
+  { config, dependencies }: NodeContext,
+  peers: Peers,
+): (member: NodeId) => Connection | null {
+  return (member) => {
+    if (member === config.id)
+      throw new RangeError(`Node ${member} is this node. Pass the ID of another member.`);
+    return dependencies.faults?.of(member).isCut ? null : peers.connectionTo(member);
+  };
 }
 
 /** The group's close waits for the disk, which must not keep the connections open. */
