@@ -75,6 +75,7 @@ function verifyPeer(
     name: info.name,
     cluster,
     nodeId: info.nodeId,
+    serialNumber: info.serialNumber,
     ...(info.role !== null && { role: info.role }),
   };
   return { accepted: true, peer };

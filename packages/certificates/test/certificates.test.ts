@@ -72,7 +72,13 @@ describe("certificates", () => {
     const issued = await issueClientCertificate(authority, { cluster: "reef", name: "ada", role });
     expect(identifyForCluster({ cluster: "reef" })([der(issued)])).toEqual({
       accepted: true,
-      peer: { name: "ada", cluster: "reef", nodeId: null, role },
+      peer: {
+        name: "ada",
+        cluster: "reef",
+        nodeId: null,
+        role,
+        serialNumber: readCertificate(issued.certificate).serialNumber,
+      },
     });
   });
 
@@ -163,11 +169,22 @@ describe("certificates", () => {
     const identify = identifyForCluster({ cluster: "reef" });
     expect(identify([der(node)])).toEqual({
       accepted: true,
-      peer: { name: "alpha", cluster: "reef", nodeId: 7 },
+      peer: {
+        name: "alpha",
+        cluster: "reef",
+        nodeId: 7,
+        serialNumber: readCertificate(node.certificate).serialNumber,
+      },
     });
     expect(identify([der(client), der(authority)])).toEqual({
       accepted: true,
-      peer: { name: "dashboard", cluster: "reef", nodeId: null, role: "read-write" },
+      peer: {
+        name: "dashboard",
+        cluster: "reef",
+        nodeId: null,
+        role: "read-write",
+        serialNumber: readCertificate(client.certificate).serialNumber,
+      },
     });
     const foreignNode = await issueNodeCertificate(other, {
       cluster: "lagoon",

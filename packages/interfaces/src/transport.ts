@@ -18,6 +18,11 @@ export interface PeerIdentity {
    * cluster's membership.
    */
   readonly role?: ClientRole;
+  /**
+   * The certificate's serial number: upper-case hexadecimal, in whole bytes, without leading zero
+   * bytes. A peer without one cannot be revoked.
+   */
+  readonly serialNumber?: string;
 }
 
 /** The result of an {@link Identify} function. */

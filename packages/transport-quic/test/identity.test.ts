@@ -151,6 +151,7 @@ describe("authentication", () => {
     await client.connect(listener.address);
     await until(() => accepted.length === 1);
     expect(accepted[0]?.peer).toEqual({
+      serialNumber: expect.stringMatching(/^[0-9A-F]+$/),
       name: "dashboard",
       cluster: "reef",
       nodeId: null,

@@ -20,6 +20,7 @@ import { writePair } from "../dev/certificates.js";
 import { readIfExists, writeFileAtomic } from "../dev/files.js";
 import type { KeyPairPaths } from "../dev/layout.js";
 import { CliError } from "../errors.js";
+import { addRevokeCommands } from "./revoke.js";
 
 const help = `
 Examples:
@@ -32,7 +33,7 @@ Anyone who has authority.key can join the cluster, so keep it off the nodes.
 Only rotate overwrites files.
 
 Exit codes: 0 success; 1 (show) a certificate has expired, is not yet valid, or
-expires within 30 days; 2 invalid input.`;
+expires within 30 days, or (revoke) the change failed; 2 invalid input.`;
 
 /** The options shared by the subcommands that write a certificate. */
 interface IssueOptions {
@@ -45,7 +46,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
   const { io } = context;
   const certs = program
     .command("certs")
-    .description("Create, rotate and inspect certificates")
+    .description("Create, rotate, revoke and inspect certificates")
     .enablePositionalOptions(false)
     .option("--json", "print the result as JSON")
     .addHelpText("after", help);
@@ -82,6 +83,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     .description("Replace a certificate in place; a running node loads it within seconds")
     .requiredOption("--config <file>", "node or client configuration that names the certificate")
     .action((_options, command: Command) => rotate(command.optsWithGlobals(), io));
+  addRevokeCommands(certs, io);
   certs
     .command("show <files...>")
     .description("Print the identity and validity period of certificates")
@@ -230,7 +232,7 @@ function describe(file: string, info: CertificateInfo): string {
         : kind;
   const date = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
   const period = `${date(info.notBeforeMs)} to ${date(info.notAfterMs)}`;
-  return `${file}: ${subject} of cluster ${String(cluster)}, ${period}. ${checkValidity(info).message}\n  SHA-256 ${fingerprint}`;
+  return `${file}: ${subject} of cluster ${String(cluster)}, ${period}. ${checkValidity(info).message}\n  SHA-256 ${fingerprint}\n  Serial number ${info.serialNumber}`;
 }
 
 /** A PEM file may hold several certificates, for example while a cluster changes its authority. */

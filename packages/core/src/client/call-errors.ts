@@ -1,5 +1,5 @@
 import { type FailedAttempt, type Failure, isRpcError } from "@octopii/rpc";
-import { tooManyClientsCode } from "../protocol/close-codes.js";
+import { revokedCode, tooManyClientsCode } from "../protocol/close-codes.js";
 import { isRetryable, toCallerError } from "../protocol/error-mapping.js";
 import { isOwnMethod, queryMethod, staleQueryMethod } from "../protocol/methods.js";
 import { deadlineError } from "../protocol/retry.js";
@@ -73,14 +73,18 @@ function isApplicationError(error: unknown, method: string): boolean {
   );
 }
 
-/** Returns `HALTED` or `TOO_MANY_CLIENTS` if the member refuses every call. */
+/** Returns `HALTED`, `IDENTITY_REJECTED` or `TOO_MANY_CLIENTS` if the member refuses every call. */
 function findRefusal({ error, close, address, isPinned }: FailedAttempt): CoreError | null {
   if (!isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) return null;
   const code = error.details?.code;
   if (code === "OCTOPII_CORE_HALTED" && !isPinned)
     return new CoreError(code, error.message, { outcome: error.outcome, cause: error });
-  if (code !== undefined || close?.by !== "remote" || close.code !== tooManyClientsCode)
-    return null;
+  if (code !== undefined || close?.by !== "remote") return null;
+  if (close.code === revokedCode) {
+    const message = `The node at ${address} rejected this client: ${close.reason}. Issue a new certificate with "octopii certs issue".`;
+    return new CoreError("OCTOPII_CORE_IDENTITY_REJECTED", message);
+  }
+  if (close.code !== tooManyClientsCode) return null;
   const message = `The node at ${address} has too many clients (${close.reason}). Close unused clients, or raise maxClients.`;
   return new CoreError("OCTOPII_CORE_TOO_MANY_CLIENTS", message);
 }

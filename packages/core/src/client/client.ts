@@ -29,6 +29,7 @@ import {
   backupMethod,
   proposeMethod,
   queryMethod,
+  revokedMethod,
   snapshotMethod,
   staleQueryMethod,
   statusMethod,
@@ -264,6 +265,10 @@ class ClusterClient extends AdminBase implements Client {
     options?: ChannelStreamOptions,
   ): AsyncIterable<Response> {
     return this.#channel.stream(method, requests, options);
+  }
+
+  listRevokedCertificates(options: CallOptions = {}): Promise<readonly string[]> {
+    return this.#call(revokedMethod, undefined, options, { idempotent: true });
   }
 
   protected operate(request: AdminRequest, options: CallOptions): Promise<void> {

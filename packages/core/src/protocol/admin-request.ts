@@ -2,6 +2,7 @@ import { formatValue } from "@octopii/common";
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, RpcError, voidCodec } from "@octopii/rpc";
 import { isAddress } from "../types/address.js";
+import { parseSerialNumber } from "./serial-number.js";
 
 /** An admin operation in its wire format. */
 export type AdminRequest =
@@ -12,6 +13,7 @@ export type AdminRequest =
     }
   | { readonly type: "promote" | "demote" | "remove" | "transfer"; readonly id: NodeId }
   | { readonly type: "skip"; readonly index: number }
+  | { readonly type: "revoke"; readonly serialNumber: string }
   | {
       readonly type: "replace";
       readonly id: NodeId;
@@ -47,6 +49,10 @@ const withoutAddress: readonly unknown[] = [
  * is not trusted.
  */
 export function validateAdminRequest(request: AdminRequest): string | null {
+  if (request?.type === "revoke")
+    return parseSerialNumber(request.serialNumber) === null
+      ? `The serial number must be hexadecimal, got ${formatValue(request.serialNumber)}.`
+      : null;
   const { type, id, newId, address, index } = (request ?? {}) as Partial<
     Record<"type" | "id" | "newId" | "address" | "index", unknown>
   >;

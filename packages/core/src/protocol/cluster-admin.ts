@@ -67,11 +67,25 @@ export interface ClusterAdmin {
    * @param index - The index in {@link NodeStatus.halted}.
    */
   skipEntry(index: number, options?: CallOptions): Promise<void>;
+  /**
+   * Revokes a node or client certificate permanently. Each member closes the certificate's
+   * connections when it applies the change, and rejects new ones. Resolves once the leader has.
+   * Rejected for the caller's own certificate, and if the voters that use other certificates could
+   * not form a quorum. Does nothing if it is already revoked.
+   * @param serialNumber - Hexadecimal, as `readCertificate` or `openssl x509 -serial` reports it.
+   */
+  revokeCertificate(serialNumber: string, options?: CallOptions): Promise<void>;
+  /**
+   * Returns the serial numbers of the revoked certificates, sorted. It is a linearizable read, and
+   * needs the permission `query`.
+   */
+  listRevokedCertificates(options?: CallOptions): Promise<readonly string[]>;
 }
 
-/** Implements {@link ClusterAdmin} for the node and the client, on top of one abstract method. */
+/** Implements {@link ClusterAdmin} for the node and the client, on top of two abstract methods. */
 export abstract class AdminBase implements ClusterAdmin {
   protected abstract operate(request: AdminRequest, options: CallOptions): Promise<void>;
+  abstract listRevokedCertificates(options?: CallOptions): Promise<readonly string[]>;
 
   addLearner(id: NodeId, address: string, options: CallOptions = {}): Promise<void> {
     return this.operate({ type: "addLearner", id, address }, options);
@@ -112,5 +126,9 @@ export abstract class AdminBase implements ClusterAdmin {
 
   skipEntry(index: number, options: CallOptions = {}): Promise<void> {
     return this.operate({ type: "skip", index }, options);
+  }
+
+  revokeCertificate(serialNumber: string, options: CallOptions = {}): Promise<void> {
+    return this.operate({ type: "revoke", serialNumber }, options);
   }
 }

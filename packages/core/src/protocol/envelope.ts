@@ -1,8 +1,10 @@
 import { toDataView } from "@octopii/common";
+import { parseSerialNumber } from "./serial-number.js";
 
 /**
- * The content of a Raft command entry: a plain command, a session operation, or a skip. A plain
- * command is stored unchanged unless it starts with the magic bytes, in which case it is wrapped.
+ * The content of a Raft command entry: a plain command, a session operation, a skip or a
+ * revocation. A plain command is stored unchanged unless it starts with the magic bytes, in which
+ * case it is wrapped.
  *
  * An envelope is `magic (4 bytes), version u8, kind u8`, followed by these little-endian fields:
  * - 0 plain: the command.
@@ -10,6 +12,7 @@ import { toDataView } from "@octopii/common";
  * - 2 command: `session u64, sequence u64, lowestPendingSequence u64`, then the command.
  * - 3 close: `session u64`.
  * - 4 skip: `index u64`.
+ * - 5 revoke: the certificate's serial number, as ASCII text.
  */
 export type Envelope =
   | { readonly kind: "plain"; readonly command: Uint8Array }
@@ -18,6 +21,7 @@ export type Envelope =
   | { readonly kind: "close"; readonly session: number }
   /** An operator's decision that every replica skips the entry at `index`. */
   | { readonly kind: "skip"; readonly index: number }
+  | { readonly kind: "revoke"; readonly serialNumber: string }
   | { readonly kind: "malformed"; readonly problem: string };
 
 /** A command that is applied once, even if it appears in the log several times. */
@@ -38,7 +42,7 @@ const headerBytes = 6;
 const commandHeaderBytes = headerBytes + 24;
 /** The most that an envelope adds to a command. */
 export const maxEnvelopeOverheadBytes: number = commandHeaderBytes;
-const kinds = { plain: 0, open: 1, command: 2, close: 3, skip: 4 } as const;
+const kinds = { plain: 0, open: 1, command: 2, close: 3, skip: 4, revoke: 5 } as const;
 
 /** Encodes a command outside a session. Usually returns `command` itself. */
 export function encodePlain(command: Uint8Array): Uint8Array {
@@ -54,6 +58,12 @@ export function encodeOpen(): Uint8Array {
 
 export const encodeClose = (session: number): Uint8Array => encodeNumber("close", session);
 export const encodeSkip = (index: number): Uint8Array => encodeNumber("skip", index);
+
+export function encodeRevoke(serialNumber: string): Uint8Array {
+  const bytes = envelope("revoke", headerBytes + serialNumber.length);
+  bytes.set(new TextEncoder().encode(serialNumber), headerBytes);
+  return bytes;
+}
 
 export function encodeSessionCommand({
   session,
@@ -92,6 +102,12 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
       return bytes.length === headerBytes + 8
         ? { kind: "skip", index: getSafe(view, headerBytes) }
         : malformed("its length is wrong");
+    case kinds.revoke: {
+      const serialNumber = parseSerialNumber(new TextDecoder().decode(bytes.subarray(headerBytes)));
+      return serialNumber === null
+        ? malformed("its serial number is invalid")
+        : { kind: "revoke", serialNumber };
+    }
     case kinds.command:
       if (bytes.length < commandHeaderBytes) return malformed("the header is truncated");
       return {

@@ -82,3 +82,23 @@ export const backupMethod: StreamMethod<void, BackupInfo | Uint8Array> = defineS
     response: cborCodec<BackupInfo | Uint8Array>(),
   },
 );
+
+/** Returns the serial numbers of the revoked certificates. */
+export const revokedMethod: Method<void, readonly string[]> = defineMethod("octopii.revoked", {
+  request: voidCodec,
+  response: cborCodec<readonly string[]>(),
+});
+
+/** The serial numbers that one member knows. Each is null if it is unknown. */
+export interface SerialNumbers {
+  /** Of the certificate that the member uses for new connections. */
+  readonly own: string | null;
+  /** Of the caller's certificate on this connection. */
+  readonly caller: string | null;
+}
+
+/** Lets the leader check that a revocation leaves a quorum. */
+export const serialNumbersMethod: Method<void, SerialNumbers> = defineMethod(
+  "octopii.serial-numbers",
+  { request: voidCodec, response: cborCodec<SerialNumbers>() },
+);

@@ -8,12 +8,13 @@ import { decodeEnvelope } from "../protocol/envelope.js";
  * - `membership`: a change of members or their addresses.
  * - `session`: opens or closes a session.
  * - `skip`: an operator's decision to skip an entry.
+ * - `revoke`: revokes a certificate.
  * - `malformed`: an invalid envelope, which every replica rejects.
  */
 export interface LogEntry {
   readonly index: number;
   readonly term: number;
-  readonly kind: "command" | "noop" | "membership" | "session" | "skip" | "malformed";
+  readonly kind: "command" | "noop" | "membership" | "session" | "skip" | "revoke" | "malformed";
   /** The proposed bytes; null for other kinds. Do not modify them. */
   readonly command: Uint8Array | null;
   /**
@@ -76,7 +77,8 @@ function toLogEntry({ index, term, kind, data }: Entry): LogEntry {
       return { ...entry, kind: "session" };
     case "skip":
       return { ...entry, kind: "skip", skips: envelope.index };
+    case "revoke":
     case "malformed":
-      return { ...entry, kind: "malformed" };
+      return { ...entry, kind: envelope.kind };
   }
 }

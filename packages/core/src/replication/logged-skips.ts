@@ -1,8 +1,9 @@
 import type { Entry, Index } from "@octopii/raft";
 import { decodeEnvelope } from "../protocol/envelope.js";
 
-/** Collects the skip entries in a log while it is loaded. */
+/** Collects the skip entries and revocations in a log while it is loaded. */
 export class LoggedSkips {
+  readonly revoked: string[] = [];
   readonly #decisions: { readonly at: Index; readonly skipped: Index }[] = [];
 
   /** @returns Whether it is a skip entry. */
@@ -10,6 +11,7 @@ export class LoggedSkips {
     if (kind !== "command") return false;
     const envelope = decodeEnvelope(data);
     if (envelope.kind === "skip") this.#decisions.push({ at: index, skipped: envelope.index });
+    if (envelope.kind === "revoke") this.revoked.push(envelope.serialNumber);
     return envelope.kind === "skip";
   }
 

@@ -15,6 +15,7 @@ import type { ReplicaHashes } from "./divergence/divergence-detector.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
 import type { History } from "./history.js";
 import { restoreMachine } from "./restore-machine.js";
+import { RevokedCertificates } from "./revoked-certificates.js";
 import { type CachedResult, SessionTable } from "./session-table.js";
 import { SkippedEntries } from "./skipped-entries.js";
 
@@ -58,6 +59,7 @@ const plainView = (bytes: Uint8Array): Uint8Array =>
  * reach the same state.
  */
 export class ReplicatedStateMachine {
+  readonly revoked: RevokedCertificates = new RevokedCertificates();
   readonly #machine: StateMachine;
   readonly #addressBook: AddressBook;
   readonly #history: History;
@@ -201,7 +203,7 @@ export class ReplicatedStateMachine {
         );
       }
       results.push(
-        this.#halt === null || envelope.kind === "skip"
+        this.#halt === null || envelope.kind === "skip" || envelope.kind === "revoke"
           ? this.#applyOne(entry, envelope)
           : { halted: this.#halt },
       );
@@ -241,6 +243,9 @@ export class ReplicatedStateMachine {
         this.#sessions.close(envelope.session);
         return { result: nothing };
       case "skip":
+        return { result: nothing };
+      case "revoke":
+        this.revoked.apply([envelope.serialNumber]);
         return { result: nothing };
       case "malformed":
         return {
@@ -359,6 +364,7 @@ export class ReplicatedStateMachine {
       this.#skipped.encode(),
       ...this.#sessions.encode(),
       this.#results.encode(),
+      this.revoked.encode(),
     ];
   }
 
@@ -390,6 +396,7 @@ export class ReplicatedStateMachine {
     await this.#skipped.restore(reader);
     await this.#sessions.restore(reader);
     await this.#results.restore(reader);
+    await this.revoked.restore(reader);
     this.#digests.restart(this.#results.count);
   }
 }

@@ -54,6 +54,7 @@ export class StateLoader {
     // The stored commit index may lag behind the checkpoint.
     const commitIndex = Math.max(log.hardState?.commitIndex ?? 0, checkpoint?.index ?? 0);
     for (const index of this.#skips.committedBy(commitIndex)) replicated.expectSkipped(index);
+    for (const serialNumber of this.#skips.revoked) replicated.revoked.expect(serialNumber);
     await this.#host.recordLog(log.lastIndex);
     if (checkpointer === null) return;
     if (checkpoint === null) return replicated.initialize();

@@ -28,6 +28,7 @@ import type { NodeConfig, NodeOptions } from "../types/node-options.js";
 import type { Operation } from "../types/operation.js";
 import { validateAddressee } from "../types/state-machine-name.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runOrForward } from "./admin/run-or-forward.js";
 import type { Admission } from "./admission.js";
 import { NodeBackups } from "./backup/node-backups.js";
@@ -37,7 +38,6 @@ import {
   resolveDependencies,
   validateDependencies,
 } from "./dependencies.js";
-import { withReadmission } from "./discovery/admit-replicas.js";
 import { Handover, serveHandover } from "./handover.js";
 import { instrumentNode } from "./metrics/instrument-node.js";
 import { Recorders } from "./metrics/recorders.js";
@@ -46,6 +46,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 import { NodeEventEmitter, type NodeEvents } from "./node-event-emitter.js";
 import { MemberLane, type NodeLane } from "./node-lane.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
+import { audit } from "./permissions/audit.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
 import { resolveNodeOptions } from "./resolve-options.js";
 import { LeaderPolls } from "./rpc/leader-polls.js";
@@ -232,6 +233,10 @@ class ClusterNode extends AdminBase implements Node {
     return raft === undefined || this.#isStopped ? [] : getPeerProgress(raft.status());
   }
 
+  listRevokedCertificates(options: CallOptions = {}): Promise<readonly string[]> {
+    return this.#listRevoked(options);
+  }
+
   protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
     return this.#operate({ request, forwarded: false }, options);
   }
@@ -243,6 +248,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   backup(target: BackupTarget, options: BackupOptions = {}): Promise<BackupInfo> {
+    audit(this.#context.dependencies.logger, "allowed", { operation: "backup", caller: undefined });
     return this.#backups.write(target, options);
   }
 
@@ -328,18 +334,15 @@ class ClusterNode extends AdminBase implements Node {
         return this.#proposeEntry(data, { ...options, retryMs });
       },
       query: (request, options, context) => this.#query(request, { ...options, retryMs }, context),
-      operate: (message, options, sender) => {
-        const caller = this.#context.permissions.getCaller(sender, message);
-        const host = { context: this.#context, running, signal: options.signal };
-        return withReadmission(host, caller, message.request, () =>
-          this.#operate({ ...message, caller }, { ...options, retryMs }),
-        );
-      },
+      operate: (message, options, sender) =>
+        this.#operate(message, { ...options, retryMs }, sender),
+      listRevoked: (options) => this.#listRevoked({ ...options, retryMs }),
       snapshot: (options) => this.snapshot(options),
       status: () => this.status(),
     };
     serveNode(running.rpc.router, served, maxEntryBytes);
     this.#backups.start(running.rpc.router);
+    serveSerialNumbers(running);
     serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
     running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));
     startJoining(this.#context, running, (cause) => {
@@ -369,11 +372,19 @@ class ClusterNode extends AdminBase implements Node {
     return validateAddressee(options?.stateMachine, this.#context.dependencies.stateMachine.name);
   }
 
-  #operate(message: AdminMessage, options: RetryOptions): Promise<void> {
+  #operate(message: AdminMessage, options: RetryOptions, sender?: PeerIdentity): Promise<void> {
     const expectRunning = (): RunningNode => this.#expectReady();
     const attempts = (one: RetryOptions): RetryContext => this.#createRetryContext(one);
-    const { permissions } = this.#context;
-    return runOrForward({ id: this.id, permissions, expectRunning, attempts }, message, options);
+    const host = { node: this.#context, running: this.#running, expectRunning, attempts };
+    return runOrForward(host, message, options, sender);
+  }
+
+  #listRevoked(options: RetryOptions): Promise<readonly string[]> {
+    return this.#createRetryContext(options).run(async (attempt) => {
+      const { raft, stateMachine } = this.#expectReady().group;
+      await raft.readIndex(attempt);
+      return stateMachine.revoked.list();
+    }, true);
   }
 
   async #close(): Promise<void> {

@@ -51,7 +51,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     closers.push(() => peers.close());
     const limit = new ConnectionLimit(config, dependencies.logger);
     const listener = await listen(context, transport, (connection) => {
-      if (limit.admit(connection)) peers.accept(connection);
+      if (peers.admit(connection) && limit.admit(connection)) peers.accept(connection);
     });
     closers.push(() => directory.drain());
     let admission: Admission | null = null;
@@ -63,7 +63,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const resources = { directory, peers, network, onDataLost, fetchStatus };
     const pinned = { ...context, config: pinInitialMembers(config, directory.state) };
     const { wal, group, snapshots } = await openOrQuarantine(pinned, resources, damage);
-    context.permissions.group = group;
+    context.permissions.attach(group);
     if (managedTransport !== null)
       managedTransport.onRotated = (authorities) => directory.recordAuthorities(authorities);
     admission = new Admission(pinned, directory, peers, group);
@@ -258,7 +258,7 @@ function openRpc({
 }
 
 function openPeers(
-  { config, dependencies, lane }: NodeContext,
+  { config, dependencies, lane, permissions }: NodeContext,
   transport: Transport,
   rpc: Rpc,
 ): { peers: Peers; network: PeerNetwork } {
@@ -286,6 +286,7 @@ function openPeers(
   };
   const network = new TransportPeerNetwork((peer) => peers.connectionTo(peer), limits, logger);
   peers.network = network;
+  peers.admit = (connection) => permissions.gate.admit(connection);
   const faulty =
     faults === null
       ? network

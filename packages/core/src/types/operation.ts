@@ -14,6 +14,7 @@ export type Operation =
   | "join"
   | "snapshot"
   | "backup"
+  | "revoke"
   | "addLearner"
   | "addVoter"
   | "promote"

@@ -115,8 +115,14 @@ export class Gateway {
 
   async #serve(request: BatchRequest, context: RpcContext): Promise<BatchResponse> {
     this.authorize(context.peer, getOperation(request), request.store);
-    const { name, cluster, nodeId, role } = context.peer;
-    const caller = { name, cluster, nodeId, ...(role && { role }) };
+    const { name, cluster, nodeId, role, serialNumber } = context.peer;
+    const caller = {
+      name,
+      cluster,
+      nodeId,
+      ...(role && { role }),
+      ...(serialNumber && { serialNumber }),
+    };
     // An error that names the cause must reach the client before its own deadline.
     return this.send({ ...request, caller }, 0.9 * context.remainingMs());
   }

@@ -7,8 +7,10 @@ const roles: readonly unknown[] = ["admin", "read-write", "read-only"] satisfies
 /** Encodes `identity` as a fake certificate for the in-memory transport. It is not signed. */
 export function encodeFakeCertificate(identity: PeerIdentity): Uint8Array {
   checkArgument("encodeFakeCertificate()", "identity", identity, anObject);
-  const { name, cluster, nodeId, role } = identity;
-  return new TextEncoder().encode(prefix + JSON.stringify({ name, cluster, nodeId, role }));
+  const { name, cluster, nodeId, role, serialNumber } = identity;
+  return new TextEncoder().encode(
+    prefix + JSON.stringify({ name, cluster, nodeId, role, serialNumber }),
+  );
 }
 
 function reject(reason: string): Identification {
@@ -33,6 +35,7 @@ export function identifyFakeCertificate(chain: readonly Uint8Array[]): Identific
           cluster: value.cluster,
           nodeId: value.nodeId,
           ...(value.role && { role: value.role }),
+          ...(value.serialNumber && { serialNumber: value.serialNumber }),
         },
       };
   } catch {
@@ -43,9 +46,10 @@ export function identifyFakeCertificate(chain: readonly Uint8Array[]): Identific
 
 function isIdentity(value: unknown): value is PeerIdentity {
   if (typeof value !== "object" || value === null) return false;
-  const { name, cluster, nodeId, role } = value as Record<string, unknown>;
+  const { name, cluster, nodeId, role, serialNumber } = value as Record<string, unknown>;
   return (
     typeof name === "string" &&
+    (serialNumber === undefined || typeof serialNumber === "string") &&
     (role === undefined || (nodeId === null && roles.includes(role))) &&
     (cluster === null || typeof cluster === "string") &&
     (nodeId === null || (Number.isSafeInteger(nodeId) && (nodeId as number) > 0))

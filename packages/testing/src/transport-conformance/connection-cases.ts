@@ -7,8 +7,14 @@ import { StreamProbe } from "./stream-probe.js";
 
 async function identities(harness: Harness): Promise<void> {
   const { client, server } = await harness.pair();
-  assert.deepEqual({ ...client.peer }, { ...harness.fixture.serverIdentity });
-  assert.deepEqual({ ...server.peer }, { ...harness.fixture.clientIdentity });
+  for (const [{ peer }, expected] of [
+    [client, harness.fixture.serverIdentity],
+    [server, harness.fixture.clientIdentity],
+  ] as const) {
+    // Serial numbers are random, so a fixture may omit them.
+    const { serialNumber } = peer;
+    assert.deepEqual({ ...peer }, { ...(serialNumber && { serialNumber }), ...expected });
+  }
   assert.notEqual(client.remoteAddress, "");
   assert.notEqual(server.remoteAddress, "");
 }

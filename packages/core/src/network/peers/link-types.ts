@@ -29,6 +29,8 @@ export interface LocalNode {
 
 /** Receives the connection events of a `PeerLink`. */
 export interface LinkObserver {
+  /** Returns false, and closes the dialed connection, if its certificate is revoked. */
+  admit?(connection: Connection): boolean;
   /**
    * A dial succeeded. The peer may open streams on the connection before the handshake completes.
    */

@@ -311,6 +311,11 @@ export class PeerLink {
       else this.#warnings.wrongNode(attempt.address, name);
       return this.#onUnreachable();
     }
+    if (this.#observer.admit?.(connection) === false) {
+      const cause = `The certificate of ${name} is revoked. Give the node a new one.`;
+      this.#reachability.failed(attempt.address, cause);
+      return this.#onUnreachable();
+    }
     this.#observer.dialed(connection);
     this.#startHandshake(attempt, connection);
   }

@@ -36,6 +36,9 @@ export class Peers {
   /** Called when a member rejects this node's handshake. */
   onRejected: ((by: NodeId, handshakeError: HandshakeError) => void) | null = null;
 
+  /** Returns false, and closes the connection, if the peer's certificate is revoked. */
+  admit: (connection: Connection) => boolean = () => true;
+
   constructor(
     own: { readonly cluster: string; readonly id: NodeId },
     rpc: Pick<Rpc, "acceptStream">,
@@ -161,6 +164,7 @@ export class Peers {
     const known = this.#links.get(id);
     if (known !== undefined) return known;
     const link = new PeerLink(id, null, self, this.#dependencies, this.#backoff, {
+      admit: (connection) => this.admit(connection),
       dialed: (connection) => this.accept(connection),
       disconnected: (isRefused) => {
         this.#scheduleRedial();

@@ -19,7 +19,7 @@ interface Limits {
  */
 export async function runOnLeader(
   leader: LeaderContext,
-  request: AdminRequest,
+  request: Exclude<AdminRequest, { type: "revoke" }>,
   limits: Limits,
 ): Promise<void> {
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
@@ -34,7 +34,7 @@ export async function runOnLeader(
 
 async function changeMembers(
   leader: LeaderContext,
-  request: Exclude<AdminRequest, { type: "skip" }>,
+  request: Exclude<AdminRequest, { type: "skip" | "revoke" }>,
   limits: Limits,
 ): Promise<void> {
   const { raft, addressBook } = leader.group;

@@ -5,12 +5,13 @@ import type { AdminMessage, AdminRequest } from "../../protocol/admin-request.js
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 import type { Authorize, Operation } from "../../types/operation.js";
+import { RevocationGate } from "./revocation-gate.js";
 
 /**
  * A node's role depends on the membership, and a `member` is a voter. A `foreign` peer belongs to
  * another cluster.
  */
-type Role = ClientRole | "member" | "learner" | "non-member" | "removed" | "foreign";
+type Role = ClientRole | "member" | "learner" | "non-member" | "removed" | "revoked" | "foreign";
 
 /**
  * The operations that `authorize` does not see:
@@ -34,6 +35,7 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   join: ["non-member"],
   snapshot: admins,
   backup: ["admin"],
+  revoke: admins,
   addLearner: admins,
   addVoter: admins,
   promote: admins,
@@ -45,6 +47,10 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   skip: admins,
   internal: ["member", "learner"],
 };
+
+/** Whether only administrators and voters may perform `operation`. */
+export const isAdministrative = (operation: AnyOperation): boolean =>
+  permittedRoles[operation].every((role) => admins.includes(role));
 
 /** Accepts the name of an operation. */
 export const anOperation: Rule = oneOf(...Object.keys(permittedRoles));
@@ -63,6 +69,7 @@ export class Permissions {
   showsStatusToRemoved = false;
   /** The removed nodes that may join now, because they were found at their replica's address. */
   readonly readmitted: Set<NodeId> = new Set();
+  readonly gate: RevocationGate;
   readonly #cluster: string;
   readonly #authorize: Authorize | null;
   readonly #logger: Logger;
@@ -71,6 +78,13 @@ export class Permissions {
     this.#cluster = cluster;
     this.#authorize = authorize;
     this.#logger = logger;
+    this.gate = new RevocationGate(logger);
+  }
+
+  /** Starts to use the membership and the revocations of `group`. */
+  attach(group: RaftGroup): void {
+    this.group = group;
+    this.gate.watch(group.stateMachine.revoked);
   }
 
   /** Reports a learner as a `member`, because distinguishing them is too slow for every message. */
@@ -79,8 +93,13 @@ export class Permissions {
     return this.group?.addressBook.removed.has(id) ? "removed" : "non-member";
   }
 
-  /** Returns a `PERMISSION_DENIED` error, or null if `peer` may perform `operation`. */
+  /**
+   * Returns null if `peer` may perform `operation`. Otherwise returns `PERMISSION_DENIED`, or
+   * `UNAVAILABLE` until the node has loaded its revocations.
+   */
   validate(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
+    if (this.group === null && peer.serialNumber !== undefined)
+      return new CoreError("OCTOPII_CORE_UNAVAILABLE", "The node is starting. Retry shortly.");
     const roles = permittedRoles[operation];
     const isOpenToLearner = targetsSelf || roles.includes("learner");
     const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);
@@ -128,7 +147,9 @@ export class Permissions {
     };
   }
 
-  #getRole({ cluster, nodeId, role = "read-write" }: PeerIdentity): Role {
+  #getRole(peer: PeerIdentity): Role {
+    const { cluster, nodeId, role = "read-write" } = peer;
+    if (this.group?.stateMachine.revoked.rejects(peer)) return "revoked";
     if (cluster !== null && cluster !== this.#cluster) return "foreign";
     return nodeId === null ? role : this.getNodeRole(nodeId);
   }
@@ -159,6 +180,7 @@ export class Permissions {
 }
 
 function getRemedy({ nodeId, cluster }: PeerIdentity, role: Role, operation: AnyOperation): string {
+  if (role === "revoked") return 'Issue a new certificate with "octopii certs issue".';
   if (role === "foreign")
     return `Its certificate is for cluster ${cluster}. Use one of this cluster.`;
   if (role === "removed" || role === "non-member")

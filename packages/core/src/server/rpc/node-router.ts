@@ -8,11 +8,17 @@ import {
   leaderMethod,
   proposeMethod,
   queryMethod,
+  revokedMethod,
   snapshotMethod,
   staleQueryMethod,
   statusMethod,
 } from "../../protocol/methods.js";
-import type { AnyOperation, Permissions } from "../permissions/permissions.js";
+import { audit } from "../permissions/audit.js";
+import {
+  type AnyOperation,
+  isAdministrative,
+  type Permissions,
+} from "../permissions/permissions.js";
 
 /** The operation of each built-in method. Only members may call a method that is not listed. */
 const operations = new Map<string, AnyOperation>([
@@ -20,6 +26,7 @@ const operations = new Map<string, AnyOperation>([
   [leaderMethod.name, "status"],
   [queryMethod.name, "query"],
   [staleQueryMethod.name, "query"],
+  [revokedMethod.name, "query"],
   [proposeMethod.name, "propose"],
   [snapshotMethod.name, "snapshot"],
   [backupMethod.name, "backup"],
@@ -43,8 +50,13 @@ export function createNodeRouter(
     const known = guarded.get(handler);
     if (known !== undefined) return known as Handler<Input, Result>;
     const operation = isOwnMethod(method) ? (operations.get(method) ?? "internal") : "service";
+    const isAudited = isAdministrative(operation);
     const wrapped: Handler<Input, Result> = (input, context) => {
       const denial = permissions.validate(context.peer, operation);
+      if (isAudited) {
+        const call = { operation, caller: context.peer };
+        audit(logger, denial === null ? "allowed" : "denied", call, denial ?? undefined);
+      }
       if (denial !== null) throw toRpcError(denial);
       return handler(input, context);
     };

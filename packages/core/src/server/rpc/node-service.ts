@@ -5,6 +5,7 @@ import { toRpcError } from "../../protocol/error-mapping.js";
 import {
   proposeMethod,
   queryMethod,
+  revokedMethod,
   snapshotMethod,
   staleQueryMethod,
   statusMethod,
@@ -22,6 +23,7 @@ export interface ServedNode {
   query(request: Uint8Array, options: QueryOptions, context: RpcContext): Promise<Uint8Array>;
   operate(message: AdminMessage, options: ServedOptions, sender: PeerIdentity): Promise<void>;
   snapshot(options: CallOptions): Promise<number>;
+  listRevoked(options: CallOptions): Promise<readonly string[]>;
   status(): NodeStatus;
 }
 
@@ -63,6 +65,10 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
   router.handle(
     snapshotMethod,
     wrapHandler((_request: unknown, options) => node.snapshot(options)),
+  );
+  router.handle(
+    revokedMethod,
+    wrapHandler((_request: unknown, options) => node.listRevoked(options)),
   );
   router.handle(statusMethod, () => node.status());
 }

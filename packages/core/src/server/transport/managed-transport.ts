@@ -1,3 +1,4 @@
+import { readCertificate } from "@octopii/certificates";
 import type { RotatingTransport, TlsCredentials } from "@octopii/interfaces";
 import { getAuthorityFingerprints } from "../../network/tls/authorities.js";
 import { validateCredentials } from "../../network/tls/validate-credentials.js";
@@ -15,6 +16,8 @@ type Dependencies = TransportDependencies & ExpiryWatchDependencies & ReloadDepe
 /** A transport that the node created itself, with credential rotation and expiry warnings. */
 export class ManagedTransport {
   readonly transport: RotatingTransport;
+  /** The serial number of the certificate that new connections use. */
+  serialNumber: string;
   /** Receives the fingerprints of the trusted authorities after each rotation. */
   onRotated: ((authorities: readonly string[] | null) => Promise<void>) | null = null;
   /** The credentials in use. */
@@ -32,6 +35,7 @@ export class ManagedTransport {
   ) {
     this.transport = transport;
     this.credentials = credentials;
+    this.serialNumber = readCertificate(credentials.certificate).serialNumber;
     this.#config = config;
     this.#dependencies = dependencies;
     this.#watch = new ExpiryWatch(credentials, dependencies);
@@ -63,6 +67,7 @@ export class ManagedTransport {
     const authorities = getAuthorityFingerprints(credentials.authorities);
     await this.transport.replaceCredentials(credentials);
     this.credentials = credentials;
+    this.serialNumber = readCertificate(credentials.certificate).serialNumber;
     this.#watch.replace(credentials);
     await this.onRotated?.(authorities);
   }

@@ -1,0 +1,65 @@
+import { toDataView } from "@octopii/common";
+import type { PeerIdentity } from "@octopii/interfaces";
+import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
+
+const lengthBytes = 4;
+
+/**
+ * The serial numbers of the revoked certificates. This is replicated state, so a revocation
+ * survives restarts and log compaction, and is known to members that join later. It only grows, so
+ * no rollback or restore readmits a certificate.
+ */
+export class RevokedCertificates {
+  /** Called when certificates may have been revoked. */
+  onChange: (() => void) | null = null;
+  /** Revocations that this node proposed as the leader, which may still be committed. */
+  readonly proposed: Set<string> = new Set();
+  readonly #applied = new Set<string>();
+  /** Also has the revocations that were in the log at startup. */
+  readonly #rejected = new Set<string>();
+
+  has(serialNumber: string): boolean {
+    return this.#applied.has(serialNumber);
+  }
+
+  list(): string[] {
+    return [...this.#applied].sort();
+  }
+
+  /** Whether this node must not serve `peer`. */
+  rejects({ serialNumber }: PeerIdentity): boolean {
+    return serialNumber !== undefined && this.#rejected.has(serialNumber);
+  }
+
+  /**
+   * Records a revocation found in the log at startup, which would otherwise lapse until it is
+   * replayed. It counts even if it is not known to be committed, since the commit index may be old.
+   */
+  expect(serialNumber: string): void {
+    this.#rejected.add(serialNumber);
+  }
+
+  apply(serialNumbers: readonly string[]): void {
+    for (const serialNumber of serialNumbers) {
+      this.#applied.add(serialNumber);
+      this.#rejected.add(serialNumber);
+      this.proposed.delete(serialNumber);
+    }
+    this.onChange?.();
+  }
+
+  /** Encodes `length u32` (little-endian), then the serial numbers, separated by spaces. */
+  encode(): Uint8Array {
+    const text = new TextEncoder().encode(this.list().join(" "));
+    const bytes = new Uint8Array(lengthBytes + text.length);
+    toDataView(bytes).setUint32(0, text.length, true);
+    bytes.set(text, lengthBytes);
+    return bytes;
+  }
+
+  /** Adds the output of {@link encode}. */
+  async restore(reader: ChunkReader): Promise<void> {
+    const length = toDataView(await reader.expect(lengthBytes)).getUint32(0, true);
+    if (length > 0) this.apply(new TextDecoder().decode(await reader.expect(length)).split(" "));
+  }
+}
