@@ -70,6 +70,7 @@ export type {
   Alarm,
   DigestFailedAlarm,
   LogDivergedAlarm,
+  SpaceAlarm,
   StateDivergedAlarm,
 } from "./types/alarm.js";
 export type {

@@ -301,6 +301,13 @@ export interface Walrus {
    * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, `_POISONED`, `_CLOSED`
    */
   sync(): Promise<void>;
+  /**
+   * Frees the space of truncated entries now, even in the active segment, instead of waiting for
+   * whole segments of them. Copies the remaining entries, so it does nothing unless they are less
+   * than half of the log. Resolves when the work has ended; a failure is logged.
+   * @throws {WalrusError} `OCTOPII_WALRUS_POISONED`, `_CLOSED`
+   */
+  reclaim(): Promise<void>;
   /** Returns the current state and counters. */
   status(): WalrusStatus;
   /**

@@ -303,6 +303,11 @@ export class WalrusLog implements Walrus {
     await barrier;
   }
 
+  async reclaim(): Promise<void> {
+    this.#checkOpen();
+    await this.#reclaimer.force();
+  }
+
   status(): WalrusStatus {
     const { config, id, recovery, state } = this.#context;
     const { segments } = state;

@@ -28,6 +28,8 @@ const plainOptions: Record<
   transport: true,
   transportOptions: true,
   logSegmentBytes: true,
+  maxDataBytes: true,
+  minFreeBytes: true,
   shippingLane: true,
   maxRpcMemoryBytes: true,
   maxClients: true,

@@ -9,6 +9,7 @@ const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
 export async function startCluster<D extends StoreDefinition>(
   definition: D,
   startWallTime = Date.UTC(2030, 0, 1),
+  limits: { maxDataBytes?: number } = {},
 ) {
   await prepareWalrus();
   const world = createSimulation({ seed: 1, startWallTime, transport: { idleTimeoutMs: 1_000 } });
@@ -18,7 +19,7 @@ export async function startCluster<D extends StoreDefinition>(
     world.runUntilSettled(promise, { withinMs: 60_000 });
   const create = (id: number, code: D): StoreNode<D> => {
     const { clock, scheduler, random, fileSystem, transport } = world.process(`n${id}`);
-    const options = { id, cluster: "test", directory: "/data", members, tickMs: 20 };
+    const options = { id, cluster: "test", directory: "/data", members, tickMs: 20, ...limits };
     return createStoreNode(code, options, { clock, scheduler, random, fileSystem, transport });
   };
   const start = async (code: D): Promise<StoreNode<D>[]> => {

@@ -35,6 +35,8 @@ export function counter(): Counter {
       return encoder.encode(String(value));
     },
     query: () => encoder.encode(String(value)),
+    getDataBytes: () => 0,
+    mayGrow: () => false,
     digest: () => String(value),
     snapshot: () => [encoder.encode(String(value))],
     async restore(chunks) {

@@ -62,7 +62,7 @@ const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" 
  * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
  */
 export function createNode(options: NodeOptions, dependencies: NodeDependencies): Node {
-  validateDependencies(dependencies);
+  validateDependencies(dependencies, options?.maxDataBytes !== undefined);
   return new ClusterNode(
     resolveNodeOptions(options, dependencies.transport !== undefined),
     dependencies,
@@ -304,6 +304,11 @@ class ClusterNode extends AdminBase implements Node {
     if (denial !== null) throw denial;
   }
 
+  getSpaceShortage(pendingBytes = 0): string | null {
+    checkArgument("getSpaceShortage()", "pendingBytes", pendingBytes, aNumber);
+    return this.#running?.diskMonitor.getShortage(pendingBytes) ?? null;
+  }
+
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     const { managedTransport } = this.#expectRunning();
     if (managedTransport === null)
@@ -362,7 +367,11 @@ class ClusterNode extends AdminBase implements Node {
     if (mismatch !== null) return Promise.reject(mismatch);
     const wasAccepted = this.#isAccepting;
     return this.#createRetryContext(options).run(
-      (attempt) => this.#expectReady(wasAccepted).group.propose(data, attempt),
+      (attempt) => {
+        const { group, diskMonitor } = this.#expectReady(wasAccepted);
+        diskMonitor.checkEntry(data);
+        return group.propose(data, attempt);
+      },
       false,
       this.#pending,
     );

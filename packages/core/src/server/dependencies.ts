@@ -145,7 +145,7 @@ const dependencyNames: Record<keyof NodeDependencies, true> = {
 };
 
 /** @throws {CoreError} `CONFIGURATION_INVALID` */
-export function validateDependencies(dependencies: NodeDependencies): void {
+export function validateDependencies(dependencies: NodeDependencies, hasQuota: boolean): void {
   const machine: Partial<StateMachine> | undefined = dependencies?.stateMachine;
   if (typeof machine?.apply !== "function" || typeof machine.query !== "function") {
     throw configurationError([
@@ -153,6 +153,8 @@ export function validateDependencies(dependencies: NodeDependencies): void {
     ]);
   }
   const problems = validateStateMachine(machine);
+  if (hasQuota && machine.getDataBytes === undefined)
+    problems.push("maxDataBytes requires a stateMachine with a getDataBytes() method");
   if (problems.length > 0) throw configurationError(problems);
   if (dependencies.services !== undefined && typeof dependencies.services?.find !== "function") {
     throw configurationError([
@@ -189,7 +191,18 @@ export function validateDependencies(dependencies: NodeDependencies): void {
 }
 
 function validateStateMachine(machine: Partial<StateMachine>): string[] {
-  const problems = (["digest", "snapshot", "restore", "compact", "reset", "backPressure"] as const)
+  const problems = (
+    [
+      "digest",
+      "snapshot",
+      "restore",
+      "compact",
+      "reset",
+      "backPressure",
+      "getDataBytes",
+      "mayGrow",
+    ] as const
+  )
     .filter((method) => machine[method] !== undefined && typeof machine[method] !== "function")
     .map((method) => `stateMachine.${method} must be a function, got ${typeof machine[method]}`);
   if ((machine.snapshot === undefined) !== (machine.restore === undefined))

@@ -1,35 +1,146 @@
+import type { NodeId } from "@octopii/interfaces";
+import { listMembers } from "@octopii/raft";
+import { cborCodec, defineOneWay, type OneWayMethod, type Rpc } from "@octopii/rpc";
+import type { Walrus } from "@octopii/walrus";
+import { decodeEnvelope } from "../protocol/envelope.js";
+import type { MemberCalls } from "../protocol/member-calls.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import { measureDirectory } from "../storage/directory/measure-directory.js";
+import { CoreError } from "../types/errors.js";
+import type { StateMachine } from "../types/state-machine.js";
 import type { DiskUsage } from "../types/status.js";
 import type { StorageContext } from "./open-storage.js";
+import { SpaceReclaimer } from "./space-reclaimer.js";
 
-const intervalMs = 1_000;
+const roundMs = 1_000;
+/** A report expires, so that a voter that is down does not block writes. */
+const reportRounds = 5;
+const defaultMinFreeBytes = 256 * 1024 * 1024;
 
-/** Measures the data directory and its file system periodically, until Raft stops. */
+/** Whether the sender's disk is low. Sent every round while it is, and once afterwards. */
+const diskLowMethod: OneWayMethod<boolean> = defineOneWay("octopii.disk-low", cborCodec<boolean>());
+
+interface Context extends StorageContext {
+  readonly dependencies: StorageContext["dependencies"] & { readonly stateMachine: StateMachine };
+}
+
+interface Components {
+  readonly rpc: Rpc;
+  readonly memberCalls: MemberCalls;
+  readonly group: RaftGroup;
+  readonly wal: Walrus;
+}
+
+/**
+ * Measures the disk once per round until Raft stops, raises and clears the space alarms, and
+ * decides whether the data may grow.
+ */
 export class DiskMonitor {
   usage: DiskUsage | null = null;
-  readonly #context: StorageContext;
-  readonly #group: RaftGroup;
+  readonly #context: Context;
+  readonly #components: Components;
+  readonly #reclaimer: SpaceReclaimer;
+  /** The other voters that are low on space, with the rounds until their reports expire. */
+  readonly #lowVoters = new Map<NodeId, number>();
+  #isLow = false;
 
-  constructor(context: StorageContext, group: RaftGroup) {
+  constructor(context: Context, components: Components) {
     this.#context = context;
-    this.#group = group;
-    void this.#run();
+    this.#components = components;
+    const { rpc, group, wal } = components;
+    this.#reclaimer = new SpaceReclaimer(group.raft, wal);
+    rpc.router.onOneWay(diskLowMethod, (isLow, { peer: { nodeId, cluster } }) => {
+      if (nodeId === null || (cluster ?? context.config.cluster) !== context.config.cluster) return;
+      // Any node certificate can join as a learner, which must not be able to block writes.
+      if (isLow === true && this.#isVoter(nodeId)) this.#lowVoters.set(nodeId, reportRounds);
+      else this.#lowVoters.delete(nodeId);
+    });
+    void this.#runRound();
   }
 
-  async #run(): Promise<void> {
-    const { raft } = this.#group;
-    const { config, dependencies } = this.#context;
-    const { fileSystem, scheduler, logger } = dependencies;
+  /** See `Node.getSpaceShortage`. */
+  getShortage(pendingBytes: number): string | null {
+    const overQuota = this.#checkQuota(pendingBytes);
+    if (overQuota !== null) return overQuota;
+    if (this.#isLow) return describeLowDisk(this.#context.config.id);
+    if (this.#lowVoters.size === 0) return null;
+    return describeLowDisk(Math.min(...this.#lowVoters.keys()));
+  }
+
+  /** @throws {CoreError} `NO_SPACE` if space is short and the entry may grow the data. */
+  checkEntry(data: Uint8Array): void {
+    const shortage = this.getShortage(0);
+    if (shortage === null) return;
+    const envelope = decodeEnvelope(data);
+    const { stateMachine } = this.#context.dependencies;
+    if ("command" in envelope && stateMachine.mayGrow?.(envelope.command) !== false)
+      throw new CoreError("OCTOPII_CORE_NO_SPACE", shortage);
+  }
+
+  /** Raises the alarm at once, so that no command is rejected without it. Returns its message. */
+  #checkQuota(pendingBytes: number): string | null {
+    const { maxDataBytes } = this.#context.config;
+    if (maxDataBytes === null) return null;
+    const dataBytes = this.#context.dependencies.stateMachine.getDataBytes?.() ?? 0;
+    if (dataBytes + pendingBytes < maxDataBytes) return null;
+    const message = `The data has reached the quota of ${maxDataBytes} bytes, so writes that grow it are rejected. Delete data, or raise maxDataBytes on every node.`;
+    this.#components.group.alarms.raise({ type: "quotaExceeded", message });
+    return message;
+  }
+
+  #isVoter(id: NodeId): boolean {
+    return this.#components.group.raft.status().configuration.voters.includes(id);
+  }
+
+  async #runRound(): Promise<void> {
+    const { raft, alarms } = this.#components.group;
+    const { scheduler, logger } = this.#context.dependencies;
     if (raft.stoppedBy !== null) return;
+    for (const [id, rounds] of this.#lowVoters) {
+      if (rounds > 1) this.#lowVoters.set(id, rounds - 1);
+      else this.#lowVoters.delete(id);
+    }
     try {
-      const directoryBytes = await measureDirectory(fileSystem, config.directory);
-      const { freeBytes = null, totalBytes = null } =
-        (await fileSystem.getSpace?.(config.directory)) ?? {};
-      this.usage = { directoryBytes, freeBytes, totalBytes, dataBytes: null, maxDataBytes: null };
+      if (this.#checkQuota(0) === null) alarms.clear("quotaExceeded");
+      this.usage = await this.#measure();
+      if (raft.stoppedBy === null) this.#checkFreeSpace(this.usage);
     } catch (error) {
       logger.debug({ error }, "Failed to measure the disk");
     }
-    if (raft.stoppedBy === null) scheduler.setTimer(intervalMs, () => void this.#run());
+    if (raft.stoppedBy === null) scheduler.setTimer(roundMs, () => void this.#runRound());
+  }
+
+  async #measure(): Promise<DiskUsage> {
+    const { directory, maxDataBytes } = this.#context.config;
+    const { fileSystem, stateMachine } = this.#context.dependencies;
+    const directoryBytes = await measureDirectory(fileSystem, directory);
+    const space = await fileSystem.getSpace?.(directory).catch(() => undefined);
+    // Some network file systems report a size of 0.
+    const { freeBytes = null, totalBytes = null } = space?.totalBytes ? space : {};
+    const dataBytes = stateMachine.getDataBytes?.() ?? null;
+    return { directoryBytes, freeBytes, totalBytes, dataBytes, maxDataBytes };
+  }
+
+  #checkFreeSpace(usage: DiskUsage): void {
+    const { config, dependencies } = this.#context;
+    const { group, memberCalls } = this.#components;
+    const minFreeBytes =
+      config.minFreeBytes ?? Math.min(defaultMinFreeBytes, (usage.totalBytes ?? 0) / 10);
+    const wasLow = this.#isLow;
+    this.#isLow = usage.freeBytes !== null && usage.freeBytes < minFreeBytes;
+    if (this.#isLow) {
+      group.alarms.raise({ type: "diskLow", message: describeLowDisk(config.id) });
+      if (dependencies.stateMachine.snapshot !== undefined)
+        void this.#reclaimer.run(usage, minFreeBytes);
+    } else {
+      group.alarms.clear("diskLow");
+      this.#reclaimer.reset();
+    }
+    if (!this.#isLow && !wasLow) return;
+    for (const member of listMembers(group.raft.status().configuration))
+      if (member !== config.id) memberCalls.notify(member, diskLowMethod, this.#isLow, {});
   }
 }
+
+const describeLowDisk = (id: NodeId): string =>
+  `Node ${id} has less free disk space than minFreeBytes, so writes that grow the data are rejected. Free or add space on that node, or delete data.`;

@@ -119,6 +119,12 @@ export interface Node extends ClusterAdmin {
    * @throws {CoreError} `PERMISSION_DENIED`, or `NOT_RUNNING` while the membership is unknown.
    */
   checkPermission(peer: PeerIdentity, operation: Operation | "internal"): void;
+  /**
+   * Returns why commands that grow the data are rejected now, with the remedy, or null if they are
+   * accepted. For an application that decides about growth itself, as `@octopii/store` does.
+   * @param pendingBytes - Growth that has been accepted but not applied yet. Default: 0.
+   */
+  getSpaceShortage(pendingBytes?: number): string | null;
   /** Bulk transfer to other members. */
   readonly shippingLane: NodeLane;
   /**

@@ -96,7 +96,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       group,
       snapshots,
       admission,
-      diskMonitor: new DiskMonitor(context, group),
+      diskMonitor: new DiskMonitor(context, { rpc, memberCalls, group, wal }),
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };
   } catch (error) {

@@ -4,7 +4,7 @@ import type { NodeId } from "@octopii/interfaces";
  * A condition that needs an operator. A node has at most one alarm of each `type`. More types may
  * be added.
  */
-export type Alarm = LogDivergedAlarm | StateDivergedAlarm | DigestFailedAlarm;
+export type Alarm = LogDivergedAlarm | StateDivergedAlarm | DigestFailedAlarm | SpaceAlarm;
 
 /** This node's committed log contradicts the leader's. */
 export interface LogDivergedAlarm {
@@ -36,6 +36,17 @@ export interface StateDivergedAlarm {
 /** The state machine's `digest()` threw or returned an invalid value. Clears when it succeeds. */
 export interface DigestFailedAlarm {
   readonly type: "digestFailed";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/**
+ * Commands that grow the data fail with `NO_SPACE`. `quotaExceeded`: the data has reached
+ * `maxDataBytes`. `diskLow`: this node's file system has less than `minFreeBytes` left. Both clear
+ * within about a second after the cause has ended. `status().disk` has the figures.
+ */
+export interface SpaceAlarm {
+  readonly type: "quotaExceeded" | "diskLow";
   /** The cause and the remedy. */
   readonly message: string;
 }

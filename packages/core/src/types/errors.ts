@@ -27,6 +27,8 @@ import type {
  * - `UNAVAILABLE`: no leader or quorum could be reached before the deadline.
  * - `BUSY`: a queue or the node's memory budget is full. Retry later. If `outcome` is `unknown`,
  *   the command may have been applied and its response discarded.
+ * - `NO_SPACE`: the command may grow the data, but the data has reached `maxDataBytes` or a voter
+ *   is low on disk space. Retrying does not help until data is deleted or space is added.
  * - `TOO_MANY_CLIENTS`: the members have reached `maxClients` and refused the connection.
  * - `TIMEOUT`: the deadline passed before the outcome was known.
  * - `TOO_LARGE`: the command or query exceeds `maxEntryBytes`, or the client and the node have
@@ -65,6 +67,7 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_NOT_MEMBER"
   | "OCTOPII_CORE_UNAVAILABLE"
   | "OCTOPII_CORE_BUSY"
+  | "OCTOPII_CORE_NO_SPACE"
   | "OCTOPII_CORE_TOO_MANY_CLIENTS"
   | "OCTOPII_CORE_TIMEOUT"
   | "OCTOPII_CORE_TOO_LARGE"

@@ -128,6 +128,18 @@ export interface NodeOptions
   readonly transportOptions?: TransportOptions;
   /** The size at which a log segment is sealed. Default: 64 MiB, as in `@octopii/walrus`. */
   readonly logSegmentBytes?: number;
+  /**
+   * The storage quota. Once the state machine's `getDataBytes()` reaches it, the node raises the
+   * `quotaExceeded` alarm and rejects commands that grow the data. The log and snapshots do not
+   * count. Set the same value on every node. Default: no quota.
+   */
+  readonly maxDataBytes?: number;
+  /**
+   * With less free space on the data directory's file system, the node raises the `diskLow` alarm.
+   * If it is a voter, all nodes then reject commands that grow the data. 0 disables the alarm.
+   * Default: 256 MiB, or a tenth of the file system if that is less.
+   */
+  readonly minFreeBytes?: number;
   /** Limits for incoming and outgoing bulk transfers. Default: `shippingLaneDefaults`. */
   readonly shippingLane?: ShippingLaneOptions;
   /**
@@ -182,6 +194,9 @@ export interface NodeConfig {
   /** How long a node must be without a leader before it accepts an unknown node as one. */
   readonly nonMemberDelayMs: number;
   readonly logSegmentBytes: number;
+  readonly maxDataBytes: number | null;
+  /** Null for the default, which depends on the size of the file system. */
+  readonly minFreeBytes: number | null;
   readonly shippingLane: ShippingLaneConfig;
   readonly maxRpcMemoryBytes: number;
   readonly maxClients: number;

@@ -39,6 +39,17 @@ export interface StateMachine {
    * still votes and replicates, and `close()` waits. A throw or a rejected promise stops the node.
    */
   backPressure?(): Promise<void> | null;
+  /**
+   * Returns the size of the data in bytes, which `maxDataBytes` limits. With that option it is
+   * called for every proposal, so maintain it incrementally. An estimate is enough.
+   */
+  getDataBytes?(): number;
+  /**
+   * Whether a command may grow the data. While the quota is reached or a disk is low, the node that
+   * receives a proposal calls it, and rejects the command with `NO_SPACE` unless it returns false.
+   * It must not modify the state, and the command may be malformed. Default: every command may.
+   */
+  mayGrow?(command: Uint8Array): boolean;
   /** Runs a read-only query. The request is never a Buffer. */
   query(request: Uint8Array): Uint8Array;
   /**

@@ -22,6 +22,8 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
   const methods = [
     "query",
     "digest",
+    "getDataBytes",
+    "mayGrow",
     "backPressure",
     "snapshot",
     "restore",
@@ -42,13 +44,20 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
  */
 export function guardStateMachine(machine: StateMachine, observer: MachineObserver): StateMachine {
   const guard = new Guard(observer);
-  const { digest, snapshot, restore, backPressure, compact, reset } = machine;
+  const { digest, snapshot, restore, backPressure, compact, reset, getDataBytes, mayGrow } =
+    machine;
   return {
     apply: (command, context) =>
       guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
     query: (request) => guard.call("query", () => asBytes(machine.query(request))),
     ...(machine.name !== undefined && { name: machine.name }),
     ...(digest && { digest: () => guard.call("digest", () => digest.call(machine)) }),
+    ...(getDataBytes && {
+      getDataBytes: () => guard.call("getDataBytes", () => getDataBytes.call(machine)),
+    }),
+    ...(mayGrow && {
+      mayGrow: (command) => guard.call("mayGrow", () => mayGrow.call(machine, command)),
+    }),
     ...(snapshot && { snapshot: () => guard.snapshot(() => snapshot.call(machine)) }),
     ...(restore && {
       restore: (chunks) => guard.restore(chunks, (watched) => restore.call(machine, watched)),

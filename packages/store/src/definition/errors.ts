@@ -23,6 +23,8 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * - `WRONG_STORE`: the node runs another store than the client named, or none.
  * - `NOT_LEADER`: this node does not execute commands now.
  * - `BUSY`: too many commands are waiting. Retry later.
+ * - `NO_SPACE`: the command grows the data, but the data has reached `maxDataBytes` or a voter is
+ *   low on disk space. Retrying does not help until data is deleted or space is added.
  * - `TIMEOUT`: the deadline passed. Check `outcome`.
  * - `UNAVAILABLE`: the leader could not confirm that the command was committed. Check `outcome`.
  * - `CLOSED`: the node or client is closed. Check `outcome`.
@@ -49,6 +51,7 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_WRONG_STORE"
   | "OCTOPII_STORE_NOT_LEADER"
   | "OCTOPII_STORE_BUSY"
+  | "OCTOPII_STORE_NO_SPACE"
   | "OCTOPII_STORE_TIMEOUT"
   | "OCTOPII_STORE_UNAVAILABLE"
   | "OCTOPII_STORE_CLOSED";

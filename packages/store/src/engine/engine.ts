@@ -6,6 +6,8 @@ import type { StatePersistence } from "@octopii/core";
  */
 export interface EngineReader {
   get(key: string): Uint8Array | undefined;
+  /** Returns `get(key)?.length`. Implement it if that avoids a copy: every write calls it. */
+  getLength?(key: string): number | undefined;
   /** Iterates lazily over `from <= key < to`. The caller does not write to it while iterating. */
   range(from: string, to: string, reverse: boolean): Iterable<[string, Uint8Array]>;
 }

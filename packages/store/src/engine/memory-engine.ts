@@ -89,6 +89,7 @@ export function memoryEngine(): Engine {
   const snapshots = new Set<Tree<Row>>();
   return {
     get: (key) => toBytes(rows.get(key)),
+    getLength: (key) => rows.get(key)?.length,
     range: (from, to, reverse) => scan(rows.tree, from, to, reverse),
     put: (key, value) => rows.set(key, value, snapshots.size > 0),
     delete: (key) => rows.delete(key, snapshots.size > 0),

@@ -27,6 +27,9 @@ export interface ExecutorDependencies {
   readonly machine: StoreMachine;
   readonly propose: (entry: Uint8Array) => Promise<Uint8Array>;
   readonly maxEntryBytes: number;
+  /** See `getSpaceShortage` of core's node. Default: space is never short. */
+  readonly getSpaceShortage?: (pendingBytes: number) => string | null;
+  readonly hasQuota?: boolean;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -47,6 +50,8 @@ interface Batch extends Entry {
   readonly jobs: Job[];
   revision: number;
   bytes: number;
+  /** By how much the entry changes the size of the data, if that was measured. */
+  growthBytes: number;
 }
 
 /**
@@ -174,6 +179,7 @@ export class Executor implements Submitter {
           batch.transactions.push(transaction);
         }
         batch.bytes += bytes;
+        batch.growthBytes += tx.growthBytes;
       }
       batch.jobs.push(job);
     } while (count < jobs.length && batches.length === 1 && clock.now() < deadline);
@@ -192,6 +198,7 @@ export class Executor implements Submitter {
       transactions: [],
       jobs: [],
       bytes: maxEntryHeaderBytes,
+      growthBytes: 0,
     };
     this.#inFlight.push(batch);
     return batch;
@@ -200,7 +207,9 @@ export class Executor implements Submitter {
   #run(job: Job, { time, revision }: Batch): OverlayTransaction {
     const maxBytes =
       this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
-    const tx = new OverlayTransaction(this.#overlay, time, revision + 1, maxBytes);
+    const isLimited = this.#dependencies.hasQuota === true || this.#getShortage(0) !== null;
+    const getShortage = isLimited ? this.#getShortage : null;
+    const tx = new OverlayTransaction(this.#overlay, time, revision + 1, maxBytes, getShortage);
     try {
       job.result = job.work(tx);
       job.hasThrown = false;
@@ -212,6 +221,13 @@ export class Executor implements Submitter {
     tx.close();
     return tx;
   }
+
+  /** Counts the entries in flight, so that concurrent commands cannot overshoot the quota. */
+  readonly #getShortage = (growthBytes: number): string | null => {
+    let pendingBytes = growthBytes;
+    for (const batch of this.#inFlight) pendingBytes += batch.growthBytes;
+    return this.#dependencies.getSpaceShortage?.(pendingBytes) ?? null;
+  };
 
   #propose(batch: Batch): void {
     this.#dependencies.propose(encodeEntry(batch)).then(

@@ -20,6 +20,11 @@ export class Overlay implements EngineReader {
     return write === undefined ? this.#engine.get(key) : write.value;
   }
 
+  getLength(key: string): number | undefined {
+    if (this.#writes.has(key) || this.#engine.getLength === undefined) return this.get(key)?.length;
+    return this.#engine.getLength(key);
+  }
+
   /** The range must lie within one table. */
   *range(from: string, to: string, reverse: boolean): Generator<[string, Uint8Array], void, void> {
     const writes = scanTree(this.#findIndex(from) ?? this.#createIndex(from), from, to, reverse);

@@ -2,6 +2,7 @@ import { StoreError } from "../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../definition/table.js";
 import { measureRow, type Write } from "../encoding/rows.js";
 import type { EngineReader } from "../engine/engine.js";
+import { maxIgnoredGrowthBytes, measureGrowth } from "../machine/data-size.js";
 import { type EntryTransaction, transactionHeaderBytes } from "../machine/entry.js";
 import type { Overlay } from "./overlay.js";
 import { type RowAccess, RowTable } from "./row-table.js";
@@ -26,6 +27,11 @@ export interface Transaction extends ReadTransaction {
   table<Value, K extends Key = string>(name: string): Table<Value, K>;
   /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
   attempt<T>(work: () => T): T;
+  /**
+   * Like {@link attempt}, for work that is subject to the quota and to low disk space.
+   * @throws {StoreError} `NO_SPACE` if space is short and the writes of `work` grow the data.
+   */
+  attemptIfSpace<T>(work: () => T): T;
   /**
    * If the writes so far have used the revision, gives later writes the next one. All of them still
    * commit together, so that one row can record a whole batch of commands.
@@ -84,6 +90,9 @@ export class ReadView implements ReadTransaction, RowAccess {
   }
 }
 
+/** Returns why the data must not grow further after `growthBytes` of this transaction, or null. */
+export type GetShortage = (growthBytes: number) => string | null;
+
 /** Writes directly to the overlay, and keeps an undo log. */
 export class OverlayTransaction extends ReadView implements Transaction {
   readonly writes: Write[] = [];
@@ -95,11 +104,27 @@ export class OverlayTransaction extends ReadView implements Transaction {
   readonly #revisionEnds: number[] = [];
   readonly #overlay: Overlay;
   readonly #maxBytes: number;
+  readonly #getShortage: GetShortage | null;
+  /** For each write, the growth of the data up to and including it. */
+  readonly #growth: number[] = [];
 
-  constructor(overlay: Overlay, now: number, revision: number, maxBytes: number) {
+  /** @param getShortage - Null if space cannot be short. Growth is then not measured. */
+  constructor(
+    overlay: Overlay,
+    now: number,
+    revision: number,
+    maxBytes: number,
+    getShortage: GetShortage | null = null,
+  ) {
     super(overlay, now, revision);
     this.#overlay = overlay;
     this.#maxBytes = maxBytes;
+    this.#getShortage = getShortage;
+  }
+
+  /** By how much the writes change the size of the data. */
+  get growthBytes(): number {
+    return this.#growth.at(-1) ?? 0;
   }
 
   override write(key: string, value: Uint8Array | undefined): void {
@@ -113,6 +138,8 @@ export class OverlayTransaction extends ReadView implements Transaction {
       );
     }
     this.bytes = bytes;
+    if (this.#getShortage !== null)
+      this.#growth.push(this.growthBytes + measureGrowth(this.#overlay, write));
     this.writes.push(write);
     this.#hidden.push(this.#overlay.add(write));
   }
@@ -125,6 +152,19 @@ export class OverlayTransaction extends ReadView implements Transaction {
       this.rollBack(savepoint);
       throw error;
     }
+  }
+
+  attemptIfSpace<T>(work: () => T): T {
+    const getShortage = this.#getShortage;
+    if (getShortage === null) return this.attempt(work);
+    const before = this.growthBytes;
+    return this.attempt(() => {
+      const result = work();
+      const shortage =
+        this.growthBytes - before > maxIgnoredGrowthBytes ? getShortage(before) : null;
+      if (shortage !== null) throw new StoreError("OCTOPII_STORE_NO_SPACE", shortage);
+      return result;
+    });
   }
 
   endRevision(): void {
@@ -164,6 +204,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
     while (this.writes.length > count) {
       const write = this.writes.pop() as Write;
       const hidden = this.#hidden.pop();
+      this.#growth.pop();
       this.bytes -= measureRow(write);
       if (hidden === undefined) this.#overlay.remove(write);
       else this.#overlay.add(hidden);

@@ -4,6 +4,7 @@ import type { Scheduler } from "@octopii/interfaces";
 import { encodeKey } from "../encoding/keys.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
+import { measureGrowth } from "./data-size.js";
 import { decodeEntry, type Entry } from "./entry.js";
 import { readSnapshot, writeSnapshot } from "./snapshot.js";
 
@@ -12,6 +13,8 @@ export interface Head {
   readonly id: string;
   readonly revision: number;
   readonly time: number;
+  /** The size of the data, which the quota limits. */
+  readonly dataBytes: number;
 }
 
 /** Called synchronously when the rows change. A listener must not throw. */
@@ -22,7 +25,7 @@ export interface MachineListener {
 }
 
 const headKey = encodeKey("$head", 0);
-const emptyHead: Head = { id: "", revision: 0, time: 0 };
+const emptyHead: Head = { id: "", revision: 0, time: 0, dataBytes: 0 };
 
 /** Whether the result of a proposal means that the predecessor check discarded the entry. */
 export const isDiscarded = (result: Uint8Array): boolean => result[0] === 0;
@@ -77,18 +80,29 @@ export class StoreMachine implements StateMachine {
     const { engine, head } = this;
     // The transactions read another state than this one, so their writes are invalid.
     if (entry.predecessor !== head.id) return Uint8Array.of(0);
-    let { revision } = head;
+    let { revision, dataBytes } = head;
     for (const transaction of entry.transactions) {
       revision = Math.max(revision, transaction.revision);
-      for (const { key, value } of transaction.writes) {
+      for (const write of transaction.writes) {
+        const { key, value } = write;
+        dataBytes += measureGrowth(engine, write);
         if (value === undefined) engine.delete(key);
         else engine.put(key, value);
       }
     }
-    this.#head = { id: entry.id, revision, time: Math.max(head.time, entry.time) };
+    this.#head = { id: entry.id, revision, time: Math.max(head.time, entry.time), dataBytes };
     engine.put(headKey, encodeValue(this.#head));
     for (const listener of this.#listeners) listener.onApplied(entry);
     return Uint8Array.of(1);
+  }
+
+  getDataBytes(): number {
+    return this.head.dataBytes;
+  }
+
+  /** The leader has already rejected the commands that grow the data. */
+  mayGrow(): boolean {
+    return false;
   }
 
   /** Serves only as a read barrier. Query handlers read the engine after it. */
@@ -122,7 +136,7 @@ async function* noChunks(): AsyncGenerator<Uint8Array, void, void> {
 
 function readHead(reader: EngineReader): Head {
   const bytes = reader.get(headKey);
-  return bytes === undefined ? emptyHead : (decodeValue(bytes) as Head);
+  return bytes === undefined ? emptyHead : { ...emptyHead, ...(decodeValue(bytes) as Head) };
 }
 
 function parseEntry(command: Uint8Array): Entry {

@@ -114,6 +114,8 @@ function createParts(
   const executor = new Executor({
     machine,
     propose: (entry) => cluster.propose(entry),
+    getSpaceShortage: (pendingBytes) => cluster.getSpaceShortage(pendingBytes),
+    hasQuota: options.maxDataBytes !== undefined,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
     clock,
     scheduler,

@@ -104,10 +104,10 @@ function runCalls(
 function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
   const execute = () => pack(run(tx, call[0], unpack(call[1])), "The result");
   const key = call[2];
-  if (key === undefined) return tx.attempt(execute);
+  if (key === undefined) return tx.attemptIfSpace(execute);
   const executeOrReject = (): Result => {
     try {
-      return tx.attempt(execute);
+      return tx.attemptIfSpace(execute);
     } catch (error) {
       if (!isStoreRejection(error)) throw error;
       return [encodeError(error)];

@@ -1,7 +1,7 @@
 import { getErrorCode, getMessageWithCause, onAbort } from "@octopii/common";
 import type { Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
-import { StoreError } from "../definition/errors.js";
+import { isStoreError, StoreError } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
 import type { ReadonlyTable } from "../definition/table.js";
 import type { TaskOptions } from "../definition/tasks.js";
@@ -32,6 +32,8 @@ const maxFiringTimers = 128;
 /** A scheduler's timer is monotonic, so it misses a forward step of the wall clock. */
 const maxSleepMs = 10_000;
 const resubmitDelayMs = 250;
+/** How long a timer waits if its command would grow the data while space is short. */
+const noSpaceDelayMs = 5_000;
 const maxMessageChars = 1_000;
 
 /** What a {@link TaskRunner} needs from its node. */
@@ -155,7 +157,7 @@ export class TaskRunner {
 
   #fireTimer(tx: Transaction, key: TaskKey, task: Task): Failure | undefined {
     try {
-      tx.attempt(() => {
+      tx.attemptIfSpace(() => {
         const input = readInput(tx, key[2]);
         // Deleting first lets the command schedule the same key again.
         completeTask(tx, key, task);
@@ -163,7 +165,11 @@ export class TaskRunner {
       });
       return undefined;
     } catch (error) {
-      return this.#recordFailure(tx, key, task, error, isStoreRejection(error));
+      if (!isStoreError(error, "OCTOPII_STORE_NO_SPACE"))
+        return this.#recordFailure(tx, key, task, error, isStoreRejection(error));
+      // Not an attempt, because the command is not at fault.
+      requeue(tx, [key[0], tx.now + noSpaceDelayMs, key[2]], task, dequeue(tx, key, task));
+      return undefined;
     }
   }
 
@@ -211,9 +217,7 @@ export class TaskRunner {
     } else {
       const delayMs = Math.min(retryDelayMs * 2 ** previous.attempts, maxRetryDelayMs);
       const jitter = 1 - this.#host.random.uint32() / 2 ** 33;
-      const retryKey: TaskKey = [queue, tx.now + Math.ceil(delayMs * jitter), id];
-      tx.table<Task, TaskKey>(tasksTable).set(retryKey, task);
-      if (heldKey) tx.table<TaskKey>(timersTable).set(task.key as string, retryKey);
+      requeue(tx, [queue, tx.now + Math.ceil(delayMs * jitter), id], task, heldKey);
     }
     return { task, error, isFinal };
   }
@@ -230,6 +234,12 @@ const isTaskWrite = ({ key }: Write): boolean => key.startsWith(tasksTable);
 
 const readInput = (view: ReadTransaction, id: string): unknown =>
   decodeValue(view.table<Uint8Array>(inputsTable).get(id) as Uint8Array);
+
+/** @param heldKey - The result of {@link dequeue}. */
+function requeue(tx: Transaction, key: TaskKey, task: Task, heldKey: boolean): void {
+  tx.table<Task, TaskKey>(tasksTable).set(key, task);
+  if (heldKey) tx.table<TaskKey>(timersTable).set(task.key as string, key);
+}
 
 function completeTask(tx: Transaction, key: TaskKey, task: Task): void {
   dequeue(tx, key, task);

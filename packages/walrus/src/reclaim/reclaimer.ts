@@ -18,6 +18,8 @@ const deadRatioWhenWaitedFor = 1 / 8;
  * reclaiming them rewrites the whole log.
  */
 const overRatio = 1 / 16;
+/** Fewer dead bytes are not worth a new segment. */
+const minForcedBytes = 64 * 1024;
 
 export interface ReclaimerContext extends SegmentRemoverContext {
   readonly logger: Logger | null;
@@ -50,6 +52,8 @@ export class Reclaimer {
   #failedAt = 0;
   /** Segments up to this number are dead, and the records that made them dead are durable. */
   #deadTo = 0;
+  /** Segments up to this number are rewritten, however few dead bytes they have. */
+  #forcedTo = -1;
 
   constructor(context: ReclaimerContext) {
     this.#context = context;
@@ -65,6 +69,19 @@ export class Reclaimer {
       if (failure === null) this.maybeStart();
       this.#context.budget.admitWaiters(failure);
     });
+  }
+
+  /** Rewrites and removes all current segments, if that at least halves the log. */
+  async force(): Promise<void> {
+    const { segments } = this.#context.state;
+    await this.settled();
+    const deadBytes = segments.deadBytes + segments.uncertainBytes;
+    if (deadBytes <= Math.max(segments.bytes / 2, minForcedBytes)) return;
+    this.#forcedTo = segments.last;
+    this.#failedAt = 0;
+    this.maybeStart();
+    await this.settled();
+    this.#forcedTo = -1;
   }
 
   get isRunning(): boolean {
@@ -105,6 +122,7 @@ export class Reclaimer {
     const { budget, config, state } = this.#context;
     const { segmentBytes, maxDiskBytes, rewriteAtDeadRatio } = config;
     const { bytes } = state.segments;
+    if (state.segments.first <= this.#forcedTo) return true;
     if (deadBytes < segmentBytes) return false;
     const { lackingBytes } = budget;
     // Without a rewrite, a waiting append may wait indefinitely. But dead bytes between the entries

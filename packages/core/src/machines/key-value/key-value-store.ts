@@ -30,17 +30,25 @@ export function keyValueStore(): KeyValueStore {
   );
   /** The sum of the hashes of all pairs, which does not depend on the order of the writes. */
   let checksum = 0;
+  let dataBytes = 0;
   /** Sets a key, or deletes it if `value` is undefined. Returns whether it existed. */
   const update = (key: string, value: Uint8Array | undefined): boolean => {
     const old = values.get(key);
     if (value === undefined) values.delete(key);
     else values.set(key, value);
     checksum = (checksum + hashPair(key, value) - hashPair(key, old)) | 0;
+    dataBytes += measurePair(key, value) - measurePair(key, old);
     return old !== undefined;
   };
   return {
     name: keyValueStoreName,
     digest: () => String(checksum),
+    getDataBytes: () => dataBytes,
+    mayGrow(command) {
+      const request = decodeKeyValueRequest(command);
+      if (typeof request === "string" || request.operation !== "put") return false;
+      return request.value.length > (values.get(request.key)?.length ?? -1);
+    },
     get size() {
       return values.size;
     },
@@ -69,10 +77,14 @@ export function keyValueStore(): KeyValueStore {
     async restore(chunks) {
       values.clear();
       checksum = 0;
+      dataBytes = 0;
       for await (const [key, value] of readSnapshot(chunks)) update(key, value);
     },
   };
 }
+
+const measurePair = (key: string, value: Uint8Array | undefined): number =>
+  value === undefined ? 0 : Buffer.byteLength(key) + value.length;
 
 /** Bounds the cost of a write. The digest covers only the length of the rest of a value. */
 const maxHashedBytes = 256;

@@ -85,6 +85,7 @@ export async function walBacked(
 class WalBackedStateMachine implements WalBacked {
   readonly name?: string;
   readonly digest?: NonNullable<StateMachine["digest"]>;
+  readonly getDataBytes?: () => number;
   readonly #inner: Restorable;
   readonly #wal: Walrus;
   readonly #topic: string;
@@ -104,6 +105,7 @@ class WalBackedStateMachine implements WalBacked {
   constructor(inner: Restorable, wal: Walrus, topic: string, resetInner: () => Promise<void>) {
     if (inner.name !== undefined) this.name = inner.name;
     if (inner.digest !== undefined) this.digest = inner.digest.bind(inner);
+    if (inner.getDataBytes !== undefined) this.getDataBytes = inner.getDataBytes.bind(inner);
     this.#inner = inner;
     this.#wal = wal;
     this.#topic = topic;
@@ -113,6 +115,10 @@ class WalBackedStateMachine implements WalBacked {
 
   get appliedIndex(): number {
     return this.#appliedIndex;
+  }
+
+  mayGrow(command: Uint8Array): boolean {
+    return this.#inner.mayGrow?.(command) ?? true;
   }
 
   backPressure(): Promise<void> | null {

@@ -14,6 +14,8 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   logDiverged: true,
   stateDiverged: true,
   digestFailed: true,
+  quotaExceeded: true,
+  diskLow: true,
 };
 
 /** Implements `Node.instrument`. */

@@ -29,7 +29,8 @@ export class SnapshotCalls {
     return this.#waiting.length + this.#inProgress.length;
   }
 
-  add(waiter: Waiter<SnapshotMetadata>): void {
+  add(waiter: Waiter<SnapshotMetadata>, dropTrailing: boolean): void {
+    if (dropTrailing) this.#snapshots?.dropTrailingOnce();
     if (this.#snapshots === null)
       waiter.reject(snapshotFailed("this node has no snapshot storage"));
     else this.#waiting.push(waiter);

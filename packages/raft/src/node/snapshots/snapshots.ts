@@ -44,6 +44,7 @@ export class Snapshots {
   #lastIndex: Index;
   #entriesSince = 0;
   #bytesSince = 0;
+  #isDroppingTrailing = false;
   /**
    * The index of the newest local snapshot if it was unreadable and must be replaced; otherwise 0.
    */
@@ -75,6 +76,11 @@ export class Snapshots {
     this.#entriesSince = appliedIndex - this.#lastIndex;
   }
 
+  /** Makes the next snapshot compact the whole log before it. */
+  dropTrailingOnce(): void {
+    this.#isDroppingTrailing = true;
+  }
+
   /**
    * Counts an applied batch.
    * @returns whether a snapshot threshold is reached.
@@ -100,8 +106,10 @@ export class Snapshots {
    */
   take(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
     if (this.#taking !== null) return this.#taking;
-    if (metadata.index === this.#lastIndex && metadata.index !== this.#unreadableIndex)
+    if (metadata.index === this.#lastIndex && metadata.index !== this.#unreadableIndex) {
+      if (this.#isDroppingTrailing) this.#compact(metadata);
       return Promise.resolve(metadata);
+    }
     this.#entriesSince = 0;
     this.#bytesSince = 0;
     this.#retained.snapshotAt(metadata.index);
@@ -145,7 +153,14 @@ export class Snapshots {
     // A newer snapshot may have arrived from the leader.
     if (this.#context.stopping.aborted || metadata.index <= this.#lastIndex) return metadata;
     this.#lastIndex = metadata.index;
-    const { trailingEntries, snapshotBytes } = this.#context.config;
+    this.#compact(metadata);
+    return metadata;
+  }
+
+  #compact(metadata: SnapshotMetadata): void {
+    const { snapshotBytes } = this.#context.config;
+    const trailingEntries = this.#isDroppingTrailing ? 0 : this.#context.config.trailingEntries;
+    this.#isDroppingTrailing = false;
     const wanted = Math.max(
       metadata.index - trailingEntries,
       snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes),
@@ -154,7 +169,6 @@ export class Snapshots {
       this.#events.getMatchIndex(peer),
     );
     this.#events.taken(metadata, compactTo);
-    return metadata;
   }
 
   /** Requests a replacement for an unreadable snapshot. */

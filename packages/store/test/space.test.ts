@@ -1,0 +1,87 @@
+import { expect, it } from "vitest";
+import { defineStore, table } from "../src/index.js";
+import { startCluster } from "./support/cluster.js";
+
+const text = "x".repeat(1_000);
+const noSpace = { code: "OCTOPII_STORE_NO_SPACE", outcome: "failed" };
+
+function createStore(onEffect: () => void = () => undefined) {
+  return defineStore({
+    name: "space",
+    tables: { rows: table<string>(), counts: table<number>() },
+    effects: { notify: onEffect },
+    commands: {
+      put: ({ db }, key: string) => db.rows.set(key, text),
+      remove: ({ db }, key: string) => db.rows.delete(key),
+      move({ db }, key: string) {
+        db.rows.set(key.toUpperCase(), text);
+        db.rows.delete(key);
+      },
+      count: ({ db }, count: number) => db.counts.set("n", count),
+      later({ schedule, enqueue }, key: string) {
+        schedule({ key: "put", afterMs: 1_000 }, "put", key);
+        schedule({ key: "remove", afterMs: 1_000 }, "remove", "k0");
+        enqueue("notify", undefined);
+      },
+    },
+    queries: { has: ({ db }, key: string) => db.rows.get(key) !== undefined },
+  });
+}
+
+it("stops concurrent commands at the quota, and accepts those that do not grow the data", async () => {
+  const cluster = await startCluster(createStore(), () => ({ maxDataBytes: 10_000 }));
+  const { run, world, nodes } = cluster;
+  const { commands, queries } = cluster.follower();
+  await run(commands.count(1));
+  const puts = Array.from({ length: 100 }, (_, i) => commands.put(`k${i}`));
+  const results = await run(Promise.allSettled(puts));
+  expect(results.filter(({ status }) => status === "fulfilled")).toHaveLength(10);
+  expect(results.at(-1)).toMatchObject({ reason: noSpace });
+  expect(cluster.leader().cluster.status().alarms).toMatchObject([{ type: "quotaExceeded" }]);
+  const start = world.now();
+  await expect(run(commands.put("new", { idempotencyKey: "a" }))).rejects.toMatchObject(noSpace);
+  expect(world.now() - start).toBeLessThan(100);
+  await expect(run(commands.later("new"))).rejects.toMatchObject(noSpace);
+  expect(await run(queries.has("new"))).toBe(false);
+  await run(Promise.all([commands.put("k0"), commands.move("k1"), commands.count(2 ** 31)]));
+
+  await run(commands.remove("k0", { idempotencyKey: "b" }));
+  await world.runFor(1_100);
+  expect(nodes.flatMap((node) => node.cluster.status().alarms)).toEqual([]);
+  await run(commands.put("new", { idempotencyKey: "a" }));
+});
+
+it("keeps the size of the data across a snapshot and a restart", async () => {
+  const cluster = await startCluster(createStore(), () => ({ maxDataBytes: 1_000 }));
+  await cluster.run(cluster.leader().commands.put("k0"));
+  await cluster.run(cluster.leader().cluster.snapshot());
+  const node = await cluster.restart(cluster.leader().cluster.id);
+  await cluster.world.runFor(2_000);
+  const [first, ...others] = cluster.nodes.map((one) => one.cluster.status().disk?.dataBytes);
+  expect(others).toEqual([first, first]);
+  expect(node.cluster.status().alarms).toMatchObject([{ type: "quotaExceeded" }]);
+  await expect(cluster.run(node.commands.put("k1"))).rejects.toMatchObject(noSpace);
+});
+
+it("postpones a growing timer while a follower is low, and runs other timers and effects", async () => {
+  let effects = 0;
+  const store = createStore(() => {
+    if (++effects === 1) throw new Error("Not yet");
+  });
+  const tasks = { maxAttempts: 2, retryDelayMs: 5_000 };
+  const cluster = await startCluster(store, () => ({ minFreeBytes: 2 ** 30, tasks }));
+  const { run, world } = cluster;
+  const { commands, queries } = cluster.leader();
+  const { disk } = world.process(`n${cluster.follower().cluster.id}`);
+  await run(commands.put("k0"));
+  await world.runFor(1_500 - (world.now() % 1_000));
+  disk.configure({ capacityBytes: 2 ** 29 });
+  await run(commands.later("new"));
+  await world.runFor(30_000);
+  expect(await run(Promise.all([queries.has("k0"), queries.has("new")]))).toEqual([false, false]);
+  expect(effects).toBe(2);
+  await expect(run(commands.put("k1"))).rejects.toMatchObject(noSpace);
+  disk.configure({ capacityBytes: 2 ** 40 });
+  await world.runFor(7_000);
+  expect(await run(queries.has("new"))).toBe(true);
+});
