@@ -30,6 +30,7 @@ catalog:
   lmdb: 3.5.9
   oxlint: 1.94.0
   oxlint-tsgolint: 7.0.2007
+  pino: 9.14.0
   piscina: 5.3.2
   playwright-core: 1.64.1
   prettier: 3.10.3

@@ -1,5 +1,4 @@
-import { inspect } from "node:util";
-import { getMessageWithCause } from "@octopii/common";
+import { formatLogLine, getMessageWithCause } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 
 /** From most to least verbose. */
@@ -10,8 +9,7 @@ type Fields = Readonly<Record<string, unknown>>;
 type Format = (time: string, level: LogLevel, message: string, fields: Fields) => string;
 
 /** The text format: time, level, message, and the fields as `name=value`. */
-export const textLine: Format = (time, level, message, fields) =>
-  `${time} ${level.padEnd(5)} ${message}${formatFields(fields)}`;
+export const textLine: Format = formatLogLine;
 
 /** The JSON format: one object per line. Fields cannot override `time`, `level` or `message`. */
 export const jsonLine: Format = (time, level, message, fields) =>
@@ -39,21 +37,4 @@ export function createLineLogger(
     warn: method("warn"),
     error: method("error"),
   };
-}
-
-function formatFields(fields: Fields): string {
-  return Object.entries(fields)
-    .map(([name, value]) => ` ${name}=${formatValue(value)}`)
-    .join("");
-}
-
-function formatValue(value: unknown): string {
-  if (value instanceof Error) return JSON.stringify(getMessageWithCause(value));
-  if (typeof value === "string") return /^[\w.:/@-]+$/.test(value) ? value : JSON.stringify(value);
-  return inspect(value, {
-    breakLength: Number.POSITIVE_INFINITY,
-    depth: 2,
-    maxArrayLength: 8,
-    maxStringLength: 200,
-  });
 }

@@ -38,7 +38,7 @@ export {
 } from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { getIdentityRejection } from "./identity-rejection.js";
-export { noopLogger } from "./logger.js";
+export { adaptLogger, createDefaultLogger, formatLogLine, noopLogger } from "./logger.js";
 export {
   anObject,
   between,

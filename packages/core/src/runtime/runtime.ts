@@ -1,4 +1,5 @@
 import {
+  adaptLogger,
   aFunction,
   aString,
   checkArgument,
@@ -106,12 +107,8 @@ class GroupedRuntime implements Runtime {
   #resolveClosed: (summary: CloseSummary) => void = () => undefined;
 
   constructor(config: RuntimeConfig, dependencies: RuntimeDependencies) {
-    const {
-      clock = systemClock,
-      scheduler = systemScheduler,
-      logger = noopLogger,
-      onEvent = null,
-    } = dependencies;
+    const { clock = systemClock, scheduler = systemScheduler, onEvent = null } = dependencies;
+    const logger = adaptLogger(dependencies.logger ?? noopLogger);
     this.#config = config;
     this.#onEvent = onEvent;
     this.#runs = new WorkerRuns(

@@ -1,8 +1,9 @@
 import {
+  adaptLogger,
   aFunction,
   boolean,
   checkArgument,
-  noopLogger,
+  createDefaultLogger,
   optional,
   systemRules,
   withMethods,
@@ -21,6 +22,7 @@ import type { RpcRouter } from "@octopii/rpc";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import {
   nodeFileSystem,
+  printToStderr,
   systemClock,
   systemRandom,
   systemResolveHost,
@@ -50,7 +52,7 @@ export interface NodeDependencies {
   readonly random?: Random;
   /** Resolves host names, also in the default transport. Default: the system's name resolver. */
   readonly resolveHost?: ResolveHost;
-  /** Default: discards all messages. */
+  /** A pino logger works unchanged. Default: writes warnings and errors to stderr. */
   readonly logger?: Logger;
   /** Called synchronously for every internal event. Must not throw. */
   readonly onEvent?: (event: NodeEvent) => void;
@@ -230,8 +232,9 @@ export function resolveDependencies(
   { id }: { id: NodeId },
   closeNode: () => Promise<void>,
 ): ResolvedDependencies {
-  const { runtime, logger = noopLogger } = provided;
+  const { runtime } = provided;
   const clock = runtime?.clock ?? provided.clock ?? systemClock;
+  const logger = adaptLogger(provided.logger ?? createDefaultLogger(id, printToStderr));
   const background = new Background(
     id,
     { ...provided, clock, scheduler: provided.scheduler ?? systemScheduler, logger },

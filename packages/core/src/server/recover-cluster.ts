@@ -1,4 +1,4 @@
-import { checkDependencies, getErrorMessage, noopLogger } from "@octopii/common";
+import { adaptLogger, checkDependencies, getErrorMessage, noopLogger } from "@octopii/common";
 import {
   type GroupRecoveryInfo,
   type GroupStorage,
@@ -98,7 +98,7 @@ export function resolveStorageDependencies(
     clock: provided.clock ?? systemClock,
     scheduler: provided.scheduler ?? systemScheduler,
     random: provided.random ?? systemRandom,
-    logger: provided.logger ?? noopLogger,
+    logger: adaptLogger(provided.logger ?? noopLogger),
   };
 }
 

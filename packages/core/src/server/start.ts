@@ -270,6 +270,8 @@ function openPeers(
     scheduler,
     random: random.fork("reconnect"),
     logger,
+    // Members never start, restart or close at the same moment.
+    warnAfterMs: 3_000,
   };
   const served: Pick<Rpc, "acceptStream"> = {
     acceptStream: (stream, connection) =>

@@ -23,7 +23,7 @@ async function setUp() {
   const address = `127.0.0.1:${await freePort()}`;
   const logs: string[] = [];
   const log = (fields: Record<string, unknown>, text: string) =>
-    logs.push(`${text} ${String(fields.error)}`);
+    logs.push(`${text} ${String(fields.err)}`);
   let version = 0;
   /** Updates the secret as the kubelet does. */
   const mount = (files: Record<string, string>): void => {

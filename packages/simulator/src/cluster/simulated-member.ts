@@ -1,3 +1,4 @@
+import { noopLogger } from "@octopii/common";
 import {
   createNode,
   type Member,
@@ -386,6 +387,7 @@ export class SimulatedMember {
       transport,
       onEvent,
       onOffer,
+      logger: noopLogger,
       ...(onMessage && { onMessage }),
     };
     if (typeof this.#source !== "function") {

@@ -1,8 +1,9 @@
 import {
+  adaptLogger,
   aFunction,
   anObject,
   checkArgument,
-  noopLogger,
+  createDefaultLogger,
   optional,
   rule,
   withMethods,
@@ -10,7 +11,7 @@ import {
 import { createNode, type Node } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import { createRouter } from "@octopii/rpc";
-import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { defaultMaxEntryBytes } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import type { QueryOptions } from "../definition/store.js";
@@ -91,8 +92,9 @@ function createParts(
 ) {
   checkArguments(definition, options, dependencies);
   const { engine = memoryEngine(), tasks, ...nodeOptions } = options;
-  const { runtime, logger = noopLogger, onEvent } = dependencies;
+  const { runtime, onEvent } = dependencies;
   const clock = runtime?.clock ?? dependencies.clock ?? systemClock;
+  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(options.id, printToStderr));
   const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
   const taskOptions = resolveTaskOptions(tasks);
   const machine = new StoreMachine(definition.name, engine, scheduler);

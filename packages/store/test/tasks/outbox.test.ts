@@ -103,7 +103,7 @@ describe("outbox", () => {
     expect(await dead()).toMatchObject([
       { id, kind: "effect", name: "fragile", input: "fragile", error: { message: "broken" } },
     ]);
-    expect(errors).toContainEqual(expect.objectContaining({ id, error: new Error("broken") }));
+    expect(errors).toContainEqual(expect.objectContaining({ id, err: new Error("broken") }));
     state.isBroken = false;
     await run(leader().commands.retry(String(id)));
     await world.runFor(2_000);

@@ -17,6 +17,8 @@ export interface LinkDependencies {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
+  /** How long dials to a peer must have failed before a warning is logged. Default: 0. */
+  readonly warnAfterMs?: number;
 }
 
 /** This node's identity in handshakes. */

@@ -91,7 +91,8 @@ export class PeerLink {
     this.#backoff = new Backoff(backoff, dependencies.scheduler, dependencies.random);
     this.#patienceMs = Math.max(minPatienceMs, backoff.maxMs);
     this.#observer = observer;
-    this.#reachability = new Reachability(peerId, dependencies.clock, dependencies.logger);
+    const { clock, logger, warnAfterMs } = dependencies;
+    this.#reachability = new Reachability(peerId, clock, logger, warnAfterMs);
     this.#warnings = new IdentityWarnings(dependencies.logger, peerId, this.#reachability);
   }
 

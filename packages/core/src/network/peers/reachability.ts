@@ -13,12 +13,16 @@ export class Reachability {
   readonly #peerId: NodeId;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #warnAfterMs: number;
+  /** The time of the first failed dial of the current outage. */
+  #failedAt: number | null = null;
   #cause: string | null = null;
   /** The cause in the last warning of the current outage. */
   #warnedCause: string | null = null;
   #warnedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(peerId: NodeId, clock: Clock, logger: Logger) {
+  constructor(peerId: NodeId, clock: Clock, logger: Logger, warnAfterMs = 0) {
+    this.#warnAfterMs = warnAfterMs;
     this.#peerId = peerId;
     this.#clock = clock;
     this.#logger = logger;
@@ -40,7 +44,9 @@ export class Reachability {
     const now = this.#clock.now();
     const intervalMs = cause === this.#warnedCause ? reminderIntervalMs : minWarningIntervalMs;
     const fields = { peer: this.#peerId, address, cause: this.#cause };
-    if (now - this.#warnedAt < intervalMs) return this.#logger.debug(fields, "Failed to dial peer");
+    this.#failedAt ??= now;
+    if (now - this.#failedAt < this.#warnAfterMs || now - this.#warnedAt < intervalMs)
+      return this.#logger.debug(fields, "Failed to dial peer");
     this.#warnedAt = now;
     this.#warnedCause = cause;
     this.#logger.warn(fields, "Peer is unreachable");
@@ -57,5 +63,6 @@ export class Reachability {
       this.#logger.info({ peer: this.#peerId, address }, "Peer is reachable again");
     this.#cause = null;
     this.#warnedCause = null;
+    this.#failedAt = null;
   }
 }
