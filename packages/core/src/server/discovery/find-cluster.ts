@@ -31,8 +31,7 @@ export async function findCluster(
     let cause: string | null;
     try {
       const sightings = await surveyReplicas(host, discovery.name);
-      const statuses = listStatuses(sightings);
-      const isUsed = statuses.some(({ term, isRecovering }) => term > 0 || isRecovering);
+      const isUsed = listStatuses(sightings).some((one) => one.id !== discovery.id && hasData(one));
       cause = isUsed ? null : findGap(sightings, discovery);
       admission.recordSurvey(isUsed ? "used" : cause === null ? "empty" : "incomplete");
       // A leader that a restored node finds may belong to the old cluster.
@@ -47,6 +46,11 @@ export async function findCluster(
     warnAt = clock.now() + warningDelayMs.next;
     logger.warn({ name: discovery.name }, cause);
   }
+}
+
+/** A replica that was restored from a backup has a term, but still waits for the bootstrap. */
+function hasData({ term, isRecovering, waitingFor }: NodeStatus): boolean {
+  return isRecovering || (term > 0 && waitingFor.length === 0);
 }
 
 function hasFinished({ context, running }: DiscoveryHost): boolean {
