@@ -44,12 +44,18 @@ export class AddressBook {
     return this.#replicated.get(id) ?? configured ?? null;
   }
 
-  /** Returns all known members, sorted by ID. */
+  /**
+   * Returns all known members, sorted by ID. Omits a removed node whose address now belongs to a
+   * member, because each dial would cost that member a TLS handshake.
+   */
   members(): Member[] {
-    return sorted(new Map([...this.#configured, ...this.#replicated])).map(({ id, address }) => ({
-      id,
-      address: this.getAddress(id) ?? address,
-    }));
+    const known = sorted(new Map([...this.#configured, ...this.#replicated])).map(
+      ({ id, address }) => ({ id, address: this.getAddress(id) ?? address }),
+    );
+    const taken = new Set(
+      known.filter(({ id }) => !this.removed.has(id)).map(({ address }) => address),
+    );
+    return known.filter(({ id, address }) => !(this.removed.has(id) && taken.has(address)));
   }
 
   /**
@@ -81,7 +87,7 @@ export class AddressBook {
     const after = this.members();
     return (
       after.length !== before.length ||
-      after.some(({ address }, at) => address !== before[at]?.address)
+      after.some(({ id, address }, at) => id !== before[at]?.id || address !== before[at]?.address)
     );
   }
 

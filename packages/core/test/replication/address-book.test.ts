@@ -74,3 +74,15 @@ it("keeps a configured address until a membership change names that member", asy
   }
   expect(restored.encode()).toEqual(book.encode());
 });
+
+it("omits a removed node once a member has its address", () => {
+  const book = new AddressBook(initialMembers);
+  const added = createAddVoterEntry(3, new TextEncoder().encode("two:1"));
+  const data = encodeConfigurationChange({
+    transition: "auto",
+    changes: [{ type: "removeNode", nodeId: 2 }],
+  });
+  expect(book.applyChanges([{ ...added, data }])).toBe(false);
+  expect(book.applyChanges([added])).toBe(true);
+  expect(book.members().map(({ id }) => id)).toEqual([1, 3]);
+});
