@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { benchClusterMemory } from "./cluster/memory.js";
+import { benchClusterMetrics } from "./cluster/metrics.js";
 import { benchClusterSpeed } from "./cluster/speed.js";
 import { benchClusterVariants } from "./cluster/variants.js";
 import { benchFailover } from "./failover/failover.js";
@@ -35,6 +36,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "store-blocking": benchStoreBlocking,
   "cluster-speed": benchClusterSpeed,
   "cluster-variants": benchClusterVariants,
+  "cluster-metrics": benchClusterMetrics,
   "cluster-memory": benchClusterMemory,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,

@@ -29,6 +29,8 @@ export interface Setup extends Omit<ClusterOptions, "directory"> {
   readonly etcdFlags?: EtcdOptions["flags"];
   /** Runs Octopii's leader in the client's process. */
   readonly isEmbedded?: boolean;
+  /** The ports on which Octopii's nodes serve metrics. */
+  readonly httpPorts?: readonly number[];
 }
 
 /** The UDP payload of a 9,000-byte Ethernet frame over IPv6. */

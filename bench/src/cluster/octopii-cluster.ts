@@ -25,6 +25,8 @@ export interface OctopiiOptions extends ClusterOptions {
   readonly transportOptions?: TransportOptions | undefined;
   /** Does not start node 1, so that the caller can run it from `node-1/config.json`. */
   readonly isFirstEmbedded?: boolean | undefined;
+  /** The port of each node's `--http`. Default: none, so the nodes record no metrics. */
+  readonly httpPorts?: readonly number[] | undefined;
 }
 
 export interface OctopiiCluster extends Cluster {
@@ -72,7 +74,7 @@ export function getProfileFlags(name: string): string[] {
 }
 
 async function configureMembers(
-  { directory, size = 3, route, hosts, transport, transportOptions }: OctopiiOptions,
+  { directory, size = 3, route, hosts, transport, transportOptions, httpPorts }: OctopiiOptions,
   authority: IssuedCertificate,
 ): Promise<Member[]> {
   const nodes = [];
@@ -96,6 +98,7 @@ async function configureMembers(
       writeFileSync(configFile, JSON.stringify(config));
       const flags = getProfileFlags(`${basename(directory)}-${name}`);
       const command = [process.execPath, ...flags, cli, "node", "--config", configFile];
+      if (httpPorts !== undefined) command.push("--http", String(httpPorts[id - 1]));
       return new Member(listenAddress, [...commandPrefix, ...command], join(home, "log"));
     }),
   );

@@ -31,7 +31,7 @@ export function createSmallPuts(inFlight: number): Load {
 }
 
 /** One call at a time takes seconds to reach the optimizing compiler. */
-const warmUpRounds = 3;
+export const warmUpRounds = 3;
 
 /** Runs interleaved rounds, after a longer one that warms up the compiler and the connections. */
 export async function sampleWorkload(
