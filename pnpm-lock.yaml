@@ -588,6 +588,9 @@ importers:
       '@hono/node-server':
         specifier: 'catalog:'
         version: 2.1.13(hono@4.13.28)
+      '@octopii/certificates':
+        specifier: workspace:*
+        version: link:../certificates
       '@octopii/common':
         specifier: workspace:*
         version: link:../common

@@ -1,0 +1,127 @@
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { createAuthority, issueNodeCertificate, readCertificate } from "@octopii/certificates";
+import { createStoreNode, defineStore } from "@octopii/store";
+import { Registry } from "prom-client";
+import { expect, onTestFinished, test } from "vitest";
+import { createHttpHandler, serveHttp } from "../../src/index.js";
+import { createDirectory, requireProgram, rulesFile } from "./programs.js";
+import { collect, read } from "./support.js";
+
+const cluster = "test";
+const definition = defineStore({ name: "test", commands: { ping: () => 1 } });
+const authority = await createAuthority({ cluster });
+const slowly = { timeout: 90_000, interval: 100 };
+const limits = { timeout: 180_000 };
+
+async function issue(nodeId: number, validityDays: number) {
+  const options = { cluster, nodeId, name: `n${nodeId}`, validityDays };
+  const { certificate, privateKey } = await issueNodeCertificate(authority, options);
+  return { certificate, privateKey, authorities: authority.certificate };
+}
+
+/** Returns an address below the ephemeral ports, so that no outgoing connection takes it. */
+async function findFreeAddress(): Promise<string> {
+  for (;;) {
+    const port = 10_000 + Math.floor(Math.random() * 20_000);
+    const server = createServer().listen(port, "127.0.0.1");
+    const isFree = await once(server, "listening").then(Boolean, () => false);
+    if (!isFree) continue;
+    await once(server.close(), "close");
+    return `127.0.0.1:${port}`;
+  }
+}
+
+/** Starts real nodes on loopback, and commits one command. */
+async function startNodes(size: number) {
+  const directory = createDirectory();
+  const members = [];
+  for (let id = 1; id <= size; id++) members.push({ id, address: await findFreeAddress() });
+  const nodes = [];
+  for (const { id } of members) {
+    const credentials = await issue(id, 90);
+    const options = { id, cluster, members, credentials, directory: join(directory, String(id)) };
+    const node = createStoreNode(definition, { ...options, transport: "tcp" });
+    onTestFinished(() => node.close());
+    nodes.push(node);
+  }
+  await Promise.all(nodes.map((node) => node.start()));
+  await nodes[0]?.commands.ping(undefined, { timeoutMs: 60_000 });
+  return nodes;
+}
+
+/** Returns a function that runs a query and returns the labels of the results. */
+async function startPrometheus(program: string, targets: readonly string[]) {
+  const directory = createDirectory();
+  const config = {
+    global: { scrape_interval: "2s", evaluation_interval: "500ms" },
+    rule_files: [rulesFile],
+    scrape_configs: [{ job_name: "octopii", static_configs: [{ targets }] }],
+  };
+  writeFileSync(join(directory, "prometheus.yml"), JSON.stringify(config));
+  const address = await findFreeAddress();
+  const flags = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", "--log.level=error"];
+  const child = spawn(program, [...flags, `--web.listen-address=${address}`], {
+    cwd: directory,
+    stdio: ["ignore", "ignore", "inherit"],
+  });
+  const exited = once(child, "exit");
+  onTestFinished(async () => {
+    child.kill("SIGKILL");
+    await exited;
+  });
+  return async (query: string): Promise<object[]> => {
+    const response = await fetch(
+      `http://${address}/api/v1/query?${new URLSearchParams({ query })}`,
+    );
+    const { data } = (await response.json()) as { data: { result: { metric: object }[] } };
+    return data.result.map(({ metric }) => metric);
+  };
+}
+
+test("exports metrics that pass promtool's lint", limits, async (context) => {
+  const promtool = requireProgram("promtool", context);
+  const registry = new Registry();
+  for (const node of await startNodes(2)) collect(node, registry);
+  await expect.poll(() => read(registry, "disk_free_bytes"), slowly).toHaveLength(2);
+  const options = { input: await registry.metrics(), encoding: "utf8" } as const;
+  const { status, stdout, stderr } = spawnSync(promtool, ["check", "metrics"], options);
+  expect({ status, output: stdout + stderr }).toEqual({ status: 0, output: "" });
+});
+
+test("reports the expiry of the certificate in use and of its issuer", limits, async () => {
+  const registry = new Registry();
+  for (const node of await startNodes(1)) {
+    collect(node, registry);
+    const renewed = await issue(1, 200);
+    const other = await createAuthority({ cluster, validityDays: 20_000 });
+    const authorities = other.certificate + authority.certificate;
+    await node.cluster.replaceCredentials({ ...renewed, authorities });
+    for (const [kind, { certificate }] of Object.entries({ node: renewed, authority }))
+      expect(await read(registry, "certificate_expiration_timestamp_seconds", { kind })).toEqual([
+        readCertificate(certificate).notAfterMs / 1000,
+      ]);
+  }
+});
+
+test("fires the no-leader alert in Prometheus when the quorum is lost", limits, async (context) => {
+  const program = requireProgram("prometheus", context);
+  const nodes = await startNodes(3);
+  const targets = [];
+  for (const node of nodes) {
+    const server = await serveHttp(createHttpHandler(node), 0);
+    onTestFinished(() => server.close());
+    targets.push(new URL(server.url).host);
+  }
+  const query = await startPrometheus(program, targets);
+  await expect.poll(() => query("octopii_node_has_leader == 1"), slowly).toHaveLength(3);
+  const firing = 'ALERTS{alertname="OctopiiNoLeader",alertstate="firing"}';
+  expect(await query(firing)).toEqual([]);
+
+  await Promise.all(nodes.slice(1).map((node) => node.close()));
+  const alert = { cluster, node: "1", severity: "critical" };
+  await expect.poll(() => query(firing), slowly).toMatchObject([alert]);
+});
