@@ -201,7 +201,7 @@ class ClusterNode extends AdminBase implements Node {
 
   instrument(metrics: Metrics): Instrumentation {
     const getRunning = (): RunningNode | null => this.#running;
-    return instrumentNode(metrics, this.#context.recorders, () => this.status(), getRunning);
+    return instrumentNode(metrics, this.#context, () => this.status(), getRunning);
   }
 
   async memberStatus(member: NodeId, options: CallOptions = {}): Promise<NodeStatus> {

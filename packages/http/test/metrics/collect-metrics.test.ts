@@ -41,6 +41,34 @@ test("measures snapshots", async () => {
   expect(await read(registry, "store_revision")).toEqual([]);
 });
 
+test("reports disk use, and the last backup only if backups are scheduled", async () => {
+  const backup = { directory: "/backups", intervalMs: 60_000 };
+  const { leader, world } = await startCluster(undefined, { backup });
+  const registry = new Registry();
+  collect(leader, registry);
+  await world.runUntil(() => leader.cluster.status().lastBackupAt !== null);
+  await world.runFor(2_000);
+  const { lastBackupAt, disk } = leader.cluster.status();
+  const name = "backup_last_success_timestamp_seconds";
+  expect(await read(registry, name)).toEqual([Number(lastBackupAt) / 1000]);
+  expect(await read(registry, "backup_interval_seconds")).toEqual([60]);
+  expect(await read(registry, "disk_used_bytes")).toEqual([disk?.directoryBytes]);
+
+  const unscheduled = new Registry();
+  collect((await startCluster()).leader, unscheduled);
+  expect(await read(unscheduled, name)).toEqual([]);
+});
+
+test("counts dead letters", async () => {
+  const { leader, run, world } = await startCluster(undefined, { tasks: { maxAttempts: 1 } });
+  const registry = new Registry();
+  collect(leader, registry);
+  expect(await read(registry, "store_dead_letters")).toEqual([0]);
+  await run(leader.commands.doom());
+  await world.runFor(2_000);
+  expect(await read(registry, "store_dead_letters")).toEqual([1]);
+});
+
 test("shares the application's registry among nodes that have not started yet", async () => {
   const registry = new Registry();
   new Counter({ name: "orders_total", help: "Orders.", registers: [registry] }).inc();

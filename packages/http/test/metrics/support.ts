@@ -1,4 +1,4 @@
-import { createStoreNode, defineStore, type StoreNode, table } from "@octopii/store";
+import { createStoreNode, defineStore, type StoreNode, type StoreNodeOptions, table } from "@octopii/store";
 import { createSimulation, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import type { Registry } from "prom-client";
@@ -10,6 +10,7 @@ const definition = defineStore({
   tables: { rows: table<number>() },
   commands: {
     put: ({ db }, key: string) => void db.rows.set(key, 1),
+    doom: ({ schedule }) => void schedule({ key: "k", afterMs: 1 }, "refuse", undefined),
     refuse: ({ reject }) => {
       throw reject("NO");
     },
@@ -28,7 +29,7 @@ export interface TestCluster {
   run<T>(promise: Promise<T>): Promise<T>;
 }
 
-export async function startCluster(beforeStart?: (node: TestNode) => void): Promise<TestCluster> {
+export async function startCluster(beforeStart?: (node: TestNode) => void, more: Partial<StoreNodeOptions> = {}): Promise<TestCluster> {
   await prepareWalrus();
   const world = createSimulation({ seed: 1, transport: { idleTimeoutMs: 1_000 } });
   const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
@@ -37,7 +38,7 @@ export async function startCluster(beforeStart?: (node: TestNode) => void): Prom
     const { clock, scheduler, random, fileSystem, transport } = world.process(`n${id}`, {
       identity,
     });
-    const options = { id, cluster: "test", directory: "/data", members, tickMs: 20 };
+    const options = { id, cluster: "test", directory: "/data", members, tickMs: 20, ...more };
     return createStoreNode(definition, options, {
       clock,
       scheduler,

@@ -6,8 +6,7 @@ import { parseAuthorities } from "../../network/tls/authorities.js";
 import type { Alarm } from "../../types/alarm.js";
 import type { Instrumentation, MetricSample } from "../../types/instrumentation.js";
 import type { DiskUsage, NodeStatus } from "../../types/status.js";
-import type { RunningNode } from "../node-context.js";
-import type { Recorders } from "./recorders.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
 
 /** Every type has a series from the start. The compiler rejects an incomplete list. */
 const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
@@ -21,7 +20,7 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
 /** Implements `Node.instrument`. */
 export function instrumentNode(
   metrics: Metrics,
-  recorders: Recorders,
+  { config, recorders }: NodeContext,
   getStatus: () => NodeStatus,
   getRunning: () => RunningNode | null,
 ): Instrumentation {
@@ -45,6 +44,7 @@ export function instrumentNode(
       ...samplePeers(status, running),
       ...sampleWal(wal.status()),
       ...sampleRpc(rpc.stats()),
+      ...(config.backup === null ? [] : sampleBackups(status, config.backup.intervalMs)),
       ...(managedTransport === null ? [] : sampleCertificates(managedTransport.credentials)),
     ];
   };
@@ -94,6 +94,11 @@ function* samplePeers(status: NodeStatus, { peers }: RunningNode): Generator<Met
       yield ["octopii_peer_round_trip_seconds", stats.roundTripMs / 1000, labels];
   }
 }
+
+const sampleBackups = ({ lastBackupAt }: NodeStatus, intervalMs: number): MetricSample[] => [
+  ["octopii_backup_last_success_timestamp_seconds", (lastBackupAt ?? 0) / 1000],
+  ["octopii_backup_interval_seconds", intervalMs / 1000],
+];
 
 const sampleWal = (wal: WalrusStatus): MetricSample[] => [
   ["octopii_wal_size_bytes", wal.bytes],
