@@ -43,8 +43,7 @@ export class Exporter {
     const added = series;
     added.users++;
     this.#scrape = null;
-    const delay = this.#getHistogram(eventLoopDelay);
-    this.#stopWatching ??= watchEventLoopDelay((seconds) => delay.observe(seconds));
+    this.#stopWatching ??= watchEventLoopDelay(this.#getHistogram(eventLoopDelay));
     return () => {
       if (--added.users > 0 || this.#nodes.get(key) !== added) return;
       added.close();

@@ -1,4 +1,10 @@
-import { createStoreNode, defineStore, type StoreNode, type StoreNodeOptions, table } from "@octopii/store";
+import {
+  createStoreNode,
+  defineStore,
+  type StoreNode,
+  type StoreNodeOptions,
+  table,
+} from "@octopii/store";
 import { createSimulation, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import type { Registry } from "prom-client";
@@ -29,7 +35,10 @@ export interface TestCluster {
   run<T>(promise: Promise<T>): Promise<T>;
 }
 
-export async function startCluster(beforeStart?: (node: TestNode) => void, more: Partial<StoreNodeOptions> = {}): Promise<TestCluster> {
+export async function startCluster(
+  beforeStart?: (node: TestNode) => void,
+  more: Partial<StoreNodeOptions> = {},
+): Promise<TestCluster> {
   await prepareWalrus();
   const world = createSimulation({ seed: 1, transport: { idleTimeoutMs: 1_000 } });
   const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
