@@ -31,10 +31,11 @@ test("counts the commands, entries and fsyncs after it is attached to a running 
 });
 
 test("measures snapshots", async () => {
-  const { leader, run } = await startCluster();
+  const { leader, run, world } = await startCluster();
   const registry = new Registry();
   collect(leader.cluster, registry);
   await run(leader.cluster.snapshot());
+  await world.runUntil(() => leader.cluster.status().snapshotIndex > 0);
   expect(await read(registry, "snapshot_write_duration_seconds_count")).toEqual([1]);
   expect((await read(registry, "snapshot_written_bytes_total"))[0]).toBeGreaterThan(0);
   expect(await read(registry, "raft_snapshots_total", { phase: "available" })).toEqual([1]);
