@@ -106,14 +106,15 @@ class ClusterNode extends AdminBase implements Node {
     this.shippingLane = new MemberLane(lane, (getConnection, options) =>
       this.#createRetryContext(options).run(async () => getConnection(this.#expectRunning().peers)),
     );
+    const recorders = new Recorders(clock);
     this.#context = {
       config,
       dependencies,
       lane,
       permissions,
       retryTimers: this.#retryTimers,
-      recorders: new Recorders(clock),
-      commitTimer: new CommitTimer(clock),
+      recorders,
+      commitTimer: new CommitTimer(clock, (latencyMs) => recorders.recordCommit(latencyMs)),
       events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
     };
     this.#backups = new NodeBackups(this.#context, {

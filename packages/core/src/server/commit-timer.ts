@@ -2,17 +2,20 @@ import type { Clock } from "@octopii/interfaces";
 import type { NodeEvent } from "../types/events.js";
 import type { CommitLatency } from "../types/status.js";
 
-/** Times a leader's appends until they commit, one at a time, so that it needs no queue. */
+/** While this many batches are uncommitted, further ones are not timed. */
+const maxBatches = 1024;
+
+/** Times each batch of entries on the leader, from its append to its commit. */
 export class CommitTimer {
   readonly #clock: Clock;
+  readonly #onCommit: (latencyMs: number) => void;
+  readonly #batches: { readonly lastIndex: number; readonly appendedAt: number }[] = [];
   #isLeader = false;
-  /** The entry being timed; 0 for none. */
-  #index = 0;
-  #startedAt = 0;
   #count = 0;
   #totalMs = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, onCommit: (latencyMs: number) => void) {
+    this.#onCommit = onCommit;
     this.#clock = clock;
   }
 
@@ -21,16 +24,21 @@ export class CommitTimer {
   }
 
   observe(event: NodeEvent): void {
+    const batches = this.#batches;
     if (event.type === "role") {
       this.#isLeader = event.role === "leader";
-      this.#index = 0;
-    } else if (event.type === "append" && this.#isLeader && this.#index === 0) {
-      this.#index = event.entries.at(-1)?.index ?? 0;
-      this.#startedAt = this.#clock.now();
-    } else if (event.type === "commit" && this.#index !== 0 && event.index >= this.#index) {
-      this.#index = 0;
-      this.#count++;
-      this.#totalMs += this.#clock.now() - this.#startedAt;
+      batches.length = 0;
+    } else if (event.type === "append" && this.#isLeader && batches.length < maxBatches) {
+      const lastIndex = event.entries.at(-1)?.index;
+      if (lastIndex !== undefined) batches.push({ lastIndex, appendedAt: this.#clock.now() });
+    } else if (event.type === "commit") {
+      for (let batch = batches[0]; batch && batch.lastIndex <= event.index; batch = batches[0]) {
+        const latencyMs = this.#clock.now() - batch.appendedAt;
+        batches.shift();
+        this.#count++;
+        this.#totalMs += latencyMs;
+        this.#onCommit(latencyMs);
+      }
     }
   }
 }

@@ -57,7 +57,7 @@ export interface DiskUsage {
 }
 
 /**
- * The time from append to commit, for a sample of the entries that a node has appended as leader
+ * The time from append to commit, for the batches of entries that a node has appended as leader
  * since it started. Subtract an earlier value to get the mean of an interval.
  */
 export interface CommitLatency {

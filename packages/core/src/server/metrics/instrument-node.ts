@@ -26,7 +26,7 @@ export function instrumentNode(
 ): Instrumentation {
   const aRegistry = withMethods("a registry", "counter", "gauge", "histogram");
   checkArgument("instrument()", "metrics", metrics, aRegistry);
-  const recorder = recorders.add(metrics, getStatus().role === "leader");
+  const recorder = recorders.add(metrics);
   const sample = (): MetricSample[] => {
     const status = getStatus();
     const running = getRunning();

@@ -6,12 +6,11 @@ import {
   type SnapshotWriter,
 } from "@octopii/raft";
 import type { NodeEvent } from "../../types/events.js";
-import { CommitTimer } from "./commit-timer.js";
 
 /** The instruments that one call of `Node.instrument` created. */
 export interface Recorder {
   readonly raft: RaftMetrics;
-  readonly commits: CommitTimer;
+  readonly commitLatency: Histogram;
   readonly fsyncDuration: Histogram;
   readonly snapshotDuration: Histogram;
   readonly snapshotBytes: Counter;
@@ -26,11 +25,10 @@ export class Recorders {
     this.#clock = clock;
   }
 
-  add(metrics: Metrics, isLeader: boolean): Recorder {
-    const commitLatency = metrics.histogram("octopii_raft_commit_latency_seconds");
+  add(metrics: Metrics): Recorder {
     const recorder = {
       raft: createRaftMetrics(metrics),
-      commits: new CommitTimer(this.#clock, commitLatency, isLeader),
+      commitLatency: metrics.histogram("octopii_raft_commit_latency_seconds"),
       fsyncDuration: metrics.histogram("octopii_wal_fsync_duration_seconds"),
       snapshotDuration: metrics.histogram("octopii_snapshot_write_duration_seconds"),
       snapshotBytes: metrics.counter("octopii_snapshot_written_bytes_total"),
@@ -45,10 +43,11 @@ export class Recorders {
 
   observe(event: NodeEvent): void {
     if (event.type === "halted" || event.type === "alarm") return;
-    for (const { raft, commits } of this.#all) {
-      raft.observe(event);
-      commits.observe(event);
-    }
+    for (const { raft } of this.#all) raft.observe(event);
+  }
+
+  recordCommit(latencyMs: number): void {
+    for (const { commitLatency } of this.#all) commitLatency.record(latencyMs / 1000);
   }
 
   recordFsync(durationMs: number): void {
