@@ -60,6 +60,19 @@ test("reports disk use, and the last backup only if backups are scheduled", asyn
   expect(await read(unscheduled, name)).toEqual([]);
 });
 
+test("reports an alarm and the quota", async () => {
+  const { leader, run, world } = await startCluster(undefined, { maxDataBytes: 2 ** 20 });
+  const registry = new Registry();
+  collect(leader, registry);
+  expect(await read(registry, "alarm_active", { type: "quotaExceeded" })).toEqual([0]);
+  const keys = Array.from({ length: 4_000 }, (_, index) => String(index).padEnd(400, "x"));
+  await run(Promise.allSettled(keys.map((key) => leader.commands.put(key))));
+  await world.runFor(3_000);
+  expect(await read(registry, "alarm_active", { type: "quotaExceeded" })).toEqual([1]);
+  expect(await read(registry, "alarm_active", { type: "diskLow" })).toEqual([0]);
+  expect(await read(registry, "data_quota_bytes")).toEqual([2 ** 20]);
+});
+
 test("counts dead letters", async () => {
   const { leader, run, world } = await startCluster(undefined, { tasks: { maxAttempts: 1 } });
   const registry = new Registry();
