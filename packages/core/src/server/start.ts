@@ -74,13 +74,11 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     admission.start();
     exchangeHashes(context, { rpc, memberCalls, group });
     trackAppliedIndex(context, directory, group.raft);
+    const links = [peers, managedTransport ?? transport];
     const closeOrder = [
       admission,
       listener,
-      {
-        close: () =>
-          closeGroupAndNetwork(config, group, rpc, [peers, managedTransport ?? transport]),
-      },
+      { close: () => closeGroupAndNetwork(config, group, rpc, links) },
       wal,
       { close: () => directory.drain() },
       dependencies.background,

@@ -1,3 +1,4 @@
+import { readCertificate } from "@octopii/certificates";
 import { checkArgument, withMethods } from "@octopii/common";
 import type { Metrics, TlsCredentials } from "@octopii/interfaces";
 import type { RpcStats } from "@octopii/rpc";
@@ -132,7 +133,8 @@ function* sampleCertificates(credentials: TlsCredentials): Generator<MetricSampl
   const issuers = parseAuthorities(credentials.authorities).filter((authority) =>
     chain.some((link) => link.checkIssued(authority) && link.verify(authority.publicKey)),
   );
-  const toSeconds = ({ validTo }: { validTo: string }): number => Date.parse(validTo) / 1000;
+  const toSeconds = ({ raw }: { raw: Uint8Array }): number =>
+    readCertificate(raw).notAfterMs / 1000;
   const name = "octopii_certificate_expiration_timestamp_seconds";
   if (chain.length > 0) yield [name, Math.min(...chain.map(toSeconds)), { kind: "node" }];
   if (issuers.length > 0) yield [name, Math.max(...issuers.map(toSeconds)), { kind: "authority" }];
