@@ -13,6 +13,6 @@ RUN ln -s /opt/octopii/dist/main.js /usr/local/bin/octopii \
   && install -d -o 1000 -g 1000 /var/lib/octopii
 # A numeric user lets Kubernetes verify runAsNonRoot.
 USER 1000:1000
-EXPOSE 7001/tcp 7001/udp 9100/tcp
+EXPOSE 7001/tcp 7001/udp 7700/tcp
 ENTRYPOINT ["octopii"]
 CMD ["node"]

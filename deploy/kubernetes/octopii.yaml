@@ -11,7 +11,7 @@ spec:
   ports:
     - { name: quic, port: 7001, protocol: UDP }
     - { name: tcp, port: 7001, protocol: TCP }
-    - { name: http, port: 9100, protocol: TCP }
+    - { name: http, port: 7700, protocol: TCP }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -62,24 +62,22 @@ spec:
           image: octopii
           args: [node, --json]
           env:
-            - name: POD_NAME
-              valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            - { name: OCTOPII_CLUSTER, value: octopii }
+            - { name: OCTOPII_CLUSTER, value: shop }
             - name: OCTOPII_DISCOVERY_NAME
               value: octopii.$(POD_NAMESPACE).svc.cluster.local:7001
             # The size at which the cluster was created. Do not change it when you scale.
             - { name: OCTOPII_DISCOVERY_SIZE, value: "3" }
             - { name: OCTOPII_LISTEN_ADDRESS, value: "0.0.0.0:7001" }
-            - { name: OCTOPII_HTTP, value: "0.0.0.0:9100" }
+            - { name: OCTOPII_HTTP, value: "0.0.0.0:7700" }
             # A subdirectory, because the root of a volume may contain lost+found.
             - { name: OCTOPII_DIRECTORY, value: /var/lib/octopii/data }
-            - { name: OCTOPII_CERTIFICATES, value: /etc/octopii/certificates/$(POD_NAME) }
+            - { name: OCTOPII_CERTIFICATES, value: /etc/octopii/certificates }
           ports:
             - { name: quic, containerPort: 7001, protocol: UDP }
             - { name: tcp, containerPort: 7001, protocol: TCP }
-            - { name: http, containerPort: 9100, protocol: TCP }
+            - { name: http, containerPort: 7700, protocol: TCP }
           # Allows ten minutes for loading a large snapshot and replaying the log.
           startupProbe:
             httpGet: { path: /livez, port: http }
@@ -103,47 +101,9 @@ spec:
             - { name: data, mountPath: /var/lib/octopii }
             - { name: certificates, mountPath: /etc/octopii/certificates, readOnly: true }
       volumes:
-        # A certificate names one node, and a pod template cannot select a secret by ordinal. So
-        # every pod mounts all of them. subPathExpr would hide the others, but also block renewals.
+        # Written by "octopii certs issue --nodes N". Each node selects the key pair of its own ID.
         - name: certificates
-          projected:
-            defaultMode: 288 # 0440
-            sources:
-              - secret:
-                  name: octopii-0
-                  optional: true
-                  items:
-                    - { key: tls.crt, path: octopii-0/tls.crt }
-                    - { key: tls.key, path: octopii-0/tls.key }
-                    - { key: ca.crt, path: octopii-0/ca.crt }
-              - secret:
-                  name: octopii-1
-                  optional: true
-                  items:
-                    - { key: tls.crt, path: octopii-1/tls.crt }
-                    - { key: tls.key, path: octopii-1/tls.key }
-                    - { key: ca.crt, path: octopii-1/ca.crt }
-              - secret:
-                  name: octopii-2
-                  optional: true
-                  items:
-                    - { key: tls.crt, path: octopii-2/tls.crt }
-                    - { key: tls.key, path: octopii-2/tls.key }
-                    - { key: ca.crt, path: octopii-2/ca.crt }
-              - secret:
-                  name: octopii-3
-                  optional: true
-                  items:
-                    - { key: tls.crt, path: octopii-3/tls.crt }
-                    - { key: tls.key, path: octopii-3/tls.key }
-                    - { key: ca.crt, path: octopii-3/ca.crt }
-              - secret:
-                  name: octopii-4
-                  optional: true
-                  items:
-                    - { key: tls.crt, path: octopii-4/tls.crt }
-                    - { key: tls.key, path: octopii-4/tls.key }
-                    - { key: ca.crt, path: octopii-4/ca.crt }
+          secret: { secretName: octopii-tls, defaultMode: 288 } # 0440
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -23,9 +23,9 @@ export interface Container {
   readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
 }
 
-interface SecretSource {
-  readonly name: string;
-  readonly items: readonly { readonly key: string; readonly path: string }[];
+export interface SecretVolume {
+  readonly secretName: string;
+  readonly defaultMode: number;
 }
 
 export interface PodSpec {
@@ -34,10 +34,7 @@ export interface PodSpec {
   readonly containers: readonly [Container];
   readonly volumes: readonly {
     readonly name: string;
-    readonly projected: {
-      readonly defaultMode: number;
-      readonly sources: readonly { readonly secret: SecretSource }[];
-    };
+    readonly secret: SecretVolume;
   }[];
 }
 
