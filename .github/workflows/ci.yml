@@ -26,8 +26,12 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: ${{ matrix.node }}
+      # .ci/run installs the programs that the tests need, some of them with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
       # The conformance parts are skipped here. They run once, in the job below.
       - run: .ci/run
+      - name: Rehearse the StatefulSet, which needs root
+        run: sudo env "PATH=$PATH" node_modules/.bin/vitest run scripts/test/rehearsal.test.ts
       - name: Upload the reports of failed simulations
         if: failure()
         uses: actions/upload-artifact@v7
