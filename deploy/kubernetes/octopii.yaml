@@ -67,7 +67,7 @@ spec:
             - { name: OCTOPII_CLUSTER, value: shop }
             - name: OCTOPII_DISCOVERY_NAME
               value: octopii.$(POD_NAMESPACE).svc.cluster.local:7001
-            # The size at which the cluster was created. Do not change it when you scale.
+            # Keep this equal to the number of replicas. Changing it restarts the pods one by one.
             - { name: OCTOPII_DISCOVERY_SIZE, value: "3" }
             - { name: OCTOPII_LISTEN_ADDRESS, value: "0.0.0.0:7001" }
             - { name: OCTOPII_HTTP, value: "0.0.0.0:7700" }

@@ -22,7 +22,8 @@ async function octopii(command: string): Promise<string> {
   const stdout = new PassThrough();
   const output = text(stdout);
   const { stdin, stderr } = process;
-  const code = await run(command.split(" "), { stdin, stdout, stderr, env: {} });
+  const io = { stdin, stdout: stdout as unknown as NodeJS.WriteStream, stderr, env: {} };
+  const code = await run(command.split(" "), io);
   stdout.end();
   strictEqual(code, 0, `"octopii ${command}" failed.`);
   return await output;
