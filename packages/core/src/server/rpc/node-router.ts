@@ -84,7 +84,15 @@ export function createNodeRouter(
       // The operation of an admin call is in its request, so `runOrForward` checks it.
       return method === adminMethod.name ? handler : guard(handler, method);
     },
-    findOneWay: (method) => guard(getRouter(method)?.findOneWay(method), method),
+    findOneWay: (method) => {
+      const handler = guard(getRouter(method)?.findOneWay(method), method);
+      if (handler === undefined || !isOwnMethod(method)) return handler;
+      // A node that is catching up does not know all members yet, so this is not an error.
+      return (message, context) =>
+        permissions.validate(context.peer, "internal") === null
+          ? handler(message, context)
+          : logger.debug({ method, peer: context.peer.name }, "Dropped a report from a non-member");
+    },
     findStream: (method) => {
       const route = getRouter(method)?.findStream(method);
       const handler = guard(route?.handler, method);

@@ -1,0 +1,15 @@
+import { noopLogger } from "@octopii/common";
+import { createRouter, type RpcContext } from "@octopii/rpc";
+import { expect, it, vi } from "vitest";
+import { Permissions } from "../../src/server/permissions/permissions.js";
+import { createNodeRouter } from "../../src/server/rpc/node-router.js";
+
+it("drops an internal report from a non-member without an error", () => {
+  const permissions = new Permissions("test", null, noopLogger);
+  const router = createNodeRouter(createRouter(), permissions, noopLogger);
+  const handler = vi.fn();
+  router.onOneWay("octopii.hashes", handler);
+  const context = { peer: { name: "node-9", nodeId: 9 } } as RpcContext;
+  expect(router.findOneWay("octopii.hashes")?.(new Uint8Array(), context)).toBeUndefined();
+  expect(handler).not.toHaveBeenCalled();
+});
