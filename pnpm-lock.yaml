@@ -603,6 +603,9 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+      '@octopii/walrus':
+        specifier: workspace:*
+        version: link:../walrus
       '@types/express':
         specifier: 'catalog:'
         version: 5.0.6
