@@ -7,7 +7,7 @@ const lengthBytes = 4;
 /**
  * The serial numbers of the revoked certificates. This is replicated state, so a revocation
  * survives restarts and log compaction, and is known to members that join later. It only grows, so
- * no rollback or restore readmits a certificate.
+ * installing a snapshot never readmits a certificate.
  */
 export class RevokedCertificates {
   /** Called when certificates may have been revoked. */

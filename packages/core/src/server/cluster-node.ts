@@ -120,6 +120,7 @@ class ClusterNode extends AdminBase implements Node {
     this.#backups = new NodeBackups(this.#context, {
       expectReady: () => this.#expectReady(),
       attempts: (options) => this.#createRetryContext(options),
+      getClusterId: () => this.clusterId,
     });
     this.#leaderPolls = new LeaderPolls(() => this.status(), this.events, scheduler);
   }

@@ -334,6 +334,27 @@ describe("scheduled backups", () => {
     expect(Math.abs((await next()) - backup.intervalMs)).toBeLessThan(50);
   });
 
+  it("keep the files of a lost cluster when an empty one takes its place", async () => {
+    const { cluster, world, run } = await start({ backup });
+    const list = () => run(world.process("n1").fileSystem.readDirectory(backup.directory));
+    const next = async (): Promise<void> => {
+      const before = cluster.node(1).status().lastBackupAt;
+      await world.runUntil(() => cluster.node(1).status().lastBackupAt !== before);
+      await world.runFor(200);
+    };
+    await next();
+    await next();
+    const lost = await list();
+    cluster.wipe(2, 3);
+    cluster.crash(1);
+    cluster.tamper(1, (image) => {
+      for (const path of image.keys()) if (!path.startsWith("/var/")) image.delete(path);
+    });
+    await cluster.start(1, 2, 3);
+    for (let i = 0; i <= backup.keep; i++) await next();
+    expect(await list()).toEqual([...lost, expect.anything(), expect.anything()]);
+  });
+
   it("log a failure, delete nothing, and resume", async () => {
     const { cluster, world, run } = await start({
       backup: { ...backup, keep: 1 },

@@ -22,11 +22,17 @@ interface BackupsHost {
   /** @throws {CoreError} `NOT_RUNNING`, or `UNAVAILABLE` before the node has been admitted. */
   expectReady(): RunningNode;
   attempts(options: RetryOptions): RetryContext;
+  /** Returns 0 until the node knows its cluster. */
+  getClusterId(): number;
 }
 
 const maxRetryDelayMs = 60_000;
-/** What follows the cluster name and node ID in a file name: the time in milliseconds. */
-const namePattern = /^(\d+)\.backup(\.\d+\.tmp)?$/;
+/**
+ * What follows the cluster name and node ID in a file name: the time in milliseconds and the
+ * cluster ID. The ID keeps a cluster that starts empty after a total loss from deleting the backups
+ * of its predecessor.
+ */
+const namePattern = /^(\d+)-(\d+)\.backup(\.\d+\.tmp)?$/;
 
 /** Takes a node's backups: on request, for remote clients, and on a schedule. */
 export class NodeBackups {
@@ -81,6 +87,7 @@ export class NodeBackups {
   async #runSchedule(schedule: Required<BackupSchedule>, task: TaskContext): Promise<void> {
     const { clock, logger } = this.#context.dependencies;
     const { directory, intervalMs } = schedule;
+    while (this.#host.getClusterId() === 0) await task.sleep(this.#context.config.tickMs);
     for (let isFirst = true; ; isFirst = false) {
       try {
         // Continue the schedule of the last run, so that restarts neither delay nor add backups.
@@ -103,7 +110,7 @@ export class NodeBackups {
   ): Promise<void> {
     const { clock, fileSystem, logger } = this.#context.dependencies;
     const time = Math.floor(clock.wallTime());
-    const path = `${directory}/${this.#prefix}${time}.backup`;
+    const path = `${directory}/${this.#prefix}${time}-${this.#host.getClusterId()}.backup`;
     await this.#makeDirectory(directory);
     const { index, bytes } = await this.write(path, { signal });
     this.lastScheduledAt = time;
@@ -130,9 +137,9 @@ export class NodeBackups {
     for (const name of await fileSystem.readDirectory(directory).catch(ifMissing([]))) {
       const match =
         name.startsWith(this.#prefix) && namePattern.exec(name.slice(this.#prefix.length));
-      if (!match) continue;
+      if (!match || Number(match[2]) !== this.#host.getClusterId()) continue;
       const path = `${directory}/${name}`;
-      if (match[2] !== undefined) await fileSystem.remove(path);
+      if (match[3] !== undefined) await fileSystem.remove(path);
       else files.push({ path, time: Number(match[1]) });
     }
     return files.sort((a, b) => a.time - b.time);
