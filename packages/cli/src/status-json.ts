@@ -23,6 +23,8 @@ export interface NodeJson {
   readonly alarms: NodeStatus["alarms"];
   /** When the node's last scheduled backup began, in milliseconds since 1970. */
   readonly lastBackupAt: number | null;
+  /** The node's disk use, or null if it is unknown. */
+  readonly disk: NodeStatus["disk"];
   /** Why the node could not be queried. */
   readonly error: string | null;
   /** The members that this node cannot reach, and why. */
@@ -67,6 +69,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       waitingFor: row.status?.waitingFor ?? [],
       alarms: row.status?.alarms ?? [],
       lastBackupAt: row.status?.lastBackupAt ?? null,
+      disk: row.status?.disk ?? null,
       error: row.error ?? null,
       unreachable: findUnreachable(row),
     })),

@@ -168,6 +168,7 @@ describe("the status as JSON", () => {
           halted: null,
           isRecovering: false,
           lastBackupAt: null,
+          disk: null,
           waitingFor: [],
           alarms: [],
           error: null,
