@@ -18,9 +18,9 @@ const expectError = (promise: Promise<unknown>): Promise<unknown> =>
 
 describe("a command with an unknown outcome that is retried with `again`", () => {
   it.each([
-    ["was applied", 0.5],
-    ["was not applied", 0],
-  ])("takes effect once if the first attempt %s", async (_what, sentForMs) => {
+    ["was applied", true],
+    ["was not applied", false],
+  ])("takes effect once if the first attempt %s", async (_what, isDelivered) => {
     const cluster = await startCluster(80, counter);
     const { world, leader } = cluster;
     const { transport, clock, scheduler, random } = world.process("client");
@@ -30,17 +30,18 @@ describe("a command with an unknown outcome that is retried with `again`", () =>
     );
     const session = counterClient(await world.runUntilSettled(client.openSession()));
     expect(await world.runUntilSettled(session.add(1))).toBe(1);
-    if (sentForMs === 0) world.network.isolate("client");
+    if (!isDelivered) world.network.isolate("client");
+    const { lastIndex } = leader().status();
     const lost = expectError(session.add(10, { timeoutMs: 800 }));
-    await world.runFor(sentForMs);
+    if (isDelivered) await world.runUntil(() => leader().status().lastIndex > lastIndex);
     world.network.isolate("client");
     const again = await world.runUntilSettled(lost);
-    expect(again).toMatchObject({ outcome: sentForMs === 0 ? expect.anything() : "unknown" });
+    expect(again).toMatchObject({ outcome: isDelivered ? "unknown" : expect.anything() });
     world.network.heal();
     // Other commands proceed in the meantime, even in the same session.
     const later = await world.runUntilSettled(session.add(100));
     const response = await world.runUntilSettled(session.add(10, { again }));
-    expect(response).toBe(sentForMs === 0 ? later + 10 : 11);
+    expect(response).toBe(isDelivered ? 11 : later + 10);
     expect(await world.runUntilSettled(counterClient(leader()).value())).toBe(111);
     await world.runUntilSettled(client.close());
   });
