@@ -11,6 +11,7 @@ import { formatSize } from "../src/lane/progress.js";
 import { run } from "../src/program.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
+import { countLeakedTimers } from "./support/timers.js";
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();
@@ -105,6 +106,16 @@ async function receive(...args: string[]) {
 const send = (...args: string[]) => octopii("send", "--config", path("client.json"), ...args);
 
 describe("octopii send and octopii receive", () => {
+  it("leave no timer that would keep the process alive", async () => {
+    const leaked = await countLeakedTimers(async () => {
+      const receiver = await receive("--directory", path("timers"), "--count", "2");
+      const sent = await send(path("small.txt"), path("large.bin"), "--to", receiver.address);
+      expect([sent.code, await receiver.ended]).toEqual([0, 0]);
+    });
+    expect(leaked).toBe(0);
+    expect(await countLeakedTimers(async () => void setTimeout(() => undefined, 1_000))).toBe(1);
+  });
+
   it("transfer files and exit after --count files", async () => {
     const inbox = path("inbox");
     const receiver = await receive("--directory", inbox, "--count", "3");
@@ -137,8 +148,6 @@ describe("octopii send and octopii receive", () => {
       durationMs: expect.any(Number),
     });
     expect(await receiver.ended).toBe(0);
-    // A pending timer would keep the process alive.
-    expect(process.getActiveResourcesInfo()).not.toContain("Timeout");
     expect(readdirSync(inbox).sort()).toEqual(["again.txt", "large.bin", "small.txt"]);
     expect(sha256(readFileSync(join(inbox, "large.bin")))).toBe(sha256(large));
     expect(receiver.events()).toEqual([
