@@ -39,6 +39,7 @@ export {
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { getIdentityRejection } from "./identity-rejection.js";
 export { adaptLogger, createDefaultLogger, formatLogLine, noopLogger } from "./logger.js";
+export { mergeOptions } from "./merge-options.js";
 export {
   anObject,
   between,

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { mergeOptions } from "@octopii/common";
 import { CliError, oneLine } from "../errors.js";
 import { suggest } from "../suggest.js";
 
@@ -23,10 +24,10 @@ export class ConfigFile {
     path: string | undefined,
     known: readonly string[],
     remedies: Remedies = {},
-    defaults: object = {},
+    defaults: Record<string, unknown> = {},
   ) {
     this.path = path ?? "in the OCTOPII_* variables (no --config was given)";
-    this.#fields = { ...defaults, ...(path !== undefined && readObject(path, remedies)) };
+    this.#fields = mergeOptions(defaults, path === undefined ? {} : readObject(path, remedies));
     for (const name of Object.keys(this.#fields)) {
       if (!known.includes(name))
         this.problems.push(`unknown option "${name}"${suggest(name, known)}`);

@@ -11,11 +11,9 @@ export interface StartOptions extends Partial<StoreNodeOptions>, Pick<Certificat
 /**
  * Creates and starts a node. Calls wait for a leader, so they can be made at once.
  *
- * Without the `members` option, missing options come from the variables `OCTOPII_ID`,
- * `OCTOPII_CLUSTER`, `OCTOPII_MEMBERS`, `OCTOPII_DIRECTORY`, `OCTOPII_CERTIFICATES`,
- * `OCTOPII_LISTEN_ADDRESS`, `OCTOPII_JOIN` and `OCTOPII_TRANSPORT`. If nothing describes a cluster,
- * it starts a single node on 127.0.0.1:7001, with development certificates and its data in
- * `.octopii/NAME` under the working directory.
+ * Missing options come from the `OCTOPII_*` variables; see `readEnvironment` of `core`. If nothing
+ * describes a cluster, it starts a single node on 127.0.0.1:7001, with development certificates and
+ * its data in `.octopii/NAME` under the working directory.
  * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.
  */
 export async function startNode<D extends StoreDefinition>(

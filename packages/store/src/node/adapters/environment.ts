@@ -1,5 +1,6 @@
 import { createServer } from "node:net";
 import { join as joinPath } from "node:path";
+import { mergeOptions } from "@octopii/common";
 import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import type { CertificateOptions } from "../../client/adapters/load-credentials.js";
@@ -26,10 +27,8 @@ export async function completeOptions(
   given: Options,
   logger: Logger | undefined,
 ): Promise<Options> {
-  const options: Options = {
-    ...readEnvironment({ names: ["certificates", "dev", "tasks"], logger }),
-    ...withoutUndefined(given),
-  };
+  const variables = readEnvironment({ names: ["dev", "tasks"], logger });
+  const options = mergeOptions<Options>(variables, given);
   if (given.members !== undefined) return options;
   const { id, cluster, members, join, discovery, certificates, credentials, dev } = options;
   // A node that was meant for a cluster must never start alone and accept writes.
@@ -73,9 +72,6 @@ async function findListenAddress(logger: Logger | undefined): Promise<string> {
   else logger.warn({ address: localAddress }, message);
   return "127.0.0.1:0";
 }
-
-const withoutUndefined = (values: object): Options =>
-  Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined));
 
 const createError = (problems: readonly string[]): CoreError =>
   new CoreError(
