@@ -85,8 +85,8 @@ export function createNodeRouter(
       return method === adminMethod.name ? handler : guard(handler, method);
     },
     findOneWay: (method) => {
-      const handler = guard(getRouter(method)?.findOneWay(method), method);
-      if (handler === undefined || !isOwnMethod(method)) return handler;
+      const handler = getRouter(method)?.findOneWay(method);
+      if (handler === undefined || !isOwnMethod(method)) return guard(handler, method);
       // A node that is catching up does not know all members yet, so this is not an error.
       return (message, context) =>
         permissions.validate(context.peer, "internal") === null
