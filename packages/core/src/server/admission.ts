@@ -5,6 +5,7 @@ import type { Peers } from "../network/peers/peers.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { DataDirectory, DirectoryState } from "../storage/directory/data-directory.js";
 import { hashText } from "../storage/directory/identity-file.js";
+import { configurationError } from "../types/errors.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { StorageIdentity, StorageReport } from "../types/storage-identity.js";
 import type { ResolvedDependencies } from "./dependencies.js";
@@ -98,8 +99,12 @@ export class Admission {
     return this.isRestored && this.clusterId === 0;
   }
 
-  /** Enables handshakes and dials the members. */
+  /**
+   * Enables handshakes and dials the members.
+   * @throws {CoreError} `CONFIGURATION_INVALID` if the node was restored with other members.
+   */
   start(): void {
+    if (this.isRestoring) this.#checkRestoredMembers();
     const directory = this.#directory;
     this.#peers.start(
       new KnownPeers(directory.state.peers, {
@@ -179,6 +184,20 @@ export class Admission {
   /** Whether the node has never been admitted, as far as it knows. */
   get #isNew(): boolean {
     return this.#raft.isRecovering && !this.#identity.hasHistory;
+  }
+
+  /**
+   * The handshake compares the configured members, but Raft counts quorums among those in the
+   * restored snapshot. If they differed, one cluster could have several leaders.
+   */
+  #checkRestoredMembers(): void {
+    const restored = this.#raft.status().configuration.voters.toSorted((a, b) => a - b);
+    if (restored.join() === this.#initialIds.join()) return;
+    const { directory, join } = this.#context.config;
+    const found = join ? "joins an existing cluster" : `has the members ${this.#initialIds}`;
+    throw configurationError([
+      `${directory} was restored with the members ${restored}, but the node ${found}. Start it with the options of the restore, or empty the directory and restore again`,
+    ]);
   }
 
   #poll(): void {
