@@ -1,7 +1,7 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { expect, it } from "vitest";
-import { keyValueStore, restoreBackup } from "../../src/index.js";
-import { createTestNode, members } from "../support/cluster.js";
+import { createClient, keyValueStore, restoreBackup } from "../../src/index.js";
+import { adminIdentity, createTestNode, members } from "../support/cluster.js";
 import { RestartableCluster } from "../support/restartable-cluster.js";
 
 async function start(cluster = new RestartableCluster(1)) {
@@ -35,4 +35,18 @@ it.each([
   });
   await startNode({});
   await cluster.expectAllWrites(1);
+});
+
+it("takes no backup from a replica that differs from the majority", async () => {
+  const diverging = new RestartableCluster(1, { requestTimeoutMs: 1_000 });
+  diverging.createMachine = (id) => ({ ...keyValueStore(), digest: () => String(id === 1) });
+  const { cluster, world, run } = await start(diverging);
+  await world.runFor(3_000);
+  await expect(run(cluster.node(1).backup("/a.backup"))).rejects.toThrow("Back up another node");
+  const { transport, clock, scheduler, random, fileSystem } = world.process("c", adminIdentity);
+  const addresses = members.map(({ address }) => address);
+  const client = createClient({ addresses }, { transport, clock, scheduler, random, fileSystem });
+  const { index } = await run(client.backup("/a.backup"));
+  expect(index).toBeGreaterThan(0);
+  expect(cluster.node(1).status().snapshotIndex).toBe(0);
 });

@@ -13,6 +13,7 @@ import type {
   BackupSchedule,
   BackupTarget,
 } from "../../types/backup.js";
+import { CoreError } from "../../types/errors.js";
 import { haltedError } from "../../types/halt.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { takeBackup } from "./take-backup.js";
@@ -33,6 +34,17 @@ const maxRetryDelayMs = 60_000;
  * of its predecessor.
  */
 const namePattern = /^(\d+)-(\d+)\.backup(\.\d+\.tmp)?$/;
+
+/**
+ * A diverged replica keeps serving, but its backups would look intact and replace the good ones.
+ * @throws {CoreError} `UNAVAILABLE`, so that a client tries another member.
+ */
+function expectMajorityState({ alarms }: RunningNode["group"], id: number): void {
+  const alarm = alarms.get("stateDiverged");
+  if (alarm?.type !== "stateDiverged" || !alarm.minorityNodes.includes(id)) return;
+  const message = `Node ${id} takes no backup, because its state differs from that of a majority of the voters. Back up another node.`;
+  throw new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { outcome: "failed" });
+}
 
 /** Takes a node's backups: on request, for remote clients, and on a schedule. */
 export class NodeBackups {
@@ -78,6 +90,7 @@ export class NodeBackups {
       this.#host.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
         const { group } = expectRunning();
         group.expectConsistentLog();
+        expectMajorityState(group, this.#context.config.id);
         await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
         if (group.stateMachine.halt !== null) throw haltedError(group.stateMachine.halt, "failed");
       }, true);
