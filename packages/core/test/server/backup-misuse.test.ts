@@ -1,6 +1,10 @@
+import { concatBytes } from "@octopii/common";
+import { emptyConfiguration } from "@octopii/raft";
+import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { expect, it } from "vitest";
 import { createClient, keyValueStore, restoreBackup } from "../../src/index.js";
+import { encodeBackup } from "../../src/storage/backups/backup-format.js";
 import { adminIdentity, createTestNode, members } from "../support/cluster.js";
 import { RestartableCluster } from "../support/restartable-cluster.js";
 
@@ -49,4 +53,31 @@ it("takes no backup from a replica that differs from the majority", async () => 
   const { index } = await run(client.backup("/a.backup"));
   expect(index).toBeGreaterThan(0);
   expect(cluster.node(1).status().snapshotIndex).toBe(0);
+});
+
+it.each([
+  [{ cluster: "\u001b[2J" }, 1, "manifest is invalid"],
+  [{ stateMachine: 7 }, 1, "manifest is invalid"],
+  [{ createdAt: 1e16 }, 1, "manifest is invalid"],
+  [{}, Number.MAX_SAFE_INTEGER, "out of range"],
+])("rejects valid checksums around %j at index %i", async (changes, index, problem) => {
+  const manifest = { cluster: "test", stateMachine: null, createdAt: 0, ...changes };
+  const metadata = { index, term: 1, configuration: { ...emptyConfiguration, voters: [1] } };
+  async function* readData() {
+    yield new Uint8Array(8);
+  }
+  const source = encodeBackup(manifest as never, metadata, { fileBytes: 0, chunks: readData() });
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of source.chunks) chunks.push(chunk);
+  const world = createSimulation({ seed: 1 });
+  world.process("h").crash();
+  world.process("h").disk.restore(new Map([["/a.backup", concatBytes(chunks)]]));
+  const host = world.process("h").restart();
+  await expect(
+    world.runUntilSettled(restoreBackup("/a.backup", restoreOptions, host)),
+  ).rejects.toMatchObject({
+    code: "OCTOPII_CORE_BACKUP_INVALID",
+    message: expect.stringContaining(problem),
+  });
+  expect(await world.runUntilSettled(host.fileSystem.readDirectory("/"))).toEqual(["a.backup"]);
 });

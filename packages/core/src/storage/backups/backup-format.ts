@@ -2,6 +2,7 @@ import {
   concatBytes,
   getErrorCode,
   getErrorMessage,
+  integer,
   readU32,
   toHex,
   writeU32,
@@ -28,6 +29,10 @@ import { readHeader, readSnapshotChunks } from "../snapshots/snapshot-reader.js"
 const formatVersion = 1;
 const magic = "OCTOBKUP";
 const manifestOffset = magic.length + 4;
+/** The range of an ECMAScript time value. */
+const maxDateMs = 8.64e15;
+/** Leaves room for the indexes that a restore skips, and for later entries and terms. */
+const maxIndexOrTerm = 2 ** 52;
 
 type Manifest = Pick<BackupInfo, "cluster" | "stateMachine" | "createdAt">;
 
@@ -96,6 +101,8 @@ export interface VerifiedBackup {
 export async function readBackup(file: File, path: string): Promise<VerifiedBackup> {
   try {
     const { index, term } = (await readHeader(file, path)).metadata;
+    if (Math.max(index, term) > maxIndexOrTerm)
+      throw new Error(`its index ${index} or term ${term} is out of range`);
     let manifest: Manifest | undefined;
     for await (const chunk of readSnapshotChunks(file, path)) manifest ??= decodeManifest(chunk);
     manifest ??= decodeManifest(new Uint8Array(0));
@@ -120,7 +127,16 @@ function decodeManifest(chunk: Uint8Array): Manifest {
   const version = readU32(chunk, magic.length);
   if (version !== formatVersion)
     throw new Error(`it has format ${version}, but this release reads format ${formatVersion}`);
-  return JSON.parse(decoder.decode(chunk.subarray(manifestOffset))) as Manifest;
+  const { cluster, stateMachine, createdAt } = Object(
+    JSON.parse(decoder.decode(chunk.subarray(manifestOffset))),
+  );
+  const isValid =
+    typeof cluster === "string" &&
+    !/\p{C}/u.test(cluster) &&
+    (stateMachine === null || typeof stateMachine === "string") &&
+    integer(0, maxDateMs).accepts(createdAt);
+  if (!isValid) throw new Error("its manifest is invalid");
+  return { cluster, stateMachine, createdAt };
 }
 
 /** Creates the `BACKUP_INVALID` error for a failure to open or read a backup. */
