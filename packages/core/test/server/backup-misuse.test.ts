@@ -81,3 +81,11 @@ it.each([
   });
   expect(await world.runUntilSettled(host.fileSystem.readDirectory("/"))).toEqual(["a.backup"]);
 });
+
+it("does not replace /dev/stdout when it is redirected to a file", async () => {
+  const { cluster, run } = await start();
+  cluster.crash(1);
+  cluster.tamper(1, (image) => image.set("/dev/stdout", new Uint8Array(0)));
+  await cluster.start(1);
+  await expect(run(cluster.node(1).backup("/dev/stdout"))).rejects.toThrow("not a regular file");
+});

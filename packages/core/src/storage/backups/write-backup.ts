@@ -76,9 +76,10 @@ async function writeFile(
   path: string,
   { fileSystem, random }: WriterDependencies,
 ): Promise<void> {
-  // The rename would replace a device or a pipe, such as /dev/stdout.
+  // The rename would replace a device or a pipe. /dev/stdout may be a link to a regular file.
   const existing = await fileSystem.stat(path, { mayHang: true }).catch(ifMissing(null));
-  if (existing?.isFile === false) throw new Error("it is not a regular file");
+  if (existing?.isFile === false || /^\/dev\/std(in|out|err)$/.test(path))
+    throw new Error("it is not a regular file");
   const temporary = `${path}.${random.uint32()}.tmp`;
   const options = { mode: "create", permissions: 0o600, mayHang: true } as const;
   const file = await fileSystem.open(temporary, options);
