@@ -58,7 +58,8 @@ export class Exporter {
     for (const [name, help] of Object.entries(descriptions)) {
       const metric = this.#metrics.get(name) ?? this.#create(name, help);
       this.#metrics.set(name, metric);
-      this.#registry.registerMetric(metric);
+      // An OpenMetrics scrape strips `_total` from a counter's name, which is its key.
+      this.#registry.registerMetric(Object.assign(metric, { name }));
     }
   }
 

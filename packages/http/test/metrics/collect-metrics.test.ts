@@ -137,6 +137,18 @@ test("keeps a node's series until its last collector is closed", async () => {
   expect(registry.getMetricsAsArray()).toEqual([]);
 });
 
+test("registers each counter once in an OpenMetrics registry that was scraped", async () => {
+  const { leader, follower } = await startCluster();
+  const registry = new Registry();
+  registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE as never);
+  const first = collect(leader, registry);
+  await registry.metrics();
+  const second = collect(follower, registry);
+  expect((await registry.metrics()).match(/^octopii_wal_records_total/gm)).toHaveLength(2);
+  for (const collector of [first, second]) collector.close();
+  expect(registry.getMetricsAsArray()).toEqual([]);
+});
+
 test("replaces an earlier node with the same ID", async () => {
   const registry = new Registry();
   const old = await startCluster();
