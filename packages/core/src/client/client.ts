@@ -275,7 +275,9 @@ class ClusterClient extends AdminBase implements Client {
     const problem = validateAdminRequest(request);
     if (problem !== null)
       return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem));
-    return this.#call(adminMethod, { request, forwarded: false }, options);
+    // A member whose certificate is revoked loses its peers before it can confirm the revocation.
+    const idempotent = request.type === "revoke";
+    return this.#call(adminMethod, { request, forwarded: false }, options, { idempotent });
   }
 
   close(): Promise<void> {

@@ -28,8 +28,8 @@ const changeRejected = (text: string) => ({
 });
 
 /** Node N has the serial number `0N`. */
-async function start() {
-  const world = createSimulation({ seed: 1, transport: { idleTimeoutMs: 1_000 } });
+async function start({ idleTimeoutMs = 1_000 } = {}) {
+  const world = createSimulation({ seed: 1, transport: { idleTimeoutMs } });
   const nodes = new Map<number, Node>();
   const logs: Record<string, unknown>[] = [];
   const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
@@ -149,6 +149,28 @@ describe("revokeCertificate", () => {
     },
   );
 
+  it.each([
+    ["leader", "leader"],
+    ["leader", "follower"],
+    ["follower", "leader"],
+    ["follower", "follower"],
+  ] as const)("confirms revoking the %s to a client of the %s", async (revoked, first) => {
+    const { run, createHost, ...cluster } = await start();
+    const { transport, clock, scheduler, random } = createHost(admin);
+    let isConnected = false;
+    const connect: typeof transport.connect = async (target, options) => {
+      if (!isConnected && target !== address(cluster[first])) throw new Error("Unreachable");
+      isConnected = true;
+      return transport.connect(target, options);
+    };
+    const client = createClient(
+      { addresses: [1, 2, 3].map(address) },
+      { transport: Object.assign(Object.create(transport), { connect }), clock, scheduler, random },
+    );
+    await run(client.revokeCertificate(`0${cluster[revoked]}`));
+    expect(await run(client.listRevokedCertificates())).toEqual([`0${cluster[revoked]}`]);
+  });
+
   it("denies a call that a member forwards for a revoked certificate", async () => {
     const { run, connect, node, leader, follower } = await start();
     await run(node(leader).revokeCertificate("AD"));
@@ -187,6 +209,15 @@ describe("revokeCertificate", () => {
     expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
     await expect(run(revoke(leader))).rejects.toMatchObject(changeRejected("not a quorum"));
     await run(keyValueClient(node(leader)).put("k", bytes("v")));
+  });
+
+  it("waits for a slow voter that the quorum needs", async () => {
+    const { world, run, node, leader, follower, other } = await start({ idleTimeoutMs: 10_000 });
+    world.process(`n${other}`).pause();
+    const revoked = Promise.allSettled([node(leader).revokeCertificate(`0${follower}`)]);
+    await world.runFor(2_000);
+    world.process(`n${other}`).resume();
+    expect(await run(revoked)).toMatchObject([{ status: "fulfilled" }]);
   });
 
   it("does not count on a voter that is down", async () => {

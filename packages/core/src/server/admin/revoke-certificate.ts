@@ -9,7 +9,7 @@ import type { RunningNode } from "../node-context.js";
 
 /** Bounds the list, which every snapshot and checkpoint contains. */
 const maxRevokedCertificates = 10_000;
-/** How long to wait for a voter, so that one that is down does not block a revocation. */
+/** How long to wait for a voter that the quorum may not need, since it may be down. */
 const probeTimeoutMs = 1_000;
 
 type Limits = CallOptions & { readonly timeoutMs: number };
@@ -44,18 +44,26 @@ export async function revokeOnLeader(
   // Applies the revocations of earlier leaders.
   await raft.readIndex(limits);
   if (revoked.has(serialNumber)) return;
-  const inUse = await fetchSerialNumbers(leader, limits);
-  if (revoked.list().length + revoked.proposed.size >= maxRevokedCertificates)
-    throw reject(`${maxRevokedCertificates} certificates are revoked. Move to a new CA instead`);
+  const patientMs = limits.timeoutMs / 2;
+  const timeoutMs = Math.min(probeTimeoutMs, patientMs);
+  let inUse = await fetchSerialNumbers(leader, { ...limits, timeoutMs });
   const isUsable = (id: NodeId): boolean => {
     const own = inUse.get(id);
     if (own === undefined || own === null) return own === null;
     return own !== serialNumber && !revoked.has(own) && !revoked.proposed.has(own);
   };
-  const { voters, votersOutgoing } = raft.status().configuration;
-  const hasQuorum = (ids: readonly NodeId[]): boolean =>
-    ids.length === 0 || ids.filter(isUsable).length > ids.length / 2;
-  if (!hasQuorum(voters) || !hasQuorum(votersOutgoing)) {
+  const hasQuorum = (): boolean => {
+    const { voters, votersOutgoing } = raft.status().configuration;
+    return [voters, votersOutgoing].every(
+      (ids) => ids.length === 0 || ids.filter(isUsable).length > ids.length / 2,
+    );
+  };
+  // A voter that did not respond may only be slow.
+  if (!hasQuorum() && patientMs > timeoutMs)
+    inUse = await fetchSerialNumbers(leader, { ...limits, timeoutMs: patientMs - timeoutMs });
+  if (revoked.list().length + revoked.proposed.size >= maxRevokedCertificates)
+    throw reject(`${maxRevokedCertificates} certificates are revoked. Move to a new CA instead`);
+  if (!hasQuorum()) {
     const [holder] = [...inUse].find(([, own]) => own === serialNumber) ?? [];
     if (holder !== undefined)
       throw reject(
@@ -78,7 +86,6 @@ async function fetchSerialNumbers(
   limits: Limits,
 ): Promise<Map<NodeId, string | null>> {
   const { id: ownId, configuration } = group.raft.status();
-  const options = { ...limits, timeoutMs: Math.min(probeTimeoutMs, limits.timeoutMs / 2) };
   const found = new Map([[ownId, managedTransport?.serialNumber ?? null]]);
   const others = new Set([...configuration.voters, ...configuration.votersOutgoing]);
   others.delete(ownId);
@@ -87,7 +94,7 @@ async function fetchSerialNumbers(
       id,
       serialNumbersMethod,
       undefined,
-      options,
+      limits,
     );
     found.set(id, known.own ?? peers.connectionTo(id)?.peer.serialNumber ?? null);
     found.set(ownId, found.get(ownId) ?? known.caller);
