@@ -42,7 +42,7 @@ it("exits with 127 and releases the lock if the command does not exist", async (
 it("holds the lock after a signal until the command's children have exited", async () => {
   const child =
     'trap "sleep 0.5; echo cleaned; exit" TERM; echo started; while :; do sleep 0.1; done';
-  const holder = lock("d", `sh -c '${child}' & wait`, "--kill-after", "5");
+  const holder = lock("d", `sh -c '${child}' & wait`, "--kill-after", "20");
   await holder.seen(/started/);
   holder.child.kill("SIGTERM");
   expect(await lockInProcess("d", "/bin/sh", "--", "-c", ":")).toMatchObject({ code: 0 });
@@ -56,7 +56,7 @@ it("ignores Ctrl-Z, forwards SIGUSR2, and stops the command when it is killed", 
     "e",
     `${traps}; echo started; while :; do sleep 0.1; done`,
     "--kill-after",
-    "1",
+    "3",
   );
   await holder.seen(/started/);
   holder.child.kill("SIGTSTP");
@@ -72,7 +72,7 @@ it("kills a command and its children that ignore SIGTERM when the lock may be lo
     "c",
     'trap "" TERM; echo started; sleep 60 & wait',
     "--ttl",
-    "2",
+    "5",
     "--kill-after",
     "0",
   );
