@@ -222,7 +222,8 @@ const rules = [
     from: { path: "^examples/([^/]+)/" },
     to: {
       path: `^(packages/${anyOf(privatePackages)}|scripts|tools|bench|examples)/`,
-      pathNot: "^examples/$1/",
+      // Its test chooses the ports, which parallel tests must not share.
+      pathNot: ["^examples/$1/", "^scripts/suite/reserve-ports\\.ts$"],
     },
   },
   {

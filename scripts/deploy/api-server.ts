@@ -3,10 +3,10 @@ import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { reservePort } from "../suite/reserve-ports.js";
 
 interface ApiResponse {
   readonly status: number | undefined;
@@ -27,7 +27,7 @@ export async function startApiServer(
   directory: string,
 ): Promise<ApiServer> {
   const token = randomUUID();
-  const port = await findFreePort();
+  const port = await reservePort();
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   writeFileSync(join(directory, "account.key"), privateKey.export({ type: "sec1", format: "pem" }));
   writeFileSync(join(directory, "tokens.csv"), `${token},admin,admin,system:masters\n`);
@@ -94,11 +94,3 @@ const apiServerArguments = [
 
 const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean =>
   exitCode === null && signalCode === null;
-
-async function findFreePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return port;
-}

@@ -7,15 +7,16 @@
 //   The address of node 4 is in `$ADDRESS_4`.
 // - A block that needs anything else is preceded by `<!-- tested in FILE -->`, or by
 //   `<!-- not run: REASON -->`.
+
 import { execFile, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
-import { findFreePorts } from "../../packages/cli/src/dev/ports.js";
 import { checkBuild, program } from "../../packages/cli/test/support/program.js";
 import { repositoryRoot } from "../lib/root.js";
+import { reservePorts } from "../suite/reserve-ports.js";
 
 const guide = readFileSync(join(repositoryRoot, "docs/OPERATIONS.md"), "utf8");
 const blocks = [
@@ -50,7 +51,7 @@ octopii kv put greeting hello --timeout 60
 
 /** Writes the configurations and the two programs, and returns the variables for the blocks. */
 async function prepare(directory: string): Promise<NodeJS.ProcessEnv> {
-  const addresses = (await findFreePorts(8)).map((port) => `127.0.0.1:${port}`);
+  const addresses = (await reservePorts(8)).map((port) => `127.0.0.1:${port}`);
   const members = ids.map((id) => ({ id, address: addresses[id - 1] }));
   const write = (name: string, identity: string, fields: object): void => {
     const files = { certificate: `${identity}.pem`, privateKey: `${identity}.key` };

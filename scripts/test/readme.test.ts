@@ -8,7 +8,6 @@ import { pathToFileURL } from "node:url";
 import { ModuleKind, ScriptTarget, transpileModule } from "typescript";
 import { describe, expect, it, vi } from "vitest";
 import * as certificates from "../../packages/certificates/src/index.js";
-import { findFreePorts } from "../../packages/cli/src/dev/ports.js";
 import { octopii } from "../../packages/cli/test/support/in-process.js";
 import * as core from "../../packages/core/src/index.js";
 import * as runtime from "../../packages/core/src/runtime/index.js";
@@ -23,6 +22,7 @@ import * as transportQuic from "../../packages/transport-quic/src/index.js";
 import * as transportTcp from "../../packages/transport-tcp/src/index.js";
 import * as walrus from "../../packages/walrus/src/index.js";
 import { repositoryRoot } from "../lib/root.js";
+import { reservePort } from "../suite/reserve-ports.js";
 
 /** Returns the TypeScript code blocks of a README, in order. */
 function readExamples(readme: string): string[] {
@@ -205,7 +205,7 @@ describe("the READMEs of the transports and of @octopii/certificates", () => {
             directory,
           );
         const [, example = ""] = readExamples(`packages/transport-${kind}/README.md`);
-        const [port] = await findFreePorts(1);
+        const port = await reservePort();
         const run = (id: string): Promise<unknown[]> =>
           runExample(
             example.replace("process.argv.slice(2)", JSON.stringify([id, `127.0.0.1:${port}`])),

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { findFreePorts } from "../../packages/cli/src/dev/ports.js";
 import { repositoryRoot } from "../lib/root.js";
+import { reservePort } from "../suite/reserve-ports.js";
 
 const readme = readFileSync(join(repositoryRoot, "packages/rpc/README.md"), "utf8");
 const [service = "", server = "", client = ""] = [...readme.matchAll(/```ts\n(.*?)```/gs)].map(
@@ -32,7 +32,7 @@ describe("the first example in the README of @octopii/rpc", () => {
     const cwd = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     onTestFinished(() => rmSync(cwd, { recursive: true }));
     symlinkSync(join(repositoryRoot, "examples/rpc/node_modules"), join(cwd, "node_modules"));
-    const [port] = await findFreePorts(1);
+    const port = await reservePort();
     const files = {
       "package.json": '{ "type": "module" }',
       "greeter.ts": service,

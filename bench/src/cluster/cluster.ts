@@ -106,7 +106,8 @@ export async function waitForLeader(
 }
 
 // Below the ephemeral range, so that no outgoing connection takes the port of a stopped member.
-let nextPort = 10_000 + Math.floor(Math.random() * 9_000);
+// Above 10080, which `fetch` blocks.
+let nextPort = 10_100 + Math.floor(Math.random() * 3_000);
 
 /** Returns a TCP port that is free on loopback and that no earlier call returned. */
 export async function findFreePort(): Promise<number> {

@@ -4,12 +4,10 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 const main = fileURLToPath(new URL("./main.ts", import.meta.url));
-// Below the ephemeral port range.
-const env = { ...process.env, BASE_PORT: String(14_000 + (process.pid % 2_000) * 3) };
 const { stdout } = await promisify(execFile)(
   process.execPath,
   ["--import", import.meta.resolve("tsx"), main],
-  { timeout: 60_000, env },
+  { timeout: 60_000 },
 );
 process.stdout.write(stdout);
 const expected = [

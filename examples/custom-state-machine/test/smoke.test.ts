@@ -3,15 +3,18 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
+import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
 
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
 it("runs as its README describes", { timeout: 90_000 }, async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    "--import",
-    import.meta.resolve("tsx"),
-    path("../src/smoke.ts"),
-  ]);
+  const [basePort] = await reservePorts(4);
+  const env = { ...process.env, BASE_PORT: String(basePort) };
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    ["--import", import.meta.resolve("tsx"), path("../src/smoke.ts")],
+    { env },
+  );
   expect(stdout).toContain("three replicas sold the same seats to the same people");
   // The README must show the actual output.
   const [, shown = ""] =

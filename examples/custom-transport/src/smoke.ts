@@ -5,9 +5,9 @@ import { promisify } from "node:util";
 
 const loader = import.meta.resolve("tsx");
 const run = async (name: string, ...flags: string[]): Promise<string> => {
-  const env = { ...process.env, BASE_PORT: String(20_000 + (process.pid % 4_000) * 3) };
+  const env = { ...process.env };
   // If this script runs inside Node's test runner, the child must still print a normal report.
-  delete (env as NodeJS.ProcessEnv).NODE_TEST_CONTEXT;
+  delete env.NODE_TEST_CONTEXT;
   const path = fileURLToPath(new URL(name, import.meta.url));
   const { stdout } = await promisify(execFile)(
     process.execPath,

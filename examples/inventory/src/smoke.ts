@@ -9,13 +9,10 @@ import { fileURLToPath } from "node:url";
 
 const signal = AbortSignal.timeout(100_000);
 const cwd = mkdtempSync(join(tmpdir(), "octopii-example-"));
-// Below the ephemeral port range.
-const basePort = 10_000 + (process.pid % 600) * 6;
-const env = { ...process.env, HTTP_PORT: String(basePort), RAFT_PORT: String(basePort + 3) };
+const httpPort = Number(process.env.HTTP_PORT ?? 3000);
 const main = fileURLToPath(new URL("./main.ts", import.meta.url));
 const child = spawn(process.execPath, ["--import", import.meta.resolve("tsx"), main], {
   cwd,
-  env,
   stdio: ["ignore", "pipe", "inherit"],
 });
 const closed = once(child, "close");
@@ -32,7 +29,7 @@ async function waitForOutput(pattern: RegExp): Promise<RegExpExecArray> {
   }
 }
 
-const url = (server: number, path: string) => `http://127.0.0.1:${basePort + server}${path}`;
+const url = (server: number, path: string) => `http://127.0.0.1:${httpPort + server}${path}`;
 
 /** Retries while the cluster has no leader, which the idempotency key makes safe. */
 async function post(

@@ -9,15 +9,12 @@ import { fileURLToPath } from "node:url";
 const limitMs = 60_000;
 const source = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), "octopii-example-"));
-// Below the ephemeral port range.
-const basePort = 20_000 + (process.pid % 4_000) * 3;
 
 /** Resolved here, because it cannot be resolved from the temporary working directory. */
 const loader = import.meta.resolve("tsx");
 const run = (name: string, ...args: string[]): ChildProcess =>
   spawn(process.execPath, ["--import", loader, source(name), ...args], {
     cwd: directory,
-    env: { ...process.env, BASE_PORT: String(basePort) },
     stdio: ["ignore", "pipe", "inherit"],
   });
 

@@ -11,7 +11,6 @@ import { fileURLToPath } from "node:url";
 
 const limitMs = 60_000;
 const directory = mkdtempSync(join(tmpdir(), "octopii-example-"));
-const port = 20_000 + (process.pid % 12_000);
 /** Resolved here, because it cannot be resolved from the temporary working directory. */
 const loader = import.meta.resolve("tsx");
 const children: ChildProcess[] = [];
@@ -22,7 +21,7 @@ function run(name: string, ...args: string[]): ChildProcess {
     ["--import", loader, fileURLToPath(new URL(name, import.meta.url)), ...args],
     {
       cwd: directory,
-      env: { ...process.env, PORT: String(port), HOME: directory },
+      env: { ...process.env, HOME: directory },
       stdio: ["ignore", "pipe", "inherit"],
     },
   );

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { createNode, keyValueStore } from "@octopii/core";
 import { beforeAll, describe, expect, it, vi } from "vitest";
+import { reservePort } from "../../../scripts/suite/reserve-ports.js";
 import { readNodeConfig } from "../src/config/node-config.js";
-import { findFreePorts } from "../src/dev/ports.js";
 import { openInbox } from "../src/lane/inbox.js";
 import { formatSize } from "../src/lane/progress.js";
 import { run } from "../src/program.js";
@@ -227,7 +227,7 @@ describe("octopii send and octopii receive", () => {
   });
 
   it("exit with 2 for invalid input and with 1 for an unreachable receiver", async () => {
-    const [port = 0] = await findFreePorts(1);
+    const port = await reservePort();
     const unreachable = await send(path("small.txt"), "--to", `127.0.0.1:${port}`);
     expect(unreachable).toMatchObject({
       code: 1,
@@ -299,7 +299,7 @@ describe("octopii send and octopii receive", () => {
   });
 
   it("deliver a file to a running node that has an inbox", async () => {
-    const [port = 0] = await findFreePorts(1);
+    const port = await reservePort();
     const config = configure("node", "node-9", {
       id: 9,
       directory: "data",

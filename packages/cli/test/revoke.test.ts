@@ -4,8 +4,8 @@ import { readCertificate, readCertificateDirectory } from "@octopii/certificates
 import { coordinationStore } from "@octopii/coordination";
 import { createStoreNode } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../src/config/client-config.js";
-import { findFreePorts } from "../src/dev/ports.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 
@@ -18,7 +18,7 @@ async function start(transport: "auto" | "quic" | "tcp") {
   const authority = ["--authority", path("ca")];
   await octopii("certs", "init", "--cluster", cluster, ...authority);
   await octopii("certs", "issue", "--nodes", "3", "--out", path("tls"), ...authority);
-  const members = (await findFreePorts(3)).map((port, i) => ({
+  const members = (await reservePorts(3)).map((port, i) => ({
     id: i + 1,
     address: `127.0.0.1:${port}`,
   }));
@@ -70,16 +70,22 @@ it.each(["auto", "quic", "tcp"] as const)(
     const watchError = (async () => {
       while (!(await changes.next()).done);
     })().catch((error: unknown) => error);
-    expect(await certs("revoke", path("ada/ada.pem"))).toMatchObject({ code: 0 });
+    expect(await certs("revoke", path("ada/ada.pem"))).toMatchObject({ code: 0, stderr: "" });
     expect(await watchError).toMatchObject({ message: expect.stringContaining("is revoked") });
+    // A follower may apply the revocation later than the leader.
+    for (const { cluster } of nodes) await cluster.listRevokedCertificates({ timeoutMs: 30_000 });
     await expect(put()).rejects.toThrow("is revoked");
     const { serialNumber } = readCertificate(config.credentials.certificate);
-    expect(await certs("revoked")).toMatchObject({ code: 0, stdout: `${serialNumber}\n` });
+    expect(await certs("revoked")).toMatchObject({
+      code: 0,
+      stderr: "",
+      stdout: `${serialNumber}\n`,
+    });
     expect(await certs("revoke", path("root/root.pem"))).toMatchObject({ code: 1 });
     for (const invalid of ["ada", path("ca/authority.pem"), path("ada/ada.key")])
       expect(await certs("revoke", invalid)).toMatchObject({ code: 2 });
 
-    expect(await certs("revoke", path("tls/node-3.pem"))).toMatchObject({ code: 0 });
+    expect(await certs("revoke", path("tls/node-3.pem"))).toMatchObject({ code: 0, stderr: "" });
     const waitFor = (check: () => void) => vi.waitFor(check, { timeout: 30_000 });
     await waitFor(() =>
       expect(nodes[0]?.cluster.membership()[2]?.connectionError).toContain("is revoked"),

@@ -9,8 +9,8 @@ import {
 } from "@octopii/core";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
 import { connect, readClientConfig } from "../src/config/client-config.js";
-import { findFreePorts } from "../src/dev/ports.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii, statusOfRunningNodes } from "./support/in-process.js";
 import { writeClient } from "./support/lossy-node.js";
@@ -32,7 +32,7 @@ function fragileStore(): StateMachine {
 
 beforeAll(async () => {
   const authority = await createAuthority({ cluster });
-  const ports = await findFreePorts(3);
+  const ports = await reservePorts(3);
   const members = ports.map((port, i) => ({ id: i + 1, address: `127.0.0.1:${port}` }));
   config = await writeClient(directory, cluster, authority, members);
   for (const { id } of members) {

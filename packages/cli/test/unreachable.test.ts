@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { coordinationStore } from "@octopii/coordination";
 import { createStoreNode } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { reservePort } from "../../../scripts/suite/reserve-ports.js";
 import { readNodeConfig } from "../src/config/node-config.js";
-import { findFreePorts } from "../src/dev/ports.js";
 import { octopii } from "./support/in-process.js";
 import { createSingleNode } from "./support/single-node.js";
 
 it("prints why a member is unreachable in the status and in a failed request", async () => {
   const directory = mkdtempSync(join(tmpdir(), "octopii-unreachable-"));
   const { port, configure } = await createSingleNode(directory);
-  const [unused] = await findFreePorts(1);
+  const unused = await reservePort();
   const addresses = [`127.0.0.1:${port}`, `127.0.0.2:${unused}`];
   const members = addresses.map((address, i) => ({ id: i + 1, address }));
   const node = createStoreNode(

@@ -2,23 +2,15 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
+import { reservePort } from "../../../scripts/suite/reserve-ports.js";
 
 const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 const resolve = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-
-async function findPort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return port;
-}
 
 it("loses nothing and applies nothing twice across kill -9", { timeout: 120_000 }, async () => {
   const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));
@@ -37,7 +29,7 @@ it("loses nothing and applies nothing twice across kill -9", { timeout: 120_000 
   const env = { ...process.env, TSX_TSCONFIG_PATH: tsconfig };
   let acknowledged = 0;
   for (let round = 0; round < 4; round++) {
-    const args = [resolve("counting-node.ts"), join(root, "data"), String(await findPort())];
+    const args = [resolve("counting-node.ts"), join(root, "data"), String(await reservePort())];
     const child = spawn(process.execPath, ["--import", tsx, ...args], {
       env,
       cwd: root,

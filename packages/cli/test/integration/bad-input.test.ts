@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, vi } from "vitest";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { hashDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, octopii, start } from "../support/program.js";
 import { createSingleNode, fill, type SingleNode } from "../support/single-node.js";
@@ -192,7 +193,8 @@ describe("octopii node quarantines its files and waits after", () => {
 describe("octopii dev rejects", () => {
   it("a stored port that is in use, and a different cluster size", async () => {
     const directory = join(root, "dev");
-    expect((await octopii("dev", "--once", "--nodes", "1", "--directory", directory)).code).toBe(0);
+    const options = ["--nodes=1", `--base-port=${await reservePort()}`, "--directory", directory];
+    expect(await octopii("dev", "--once", ...options)).toMatchObject({ code: 0, stderr: "" });
     const { nodes } = JSON.parse(readFileSync(join(directory, "cluster.json"), "utf8")) as {
       nodes: [{ port: number }];
     };
@@ -240,7 +242,8 @@ describe("octopii dev rejects", () => {
 
   it("the data directory of another cluster, quoting the node's error", async () => {
     const directory = join(root, "foreign");
-    expect((await octopii("dev", "--once", "--nodes", "1", "--directory", directory)).code).toBe(0);
+    const options = ["--nodes=1", `--base-port=${await reservePort()}`, "--directory", directory];
+    expect(await octopii("dev", "--once", ...options)).toMatchObject({ code: 0, stderr: "" });
     cpSync(join(node.data, "node.json"), join(directory, "node-1", "data", "node.json"));
     const before = hashDirectory(join(directory, "node-1", "data"));
     const { code, stderr } = await octopii("dev", "--once", "--directory", directory);

@@ -1,10 +1,12 @@
 // Saves a screenshot of each stage, in both themes, to `.cache/screenshots`.
+
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createDashboardHandler, serveHttp } from "@octopii/http";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { reservePort, reservePorts } from "../../../../scripts/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, start } from "../support/program.js";
@@ -74,7 +76,8 @@ describe("the dashboard in Chromium", () => {
   }) => {
     skip(executablePath === undefined, "chromium is not on PATH");
     const directory = createDevDirectory(join(root, "dev"));
-    const run = start(["dev", "--directory", directory]);
+    const [basePort] = await reservePorts(3);
+    const run = start(["dev", "--directory", directory, `--base-port=${basePort}`]);
     onTestFinished(async () => {
       run.child.kill("SIGTERM");
       await run.ended;
@@ -132,7 +135,7 @@ describe("the dashboard in Chromium", () => {
         request.url = request.url?.replace(/^\/ops/, "") ?? "";
         handler(request, response);
       }, port);
-    let server = await listen(0);
+    let server = await listen(await reservePort());
     onTestFinished(() => server.close());
     const { port } = new URL(server.url);
     const page = await open(`${server.url}/ops`);

@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { reservePort, reservePorts } from "../../../../scripts/suite/reserve-ports.js";
 import type { ClusterJson } from "../../src/status-json.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, isAlive, octopii, type Run, start } from "../support/program.js";
@@ -22,7 +23,8 @@ async function dev(
 ): Promise<{ run: Run; directory: string; config: string; pids: number[] }> {
   const directory = createDevDirectory(join(root, name));
   const config = join(directory, "client.json");
-  const run = start(["dev", "--directory", directory], input);
+  const [basePort] = await reservePorts(3);
+  const run = start(["dev", "--directory", directory, `--base-port=${basePort}`], input);
   running.push(run);
   // On a busy machine, the first table may show a running node as unresponsive.
   await run.seen(/^ node +role .*\n(.*\n){3}/m);
@@ -144,6 +146,7 @@ describe("octopii dev", () => {
       "--json",
       "--nodes",
       "1",
+      `--base-port=${await reservePort()}`,
       "--directory",
       directory,
     );

@@ -7,7 +7,7 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { findFreePorts } from "../../src/dev/ports.js";
+import { reservePort, reservePorts } from "../../../../scripts/suite/reserve-ports.js";
 import { hashDirectory, temporaryDirectory } from "../support/directories.js";
 import { octopii, statusOfRunningNodes } from "../support/in-process.js";
 import { checkBuild, type Run, octopii as spawnOctopii, start } from "../support/program.js";
@@ -132,7 +132,7 @@ describe("a client of another cluster", () => {
   );
 
   it("gets the cause even if another member is down", async () => {
-    const [free = 0] = await findFreePorts(1);
+    const free = await reservePort();
     const addresses = [`127.0.0.1:${node.port}`, `127.0.0.1:${free}`];
     const config = writeClientConfig("down", otherClient, otherAuthority, {
       addresses,
@@ -169,7 +169,7 @@ describe("a client of another cluster", () => {
 
 describe("a node among members of another cluster", () => {
   it("warns once per peer and keeps retrying", async () => {
-    const [first = 0, second = 0] = await findFreePorts(2);
+    const [first = 0, second = 0] = await reservePorts(2);
     const members = [first, second].map((port, i) => ({ id: i + 1, address: `127.0.0.1:${port}` }));
     const own = await createSingleNode(join(root, "first"));
     const other = await issueNodeCertificate(otherAuthority, {

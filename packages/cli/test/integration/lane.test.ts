@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "n
 import { join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { findFreePorts } from "../../src/dev/ports.js";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, octopii, program, start } from "../support/program.js";
 import { createSingleNode, type SingleNode } from "../support/single-node.js";
@@ -83,7 +83,7 @@ describe("octopii send", () => {
   });
 
   it("exits with 1 if the receiver is killed, and resumes from the partial file", async () => {
-    const [port = 0] = await findFreePorts(1);
+    const port = await reservePort();
     const inbox = path("killed");
     mkdirSync(inbox);
     // TCP detects the death of a process immediately.
@@ -137,7 +137,7 @@ describe("octopii send", () => {
   });
 
   it("keeps the partial file after SIGINT on either side; the receiver exits with 0", async () => {
-    const [port = 0] = await findFreePorts(1);
+    const port = await reservePort();
     const inbox = path("cancelled");
     mkdirSync(inbox);
     const config = node.configure("receiver", {

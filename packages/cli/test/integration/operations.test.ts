@@ -2,10 +2,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { connectStore } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
 import { createLayout } from "../../src/dev/layout.js";
-import { findFreePorts } from "../../src/dev/ports.js";
 import type { ClusterJson } from "../../src/status-json.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { octopii, statusOfRunningNodes } from "../support/in-process.js";
@@ -91,7 +91,7 @@ describe("the administration commands", () => {
 
   it("add, promote, demote and remove a node", async () => {
     await cluster.store.commands.kvPut({ key: "before", value: "it came" });
-    const [port] = await findFreePorts(1);
+    const port = await reservePort();
     const address = `127.0.0.1:${port}`;
     const joiningNode = await startJoiningNode(address);
     expect(await spawnCommand("members", "add", "4", address)).toMatchObject({ code: 0 });

@@ -11,9 +11,9 @@ import type { Member } from "@octopii/core";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createStoreNode, type Engine, memoryEngine } from "@octopii/store";
 import { createQuicTransport } from "@octopii/transport-quic";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import type { CoordinationClient } from "../../src/coordination-client.js";
-import { findFreePorts } from "../../src/dev/ports.js";
 
 /** An in-process, single-node cluster that can drop the response to a write after applying it. */
 export interface LossyNode {
@@ -31,7 +31,7 @@ export interface LossyNode {
 }
 
 export async function openLossyNode(directory: string): Promise<LossyNode> {
-  const [port = 0] = await findFreePorts(1);
+  const port = await reservePort();
   const cluster = "lossy";
   const authority = await createAuthority({ cluster });
   const own = await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "node-1" });

@@ -6,8 +6,8 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { connectStore } from "../../src/config/client-config.js";
-import { findFreePorts } from "../../src/dev/ports.js";
 import { start } from "./program.js";
 
 /** The files of a single-node cluster, for testing configuration errors. */
@@ -24,7 +24,7 @@ export interface SingleNode {
 }
 
 export async function createSingleNode(directory: string): Promise<SingleNode> {
-  const [port = 0] = await findFreePorts(1);
+  const port = await reservePort();
   const authority = await createAuthority({ cluster: "lone" });
   const own = await issueNodeCertificate(authority, { cluster: "lone", nodeId: 1, name: "node-1" });
   const client = await issueClientCertificate(authority, {

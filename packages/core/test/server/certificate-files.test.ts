@@ -10,8 +10,8 @@ import {
 import { noopLogger } from "@octopii/common";
 import { systemScheduler } from "@octopii/system";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { createNode, createTransport, keyValueStore, type NodeOptions } from "../../src/index.js";
-import { freePort } from "../support/free-port.js";
 
 const cluster = "reef";
 const waitFor = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000 });
@@ -20,7 +20,7 @@ async function setUp() {
   const root = mkdtempSync(join(tmpdir(), "octopii-certificate-files-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const secret = join(root, "tls");
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = `127.0.0.1:${await reservePort()}`;
   const logs: string[] = [];
   const log = (fields: Record<string, unknown>, text: string) =>
     logs.push(`${text} ${String(fields.err)}`);

@@ -1,5 +1,5 @@
 import { mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer, isIP } from "node:net";
+import { isIP } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
@@ -7,6 +7,7 @@ import type { ResolveHost } from "@octopii/interfaces";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { createNode, keyValueStore, type NodeOptions } from "../../src/index.js";
 import { createIdentity, createRecordingLogger, createTestNode } from "../support/cluster.js";
 
@@ -60,15 +61,6 @@ describe("a node whose own name resolves to loopback", () => {
   });
 });
 
-function findFreePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
-}
-
 describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
   async function create(id: number, hosts: Record<string, string>, more: Partial<NodeOptions>) {
     const cluster = "reef";
@@ -83,8 +75,8 @@ describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
     return node;
   }
   const createMembers = async () => [
-    { id: 1, address: `db1:${await findFreePort()}` },
-    { id: 2, address: `db2:${await findFreePort()}` },
+    { id: 1, address: `db1:${await reservePort()}` },
+    { id: 2, address: `db2:${await reservePort()}` },
   ];
 
   it("forms a cluster although its own name resolves to 127.0.1.1", async () => {
@@ -105,7 +97,7 @@ describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
   });
 
   it("names a mistyped seed in the caller's error", async () => {
-    const members = [{ id: 1, address: `127.0.0.1:${await findFreePort()}` }];
+    const members = [{ id: 1, address: `127.0.0.1:${await reservePort()}` }];
     const node = await create(1, {}, { members, join: "typo:7000" });
     await node.start();
     const propose = () => node.propose(Uint8Array.of(1), { timeoutMs: 100 });

@@ -12,6 +12,7 @@ import type { Connection, Identify, TlsCredentials, Transport } from "@octopii/i
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import {
   createClient,
   createNode,
@@ -21,7 +22,6 @@ import {
   type Node,
   type TransportName,
 } from "../../src/index.js";
-import { freePort } from "../support/free-port.js";
 
 const cluster = "reef";
 const ids = [1, 2, 3];
@@ -47,7 +47,7 @@ async function startCluster(
   const root = await mkdtemp(join(tmpdir(), "octopii-transports-"));
   cleanups.push(() => rm(root, { recursive: true }));
   const members = await Promise.all(
-    ids.map(async (id) => ({ id, address: `127.0.0.1:${await freePort()}` })),
+    ids.map(async (id) => ({ id, address: `127.0.0.1:${await reservePort()}` })),
   );
   const nodes = await Promise.all(
     ids.map(async (id) => {

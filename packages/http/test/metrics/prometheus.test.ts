@@ -1,12 +1,12 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate, readCertificate } from "@octopii/certificates";
 import { createStoreNode, defineStore } from "@octopii/store";
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test } from "vitest";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { createHttpHandler, serveHttp } from "../../src/index.js";
 import { createDirectory, requireProgram, rulesFile } from "./programs.js";
 import { collect, read } from "./support.js";
@@ -23,23 +23,13 @@ async function issue(nodeId: number, validityDays: number) {
   return { certificate, privateKey, authorities: authority.certificate };
 }
 
-/** Returns an address below the ephemeral ports, so that no outgoing connection takes it. */
-async function findFreeAddress(): Promise<string> {
-  for (;;) {
-    const port = 10_000 + Math.floor(Math.random() * 20_000);
-    const server = createServer().listen(port, "127.0.0.1");
-    const isFree = await once(server, "listening").then(Boolean, () => false);
-    if (!isFree) continue;
-    await once(server.close(), "close");
-    return `127.0.0.1:${port}`;
-  }
-}
+const reserveAddress = async (): Promise<string> => `127.0.0.1:${await reservePort()}`;
 
 /** Starts real nodes on loopback, and commits one command. */
 async function startNodes(size: number) {
   const directory = createDirectory();
   const members = [];
-  for (let id = 1; id <= size; id++) members.push({ id, address: await findFreeAddress() });
+  for (let id = 1; id <= size; id++) members.push({ id, address: await reserveAddress() });
   const nodes = [];
   for (const { id } of members) {
     const credentials = await issue(id, 90);
@@ -62,7 +52,7 @@ async function startPrometheus(program: string, targets: readonly string[]) {
     scrape_configs: [{ job_name: "octopii", static_configs: [{ targets }] }],
   };
   writeFileSync(join(directory, "prometheus.yml"), JSON.stringify(config));
-  const address = await findFreeAddress();
+  const address = await reserveAddress();
   const flags = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", "--log.level=error"];
   const child = spawn(program, [...flags, `--web.listen-address=${address}`], {
     cwd: directory,

@@ -1,5 +1,4 @@
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -8,6 +7,7 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { connect, startNode } from "../../src/index.js";
 import { type Counter, defineCounter } from "./support.js";
 
@@ -21,17 +21,10 @@ afterEach(async () => {
   await rm(root, { recursive: true, force: true });
 });
 
-function findAddress(): Promise<string> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(`127.0.0.1:${port}`));
-    });
-  });
-}
+const reserveAddress = async (): Promise<string> => `127.0.0.1:${await reservePort()}`;
 
 it("starts a local node that keeps its data and serves a dev client", async () => {
-  const address = await findAddress();
+  const address = await reserveAddress();
   vi.stubEnv("OCTOPII_LISTEN_ADDRESS", address);
   const dev = { dev: true, certificates: join(root, "certificates") };
   for (const count of [1, 2]) {
@@ -46,7 +39,7 @@ it("starts a local node that keeps its data and serves a dev client", async () =
 });
 
 it("takes its identity, members and certificates from the variables", async () => {
-  const address = await findAddress();
+  const address = await reserveAddress();
   const authority = await createAuthority({ cluster: "shop" });
   const issued = {
     node: await issueNodeCertificate(authority, { cluster: "shop", nodeId: 7, name: "n7" }),
@@ -79,7 +72,7 @@ it("takes its identity, members and certificates from the variables", async () =
 });
 
 it("forms a cluster from the discovery variables", async () => {
-  const [, port] = (await findAddress()).split(":");
+  const [, port] = (await reserveAddress()).split(":");
   const authority = await createAuthority({ cluster: "shop" });
   const issued = await issueNodeCertificate(authority, { cluster: "shop", nodeId: 1, name: "n1" });
   const { certificate, privateKey } = issued;

@@ -1,7 +1,6 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -10,19 +9,12 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { reservePorts } from "../../../../scripts/suite/reserve-ports.js";
 import { connect } from "../../src/index.js";
 import type { Ledger } from "./ledger.js";
 
 const ids = [1, 2, 3];
 const waitOptions = { timeout: 60_000 };
-
-async function findAddresses(): Promise<string[]> {
-  const servers = ids.map(() => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return ports.map((port) => `127.0.0.1:${port}`);
-}
 
 async function receive(child: ChildProcess): Promise<unknown> {
   const [message] = await Promise.race([once(child, "message"), once(child, "exit")]);
@@ -36,7 +28,7 @@ async function kill(child: ChildProcess | undefined): Promise<void> {
 
 it("ends a rolling deploy with a migration under load with identical replicas", async () => {
   const root = await mkdtemp(join(tmpdir(), "octopii-deploy-"));
-  const addresses = await findAddresses();
+  const addresses = (await reservePorts(ids.length)).map((port) => `127.0.0.1:${port}`);
   const members = addresses.map((address, i) => ({ id: i + 1, address }));
   const cluster = "ledger";
   const authority = await createAuthority({ cluster });
