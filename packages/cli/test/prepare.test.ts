@@ -1,9 +1,11 @@
+import { once } from "node:events";
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
-import { beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
 import { createLayout } from "../src/dev/layout.js";
-import { findFreePorts } from "../src/dev/ports.js";
 import { prepareCluster } from "../src/dev/prepare.js";
 import { hashDirectory, temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
@@ -61,7 +63,7 @@ describe("prepareCluster on an existing directory", () => {
 
   it("updates and reports the managed fields, and keeps the others", async () => {
     edit(layout.node(1).config, { electionTicks: 20, directory: "elsewhere" });
-    const [basePort = 0] = await findFreePorts(2);
+    const [basePort = 0] = await reservePorts(2);
     const { members, updates } = await prepareCluster(layout, { ...request, basePort });
     expect(updates).toBe(
       "Updated directory and members in node-1/config.json; members in node-2/config.json; addresses in client.json.",
@@ -86,6 +88,16 @@ describe("prepareCluster on an existing directory", () => {
   it("reports a port change in one short line", async () => {
     const { updates } = await prepareCluster(layout, { ...request, basePort: "auto" });
     expect(updates).toBe("Updated members in node-{1,2}/config.json; addresses in client.json.");
+  });
+
+  it("rejects a port that is in use only for TCP", async () => {
+    const [basePort = 0] = await reservePorts(2);
+    const server = createServer().listen(basePort, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await once(server, "listening");
+    await expect(prepareCluster(layout, { ...request, basePort })).rejects.toMatchObject({
+      code: "OCTOPII_CLI_ADDRESS_IN_USE",
+    });
   });
 
   it("regenerates removed files", async () => {
