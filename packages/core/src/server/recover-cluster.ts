@@ -58,7 +58,8 @@ export function inspectNode(
 /**
  * Recovers a cluster that has permanently lost its quorum, by making this stopped node its only
  * member. The node keeps everything its log and snapshots still contain. Start it as usual
- * afterwards, and add other nodes with new IDs and empty directories.
+ * afterwards, and add other nodes with new IDs and empty directories. With `discovery`, the other
+ * replicas keep their IDs: stop all of them, and empty their directories before they start again.
  *
  * This breaks Raft's guarantees:
  * - Entries stored only on the lost disks are gone, even if they were acknowledged, and

@@ -12,7 +12,6 @@ import {
   verifyBackup,
 } from "../../src/index.js";
 import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/cluster.js";
-import { ReplicaSet } from "../support/replica-set.js";
 import { RestartableCluster } from "../support/restartable-cluster.js";
 
 const invalid = { code: "OCTOPII_CORE_BACKUP_INVALID" };
@@ -222,28 +221,6 @@ describe("a restore", () => {
       for (const id of [1, 2, 3]) await cluster.expectAllWrites(id);
     },
   );
-
-  it("starts with the discovery option, and admits a further replica", async () => {
-    const backup = await (await start()).take();
-    const set = new ReplicaSet(2);
-    set.start(3, 1, 2, 3);
-    await set.expectVoters(1, 2, 3);
-    set.wipe(1, 2, 3);
-    for (const id of [1, 2, 3]) {
-      set.world.process(`10.0.0.${id}`).disk.restore(new Map([["/in.backup", backup]]));
-      const host = set.world.process(`10.0.0.${id}`).restart();
-      const discovery = { name: "octopii.ns.svc:7001", size: 3, hostname: `octopii-${id - 1}` };
-      const options = { cluster: "test", directory: "/data", discovery };
-      await set.world.runUntilSettled(restoreBackup("/in.backup", options, host));
-      host.crash();
-    }
-    set.start(3, 2, 3, 4);
-    await set.world.runFor(3_000);
-    set.start(3, 1);
-    await set.expectVoters(1, 2, 3, 4);
-    const value = await set.world.runUntilSettled(keyValueClient(set.node(4)).get("key 2"));
-    expect(text(value)).toBe("key 2");
-  });
 
   it("rejects a truncated, corrupt or foreign file before it writes anything", async () => {
     const { cluster, run, leader, take, createHost } = await start();

@@ -205,6 +205,96 @@ describe("scaling", () => {
   });
 });
 
+describe("restore", () => {
+  it("forms a cluster that repairs and admits replicas, and rejects an old volume", async () => {
+    const set = await startSet(11, five);
+    const backup = await set.backup(1);
+    set.wipe(4);
+    set.stop(5);
+    await set.restore(backup, 3, 1, 2, 3);
+    set.start(3, 2, 3, 4);
+    await set.world.runFor(2_000);
+    set.start(3, 1);
+    await set.expectVoters(1, 2, 3, 4);
+    await set.write(4);
+    set.start(3, 5);
+    await set.world.runFor(2_000);
+    expect(set.node(5).status().leaderId).toBe(0);
+    set.wipe(1, 5);
+    set.start(3, 1, 5);
+    await set.expectVoters(...five);
+    await set.expectOneCluster();
+  });
+
+  it.each([1, 5])("ignores a size that changes from 3 to %i before the start", async (size) => {
+    const set = await startSet(12, [1, 2, 3]);
+    await set.restore(await set.backup(1), 3, 1, 2, 3);
+    set.start(size, 1, 2, 3);
+    await set.expectVoters(1, 2, 3);
+    await set.expectOneCluster();
+  });
+
+  it.each([1, 3])("waits for a first replica that is empty and has size %i", async (size) => {
+    const set = await startSet(13, [1, 2, 3]);
+    const backup = await set.backup(1);
+    set.wipe(1);
+    await set.restore(backup, 3, 2, 3);
+    set.start(3, 2, 3);
+    set.start(size, 1);
+    await set.world.runFor(13_000);
+    expect(set.clusterIds.size).toBe(0);
+    expect(set.logs.join("\n")).toMatch(/1 warn .* ordinal 1 was restored from a backup/);
+    await set.restore(backup, 3, 1);
+    set.start(3, 1);
+    await set.expectVoters(1, 2, 3);
+    await set.expectOneCluster();
+  });
+});
+
+describe("recovery from lost quorum", () => {
+  it("admits replicas that have the old cluster's ID only after they are emptied", async () => {
+    const set = await startSet(14, [1, 2, 3]);
+    set.wipe(1, 2);
+    set.start(3, 1, 2);
+    await set.world.runFor(2_000);
+    await set.recover(3, 3);
+    set.start(3, 1, 2, 3);
+    await set.world.runFor(4_000);
+    expect([1, 2, 3].map((id) => set.node(id).status().leaderId)).toEqual([0, 0, 3]);
+    set.wipe(1, 2);
+    set.start(3, 1, 2);
+    await set.expectVoters(1, 2, 3);
+    await set.expectOneCluster();
+  });
+
+  // RECOVERY_SEEDS=500 runs more.
+  it.each(Array.from({ length: Number(process.env.RECOVERY_SEEDS ?? 3) }, (_, seed) => seed))(
+    "reuses the IDs under random restarts, seed %i",
+    async (seed) => {
+      const set = await startSet(seed, five);
+      const { random } = set.world.process("operator");
+      const pick = (count: number): number => random.uint32() % count;
+      const survivor = 1 + ((2 * seed) % 5);
+      await set.write(survivor);
+      set.wipe(...five.filter((id) => id !== survivor));
+      await set.recover(5, survivor);
+      // A replica that catches up then passes through each earlier membership.
+      set.options = { maxAppendBytes: 64 };
+      set.start(5, ...five);
+      for (let step = 0; step < 12; step++) {
+        await set.world.runFor(pick(2) === 0 ? pick(1_500) : pick(60));
+        const id = pick(2) === 0 ? survivor : 1 + pick(5);
+        if (set.nodes.has(id)) set.stop(id);
+        else set.start(5, id);
+      }
+      set.start(5, ...five.filter((id) => !set.nodes.has(id)));
+      await set.expectVoters(...five);
+      await set.write(1 + pick(5));
+      await set.expectOneCluster();
+    },
+  );
+});
+
 // DISCOVERY_SEEDS=1000 runs more.
 const seeds = Array.from({ length: Number(process.env.DISCOVERY_SEEDS ?? 15) }, (_, seed) => seed);
 

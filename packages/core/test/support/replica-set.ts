@@ -1,11 +1,27 @@
 import type { ResolveHost, Transport } from "@octopii/interfaces";
 import { createSimulation, type World } from "@octopii/testing";
 import { expect } from "vitest";
-import { createNode, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import {
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type NodeOptions,
+  recoverCluster,
+  restoreBackup,
+} from "../../src/index.js";
 import { bytes, createIdentity, text } from "./cluster.js";
 
 const service = "octopii.ns.svc";
 const getIp = (id: number): string => `10.0.0.${id}`;
+
+const createOptions = (size: number, id: number): NodeOptions => ({
+  cluster: "test",
+  directory: "/data",
+  listenAddress: "0.0.0.0:7001",
+  tickMs: 50,
+  discovery: { name: `${service}:7001`, size, hostname: `octopii-${id - 1}` },
+});
 
 /** Identical simulated replicas behind a DNS server, addressed by node ID. */
 export class ReplicaSet {
@@ -20,6 +36,8 @@ export class ReplicaSet {
   readonly records: Set<number> = new Set();
   /** Whether the DNS cache of replica `asker` lacks the records of replica `id`. */
   isHidden: (asker: number, id: number) => boolean = () => false;
+  /** Further options for the replicas that start from now on. */
+  options: Pick<NodeOptions, "maxAppendBytes"> = {};
   readonly #created = new Set<number>();
   readonly #keys: string[] = [];
 
@@ -53,13 +71,7 @@ export class ReplicaSet {
       const log = (level: string) => (_: unknown, message: string) =>
         void this.logs.push(`${id} ${level} ${message}`);
       const node = createNode(
-        {
-          cluster: "test",
-          directory: "/data",
-          listenAddress: "0.0.0.0:7001",
-          tickMs: 50,
-          discovery: { name: `${service}:7001`, size, hostname: `octopii-${id - 1}` },
-        },
+        { ...createOptions(size, id), ...this.options },
         {
           ...{ clock, scheduler, random, fileSystem, transport, resolveHost },
           stateMachine: keyValueStore(),
@@ -88,6 +100,33 @@ export class ReplicaSet {
     this.stop(...ids);
     for (const id of ids)
       if (this.#created.has(id)) this.world.process(getIp(id)).disk.restore(new Map());
+  }
+
+  /** Takes a backup through a replica. */
+  async backup(id: number): Promise<Uint8Array> {
+    await this.world.runUntilSettled(this.node(id).backup("/out.backup"));
+    return this.world.process(getIp(id)).disk.durableImage().get("/out.backup") ?? expect.fail();
+  }
+
+  /** Replaces the volumes of replicas that ran before with restored ones. */
+  async restore(backup: Uint8Array, size: number, ...ids: number[]): Promise<void> {
+    this.stop(...ids);
+    for (const id of ids) {
+      this.world.process(getIp(id)).disk.restore(new Map([["/in.backup", backup]]));
+      const host = this.world.process(getIp(id)).restart();
+      await this.world.runUntilSettled(restoreBackup("/in.backup", createOptions(size, id), host));
+      host.crash();
+    }
+    this.clusterIds.clear();
+  }
+
+  /** Stops a replica and makes it the only member. */
+  async recover(size: number, id: number): Promise<void> {
+    this.stop(id);
+    const host = this.world.process(getIp(id)).restart();
+    await this.world.runUntilSettled(recoverCluster(createOptions(size, id), host));
+    host.crash();
+    this.clusterIds.clear();
   }
 
   /** Waits until exactly these replicas are voters, and each of them agrees. */

@@ -126,7 +126,7 @@ async function fillDirectory(context: StorageContext, backup: VerifiedBackup): P
       nonVotingUntilIndex: recoveringIndex,
     };
     await new WalrusLogStorage(wal).install(0, hardState, metadata);
-    await directory.recordRestore(wal.status().logId, checksum);
+    await directory.recordRestore(wal.status().logId, checksum, voters.length);
   } catch (error) {
     // Report the original error, not a failure to close.
     await wal.close().catch(() => undefined);

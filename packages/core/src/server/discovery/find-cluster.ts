@@ -31,8 +31,9 @@ export async function findCluster(
     let cause: string | null;
     try {
       const sightings = await surveyReplicas(host, discovery.name);
-      const isUsed = listStatuses(sightings).some((one) => one.id !== discovery.id && hasData(one));
-      cause = isUsed ? null : findGap(sightings, discovery);
+      const others = listStatuses(sightings).filter(({ id }) => id !== discovery.id);
+      const isUsed = admission.isRestored || others.some(hasData);
+      cause = isUsed ? null : (findRestored(others) ?? findGap(sightings, discovery));
       admission.recordSurvey(isUsed ? "used" : cause === null ? "empty" : "incomplete");
       // A leader that a restored node finds may belong to the old cluster.
       if (!admission.isRestoring) await askLeader(host, sightings);
@@ -51,6 +52,13 @@ export async function findCluster(
 /** A replica that was restored from a backup has a term, but still waits for the bootstrap. */
 function hasData({ term, isRecovering, waitingFor }: NodeStatus): boolean {
   return isRecovering || (term > 0 && waitingFor.length === 0);
+}
+
+/** Explains that a replica holds a backup, or returns null. No replica may satisfy `hasData`. */
+function findRestored(statuses: readonly NodeStatus[]): string | null {
+  const restored = statuses.find(({ term }) => term > 0);
+  if (restored === undefined) return null;
+  return `No empty cluster is created, because the replica with ordinal ${restored.id - 1} was restored from a backup. Restore each of the first discovery.size replicas from that file.`;
 }
 
 function hasFinished({ context, running }: DiscoveryHost): boolean {

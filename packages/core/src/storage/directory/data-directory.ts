@@ -192,8 +192,8 @@ export class DataDirectory {
   }
 
   /** Claims a directory whose log and snapshot come from the backup with this checksum. */
-  recordRestore(logId: string, backup: string): Promise<void> {
-    return this.#write({ log: logId, backup });
+  recordRestore(logId: string, backup: string, bootstrapSize: number): Promise<void> {
+    return this.#write({ log: logId, backup, bootstrapSize });
   }
 
   /** Durably changes the state. */

@@ -32,7 +32,7 @@ export interface DirectoryIdentity {
   readonly peers: readonly (readonly [NodeId, number])[];
   /** On the node that bootstrapped the cluster, the initial members' storage IDs at that time. */
   readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
-  /** On an initial member that took part in the bootstrap, the number of initial members. */
+  /** On an initial member that has bootstrapped or was restored, the number of initial members. */
   readonly bootstrapSize?: number;
 }
 
