@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
@@ -72,4 +72,11 @@ it("reports the entries lost in a log repair and recovers from the snapshot", as
   const again = await started(config);
   expect(await keyValueClient(again).get("colour")).toEqual(bytes("green"));
   await again.close();
+});
+
+it("reads the configuration that OCTOPII_CONFIG names", async () => {
+  const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
+  vi.stubEnv("OCTOPII_CONFIG", lone.configure("node", {}));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await octopii("recover")).stderr).toContain(`${lone.data} contains no log`);
 });

@@ -1,5 +1,5 @@
 import { identifyReplica, inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import type { CommandContext } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
 
@@ -9,7 +9,8 @@ data. Run it without --yes on every surviving node, and choose the node with the
 highest last term. Among equals, choose the one with the highest last index.
 After recovery, start that node and have others join it, with empty directories
 and new IDs. Restart all clients that had open sessions, because the cluster may
-confuse their sessions with new ones.
+confuse their sessions with new ones. With discovery, the other replicas keep
+their IDs: stop all of them, and empty their directories before any starts.
 
 Entries stored only on the lost disks are gone. Never start another member of
 the old cluster with its old directory: a majority of them would form a second
@@ -25,7 +26,11 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
   program
     .command("recover")
     .description("Rebuild a cluster from one node after losing the quorum")
-    .option("--config <file>", "a stopped survivor (default: the OCTOPII_* variables)")
+    .addOption(
+      new Option("--config <file>", "a stopped survivor (default: the OCTOPII_* variables)").env(
+        "OCTOPII_CONFIG",
+      ),
+    )
     .option("--yes", "perform the recovery (default: only inspect the node's data)")
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
@@ -35,8 +40,12 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
       const id = discovery === undefined ? Number(node.id) : identifyReplica(discovery).id;
       const recovered = options.yes === true;
       const log = await (recovered ? recoverCluster(node) : inspectNode(node));
+      const rejoin =
+        discovery === undefined
+          ? "Start it, have others join with empty directories and new IDs"
+          : "Stop every other replica and empty its directory, even if it was just replaced. Then start all replicas";
       const nextSteps = recovered
-        ? `It is now the only member of cluster ${cluster}. Start it, have others join with empty directories and new IDs, and restart clients that had open sessions.`
+        ? `It is now the only member of cluster ${cluster}. ${rejoin}, and restart clients that had open sessions.`
         : `Nothing was changed. With --yes, node ${id} becomes the only member of cluster ${cluster} and all these entries count as committed.`;
       io.stdout.write(
         options.json
