@@ -60,6 +60,8 @@ spec:
       containers:
         - name: octopii
           image: octopii
+          # Explicit, so that applying this file reverts maintenance-patch.yaml.
+          command: [octopii]
           args: [node, --json]
           env:
             - name: POD_NAMESPACE

@@ -19,6 +19,8 @@ export interface ApiServer {
   /** Resolves once the server is ready. Rejects with its log if either program exits first. */
   waitUntilReady(): Promise<void>;
   post(path: string, resource: unknown): Promise<ApiResponse>;
+  /** Sends a strategic merge patch, as `kubectl patch` does. */
+  patch(path: string, patch: unknown): Promise<ApiResponse>;
   close(): Promise<void>;
 }
 
@@ -42,10 +44,11 @@ export async function startApiServer(
     });
     return child;
   });
-  const send = async (path: string, resource?: unknown): Promise<ApiResponse> => {
+  const send = async (method: string, path: string, resource?: unknown): Promise<ApiResponse> => {
+    const type = `application/${method === "PATCH" ? "strategic-merge-patch+json" : "json"}`;
     const outgoing = request(`https://127.0.0.1:${port}${path}`, {
-      method: resource === undefined ? "GET" : "POST",
-      headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
+      method,
+      headers: { authorization: `Bearer ${token}`, "content-type": type },
       ca: readFileSync(join(directory, "apiserver.crt")),
       agent: false,
     });
@@ -55,12 +58,13 @@ export async function startApiServer(
   };
   return {
     async waitUntilReady() {
-      while ((await send("/readyz").catch(() => null))?.status !== 200) {
+      while ((await send("GET", "/readyz").catch(() => null))?.status !== 200) {
         if (!children.every(isRunning)) throw new Error(`The API server did not start:\n${log}`);
         await sleep(200);
       }
     },
-    post: send,
+    post: (path, resource) => send("POST", path, resource),
+    patch: (path, patch) => send("PATCH", path, patch),
     async close() {
       const running = children.filter(isRunning);
       for (const child of running) child.kill("SIGKILL");

@@ -33,6 +33,8 @@ options ndots:5
 export interface Pod {
   readonly name: string;
   readonly ip: string;
+  /** Resolves with the exit code. */
+  wait(): Promise<number | null>;
   /** Whether the probe succeeds. Rejects if the container has exited. */
   probe(kind: "livenessProbe" | "readinessProbe"): Promise<boolean>;
   /** Sends SIGTERM, and SIGKILL after the grace period. Resolves with the exit code. */
@@ -46,8 +48,16 @@ export function runCommands(...commands: readonly string[]): void {
   }
 }
 
-/** Starts a pod on the bridge `hub`. `host` is the last number of its IP address. */
-export async function startPod(name: string, host: number): Promise<Pod> {
+/**
+ * Starts a pod on the bridge `hub`.
+ * @param host - The last number of its IP address.
+ * @param args - The arguments of `octopii`. Default: those in the manifest.
+ */
+export async function startPod(
+  name: string,
+  host: number,
+  args: readonly string[] = container.args,
+): Promise<Pod> {
   const ip = `10.0.0.${host}`;
   const { runAsUser, runAsGroup } = spec.securityContext;
   const child = spawn(
@@ -57,7 +67,7 @@ export async function startPod(name: string, host: number): Promise<Pod> {
       join(import.meta.dirname, "start-pod.sh"),
       ...[createRoot(name, ip), name, `${runAsUser}:${runAsGroup}`],
       ...["env", "-i", "PATH=/node/bin", `HOSTNAME=${name}`, ...listVariables(name)],
-      ...["node", "/checkout/packages/cli/dist/main.js", ...container.args],
+      ...["node", "/checkout/packages/cli/dist/main.js", ...args],
     ],
     { stdio: ["pipe", "pipe", "inherit"] },
   );
@@ -71,6 +81,7 @@ export async function startPod(name: string, host: number): Promise<Pod> {
   return {
     name,
     ip,
+    wait: () => exited.then(() => child.exitCode),
     async probe(kind) {
       if (child.exitCode !== null) throw new Error(`${name} exited with ${child.exitCode}.`);
       return await sendProbe(ip, container[kind]).catch(() => false);

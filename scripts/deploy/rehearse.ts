@@ -3,7 +3,7 @@
  * scripts/test/rehearsal.test.ts runs it in new namespaces, as `rehearse.ts DIRECTORY DNSMASQ`.
  */
 import { deepStrictEqual, strictEqual } from "node:assert";
-import { cpSync, rmSync } from "node:fs";
+import { chownSync, cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
@@ -37,6 +37,7 @@ await octopii("certs issue --authority shop-ca --client admin --role admin");
 cpSync("shop-ca/authority.pem", "authority.pem");
 cpSync(join(deployDirectory, "client.json"), "client.json");
 const initial = Array.from({ length: statefulSet.spec.replicas }, (_, ordinal) => ordinal);
+const { runAsUser, runAsGroup } = statefulSet.spec.template.spec.securityContext;
 
 const keys: string[] = [];
 
@@ -107,5 +108,28 @@ await replicas.start(3);
 await waitFor("four voters", async () => (await listVoters()).length === 4);
 await check("scale to 4", 4);
 
+await administer("backup today.backup");
+await administer("kv put after-the-backup value");
 await replicas.delete(...initial, 3);
+await Promise.all(
+  initial.map((ordinal) => {
+    const volume = `volumes/octopii-${ordinal}`;
+    renameSync(`${volume}/data`, `${volume}/old`);
+    cpSync("today.backup", `${volume}/in.backup`);
+    chownSync(`${volume}/in.backup`, runAsUser, runAsGroup);
+    return replicas.execute(ordinal, "restore", "/var/lib/octopii/in.backup");
+  }),
+);
+await replicas.start(...initial);
+await check("restore", 3);
+
+// The survivor is not the first ordinal, which must not create an empty cluster.
+await replicas.delete(...initial);
+for (const ordinal of [0, 1]) rmSync(`volumes/octopii-${ordinal}`, { recursive: true });
+await replicas.execute(2, "recover", "--yes");
+await replicas.start(...initial);
+await waitFor("three voters", async () => (await listVoters()).length === 3);
+await check("recover", 1);
+
+await replicas.delete(...initial);
 process.exit(0);

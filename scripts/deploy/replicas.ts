@@ -55,8 +55,7 @@ export class Replicas {
   /** Creates pods as the manifest's `podManagementPolicy` says, and waits until all are ready. */
   async start(...ordinals: readonly number[]): Promise<void> {
     const startOne = async (ordinal: number): Promise<void> => {
-      this.#lastHost += 1;
-      const pod = await startPod(`${statefulSet.metadata.name}-${ordinal}`, this.#lastHost);
+      const pod = await this.#createPod(ordinal);
       this.#pods.set(ordinal, pod);
       // The records appear only after the process is up, as they can in a real cluster.
       await waitFor(`${pod.name} to be live`, () => pod.probe("livenessProbe"));
@@ -69,6 +68,13 @@ export class Replicas {
     else for (const ordinal of ordinals) await startOne(ordinal);
   }
 
+  /** Runs an `octopii` command in place of a stopped replica's node. Rejects if it fails. */
+  async execute(ordinal: number, ...args: readonly string[]): Promise<void> {
+    const pod = await this.#createPod(ordinal, args);
+    const code = await pod.wait();
+    if (code !== 0) throw new Error(`"${args.join(" ")}" exited with ${code} in ${pod.name}.`);
+  }
+
   /** Deletes pods at once, and keeps their volumes. Rejects unless each exits with 0. */
   async delete(...ordinals: readonly number[]): Promise<void> {
     const deleteOne = async (ordinal: number): Promise<void> => {
@@ -79,6 +85,11 @@ export class Replicas {
       this.#writeRecords();
     };
     await Promise.all(ordinals.map(deleteOne));
+  }
+
+  #createPod(ordinal: number, args?: readonly string[]): Promise<Pod> {
+    this.#lastHost += 1;
+    return startPod(`${statefulSet.metadata.name}-${ordinal}`, this.#lastHost, args);
   }
 
   #publish(pod: Pod): void {

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import { parse } from "yaml";
 import { startApiServer } from "../deploy/api-server.js";
 import {
   deployDirectory,
@@ -111,5 +112,19 @@ describe("the files in deploy/", () => {
     }
     expect((await dryRun({ ...pod, spec: { ...spec, hostNmae: "a" } })).status).toBe(400);
     expect((await dryRun({ ...pod, spec: { ...spec, securityContext: {} } })).status).toBe(403);
+
+    const path = "/apis/apps/v1/namespaces/shop/statefulsets";
+    await server.post(path, statefulSet);
+    const patch = parse(read("maintenance-patch.yaml"));
+    const patched = await server.patch(`${path}/octopii?fieldValidation=Strict`, patch);
+    expect(patched, patched.body).toMatchObject({ status: 200, warning: undefined });
+    const [container] = template.spec.containers;
+    const [idle] = JSON.parse(patched.body).spec.template.spec.containers;
+    const { env, volumeMounts } = container;
+    expect(idle).toMatchObject({ command: ["sleep"], args: ["infinity"], env, volumeMounts });
+    expect(Object.keys(idle).filter((field) => field.endsWith("Probe"))).toEqual([]);
+    // `kubectl apply` reverts only the fields that the manifest has.
+    const fields = Object.keys(patch.spec.template.spec.containers[0]);
+    expect(Object.keys(container)).toEqual(expect.arrayContaining(fields));
   });
 });

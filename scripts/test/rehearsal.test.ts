@@ -11,7 +11,7 @@ import { repositoryRoot } from "../lib/root.js";
 /** When the first process of a PID namespace exits, the kernel ends all the others. */
 const isolate = ["--net", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
-it("keeps the data of the StatefulSet through restarts, a lost volume and scaling", {
+it("keeps the data of the StatefulSet through restarts, scaling, a restore and a recovery", {
   timeout: 400_000,
 }, async ({ skip }) => {
   const dnsmasq =
@@ -42,5 +42,7 @@ it("keeps the data of the StatefulSet through restarts, a lost volume and scalin
     "scale to 5: voters 1 2 3 4 5",
     "scale to 3: voters 1 2 3",
     "scale to 4: voters 1 2 3 4",
+    "restore: voters 1 2 3",
+    "recover: voters 1 2 3",
   ]);
 });
