@@ -14,6 +14,7 @@ export class SnapshotCalls {
   /** Calls whose snapshot is in progress. */
   #inProgress: Waiter<SnapshotMetadata>[] = [];
   #isDue = false;
+  #isStopped = false;
 
   constructor(
     snapshots: Snapshots | null,
@@ -59,6 +60,8 @@ export class SnapshotCalls {
         for (const waiter of waiters) waiter.resolve(taken);
       },
       (error: unknown) => {
+        // Stopping cancels the snapshot, and has already rejected the calls.
+        if (this.#isStopped) return;
         // Not fatal: the log grows until a later snapshot succeeds.
         this.#logger?.error({ error }, "Failed to take a snapshot");
         this.#onFailure(error);
@@ -87,7 +90,9 @@ export class SnapshotCalls {
     );
   }
 
+  /** Called once, when the node stops. */
   rejectAll(error: (outcome: "failed" | "unknown") => unknown): void {
+    this.#isStopped = true;
     for (const waiter of this.#waiting) waiter.reject(error("failed"));
     for (const waiter of this.#inProgress) waiter.reject(error("unknown"));
   }
