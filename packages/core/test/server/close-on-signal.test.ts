@@ -3,16 +3,30 @@ import { describe, expect, it } from "vitest";
 
 const source = new URL("../../dist/index.js", import.meta.url);
 
-/** Runs a process that would never end by itself, and sends it SIGTERM. */
-function terminate(close: string) {
+/** Runs a process that would never end by itself. Its clock advances only by setting `now`. */
+function run(body: string) {
   const script = `
     import { closeOnSignal } from "${source.href}";
-    closeOnSignal({ async close() { ${close} } });
+    import { EventEmitter } from "node:events";
+    let now = 0;
+    performance.now = () => now;
     setInterval(() => {}, 1000);
-    process.kill(process.pid, "SIGTERM");`;
+    ${body}`;
   const args = ["--input-type=module", "--eval", script];
-  return spawnSync(process.execPath, args, { encoding: "utf8" });
+  return spawnSync(process.execPath, args, {
+    encoding: "utf8",
+    timeout: 50_000,
+    killSignal: "SIGHUP",
+  });
 }
+
+/** Registers one target for each body of `close()`, and sends SIGTERM. */
+function terminate(...bodies: string[]) {
+  const calls = bodies.map((body) => `closeOnSignal({ async close() { ${body} } });`);
+  return run(`${calls.join("")} process.kill(process.pid, "SIGTERM");`);
+}
+
+const closeSlowly = `await new Promise((done) => setTimeout(done, 50)); console.log("closed");`;
 
 describe("closeOnSignal", { timeout: 60_000 }, () => {
   it("exits with 0 after close() has finished", () => {
@@ -26,8 +40,38 @@ describe("closeOnSignal", { timeout: 60_000 }, () => {
     expect(stderr).toContain("the disk hangs");
   });
 
-  it("lets a second signal end a close() that hangs", () => {
-    const result = terminate(`process.kill(process.pid, "SIGINT"); await new Promise(() => {});`);
+  it("ignores a duplicate signal", () => {
+    const result = terminate(`process.kill(process.pid, "SIGTERM"); ${closeSlowly}`);
+    expect(result).toMatchObject({ status: 0, stdout: "closed\n" });
+  });
+
+  it("waits for every target, even if another has closed or failed", () => {
+    expect(terminate("", closeSlowly)).toMatchObject({ status: 0, stdout: "closed\n" });
+    const result = terminate(`throw new Error("no");`, closeSlowly);
+    expect(result).toMatchObject({ signal: "SIGKILL", stdout: "closed\n" });
+  });
+
+  it("does not close a target that was removed", () => {
+    const result = run(`
+      closeOnSignal({ close: () => console.log("kept") });
+      closeOnSignal({ close: () => console.log("removed") })();
+      process.kill(process.pid, "SIGTERM");`);
+    expect(result).toMatchObject({ status: 0, stdout: "kept\n" });
+  });
+
+  it.each(["events", "cluster: { events }"])("exits with 1 after a fatal error in %s", (field) => {
+    const result = run(`
+      const events = new EventEmitter();
+      closeOnSignal({ ${field}, async close() { ${closeSlowly} } });
+      events.emit("node:stopped", { error: new Error("EIO") });`);
+    expect(result).toMatchObject({ status: 1, stdout: "closed\n" });
+    expect(result.stderr).toContain("EIO");
+  });
+
+  it("lets a later signal end a close() that hangs", () => {
+    const result = terminate(
+      `now = 501; process.kill(process.pid, "SIGINT"); await new Promise(() => {});`,
+    );
     expect(result.signal).toBe("SIGINT");
   });
 });

@@ -1,35 +1,80 @@
 import { checkArgument, describeCause, withMethods } from "@octopii/common";
+import type { NodeEvents } from "../node-event-emitter.js";
 
-const signals = ["SIGTERM", "SIGINT"] as const;
-
-/**
- * Closes a node on SIGTERM or SIGINT, and then ends the process with exit code 0. If closing fails,
- * it prints the error and kills the process. A second signal ends the process at once.
- * @param target - A node, or an object whose `close()` also stops the rest of the application.
- * @returns A function that removes the signal handlers.
- */
-export function closeOnSignal(target: { close(): unknown }): () => void {
-  checkArgument("closeOnSignal()", "target", target, withMethods("a node", "close"));
-  const remove = (): void => {
-    for (const signal of signals) process.off(signal, onSignal);
-  };
-  const onSignal = (): void => {
-    remove();
-    void closeAndExit(target);
-  };
-  for (const signal of signals) process.on(signal, onSignal);
-  return remove;
+interface Target {
+  close(): unknown;
+  readonly events?: NodeEvents;
+  readonly cluster?: { readonly events: NodeEvents };
 }
 
-async function closeAndExit(target: { close(): unknown }): Promise<void> {
-  try {
-    await target.close();
-  } catch (error) {
-    process.stderr.write(`Shutdown failed: ${describeCause(error)}\n`);
-    // `process.exit()` joins the thread pool, so it would wait for a hung disk forever.
-    process.kill(process.pid, "SIGKILL");
-    // The first process of a container ignores its own signals.
-    process.abort();
-  }
-  process.exit(0);
+const signals = ["SIGTERM", "SIGINT"] as const;
+/** A terminal, npm and a supervisor may each send a signal for one stop request. */
+const signalDebounceMs = 500;
+
+/** One entry for each call. The process exits only when all of them have closed. */
+const registrations = new Set<{ readonly target: Target }>();
+let signalledAt: number | null = null;
+let isClosing = false;
+let exitCode = 0;
+
+/**
+ * Closes a node on SIGTERM or SIGINT, and then ends the process with exit code 0. If the node stops
+ * after a fatal error, it does the same with exit code 1, so that a supervisor restarts the
+ * process. The targets of all calls close concurrently.
+ *
+ * If closing fails, it prints the error and kills the process. A signal more than 500 ms after the
+ * first ends the process at once.
+ * @param target - A node, or an object whose `close()` also stops the rest of the application. Give
+ *   such an object the node's `events`, or it is not closed after a fatal error.
+ * @returns A function that undoes this call.
+ */
+export function closeOnSignal(target: Target): () => void {
+  checkArgument("closeOnSignal()", "target", target, withMethods("a node", "close"));
+  const events = target.cluster?.events ?? target.events;
+  const registration = { target };
+  const onStopped = ({ error }: { readonly error: unknown }): void => {
+    process.stderr.write(`Exiting because a node stopped: ${describeCause(error)}\n`);
+    exitCode = 1;
+    void closeAndExit();
+  };
+  events?.on("node:stopped", onStopped);
+  if (registrations.size === 0) for (const signal of signals) process.on(signal, onSignal);
+  registrations.add(registration);
+  return () => {
+    events?.off("node:stopped", onStopped);
+    registrations.delete(registration);
+    if (registrations.size === 0) for (const signal of signals) process.off(signal, onSignal);
+  };
+}
+
+function onSignal(signal: NodeJS.Signals): void {
+  const now = performance.now();
+  signalledAt ??= now;
+  if (now - signalledAt > signalDebounceMs) killProcess(signal);
+  void closeAndExit();
+}
+
+async function closeAndExit(): Promise<void> {
+  if (isClosing) return;
+  isClosing = true;
+  let hasFailed = false;
+  const close = async (target: Target): Promise<void> => {
+    try {
+      await target.close();
+    } catch (error) {
+      process.stderr.write(`Shutdown failed: ${describeCause(error)}\n`);
+      hasFailed = true;
+    }
+  };
+  await Promise.all([...registrations].map(({ target }) => close(target)));
+  if (hasFailed) killProcess("SIGKILL");
+  process.exit(exitCode);
+}
+
+/** `process.exit()` joins the thread pool, so it would wait for a hung disk forever. */
+function killProcess(signal: NodeJS.Signals): never {
+  process.removeAllListeners(signal);
+  process.kill(process.pid, signal);
+  // The first process of a container ignores its own signals.
+  process.abort();
 }
