@@ -39,18 +39,24 @@ export interface HttpHandlerDependencies {
   readonly scheduler?: Scheduler;
 }
 
+/** The handler of one node. */
+export interface NodeHttpHandler extends HttpHandler {
+  /** Removes the node's metrics from the registry, and stops measuring the event-loop delay. */
+  close(): void;
+}
+
 /** The dashboard shows a member as down if it does not respond within this time. */
 const statusTimeoutMs = 1_000;
 
 /**
  * Creates a read-only handler for `/metrics`, `/livez`, `/readyz` and the dashboard at `/`. The
- * node need not have started. The handler authenticates no requests and needs no cleanup.
+ * node need not have started. The handler authenticates no requests.
  */
 export function createHttpHandler(
   node: ObservedNode,
   options: HttpHandlerOptions = {},
   dependencies: HttpHandlerDependencies = {},
-): HttpHandler {
+): NodeHttpHandler {
   const call = "createHttpHandler()";
   const core = "cluster" in Object(node) ? (node as { cluster: Node }).cluster : (node as Node);
   checkArgument(call, "node", core, withMethods("a node", "status", "memberStatus"));
@@ -62,14 +68,14 @@ export function createHttpHandler(
   checkDependencies(call, dependencies);
   const { registry = new Registry(), basePath, maxLagMs = 1_000 } = options;
   const { clock = systemClock, scheduler = systemScheduler } = dependencies;
-  collectMetrics(node, { registry });
+  const { close } = collectMetrics(node, { registry });
   const routes = {
     "/metrics": async () =>
       createReply(200, await registry.metrics(), { "content-type": registry.contentType }),
     ...createHealthRoutes(core, { maxLagMs, clock, scheduler }),
     ...createDashboardRoutes(createMonitor(core, clock)),
   };
-  return createRouter(routes, basePath);
+  return Object.assign(createRouter(routes, basePath), { close });
 }
 
 /** Creates a monitor that records the node's elections and alarms even while no page is open. */

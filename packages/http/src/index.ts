@@ -3,6 +3,7 @@ export {
   createHttpHandler,
   type HttpHandlerDependencies,
   type HttpHandlerOptions,
+  type NodeHttpHandler,
 } from "./create-http-handler.js";
 export {
   createDashboardHandler,

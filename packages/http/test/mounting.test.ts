@@ -1,9 +1,11 @@
+import { once } from "node:events";
 import { get, type RequestListener } from "node:http";
+import { connect } from "node:net";
 import { getRequestListener } from "@hono/node-server";
 import express from "express";
 import { Hono } from "hono";
 import { Counter, Registry } from "prom-client";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createHttpHandler, type ObservedNode, serveHttp } from "../src/index.js";
 import { createSimulatedCluster } from "./support/simulated-cluster.js";
 
@@ -77,6 +79,17 @@ describe("createHttpHandler", () => {
     expect((await fetch(`${url}/metrics`)).status).toBe(500);
   });
 
+  it("stops its timer and removes the node's metrics when it is closed", async () => {
+    const node = await createNode();
+    const registry = new Registry();
+    vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const handler = createHttpHandler(node, { registry });
+    expect(vi.getTimerCount()).toBe(1);
+    handler.close();
+    expect([vi.getTimerCount(), registry.getMetricsAsArray()]).toEqual([0, []]);
+  });
+
   it("rejects invalid arguments", async () => {
     const node = await createNode();
     expect(() => createHttpHandler(Promise.resolve(node) as never)).toThrow(/await missing/);
@@ -109,6 +122,28 @@ describe("serveHttp", () => {
     );
     expect(status).toBe(expected);
   });
+
+  it("closes an idle connection for a probe, and keeps a request in progress", async () => {
+    let onSlow = (_respond: () => void): void => undefined;
+    const received = new Promise<() => void>((resolve) => {
+      onSlow = resolve;
+    });
+    const url = await listen((request, response) =>
+      request.url === "/slow" ? onSlow(() => response.end()) : response.end(),
+    );
+    const slow = fetch(`${url}/slow`);
+    const respond = await received;
+    const closed: Promise<unknown>[] = [];
+    for (let i = 0; i < 256; i++) {
+      const socket = connect(Number(new URL(url).port), "127.0.0.1").on("error", () => undefined);
+      closed.push(new Promise((resolve) => socket.resume().once("close", resolve)));
+      await once(socket, "connect");
+    }
+    expect((await fetch(`${url}/livez`)).status).toBe(200);
+    await closed[0];
+    respond();
+    expect((await slow).status).toBe(200);
+  }, 60_000);
 
   it("rejects an address that is invalid or in use", async () => {
     await expect(serveHttp(ok, "http://localhost")).rejects.toThrow(/PORT or HOST:PORT/);

@@ -1,6 +1,6 @@
 import { once } from "node:events";
-import { createServer, type RequestListener } from "node:http";
-import { type AddressInfo, isIP } from "node:net";
+import { createServer, type RequestListener, type Server } from "node:http";
+import { type AddressInfo, isIP, type Socket } from "node:net";
 import {
   aFunction,
   checkArgument,
@@ -46,7 +46,7 @@ export async function serveHttp(
     headersTimeout: requestTimeoutMs,
     connectionsCheckingInterval: requestTimeoutMs,
   });
-  server.maxConnections = maxConnections;
+  limitConnections(server);
   try {
     await once(server.listen(port, host), "listening");
   } catch (cause) {
@@ -71,6 +71,30 @@ export async function serveHttp(
         server.closeAllConnections();
       }),
   };
+}
+
+/**
+ * At the limit, closes the connection that has been idle longest, or else the oldest.
+ * `server.maxConnections` would refuse the new one, so that idle clients could fail the probes.
+ */
+function limitConnections(server: Server): void {
+  const open = new Set<Socket>();
+  const idle = new Set<Socket>();
+  const forget = (socket: Socket): void => {
+    open.delete(socket);
+    idle.delete(socket);
+  };
+  server.on("connection", (socket) => {
+    const [oldest] = idle.size > 0 ? idle : open;
+    if (oldest !== undefined && open.size >= maxConnections) forget(oldest.destroy());
+    open.add(socket);
+    idle.add(socket);
+    socket.once("close", () => forget(socket));
+  });
+  server.on("request", ({ socket }, response) => {
+    idle.delete(socket);
+    response.once("finish", () => open.has(socket) && idle.add(socket));
+  });
 }
 
 /** Whether a `Host` header names something that an attacker's DNS server does not control. */
