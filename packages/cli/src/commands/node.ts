@@ -5,7 +5,7 @@ import type { OfferHandler } from "@octopii/shipping-lane";
 import { createStoreNode } from "@octopii/store";
 import { type Command, Option } from "commander";
 import { parseHttpAddress } from "../argument-parsers.js";
-import type { CommandContext, Io } from "../command.js";
+import { type CommandContext, type Io, usageError } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
 import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
@@ -82,7 +82,7 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
         .default("info")
         .env("OCTOPII_LOG_LEVEL"),
     )
-    .addOption(new Option("--json", "log one JSON object per line").env("OCTOPII_LOG_JSON"))
+    .option("--json", "log one JSON object per line (env: OCTOPII_LOG_JSON=true)")
     .addHelpText("after", help)
     .action(async (options: NodeCommandOptions) => {
       context.exitCode = await runNode(options, context.io);
@@ -93,11 +93,12 @@ async function runNode(
   { config: configPath, http, inbox, logLevel: level, json }: NodeCommandOptions,
   io: Io,
 ): Promise<number> {
+  const isJson = json ?? readBoolean(io, "OCTOPII_LOG_JSON");
   const options = readNodeConfig(configPath);
   const logger = createLineLogger(
     (line) => io.stderr.write(line),
     level,
-    json ? jsonLine : textLine,
+    isJson ? jsonLine : textLine,
   );
   const onOffer: OfferHandler =
     inbox === undefined
@@ -113,11 +114,12 @@ async function runNode(
       if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
     },
   });
+  const handler = http === undefined ? null : createHttpHandler(node);
   let server: HttpServer | null = null;
   try {
     // Listen first, so that the probes respond while the node loads its log.
-    if (http !== undefined) {
-      server = await serveHttp(createHttpHandler(node), http);
+    if (http !== undefined && handler !== null) {
+      server = await serveHttp(handler, http);
       logger.info({ url: server.url }, "HTTP server started");
     }
     await startUnlessStopping(node, shutdown);
@@ -137,8 +139,16 @@ async function runNode(
     return reason.by === "request" ? 0 : 1;
   } finally {
     await server?.close();
+    handler?.close();
     shutdown.release();
   }
+}
+
+/** Commander would set a flag whenever its variable exists, even with the value `false`. */
+function readBoolean(io: Io, variable: string): boolean {
+  const text = io.env[variable]?.trim() || "false";
+  if (text === "true" || text === "false") return text === "true";
+  throw usageError(`${variable} must be true or false, not "${text}"`);
 }
 
 async function closeOrKill(node: { close(): Promise<void> }, io: Io): Promise<void> {

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { readEnvironment } from "../../src/index.js";
+import { createNode, keyValueStore, readEnvironment } from "../../src/index.js";
 import { nodeOptionNames } from "../../src/server/resolve-options.js";
 
 function read(variables: Record<string, string>) {
@@ -44,6 +44,23 @@ describe("readEnvironment", () => {
     });
     expect(warnings).toEqual([]);
   });
+
+  it.each(["PRE_VOTE", "CHECK_QUORUM", "LEASE_READS", "FORWARD_PROPOSALS", "JOIN"])(
+    "accepts false for OCTOPII_%s, and lets createNode reject other spellings",
+    (name) => {
+      const variable = `OCTOPII_${name}`;
+      expect(Object.values(read({ [variable]: "false" }).options)).toEqual([false]);
+      const members = [{ id: 1, address: "a:7001" }];
+      const base = { id: 1, cluster: "a", directory: "/a", certificates: "/b", members };
+      const create = (text: string) => () =>
+        createNode(
+          { ...base, ...read({ [variable]: text }).options },
+          { stateMachine: keyValueStore() },
+        );
+      expect(create("false")).not.toThrow();
+      for (const text of ["0", "no", "False"]) expect(create(text)).toThrow(/must be/);
+    },
+  );
 
   it("warns about a misspelled variable, but not about those of a Kubernetes service", () => {
     const { options, warnings } = read({
