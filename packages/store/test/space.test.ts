@@ -3,6 +3,8 @@ import { defineStore, table } from "../src/index.js";
 import { startCluster } from "./support/cluster.js";
 
 const text = "x".repeat(1_000);
+const step = "x".repeat(15);
+const logs = Array.from({ length: 400 }, (_, i) => `log${i}`);
 const noSpace = { code: "OCTOPII_STORE_NO_SPACE", outcome: "failed" };
 
 function createStore(onEffect: () => void = () => undefined) {
@@ -17,6 +19,11 @@ function createStore(onEffect: () => void = () => undefined) {
         db.rows.set(key.toUpperCase(), text);
         db.rows.delete(key);
       },
+      createLogs({ db }) {
+        for (const key of logs) db.rows.set(key, "");
+      },
+      append: ({ db }, key: string) => db.rows.set(key, (db.rows.get(key) ?? "") + step),
+      echo: () => text,
       count: ({ db }, count: number) => db.counts.set("n", count),
       later({ schedule, enqueue }, key: string) {
         schedule({ key: "put", afterMs: 1_000 }, "put", key);
@@ -49,6 +56,35 @@ it("stops concurrent commands at the quota, and accepts those that do not grow t
   await world.runFor(1_100);
   expect(nodes.flatMap((node) => node.cluster.status().alarms)).toEqual([]);
   await run(commands.put("new", { idempotencyKey: "a" }));
+});
+
+it("limits the total of small steps beyond the quota", async () => {
+  const cluster = await startCluster(createStore(), () => ({ maxDataBytes: 1_000 }));
+  const { commands } = cluster.leader();
+  await cluster.run(commands.createLogs());
+  const accepted: number[] = [];
+  for (let round = 0; round < 12; round++) {
+    const steps = logs.map((key) => commands.append(key));
+    const results = await cluster.run(Promise.allSettled(steps));
+    accepted.push(results.filter(({ status }) => status === "fulfilled").length);
+  }
+  const total = accepted.reduce((sum, count) => sum + count);
+  expect(total * step.length).toBeGreaterThan(60 * 1024);
+  expect(total * step.length).toBeLessThanOrEqual(64 * 1024);
+  await expect(cluster.run(commands.append("log0"))).rejects.toMatchObject(noSpace);
+  await cluster.run(commands.remove("log1"));
+  await cluster.run(commands.append("log0"));
+});
+
+it("counts idempotency keys, and still replays results and deletes at the quota", async () => {
+  const cluster = await startCluster(createStore(), () => ({ maxDataBytes: 5_000 }));
+  const { commands } = cluster.leader();
+  const echo = (key: number) => cluster.run(commands.echo(undefined, { idempotencyKey: `${key}` }));
+  await cluster.run(commands.append("log0").then(() => commands.append("log1")));
+  for (let key = 0; key < 5; key++) await echo(key);
+  await expect(echo(5)).rejects.toMatchObject(noSpace);
+  expect(await echo(0)).toBe(text);
+  await cluster.run(commands.remove("log0", { idempotencyKey: "remove" }));
 });
 
 it("keeps the size of the data across a snapshot and a restart", async () => {

@@ -1,6 +1,7 @@
 import { describeCause, toHex } from "@octopii/common";
 import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
 import { StoreError } from "../definition/errors.js";
+import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../machine/data-size.js";
 import {
   type Entry,
   type EntryTransaction,
@@ -65,6 +66,8 @@ export class Executor implements Submitter {
   readonly #inFlight: Batch[] = [];
   /** Null while this node does not execute. */
   #idPrefix: string | null = null;
+  /** The size up to which small steps may grow the data during the current shortage. */
+  #toleratedDataBytes: number | null = null;
   #sequence = 0;
   #isScheduled = false;
   /** The latest store time that was read, and the monotonic time of that reading. */
@@ -102,6 +105,7 @@ export class Executor implements Submitter {
   start(term: number): void {
     this.#abandon(0, "unknown", "the leader changed");
     // A term has one leader. The random part covers terms that repeat after a forced recovery.
+    this.#toleratedDataBytes = null;
     this.#idPrefix = `${term.toString(36)}-${toHex(this.#dependencies.random.bytes(8))}-`;
   }
 
@@ -207,7 +211,8 @@ export class Executor implements Submitter {
   #run(job: Job, { time, revision }: Batch): OverlayTransaction {
     const maxBytes =
       this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
-    const isLimited = this.#dependencies.hasQuota === true || this.#getShortage(0) !== null;
+    const isLimited =
+      this.#dependencies.hasQuota === true || this.#getShortage(0, Infinity) !== null;
     const getShortage = isLimited ? this.#getShortage : null;
     const tx = new OverlayTransaction(this.#overlay, time, revision + 1, maxBytes, getShortage);
     try {
@@ -223,10 +228,15 @@ export class Executor implements Submitter {
   }
 
   /** Counts the entries in flight, so that concurrent commands cannot overshoot the quota. */
-  readonly #getShortage = (growthBytes: number): string | null => {
+  readonly #getShortage = (growthBytes: number, stepBytes: number): string | null => {
     let pendingBytes = growthBytes;
     for (const batch of this.#inFlight) pendingBytes += batch.growthBytes;
-    return this.#dependencies.getSpaceShortage?.(pendingBytes) ?? null;
+    const shortage = this.#dependencies.getSpaceShortage?.(pendingBytes) ?? null;
+    if (shortage === null) this.#toleratedDataBytes = null;
+    if (shortage === null || stepBytes > maxToleratedStepBytes) return shortage;
+    const dataBytes = this.#dependencies.machine.head.dataBytes + pendingBytes;
+    this.#toleratedDataBytes ??= dataBytes + maxToleratedGrowthBytes;
+    return dataBytes + stepBytes > this.#toleratedDataBytes ? shortage : null;
   };
 
   #propose(batch: Batch): void {

@@ -2,7 +2,7 @@ import { StoreError } from "../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../definition/table.js";
 import { measureRow, type Write } from "../encoding/rows.js";
 import type { EngineReader } from "../engine/engine.js";
-import { maxIgnoredGrowthBytes, measureGrowth } from "../machine/data-size.js";
+import { measureGrowth } from "../machine/data-size.js";
 import { type EntryTransaction, transactionHeaderBytes } from "../machine/entry.js";
 import type { Overlay } from "./overlay.js";
 import { type RowAccess, RowTable } from "./row-table.js";
@@ -24,6 +24,8 @@ export interface Transaction extends ReadTransaction {
   readonly revision: number;
   /** The writes so far, in order. */
   readonly writes: readonly Write[];
+  /** By how much the writes change the size of the data. 0 if space cannot be short. */
+  readonly growthBytes: number;
   table<Value, K extends Key = string>(name: string): Table<Value, K>;
   /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
   attempt<T>(work: () => T): T;
@@ -90,8 +92,8 @@ export class ReadView implements ReadTransaction, RowAccess {
   }
 }
 
-/** Returns why the data must not grow further after `growthBytes` of this transaction, or null. */
-export type GetShortage = (growthBytes: number) => string | null;
+/** Returns why the data must not grow by `stepBytes` after this transaction's `growthBytes`. */
+export type GetShortage = (growthBytes: number, stepBytes: number) => string | null;
 
 /** Writes directly to the overlay, and keeps an undo log. */
 export class OverlayTransaction extends ReadView implements Transaction {
@@ -122,7 +124,6 @@ export class OverlayTransaction extends ReadView implements Transaction {
     this.#getShortage = getShortage;
   }
 
-  /** By how much the writes change the size of the data. */
   get growthBytes(): number {
     return this.#growth.at(-1) ?? 0;
   }
@@ -160,8 +161,8 @@ export class OverlayTransaction extends ReadView implements Transaction {
     const before = this.growthBytes;
     return this.attempt(() => {
       const result = work();
-      const shortage =
-        this.growthBytes - before > maxIgnoredGrowthBytes ? getShortage(before) : null;
+      const stepBytes = this.growthBytes - before;
+      const shortage = stepBytes > 0 ? getShortage(before, stepBytes) : null;
       if (shortage !== null) throw new StoreError("OCTOPII_STORE_NO_SPACE", shortage);
       return result;
     });

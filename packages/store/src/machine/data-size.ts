@@ -1,21 +1,26 @@
 import type { Write } from "../encoding/rows.js";
 import type { EngineReader } from "../engine/engine.js";
 
-// The data consists of the application's rows and the inputs of its timers, effects and dead
-// letters. The other system rows expire by themselves, and deleting data would not shrink them.
+// The data consists of the application's rows, the inputs of its timers, effects and dead letters,
+// and its idempotency keys. The other system rows have limits of their own.
+const countedSystemRows = /^\$(taskInputs|idempotencyKeys|idempotencyExpiries)\0/;
 
 /** Approximates a row's index entry. */
 const rowOverheadBytes = 32;
 
 /**
- * The growth that counts as keeping the data. Integers have a variable length, so a counter or a
- * revision in a row gains a byte now and then. It is less than any new row.
+ * The growth of one command that is tolerated while space is short. Integers have a variable
+ * length, so a counter or a revision in a row gains a byte now and then. It is less than any new
+ * row.
  */
-export const maxIgnoredGrowthBytes = 16;
+export const maxToleratedStepBytes = 16;
+
+/** The total of those steps that one leader tolerates during one shortage. */
+export const maxToleratedGrowthBytes: number = 64 * 1024;
 
 /** Returns by how many bytes a write changes the size of the data in `reader`. */
 export function measureGrowth(reader: EngineReader, { key, value }: Write): number {
-  if (key[0] === "$" && !key.startsWith("$taskInputs\0")) return 0;
+  if (key[0] === "$" && !countedSystemRows.test(key)) return 0;
   const length = reader.getLength === undefined ? reader.get(key)?.length : reader.getLength(key);
   return measure(key, value?.length) - measure(key, length);
 }

@@ -14,7 +14,7 @@ const getExpiries = (tx: Transaction) => tx.table<true, [number, string]>("$idem
 
 /**
  * Returns the result stored under `key`, or calls `run` and stores its result.
- * @throws {StoreError} `IDEMPOTENCY_KEY_REUSED`, or the error of `run`, which is not stored.
+ * @throws {StoreError} `IDEMPOTENCY_KEY_REUSED`, `NO_SPACE`, or the error of `run`. None is stored.
  */
 export function runWithKey(tx: Transaction, key: string, call: Call, run: () => Result): Result {
   const fingerprint = getFingerprint(call);
@@ -24,14 +24,24 @@ export function runWithKey(tx: Transaction, key: string, call: Call, run: () => 
     const message = `The idempotency key ${JSON.stringify(key)} was used with another command or input. Use a new key for each request.`;
     throw new StoreError("OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", message);
   }
-  if (record !== undefined) getExpiries(tx).delete([record[0], key]);
+  const before = tx.growthBytes;
   const result = run();
+  const store = (): void => {
+    if (record !== undefined) getExpiries(tx).delete([record[0], key]);
+    storeResult(tx, key, fingerprint, result);
+  };
+  // A command that grew the data has passed the check, and a deletion must always succeed.
+  if (tx.growthBytes === before) tx.attemptIfSpace(store);
+  else store();
+  return result;
+}
+
+function storeResult(tx: Transaction, key: string, fingerprint: string, result: Result): void {
   const expiresAt = tx.now + keyRetentionMs;
   getRecords(tx).set(key, [expiresAt, fingerprint, result]);
   getExpiries(tx).set([expiresAt, key], true);
   // Deleting more keys than are added lets a backlog shrink at any rate of commands.
   deleteExpiredKeys(tx);
-  return result;
 }
 
 /** Deletes up to two expired keys. Returns whether there are more. */
