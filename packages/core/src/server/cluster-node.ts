@@ -410,6 +410,7 @@ class ClusterNode extends AdminBase implements Node {
 
   async #shutDown(): Promise<void> {
     this.#leaderPolls.close();
+    this.#backups.stop();
     if (this.#running === null) this.#isAccepting = false;
     else {
       const handover = new Handover(this.#context, this.#running);

@@ -124,8 +124,7 @@ export class DiskMonitor {
   #checkFreeSpace(usage: DiskUsage): void {
     const { config, dependencies } = this.#context;
     const { group, memberCalls } = this.#components;
-    const minFreeBytes =
-      config.minFreeBytes ?? Math.min(defaultMinFreeBytes, (usage.totalBytes ?? 0) / 10);
+    const minFreeBytes = getMinFreeBytes(config, usage.totalBytes ?? 0);
     const wasLow = this.#isLow;
     this.#isLow = usage.freeBytes !== null && usage.freeBytes < minFreeBytes;
     if (this.#isLow) {
@@ -141,6 +140,10 @@ export class DiskMonitor {
       if (member !== config.id) memberCalls.notify(member, diskLowMethod, this.#isLow, {});
   }
 }
+
+/** Returns the `minFreeBytes` option, or its default for a file system of `totalBytes`. */
+export const getMinFreeBytes = (config: Context["config"], totalBytes: number): number =>
+  config.minFreeBytes ?? Math.min(defaultMinFreeBytes, totalBytes / 10);
 
 const describeLowDisk = (id: NodeId): string =>
   `Node ${id} has less free disk space than minFreeBytes, so writes that grow the data are rejected. Free or add space on that node, or delete data.`;

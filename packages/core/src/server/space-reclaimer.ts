@@ -5,7 +5,7 @@ import type { DiskUsage } from "../types/status.js";
 /** A snapshot that takes longer still completes, and still compacts the log. */
 const snapshotTimeoutMs = 60_000;
 /** Both steps write a copy first. A copy that filled the disk would make the next append fail. */
-const reservedBytes = 128 * 1024;
+export const reservedBytes: number = 128 * 1024;
 
 /**
  * Frees space on a low disk. Deleted data stays in the log and in the last snapshot until a new

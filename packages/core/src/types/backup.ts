@@ -40,6 +40,9 @@ export interface BackupSchedule {
   readonly directory: string;
   /** The time between backups. Default: 3,600,000, one hour. */
   readonly intervalMs?: number;
-  /** How many of this node's backups of the current cluster to keep. Default: 24. */
+  /**
+   * How many of this node's backups of the current cluster to keep. Fewer are kept if the volume is
+   * full. Default: 24.
+   */
   readonly keep?: number;
 }

@@ -13,9 +13,11 @@ import type {
   BackupSchedule,
   BackupTarget,
 } from "../../types/backup.js";
-import { CoreError } from "../../types/errors.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
 import { haltedError } from "../../types/halt.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { expectSpaceForFile, getMissingBytes } from "./backup-space.js";
+import { verifyBackup } from "./restore-backup.js";
 import { takeBackup } from "./take-backup.js";
 
 /** What {@link NodeBackups} needs from its node. */
@@ -53,6 +55,7 @@ export class NodeBackups {
   readonly #context: NodeContext;
   readonly #host: BackupsHost;
   readonly #prefix: string;
+  readonly #stopping = new AbortController();
 
   constructor(context: NodeContext, host: BackupsHost) {
     this.#context = context;
@@ -61,7 +64,8 @@ export class NodeBackups {
   }
 
   write(target: BackupTarget, options: BackupOptions): Promise<BackupInfo> {
-    const open = (signal?: AbortSignal): BackupMessages => this.#take(signal, false);
+    const open = (signal?: AbortSignal): BackupMessages =>
+      typeof target === "string" ? this.#takeForFile(target, signal) : this.#take(signal, false);
     return writeBackup(open, target, options, this.#context.dependencies);
   }
 
@@ -71,7 +75,13 @@ export class NodeBackups {
     const { backup } = this.#context.config;
     if (backup === null) return;
     const run = (task: TaskContext): Promise<void> => this.#runSchedule(backup, task);
-    this.#context.dependencies.background.tasks.spawn(run, { name: "backups", onClose: "cancel" });
+    const options = { name: "backups", onClose: "cancel", signal: this.#stopping.signal } as const;
+    this.#context.dependencies.background.tasks.spawn(run, options);
+  }
+
+  /** Cancels the schedule. Call it before the node rejects calls, which would fail a backup. */
+  stop(): void {
+    this.#stopping.abort();
   }
 
   async *#serve(signal: AbortSignal): BackupMessages {
@@ -79,6 +89,14 @@ export class NodeBackups {
       yield* this.#take(signal, true);
     } catch (error) {
       throw toRpcError(error);
+    }
+  }
+
+  async *#takeForFile(path: string, signal: AbortSignal | undefined): BackupMessages {
+    for await (const message of this.#take(signal, false)) {
+      if (!(message instanceof Uint8Array))
+        await expectSpaceForFile(this.#context, getParentDirectory(path) ?? ".", message.bytes);
+      yield message;
     }
   }
 
@@ -125,12 +143,59 @@ export class NodeBackups {
     const time = Math.floor(clock.wallTime());
     const path = `${directory}/${this.#prefix}${time}-${this.#host.getClusterId()}.backup`;
     await this.#makeDirectory(directory);
-    const { index, bytes } = await this.write(path, { signal });
+    const { index, bytes } = await this.#writeOrPrune(directory, path, signal);
     this.lastScheduledAt = time;
     logger.info({ path, index, bytes }, "Scheduled backup written");
     // The new file is not the last one if the clock has been set back.
     const others = (await this.#list(directory)).filter((file) => file.path !== path);
     for (const file of others.reverse().slice(keep - 1)) await fileSystem.remove(file.path);
+  }
+
+  async #writeOrPrune(directory: string, path: string, signal: AbortSignal): Promise<BackupInfo> {
+    for (;;) {
+      try {
+        return await this.write(path, { signal });
+      } catch (error) {
+        const missingBytes = getMissingBytes(error);
+        if (missingBytes === 0 || !(await this.#prune(directory, missingBytes))) throw error;
+      }
+    }
+  }
+
+  /**
+   * Deletes this node's oldest backups to free `missingBytes`, except for the newest valid one.
+   * @returns False, with nothing deleted, if they are too small.
+   */
+  async #prune(directory: string, missingBytes: number): Promise<boolean> {
+    const { fileSystem, logger } = this.#context.dependencies;
+    const paths = (await this.#list(directory)).map(({ path }) => path);
+    const kept = await this.#findNewestValid(paths);
+    const doomed = [];
+    let freedBytes = 0;
+    for (const path of paths) {
+      if (path === kept || freedBytes >= missingBytes) continue;
+      doomed.push(path);
+      freedBytes += (await fileSystem.stat(path, { mayHang: true })).size;
+    }
+    if (kept === null || freedBytes < missingBytes) return false;
+    for (const path of doomed) {
+      await fileSystem.remove(path);
+      logger.warn({ path }, "Deleted a backup early to free space");
+    }
+    return true;
+  }
+
+  async #findNewestValid(paths: readonly string[]): Promise<string | null> {
+    const { fileSystem } = this.#context.dependencies;
+    for (const path of paths.toReversed()) {
+      try {
+        await verifyBackup(path, { fileSystem });
+        return path;
+      } catch (error) {
+        if (!isCoreError(error, "OCTOPII_CORE_BACKUP_INVALID")) throw error;
+      }
+    }
+    return null;
   }
 
   /** Creates a directory and its missing parents durably. */

@@ -5,6 +5,7 @@ import { encodeBackup } from "../../storage/backups/backup-format.js";
 import type { BackupMessages } from "../../storage/backups/write-backup.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { expectSpaceForSnapshot } from "./backup-space.js";
 
 /** What a backup needs from its node. */
 interface BackupHost {
@@ -40,6 +41,7 @@ export async function* takeBackup(host: BackupHost, signal?: AbortSignal): Backu
   let hasStarted = false;
   for (let attempt = 1; !hasStarted; attempt++) {
     try {
+      await expectSpaceForSnapshot(host.context, host.expectRunning());
       let metadata = await raft.snapshot(limits);
       // The call may have joined a snapshot that began before the last write.
       while (metadata.index < appliedIndex) metadata = await raft.snapshot(limits);

@@ -67,7 +67,8 @@ export async function writeBackup(
     if (isCoreError(cause)) throw cause;
     const name = typeof target === "string" ? target : "the stream";
     const message = `The backup to ${name} failed: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the destination and its free space, then retry.`;
-    throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
+    const details = { destination: name };
+    throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause, details });
   }
 }
 

@@ -1,0 +1,67 @@
+import { getErrorCode } from "@octopii/common";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import { getMinFreeBytes } from "../disk-monitor.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
+import { reservedBytes } from "../space-reclaimer.js";
+
+/** A backup file does not fit into its directory. */
+class DestinationFullError extends Error {
+  readonly missingBytes: number;
+
+  constructor(neededBytes: number, freeBytes: number) {
+    super(`it needs ${neededBytes} free bytes, but the file system has ${freeBytes}`);
+    this.missingBytes = neededBytes - freeBytes;
+  }
+}
+
+/** Returns null if the size is unknown. Some network file systems report a size of 0. */
+async function getSpace({ dependencies }: NodeContext, directory: string) {
+  const space = await dependencies.fileSystem.getSpace?.(directory).catch(() => undefined);
+  return space?.totalBytes ? space : null;
+}
+
+/**
+ * A snapshot that filled the data volume would make the next append fail, which stops the node. A
+ * snapshot may use part of `minFreeBytes`, so that small data can be backed up from a low disk.
+ * @throws {CoreError} `BACKUP_FAILED`.
+ */
+export async function expectSpaceForSnapshot(
+  context: NodeContext,
+  { group, snapshots }: RunningNode,
+): Promise<void> {
+  const { config, dependencies } = context;
+  const space = await getSpace(context, config.directory);
+  const { appliedIndex, snapshotIndex } = group.raft.status();
+  if (space === null || snapshotIndex >= appliedIndex) return;
+  const lastBytes = snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(0, snapshotIndex);
+  const bytes = Math.max(lastBytes, dependencies.stateMachine.getDataBytes?.() ?? 0);
+  const marginBytes = Math.min(bytes, getMinFreeBytes(config, space.totalBytes));
+  const neededBytes = Math.ceil(bytes + marginBytes + reservedBytes);
+  if (neededBytes <= space.freeBytes) return;
+  const message = `Node ${config.id} needs ${neededBytes} free bytes in ${config.directory} to take the snapshot for a backup, but has ${space.freeBytes}. Free disk space, or back up another member.`;
+  throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
+}
+
+/** Throws unless a file of `bytes` fits into `directory` and leaves the node its `minFreeBytes`. */
+export async function expectSpaceForFile(
+  context: NodeContext,
+  directory: string,
+  bytes: number,
+): Promise<void> {
+  const space = await getSpace(context, directory);
+  if (space === null) return;
+  // File systems have no portable identity. Mistaking another one for the data volume is safe.
+  const dataSpace = await getSpace(context, context.config.directory);
+  const isDataVolume = dataSpace?.totalBytes === space.totalBytes;
+  const marginBytes = isDataVolume ? getMinFreeBytes(context.config, space.totalBytes) : 0;
+  const neededBytes = Math.ceil(bytes + marginBytes);
+  if (neededBytes > space.freeBytes) throw new DestinationFullError(neededBytes, space.freeBytes);
+}
+
+/** Returns at least how many bytes the destination of a failed backup lacked, or 0. */
+export function getMissingBytes(error: unknown): number {
+  if (!isCoreError(error) || error.details.destination === undefined) return 0;
+  if (error.cause instanceof DestinationFullError) return error.cause.missingBytes;
+  const code = getErrorCode(error.cause);
+  return code === "ENOSPC" || code === "EDQUOT" ? 1 : 0;
+}
