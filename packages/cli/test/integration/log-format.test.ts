@@ -1,12 +1,13 @@
 import { join } from "node:path";
-import { beforeAll, expect, it, vi } from "vitest";
+import { afterEach, beforeAll, expect, it, vi } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
 import { checkBuild, octopii, start } from "../support/program.js";
 import { createSingleNode } from "../support/single-node.js";
 
-vi.setConfig({ testTimeout: 120_000, unstubEnvs: true });
+vi.setConfig({ testTimeout: 120_000 });
 const root = temporaryDirectory();
 beforeAll(checkBuild);
+afterEach(() => void vi.unstubAllEnvs());
 
 it.each([true, false])("selects the log format with OCTOPII_LOG_JSON=%s", async (isJson) => {
   const config = (await createSingleNode(join(root, `${isJson}`))).configure("good", {});
