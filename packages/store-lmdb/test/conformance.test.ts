@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { engineSuite } from "@octopii/store/conformance";
@@ -20,4 +20,12 @@ it("rejects an unusable directory and a second node", async () => {
   await engine.persistence?.open(createDirectory());
   await expect(engine.persistence?.open(createDirectory())).rejects.toMatchObject(failed);
   await engine.close();
+});
+
+it("creates a database that other users cannot read", async () => {
+  const engine = lmdbEngine();
+  const directory = createDirectory();
+  await engine.persistence?.open(directory);
+  await engine.close();
+  expect(statSync(join(directory, "data.mdb")).mode & 0o77).toBe(0);
 });

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import type { File } from "@octopii/interfaces";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
@@ -165,6 +165,12 @@ describe("directories", () => {
       });
     },
   );
+
+  test("creates directories that other users cannot enter", async () => {
+    await fileSystem.makeDirectory(`${directory}/a/b`);
+    for (const path of ["a", "a/b"])
+      expect((await stat(`${directory}/${path}`)).mode & 0o77).toBe(0);
+  });
 
   test("creates parents, lists names in order, and syncs", async () => {
     await fileSystem.makeDirectory(`${directory}/a/b/c`);

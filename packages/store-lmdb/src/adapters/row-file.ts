@@ -31,7 +31,7 @@ export class RowFile {
   constructor(directory: string) {
     // Without `overlappingSync`, a commit resolves after its fsync.
     const options = { noSubdir: false, overlappingSync: false, eventTurnBatching: false };
-    this.#root = open({ path: directory, ...options });
+    this.#root = open({ path: directory, ...options, ...{ permissionsMode: 0o600 } });
     const openDatabase = (name: string): Rows =>
       this.#root.openDB({ name, encoding: "binary", ...{ keyEncoder } });
     this.#meta = openDatabase("meta");

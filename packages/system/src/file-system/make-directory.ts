@@ -3,8 +3,9 @@ import { dirname } from "node:path";
 import { callForValue, callVoid, errnoCode } from "./callbacks.js";
 
 /**
- * Creates a directory and any missing parents. Node's recursive `mkdir` loops forever on file
- * systems such as `/proc`, which return `ENOENT` although the parent exists.
+ * Creates a directory and any missing parents, accessible only to their owner. Node's recursive
+ * `mkdir` loops forever on file systems such as `/proc`, which return `ENOENT` although the parent
+ * exists.
  */
 export async function makeDirectory(path: string): Promise<void> {
   try {
@@ -19,7 +20,7 @@ export async function makeDirectory(path: string): Promise<void> {
 
 async function makeOne(path: string): Promise<void> {
   try {
-    await callVoid((done) => mkdir(path, done));
+    await callVoid((done) => mkdir(path, 0o700, done));
   } catch (error) {
     if (errnoCode(error) === "EEXIST" && (await isDirectory(path))) return;
     throw error;
