@@ -1,5 +1,5 @@
 import { getErrorMessage } from "@octopii/common";
-import type { NodeId } from "@octopii/interfaces";
+import type { NodeId, PeerIdentity, Transport } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
 import { type Client, createClient } from "../client/client.js";
 import type { TaskContext } from "../runtime/task.js";
@@ -86,14 +86,28 @@ export async function joinCluster(
   }
 }
 
-/** Creates a client of one address. It borrows the node's transport and does not close it. */
+/**
+ * Creates a client of one address. It borrows the node's transport and does not close it. A dial
+ * fails if the peer's certificate is revoked.
+ * @param onDialed - Receives the identity in the certificate of each admitted peer.
+ */
 export function createNodeClient(
-  { dependencies: { clock, scheduler, random, logger } }: NodeContext,
+  { permissions, dependencies: { clock, scheduler, random, logger } }: NodeContext,
   { transport }: RunningNode,
   address: string,
+  onDialed?: (peer: PeerIdentity) => void,
 ): Client {
-  const shared = {
-    connect: transport.connect.bind(transport),
+  const shared: Transport = {
+    async connect(target, options) {
+      const connection = await transport.connect(target, options);
+      const { peer } = connection;
+      if (!permissions.gate.admit(connection))
+        throw new Error(
+          `The certificate of ${peer.name} at ${target} is revoked. Give the node a new one.`,
+        );
+      onDialed?.(peer);
+      return connection;
+    },
     listen: transport.listen.bind(transport),
     close: () => Promise.resolve(),
   };

@@ -1,7 +1,10 @@
+import type { Connection } from "@octopii/interfaces";
+import { createRpc } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createNode, identifyReplica, keyValueStore } from "../../src/index.js";
-import { ReplicaSet } from "../support/replica-set.js";
+import { statusMethod } from "../../src/protocol/methods.js";
+import { createReplicaIdentity, ReplicaSet } from "../support/replica-set.js";
 
 beforeAll(prepareWalrus);
 
@@ -202,6 +205,31 @@ describe("scaling", () => {
     expect(set.node(1).membership().slice(3)).toMatchObject([{ id: 5, membership: "learner" }]);
     set.isHidden = () => false;
     await set.expectVoters(...five);
+  });
+
+  it.each([
+    ["a revoked certificate", { serialNumber: "0BAD" }],
+    ["another node's certificate", { nodeId: 9 }],
+    ["another cluster's certificate", { cluster: "other" }],
+  ])("does not readmit a replica whose name leads to %s", async (_, changes) => {
+    const set = await startSet(10, [1, 2, 3, 4]);
+    await remove(set, 4);
+    await set.world.runUntilSettled(set.node(1).revokeCertificate("0BAD"));
+    const identity = { ...createReplicaIdentity(4), ...changes };
+    const host = set.world.process("10.0.0.9", { identity });
+    const rpc = createRpc({ clock: host.clock, scheduler: host.scheduler });
+    const status = set.node(4).status();
+    rpc.router.handle(statusMethod, () => status);
+    const onConnection = (connection: Connection): void => rpc.serve(connection);
+    await set.world.runUntilSettled(
+      host.transport.listen({ address: "0.0.0.0:7001", onConnection }),
+    );
+    set.redirects.set(4, "10.0.0.9");
+    set.start(3, 4);
+    await set.world.runFor(8_000);
+    expect(set.node(1).membership()).toHaveLength(3);
+    set.redirects.clear();
+    await set.expectVoters(1, 2, 3, 4);
   });
 });
 

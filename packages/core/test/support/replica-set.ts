@@ -1,4 +1,4 @@
-import type { ResolveHost, Transport } from "@octopii/interfaces";
+import type { PeerIdentity, ResolveHost, Transport } from "@octopii/interfaces";
 import { createSimulation, type World } from "@octopii/testing";
 import { expect } from "vitest";
 import {
@@ -23,6 +23,12 @@ const createOptions = (size: number, id: number): NodeOptions => ({
   discovery: { name: `${service}:7001`, size, hostname: `octopii-${id - 1}` },
 });
 
+/** Node N has the serial number `0N`. */
+export const createReplicaIdentity = (id: number): PeerIdentity => ({
+  ...createIdentity(id).identity,
+  serialNumber: `0${id}`,
+});
+
 /** Identical simulated replicas behind a DNS server, addressed by node ID. */
 export class ReplicaSet {
   readonly world: World;
@@ -38,6 +44,8 @@ export class ReplicaSet {
   isHidden: (asker: number, id: number) => boolean = () => false;
   /** Further options for the replicas that start from now on. */
   options: Pick<NodeOptions, "maxAppendBytes"> = {};
+  /** Replaces the IP address in the record of one replica's own name. */
+  readonly redirects: Map<number, string> = new Map();
   readonly #created = new Set<number>();
   readonly #keys: string[] = [];
 
@@ -54,7 +62,7 @@ export class ReplicaSet {
     for (const id of ids) {
       const process = this.#created.has(id)
         ? this.world.process(getIp(id)).restart()
-        : this.world.process(getIp(id), createIdentity(id));
+        : this.world.process(getIp(id), { identity: createReplicaIdentity(id) });
       this.#created.add(id);
       this.records.add(id);
       const { clock, scheduler, random, fileSystem } = process;
@@ -165,7 +173,8 @@ export class ReplicaSet {
       const [first, ...others] = [...this.records]
         .filter((id) => host === service || host === `octopii-${id - 1}.${service}`)
         .filter((id) => !this.isHidden(asker, id))
-        .map((id) => ({ host: getIp(id), family: 4 }) as const);
+        .map((id) => (host === service ? undefined : this.redirects.get(id)) ?? getIp(id))
+        .map((ip) => ({ host: ip, family: 4 }) as const);
       if (first === undefined) throw new Error(`getaddrinfo ENOTFOUND ${host}`);
       return [first, ...others];
     };

@@ -1,5 +1,5 @@
 import { formatAddress, getErrorMessage, parseAddress } from "@octopii/common";
-import type { ResolvedHost } from "@octopii/interfaces";
+import type { PeerIdentity, ResolvedHost } from "@octopii/interfaces";
 import type { Client } from "../../client/client.js";
 import type { NodeStatus } from "../../types/status.js";
 import { createNodeClient } from "../join-cluster.js";
@@ -41,12 +41,23 @@ export async function surveyReplicas(host: DiscoveryHost, name: string): Promise
   );
 }
 
-/** Dials `address` and returns the status of the node there, or the reason why there is none. */
+/**
+ * Dials `address` and returns the status of the node there, or the reason why there is none. The
+ * `id` in a returned status is the one in the node's certificate.
+ */
 export function fetchStatus(host: DiscoveryHost, address: string): Promise<NodeStatus | string> {
   const options = { signal: host.signal, timeoutMs: statusTimeoutMs };
-  return withClient(host, address, (client) => client.status(address, options)).catch(
-    getErrorMessage,
-  );
+  const { cluster } = host.context.config;
+  const dialed: PeerIdentity[] = [];
+  const fetch = async (client: Client): Promise<NodeStatus | string> => {
+    const status = await client.status(address, options);
+    const other = dialed.find(
+      (peer) => peer.nodeId !== status.id || (peer.cluster ?? cluster) !== cluster,
+    );
+    if (other === undefined) return status;
+    return `${address} claims to be node ${status.id} of cluster ${cluster}, but has the certificate of ${other.name}. Check its DNS record and its certificate.`;
+  };
+  return withClient(host, address, fetch, (peer) => dialed.push(peer)).catch(getErrorMessage);
 }
 
 /** Calls `use` with a client of one address, and closes the client afterwards. */
@@ -54,8 +65,9 @@ export async function withClient<Result>(
   { context, running }: DiscoveryHost,
   address: string,
   use: (client: Client) => Promise<Result>,
+  onDialed?: (peer: PeerIdentity) => void,
 ): Promise<Result> {
-  const client = createNodeClient(context, running, address);
+  const client = createNodeClient(context, running, address, onDialed);
   try {
     return await use(client);
   } finally {
