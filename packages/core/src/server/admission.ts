@@ -209,7 +209,8 @@ export class Admission {
       return this.#save(this.#directory.quarantine.markRepaired());
     }
     // A recovering node sends no Raft messages on its own, so nothing else redials.
-    for (const { id } of this.#group.addressBook.members()) this.#peers.connectionTo(id);
+    for (const { id } of this.#group.addressBook.members())
+      if (!this.#peers.isRemoved(id)) this.#peers.connectionTo(id);
     const [coordinator] = this.#initialIds;
     if (this.#isNew && coordinator !== undefined) this.#peers.refresh(coordinator);
     // A member may have learned the cluster ID from a replica that this node cannot reach.

@@ -64,6 +64,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const pinned = { ...context, config: pinInitialMembers(config, directory.state) };
     const { wal, group, snapshots } = await openOrQuarantine(pinned, resources, damage);
     context.permissions.attach(group);
+    peers.isRemoved = (id) => context.permissions.getNodeRole(id) === "removed";
     if (managedTransport !== null)
       managedTransport.onRotated = (authorities) => directory.recordAuthorities(authorities);
     admission = new Admission(pinned, directory, peers, group);

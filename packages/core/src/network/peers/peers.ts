@@ -38,6 +38,11 @@ export class Peers {
 
   /** Returns false, and closes the connection, if the peer's certificate is revoked. */
   admit: (connection: Connection) => boolean = () => true;
+  /**
+   * Whether a node has left the configuration. It is then dialed only to send it a message. Its
+   * connection stays open and it may dial this node, which is how it learns of its removal.
+   */
+  isRemoved: (id: NodeId) => boolean = () => false;
 
   constructor(
     own: { readonly cluster: string; readonly id: NodeId },
@@ -64,8 +69,8 @@ export class Peers {
   }
 
   /**
-   * Updates the members and their addresses. Dials new and moved members, and stops dialing removed
-   * ones. Has no effect before {@link start}.
+   * Updates the members and their addresses. Dials new and moved members, and stops dialing those
+   * that are no longer listed. Has no effect before {@link start}.
    */
   setMembers(members: readonly Member[]): void {
     const self = this.#self;
@@ -75,7 +80,7 @@ export class Peers {
       const link = this.#linkTo(id, self);
       link.moveTo(address);
       // Dial now: the first message may be a vote request, which is not retransmitted.
-      link.dial();
+      if (!this.isRemoved(id)) link.dial();
     }
     for (const [id, link] of this.#links) {
       if (members.some((member) => member.id === id)) continue;
@@ -99,12 +104,10 @@ export class Peers {
 
   /** Returns one sentence with the cause for each member that is not connected. */
   describeUnreachable(): string[] {
-    return [...this.#links.values()]
-      .filter((link) => link.isDisconnected)
-      .map(
-        ({ peerId, address, connectionError }) =>
-          `Node ${this.#id} cannot reach node ${peerId} at ${address}: ${connectionError ?? "No response yet."}`,
-      );
+    return this.#listDisconnected().map(
+      ({ peerId, address, connectionError }) =>
+        `Node ${this.#id} cannot reach node ${peerId} at ${address}: ${connectionError ?? "No response yet."}`,
+    );
   }
 
   /** Requests a member's current handshake report. */
@@ -187,10 +190,16 @@ export class Peers {
     if (this.#isClosed) return;
     this.#redialTimer ??= this.#dependencies.scheduler.setTimer(this.#backoff.maxMs, () => {
       this.#redialTimer = null;
-      const links = [...this.#links.values()].filter((link) => link.isDisconnected);
+      const links = this.#listDisconnected();
       for (const link of links) link.dial();
       if (links.length > 0) this.#scheduleRedial();
     });
+  }
+
+  #listDisconnected(): PeerLink[] {
+    return [...this.#links.values()].filter(
+      (link) => link.isDisconnected && !this.isRemoved(link.peerId),
+    );
   }
 
   #forgetUnused(id: NodeId): void {

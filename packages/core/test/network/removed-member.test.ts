@@ -1,0 +1,42 @@
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, expect, it, vi } from "vitest";
+import { RestartableCluster } from "../support/restartable-cluster.js";
+
+beforeAll(prepareWalrus);
+
+async function start() {
+  const cluster = new RestartableCluster(1);
+  await cluster.start(1, 2, 3);
+  await cluster.write(1);
+  const leader = await cluster.leader();
+  const [removed = 0, follower = 0] = [1, 2, 3].filter((id) => id !== leader.id);
+  return { cluster, world: cluster.world, leader, removed, follower };
+}
+
+it("stops dialing a removed node, also after a restart", async () => {
+  const { cluster, world, leader, removed, follower } = await start();
+  cluster.crash(removed);
+  await world.runUntilSettled(leader.remove(removed));
+  await cluster.start(follower);
+  await cluster.write(1);
+  // A dial in progress continues until its timeout.
+  await world.runFor(10_000);
+  const spies = [leader.id, follower].map((id) =>
+    vi.spyOn(world.process(`n${id}`).transport, "connect"),
+  );
+  await world.runFor(10_000);
+  const dialed = spies.flatMap((spy) => spy.mock.calls.map(([address]) => address));
+  expect(dialed).not.toContain(`n${removed}:7000`);
+});
+
+it("informs a running node of its removal, and reaches it when it is added again", async () => {
+  const { cluster, world, leader, removed } = await start();
+  await world.runUntilSettled(leader.remove(removed));
+  await world.runUntil(() => cluster.node(removed).membership().length === 2);
+  cluster.crash(removed);
+  await world.runFor(10_000);
+  await cluster.start(removed);
+  await world.runUntilSettled(leader.addVoter(removed, `n${removed}:7000`));
+  await cluster.write(1);
+  await cluster.expectAllWrites(removed);
+});
