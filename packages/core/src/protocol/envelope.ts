@@ -8,7 +8,7 @@ import { parseSerialNumber } from "./serial-number.js";
  *
  * An envelope is `magic (4 bytes), version u8, kind u8`, followed by these little-endian fields:
  * - 0 plain: the command.
- * - 1 open: nothing. The entry's index becomes the session ID.
+ * - 1 open: `base u64`, or nothing for 0. The session ID is `base` plus the entry's index.
  * - 2 command: `session u64, sequence u64, lowestPendingSequence u64`, then the command.
  * - 3 close: `session u64`.
  * - 4 skip: `index u64`.
@@ -16,7 +16,7 @@ import { parseSerialNumber } from "./serial-number.js";
  */
 export type Envelope =
   | { readonly kind: "plain"; readonly command: Uint8Array }
-  | { readonly kind: "open" }
+  | { readonly kind: "open"; readonly base: number }
   | SessionCommand
   | { readonly kind: "close"; readonly session: number }
   /** An operator's decision that every replica skips the entry at `index`. */
@@ -56,6 +56,14 @@ export function encodeOpen(): Uint8Array {
   return envelope("open", headerBytes);
 }
 
+/**
+ * Opens a session whose ID depends on the cluster ID. Log indexes repeat in two
+ * clusters that were restored from one backup, and a client cannot tell these clusters apart. The
+ * base is logged because a forced recovery changes the cluster ID and then replays the log.
+ * @param clusterId - An unsigned 32-bit integer, so that session IDs are safe integers.
+ */
+export const encodeOpenInCluster = (clusterId: number): Uint8Array =>
+  encodeNumber("open", clusterId * 2 ** 20);
 export const encodeClose = (session: number): Uint8Array => encodeNumber("close", session);
 export const encodeSkip = (index: number): Uint8Array => encodeNumber("skip", index);
 
@@ -80,6 +88,9 @@ export function encodeSessionCommand({
   return bytes;
 }
 
+/** Whether `bytes` is meant to open a session. Cheaper than decoding it. */
+export const isOpen = (bytes: Uint8Array): boolean => hasMagic(bytes) && bytes[5] === kinds.open;
+
 /** Decodes an entry's bytes. They may come from an untrusted client, so this never throws. */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
   if (!hasMagic(bytes)) return { kind: "plain", command: bytes };
@@ -93,7 +104,10 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
     case kinds.plain:
       return { kind: "plain", command: bytes.subarray(headerBytes) };
     case kinds.open:
-      return bytes.length === headerBytes ? { kind: "open" } : malformed("it has trailing bytes");
+      if (bytes.length === headerBytes) return { kind: "open", base: 0 };
+      return bytes.length === headerBytes + 8
+        ? { kind: "open", base: getSafe(view, headerBytes) }
+        : malformed("its length is wrong");
     case kinds.close:
       return bytes.length === headerBytes + 8
         ? { kind: "close", session: getSafe(view, headerBytes) }
@@ -138,7 +152,7 @@ function envelope(kind: keyof typeof kinds, length: number): Uint8Array {
   return bytes;
 }
 
-function encodeNumber(kind: "close" | "skip", value: number): Uint8Array {
+function encodeNumber(kind: "open" | "close" | "skip", value: number): Uint8Array {
   const bytes = envelope(kind, headerBytes + 8);
   setSafe(toDataView(bytes), headerBytes, value);
   return bytes;

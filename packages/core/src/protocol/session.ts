@@ -51,8 +51,8 @@ export interface SessionCallOptions extends CallOptions {
  */
 export interface Session extends Replicated<SessionCallOptions> {
   /**
-   * The index of the entry that opened the session. Unique in the cluster, except after
-   * `recoverCluster`.
+   * Unique in the cluster. It depends on the cluster ID, so another cluster, such as a second
+   * restore of the same backup, rejects the session with `SESSION_EXPIRED`.
    */
   readonly id: number;
   /**

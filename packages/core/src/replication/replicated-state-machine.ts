@@ -237,8 +237,8 @@ export class ReplicatedStateMachine {
         return typeof outcome === "string" ? { sessionError: outcome } : outcome;
       }
       case "open":
-        this.#sessions.open(entry.index);
-        return { result: new TextEncoder().encode(String(entry.index)) };
+        this.#sessions.open(envelope.base + entry.index);
+        return { result: new TextEncoder().encode(String(envelope.base + entry.index)) };
       case "close":
         this.#sessions.close(envelope.session);
         return { result: nothing };

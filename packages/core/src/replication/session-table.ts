@@ -50,7 +50,6 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** @param id - The index of the entry that opens the session. */
   open(id: number): void {
     this.#sessions.set(id, { id, lowestPendingSequence: 0, results: new Map(), bytes: 0 });
     this.#evict(id);

@@ -13,7 +13,7 @@ import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } fro
 import { createShippingLane } from "@octopii/shipping-lane";
 import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
-import { decodeEnvelope, encodePlain } from "../protocol/envelope.js";
+import { decodeEnvelope, encodeOpenInCluster, encodePlain, isOpen } from "../protocol/envelope.js";
 import { leaderMethod, statusMethod } from "../protocol/methods.js";
 import { noOptions, RetryContext, type RetryOptions } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
@@ -372,7 +372,10 @@ class ClusterNode extends AdminBase implements Node {
       (attempt) => {
         const { group, diskMonitor } = this.#expectReady(wasAccepted);
         diskMonitor.checkEntry(data);
-        return group.propose(data, attempt);
+        if (!isOpen(data)) return group.propose(data, attempt);
+        if (this.clusterId === 0 && group.raft.leaderId === 0)
+          throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader is known to open a session.");
+        return group.propose(encodeOpenInCluster(this.clusterId), attempt);
       },
       false,
       this.#pending,

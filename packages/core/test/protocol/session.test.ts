@@ -77,6 +77,7 @@ describe("a session", () => {
       lowestPendingSequence: 1,
       command: bytes("once"),
     };
+    const { commitIndex } = leader().status();
     const repeat = (node: Node) =>
       world.runUntilSettled(sendRaw(cluster, node, encodeSessionCommand(again)));
     expect(text(await repeat(leader()))).toBe("1");
@@ -84,7 +85,7 @@ describe("a session", () => {
     expect(text(await repeat(leader()))).toBe("1");
     for (let i = 0; i < 12; i++) await world.runUntilSettled(leader().propose(bytes(`plain-${i}`)));
     await world.runUntil(() =>
-      cluster.nodes.every((node) => node.status().compactedIndex > session.id + 1),
+      cluster.nodes.every((node) => node.status().compactedIndex >= commitIndex),
     );
     const nodes: Node[] = [];
     for (const { id } of members) cluster.world.process(`n${id}`).crash();

@@ -3,6 +3,7 @@ import {
   decodeEnvelope,
   encodeClose,
   encodeOpen,
+  encodeOpenInCluster,
   encodePlain,
   encodeSessionCommand,
 } from "../../src/protocol/envelope.js";
@@ -159,7 +160,9 @@ describe("the command envelope", () => {
       command: plain,
     };
     expect(decodeEnvelope(encodeSessionCommand(whole))).toEqual({ kind: "command", ...whole });
-    expect(decodeEnvelope(encodeOpen())).toEqual({ kind: "open" });
+    expect(decodeEnvelope(encodeOpen())).toEqual({ kind: "open", base: 0 });
+    const base = 2 ** 52 - 2 ** 20;
+    expect(decodeEnvelope(encodeOpenInCluster(2 ** 32 - 1))).toEqual({ kind: "open", base });
     expect(decodeEnvelope(encodeClose(5))).toEqual({ kind: "close", session: 5 });
   });
 

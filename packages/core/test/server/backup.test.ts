@@ -11,6 +11,8 @@ import {
   restoreBackup,
   verifyBackup,
 } from "../../src/index.js";
+import { encodeSessionCommand } from "../../src/protocol/envelope.js";
+import { proposeMethod } from "../../src/protocol/methods.js";
 import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/cluster.js";
 import { RestartableCluster } from "../support/restartable-cluster.js";
 
@@ -221,6 +223,28 @@ describe("a restore", () => {
       for (const id of [1, 2, 3]) await cluster.expectAllWrites(id);
     },
   );
+
+  it("rejects a session of another restore of the same backup", async () => {
+    const { world, run, take, restore, get } = await start();
+    const backup = await take();
+    const openSession = async (name: string) => {
+      const node = await restore(`${name}1`, 1, backup, getMembers([1], name));
+      return { node, session: await run(node.openSession()) };
+    };
+    const [first, second] = [await openSession("a"), await openSession("b")];
+    await run(keyValueClient(second.session).put("key", bytes("second")));
+    const { transport, clock, scheduler, random } = world.process("client", adminIdentity);
+    const client = createClient(
+      { addresses: ["b1:7000"] },
+      { transport, clock, scheduler, random },
+    );
+    const command = { sequence: 1, lowestPendingSequence: 1, command: bytes("other") };
+    const data = encodeSessionCommand({ session: first.session.id, ...command });
+    await expect(run(client.call(proposeMethod, data))).rejects.toMatchObject({
+      code: "OCTOPII_CORE_SESSION_EXPIRED",
+    });
+    expect(await get(second.node, "key")).toBe("second");
+  });
 
   it("rejects a truncated, corrupt or foreign file before it writes anything", async () => {
     const { cluster, run, leader, take, createHost } = await start();

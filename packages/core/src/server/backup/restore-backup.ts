@@ -28,8 +28,8 @@ import { resolveStorageDependencies, type StorageDependencies } from "../recover
 import { resolveNodeOptions } from "../resolve-options.js";
 
 /**
- * A session's ID is a log index. The new log starts beyond the indexes that the old cluster used
- * after the backup, so that a client of the old cluster cannot share a session with a new client.
+ * The new log starts beyond the indexes that the old cluster used after the backup, so that an
+ * index that a client of the old cluster has seen does not name another entry.
  */
 const skippedIndexes = 2 ** 32;
 
