@@ -70,7 +70,11 @@ it.each(["auto", "quic", "tcp"] as const)(
     const watchError = (async () => {
       while (!(await changes.next()).done);
     })().catch((error: unknown) => error);
-    expect(await certs("revoke", path("ada/ada.pem"))).toMatchObject({ code: 0, stderr: "" });
+    expect(await certs("revoke", path("ada/ada.pem"))).toMatchObject({
+      code: 0,
+      stderr: "",
+      stdout: expect.stringContaining("of client ada was revoked"),
+    });
     expect(await watchError).toMatchObject({ message: expect.stringContaining("is revoked") });
     // A follower may apply the revocation later than the leader.
     for (const { cluster } of nodes) await cluster.listRevokedCertificates({ timeoutMs: 30_000 });
@@ -82,8 +86,14 @@ it.each(["auto", "quic", "tcp"] as const)(
       stdout: `${serialNumber}\n`,
     });
     expect(await certs("revoke", path("root/root.pem"))).toMatchObject({ code: 1 });
-    for (const invalid of ["ada", path("ca/authority.pem"), path("ada/ada.key")])
+    for (const invalid of [serialNumber, path("ca/authority.pem"), path("ada/ada.key")])
       expect(await certs("revoke", invalid)).toMatchObject({ code: 2 });
+    for (const invalid of [[], ["--serial", "ada"], [path("ada/ada.pem"), "--serial", "0A"]])
+      expect(await certs("revoke", ...invalid)).toMatchObject({ code: 2 });
+    expect(await certs("revoke", "--serial", serialNumber)).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("If it is mistyped, the certificate is still valid"),
+    });
 
     expect(await certs("revoke", path("tls/node-3.pem"))).toMatchObject({ code: 0, stderr: "" });
     const waitFor = (check: () => void) => vi.waitFor(check, { timeout: 30_000 });
