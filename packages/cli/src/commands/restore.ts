@@ -15,6 +15,9 @@ Examples:
 
 Exit codes: 0 success; 1 failure or a corrupt backup; 2 invalid input.`;
 
+const revocationWarning =
+  'Warning: certificates that were revoked after this backup are valid again. Before you let clients reach the new cluster, list the restored revocations with "octopii certs revoked", and repeat the missing ones with "octopii certs revoke". If you do not know which are missing, move to a new CA.\n';
+
 export function addRestoreCommand(program: Command, { io }: CommandContext): void {
   program
     .command("restore")
@@ -32,5 +35,6 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
       const info = await restoreBackup(file, node);
       const text = `Restored the ${describeBackup(info)} into ${node.directory}. Restore the other initial members from the same file, then start all of them.`;
       io.stdout.write(`${options.json ? JSON.stringify(info) : text}\n`);
+      io.stderr.write(revocationWarning);
     });
 }

@@ -60,7 +60,10 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
       stderr: expect.stringContaining("is corrupt at offset"),
     });
   expect(existsSync(path("new"))).toBe(false);
-  expect((await octopii("restore", path("a.backup"), "--config", config)).code).toBe(0);
+  expect(await octopii("restore", path("a.backup"), "--config", config)).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/revoked after this backup are valid again.*certs revoke"/),
+  });
   expect((await octopii("restore", path("a.backup"), "--config", config)).code).toBe(2);
   await startNode(config, /Scheduled backup written/);
   expect((await octopii("kv", "get", "colour", ...options)).stdout).toContain("green");
