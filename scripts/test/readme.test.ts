@@ -57,7 +57,7 @@ async function runExample(
 }
 
 describe("the README of @octopii/raft", () => {
-  const [group = "", suite = ""] = readExamples("packages/raft/README.md");
+  const [group = "", suite = ""] = readExamples("docs/reference/raft.md");
 
   it("runs the three-replica example", async () => {
     const printed = await runExample(group, {
@@ -82,7 +82,7 @@ describe("the README of @octopii/rpc", () => {
   it("runs the streaming example", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     try {
-      const code = readExamples("packages/rpc/README.md")
+      const code = readExamples("docs/reference/rpc.md")
         .find((example) => example.includes("bidiStream"))
         ?.replaceAll("dev: true", `dev: true, certificates: ${JSON.stringify(directory)}`);
       expect(await runExample(code ?? "", { "@octopii/rpc": rpc })).toEqual([12]);
@@ -96,7 +96,7 @@ describe("the README of @octopii/walrus", () => {
   it("runs the example twice in the same directory", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     try {
-      const [example = ""] = readExamples("packages/walrus/README.md");
+      const [example = ""] = readExamples("docs/reference/walrus.md");
       for (let run = 1; run <= 2; run++) {
         const printed = await runExample(example.replace("data/log", directory), {
           "@octopii/walrus": walrus,
@@ -110,7 +110,7 @@ describe("the README of @octopii/walrus", () => {
 });
 
 describe("the README of @octopii/store", () => {
-  const examples = readExamples("packages/store/README.md");
+  const examples = readExamples("docs/reference/store.md");
 
   it("starts with a counter of at most 15 lines", () => {
     expect(examples[0]?.trimEnd().split("\n").length).toBeLessThanOrEqual(15);
@@ -136,7 +136,7 @@ describe("the README of @octopii/store", () => {
 
 describe("the README of @octopii/core", () => {
   const find = (word: string): string =>
-    readExamples("packages/core/README.md").find((code) => code.includes(word)) ?? "";
+    readExamples("docs/reference/core.md").find((code) => code.includes(word)) ?? "";
 
   it("runs the runtime example", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
@@ -175,7 +175,7 @@ describe("the READMEs of the transports and of @octopii/certificates", () => {
   };
 
   it.each(["quic", "tcp"])("runs the two-node example on %s", async (kind) => {
-    const [example = ""] = readExamples(`packages/transport-${kind}/README.md`);
+    const [example = ""] = readExamples(`docs/reference/transport-${kind}.md`);
     expect(await runExample(example, modules)).toEqual(["hello, node-2"]);
   });
 
@@ -204,7 +204,7 @@ describe("the READMEs of the transports and of @octopii/certificates", () => {
             "--out",
             directory,
           );
-        const [, example = ""] = readExamples(`packages/transport-${kind}/README.md`);
+        const [, example = ""] = readExamples(`docs/reference/transport-${kind}.md`);
         const port = await reservePort();
         const run = (id: string): Promise<unknown[]> =>
           runExample(
@@ -231,7 +231,7 @@ describe("the READMEs of the transports and of @octopii/certificates", () => {
   );
 
   it("runs the certificates example", async () => {
-    const [example = ""] = readExamples("packages/certificates/README.md");
+    const [example = ""] = readExamples("docs/reference/certificates.md");
     const printed = await runExample(example.replace(/^export /gm, ""), modules);
     expect(printed).toEqual([
       ["octopii://orders/node/1"],
@@ -241,7 +241,7 @@ describe("the READMEs of the transports and of @octopii/certificates", () => {
 });
 
 describe("the README of @octopii/simulator", () => {
-  const [bank = "", bankTest = "", counter = ""] = readExamples("packages/simulator/README.md");
+  const [bank = "", bankTest = "", counter = ""] = readExamples("docs/reference/simulator.md");
   const modules = { "@octopii/core": core, "@octopii/simulator": simulator };
 
   it("runs the store test, which has at most 15 lines", { timeout: 120_000 }, async () => {
@@ -281,7 +281,7 @@ describe("the README of @octopii/shipping-lane", () => {
   it("runs the file transfer example", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     try {
-      const [example = ""] = readExamples("packages/shipping-lane/README.md");
+      const [example = ""] = readExamples("docs/reference/shipping-lane.md");
       writeFileSync(join(directory, "report.json"), "{}");
       const code = example
         .replaceAll("inbox", `${directory}/inbox`)

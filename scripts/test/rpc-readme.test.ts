@@ -9,7 +9,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { repositoryRoot } from "../lib/root.js";
 import { reservePort } from "../suite/reserve-ports.js";
 
-const readme = readFileSync(join(repositoryRoot, "packages/rpc/README.md"), "utf8");
+const readme = readFileSync(join(repositoryRoot, "docs/reference/rpc.md"), "utf8");
 const [service = "", server = "", client = ""] = [...readme.matchAll(/```ts\n(.*?)```/gs)].map(
   ([, code]) => code,
 );

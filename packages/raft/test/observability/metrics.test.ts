@@ -133,12 +133,12 @@ describe("raft metrics", () => {
     expect(metrics.get('octopii_raft_drops_total{node="n1",reason="malformed"}')).toBe(4);
   });
 
-  it("lists exactly the registered metrics in the README", async () => {
+  it("lists exactly the registered metrics in the reference", async () => {
     const { metrics } = recorded();
     const made = [...metrics.kinds.keys()].map((key) =>
       key.slice("octopii_raft_".length, key.indexOf("{")),
     );
-    const page = await readFile(new URL("../../README.md", import.meta.url), "utf8");
+    const page = await readFile(new URL("../../../../docs/reference/raft.md", import.meta.url), "utf8");
     const table = page.slice(page.indexOf("## Metrics"), page.indexOf("## Performance"));
     const named = table
       .split("\n")
