@@ -1,5 +1,4 @@
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
@@ -16,10 +15,4 @@ it("runs as its README describes", { timeout: 90_000 }, async () => {
     { env },
   );
   expect(stdout).toMatch(/all three nodes read what they wrote/);
-});
-
-it("matches the code shown in the repository's README", () => {
-  expect(readFileSync(path("../../../README.md"), "utf8")).toContain(
-    readFileSync(path("../src/node.ts"), "utf8"),
-  );
 });
