@@ -264,6 +264,84 @@ importers:
         specifier: 'catalog:'
         version: 1.1.0
 
+  docs:
+    devDependencies:
+      '@hono/node-server':
+        specifier: 'catalog:'
+        version: 2.1.13(hono@4.13.28)
+      '@octopii/certificates':
+        specifier: workspace:*
+        version: link:../packages/certificates
+      '@octopii/cli':
+        specifier: workspace:*
+        version: link:../packages/cli
+      '@octopii/coordination':
+        specifier: workspace:*
+        version: link:../packages/coordination
+      '@octopii/core':
+        specifier: workspace:*
+        version: link:../packages/core
+      '@octopii/http':
+        specifier: workspace:*
+        version: link:../packages/http
+      '@octopii/interfaces':
+        specifier: workspace:*
+        version: link:../packages/interfaces
+      '@octopii/raft':
+        specifier: workspace:*
+        version: link:../packages/raft
+      '@octopii/rpc':
+        specifier: workspace:*
+        version: link:../packages/rpc
+      '@octopii/shipping-lane':
+        specifier: workspace:*
+        version: link:../packages/shipping-lane
+      '@octopii/simulator':
+        specifier: workspace:*
+        version: link:../packages/simulator
+      '@octopii/store':
+        specifier: workspace:*
+        version: link:../packages/store
+      '@octopii/store-lmdb':
+        specifier: workspace:*
+        version: link:../packages/store-lmdb
+      '@octopii/testing':
+        specifier: workspace:*
+        version: link:../packages/testing
+      '@octopii/transport-quic':
+        specifier: workspace:*
+        version: link:../packages/transport-quic
+      '@octopii/transport-tcp':
+        specifier: workspace:*
+        version: link:../packages/transport-tcp
+      '@octopii/walrus':
+        specifier: workspace:*
+        version: link:../packages/walrus
+      '@types/express':
+        specifier: 'catalog:'
+        version: 5.0.6
+      '@types/node':
+        specifier: 'catalog:'
+        version: 20.19.43
+      express:
+        specifier: 'catalog:'
+        version: 5.3.0(supports-color@7.2.0)
+      hono:
+        specifier: 'catalog:'
+        version: 4.13.28
+      pino:
+        specifier: 'catalog:'
+        version: 9.14.0
+      prom-client:
+        specifier: 'catalog:'
+        version: 15.1.3
+      vitest:
+        specifier: 'catalog:'
+        version: 4.1.12(@opentelemetry/api@1.9.1)(@types/node@20.19.43)(@vitest/coverage-v8@4.1.12)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(tsx@4.23.15)(yaml@2.9.1))
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+
   examples/cron:
     dependencies:
       '@octopii/coordination':

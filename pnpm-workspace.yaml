@@ -2,6 +2,7 @@ packages:
   - packages/*
   - examples/*
   - bench
+  - docs
 
 # One version of each dependency for the whole repository. docs/DEPENDENCIES.md explains each entry.
 catalog:

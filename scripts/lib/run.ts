@@ -8,6 +8,8 @@ export interface RunResult {
   readonly signal: string | null;
   /** stdout and stderr, interleaved. Empty unless the output was captured. */
   readonly output: string;
+  /** stdout alone. Empty unless the output was captured. */
+  readonly stdout: string;
   readonly elapsedMs: number;
   readonly timedOut: boolean;
 }
@@ -19,6 +21,8 @@ export interface RunOptions {
   /** After this time the command's process group receives SIGTERM, and later SIGKILL. */
   readonly timeoutMs: number;
   readonly cwd?: string;
+  /** Variables to add to the environment. */
+  readonly env?: NodeJS.ProcessEnv;
 }
 
 /** Returns an environment that disables telemetry, update checks and colours. */
@@ -101,13 +105,17 @@ export function run(
     options.output === "capture" ? ["ignore", "pipe", "pipe"] : ["ignore", 2, 2];
   const child = spawn(command, args, {
     cwd: options.cwd ?? repositoryRoot,
-    env: createToolEnvironment(),
+    env: { ...createToolEnvironment(), ...options.env },
     stdio,
     detached: true,
   });
   live.add(child);
   const chunks: Buffer[] = [];
-  child.stdout?.on("data", (chunk: Buffer) => chunks.push(chunk));
+  const stdoutChunks: Buffer[] = [];
+  child.stdout?.on("data", (chunk: Buffer) => {
+    chunks.push(chunk);
+    stdoutChunks.push(chunk);
+  });
   child.stderr?.on("data", (chunk: Buffer) => chunks.push(chunk));
   return new Promise((resolve) => {
     let timedOut = false;
@@ -118,6 +126,7 @@ export function run(
         code,
         signal,
         output: Buffer.concat(chunks).toString("utf8") + note,
+        stdout: Buffer.concat(stdoutChunks).toString("utf8"),
         elapsedMs: performance.now() - started,
         timedOut,
       });

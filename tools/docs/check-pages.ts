@@ -1,0 +1,71 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { join } from "node:path";
+import { syntaxCheckers } from "./check-syntax.js";
+import { checkTypes } from "./check-types.js";
+import { type CodeBlock, type Problem, parseCodeBlocks } from "./code-blocks.js";
+import { writeExamples } from "./example.js";
+import { runExample } from "./run-example.js";
+
+/** The result of {@link checkPages}. */
+export interface Report {
+  /** The blocks whose language has a check. */
+  readonly checked: readonly CodeBlock[];
+  readonly problems: readonly Problem[];
+}
+
+/**
+ * Checks the code blocks of Markdown texts, keyed by path. The packages must be built. `timeoutMs`
+ * limits each `run` block.
+ */
+export async function checkPages(
+  texts: Readonly<Record<string, string>>,
+  timeoutMs: number,
+): Promise<Report> {
+  const pages = Object.entries(texts).map(([page, text]) => parseCodeBlocks(page, text));
+  const root = mkdtempSync(join(tmpdir(), "octopii-docs-"));
+  try {
+    const examples = writeExamples(root, pages);
+    const problems = [...pages.flatMap(checkFences), ...checkTypes(examples)];
+    const queue = examples.filter(
+      ({ block }) => block.flags.includes("run") && !problems.some((one) => one.block === block),
+    );
+    const work = async () => {
+      for (let example = queue.shift(); example !== undefined; example = queue.shift()) {
+        const message = await runExample(example, timeoutMs);
+        const { block } = example;
+        if (message !== null) problems.push({ block, line: block.line, message });
+      }
+    };
+    // Examples spend much of their time waiting for elections and timers.
+    await Promise.all(Array.from({ length: 2 * availableParallelism() }, work));
+    return {
+      checked: pages
+        .flat()
+        .filter(({ language }) => language === "ts" || language in syntaxCheckers),
+      problems: problems.sort(
+        (a, b) => a.block.page.localeCompare(b.block.page) || a.line - b.line,
+      ),
+    };
+  } finally {
+    rmSync(root, { recursive: true, force: true });
+  }
+}
+
+/** Checks the flags of each block, and the syntax of languages other than TypeScript. */
+function checkFences(blocks: readonly CodeBlock[]): Problem[] {
+  return blocks.flatMap((block, index) => {
+    const report = (message: string) => [{ block, line: block.line, message }];
+    const info = [block.language, ...block.flags].join(" ");
+    if (block.flags.length > 0 && info !== "ts run" && info !== "text output")
+      return report(`Unknown fence "${info}". Use "ts run", "text output" or a language alone.`);
+    if (info === "text output" && !blocks[index - 1]?.flags.includes("run"))
+      return report('A "text output" block must follow a "ts run" block. Otherwise use "text".');
+    try {
+      syntaxCheckers[block.language]?.(block);
+      return [];
+    } catch (error) {
+      return report(`Invalid ${block.language}: ${error instanceof Error ? error.message : error}`);
+    }
+  });
+}

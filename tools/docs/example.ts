@@ -1,0 +1,54 @@
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import ts from "typescript";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import type { CodeBlock } from "./code-blocks.js";
+
+/** A TypeScript block, written to its own directory with the named blocks that precede it. */
+export interface Example {
+  readonly block: CodeBlock;
+  readonly directory: string;
+  /** The block's file, relative to `directory`. */
+  readonly file: string;
+  /** The text of every file in `directory`, by relative path. */
+  readonly files: ReadonlyMap<string, string>;
+  readonly expectedOutput: string | undefined;
+}
+
+/** Writes the TypeScript blocks of the pages below the empty directory `root`. */
+export function writeExamples(root: string, pages: readonly (readonly CodeBlock[])[]): Example[] {
+  symlinkSync(join(repositoryRoot, "docs/node_modules"), join(root, "node_modules"));
+  writeFileSync(join(root, "package.json"), '{ "type": "module" }');
+  const examples: Example[] = [];
+  for (const blocks of pages) {
+    const named = new Map<string, string>();
+    for (const [index, block] of blocks.entries()) {
+      if (block.name !== undefined) named.set(block.name, block.source);
+      if (block.language !== "ts") continue;
+      const directory = join(root, String(examples.length));
+      const file = block.name ?? "unnamed-block.ts";
+      const files = new Map(named).set(file, block.source);
+      for (const [name, source] of files) {
+        mkdirSync(dirname(join(directory, name)), { recursive: true });
+        writeFileSync(join(directory, name), source);
+      }
+      const next = blocks[index + 1];
+      const expectedOutput = next?.flags.includes("output") ? next.code : undefined;
+      examples.push({ block, directory, file, files, expectedOutput });
+    }
+  }
+  return examples;
+}
+
+/** Compiles the files of an example next to their sources, and returns the compiled block's path. */
+export function compileExample({ directory, file, files }: Example): string {
+  const toOutputPath = (name: string) => join(directory, name.replace(/ts$/, "js"));
+  const compilerOptions = {
+    module: ts.ModuleKind.ESNext,
+    target: ts.ScriptTarget.ES2022,
+    rewriteRelativeImportExtensions: true,
+  };
+  for (const [name, source] of files)
+    writeFileSync(toOutputPath(name), ts.transpileModule(source, { compilerOptions }).outputText);
+  return toOutputPath(file);
+}
