@@ -59,6 +59,7 @@ describe("evaluatePart", () => {
   ): RunResult => ({
     code,
     signal,
+    stdout: "",
     timedOut,
     output: "",
     elapsedMs: 1,
