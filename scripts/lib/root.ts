@@ -5,3 +5,6 @@ export const repositoryRoot: string = fileURLToPath(new URL("../..", import.meta
   /[\\/]$/,
   "",
 );
+
+/** The directory in which the user ran pnpm. Scripts themselves start in the repository root. */
+export const callerDirectory: string = process.env.INIT_CWD ?? process.cwd();
