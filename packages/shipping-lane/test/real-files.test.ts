@@ -97,6 +97,16 @@ it("stores a name of 255 bytes", async () => {
   expect(fs.readdirSync(inbox)).toEqual([name]);
 });
 
+it("replaces a symbolic link without writing to its target", async () => {
+  const { source, destination, send } = await setUp();
+  const target = `${source}.target`;
+  fs.writeFileSync(target, "old");
+  fs.symlinkSync(target, destination);
+  await send();
+  expect(fs.lstatSync(destination).size).toBe(bytes.length);
+  expect(fs.readFileSync(target, "utf8")).toBe("old");
+});
+
 describe.each<[string, (path: string) => unknown]>([
   ["a FIFO", mkfifo],
   ["a directory", (path) => fs.mkdirSync(path)],

@@ -422,3 +422,25 @@ test("resolves truncations before later appends", async () => {
   expect(await Promise.all(calls)).toEqual([1, undefined, 1, undefined, 2]);
   await log.close();
 });
+
+test("reads no payloads of sealed segments on open, unless verifyOnOpen is all", async () => {
+  const disk = new CrashDisk();
+  const log = await open({ segmentBytes: 1_000_000 }, disk);
+  for (let at = 1; at <= 40; at++) await log.append("a", payload(`${at}`, 200_000));
+  await log.close();
+  let bytesRead = 0;
+  const openFile = disk.open.bind(disk);
+  disk.open = async (path, options) => {
+    const file = await openFile(path, options);
+    const read = file.read.bind(file);
+    file.read = (buffer, position) => {
+      bytesRead += buffer.length;
+      return read(buffer, position);
+    };
+    return file;
+  };
+  await (await open({}, disk)).close();
+  expect(bytesRead).toBeLessThan(2_000_000);
+  await (await open({ verifyOnOpen: "all" }, disk)).close();
+  expect(bytesRead).toBeGreaterThan(8_000_000);
+});
