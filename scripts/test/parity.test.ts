@@ -1,27 +1,11 @@
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { repositoryRoot } from "../lib/root.js";
+import { checkLink, findLinks, type Link, linkPattern } from "../lib/test-citations.js";
 
 const page = "docs/PARITY.md";
 const text = readFileSync(join(repositoryRoot, page), "utf8");
-
-interface Link {
-  readonly file: string;
-  /** Test titles that must appear in the file. */
-  readonly titles: readonly string[];
-}
-
-/** Matches a link and the quoted test titles that follow it. */
-const linkPattern = /\[[^\]]*\]\(([^)]+)\)((?:,? "[^"]+")*)/g;
-
-/** Returns the links in a line, each with its quoted titles. */
-function findLinks(line: string): Link[] {
-  return [...line.matchAll(linkPattern)].map(([, target = "", quoted = ""]) => ({
-    file: join(dirname(page), target.replace(/#.*$/, "")),
-    titles: [...quoted.matchAll(/"([^"]+)"/g)].map(([, title = ""]) => title),
-  }));
-}
 
 /** Returns the cells of each row of the table under a heading. */
 function readRows(heading: string): string[][] {
@@ -53,19 +37,7 @@ const isTest = ({ file }: Link): boolean => file.endsWith(".test.ts");
 
 describe("docs/PARITY.md", () => {
   it("links to existing files and quotes existing test titles", () => {
-    const problems = text.split("\n").flatMap((line) =>
-      findLinks(line).flatMap(({ file, titles }) => {
-        const path = join(repositoryRoot, file);
-        if (!existsSync(path)) return [`${file} does not exist`];
-        if (titles.length === 0) return [];
-        // Ignore backslashes, because the source may escape quotes in a title.
-        const source = readFileSync(path, "utf8").replaceAll("\\", "");
-        return titles
-          .filter((title) => !source.includes(title))
-          .map((title) => `${file} has no test "${title}"`);
-      }),
-    );
-    expect(problems).toEqual([]);
+    expect(findLinks(page, text).flatMap(checkLink)).toEqual([]);
   });
 
   it("lists every public name of Octopii for Rust", () => {
@@ -95,7 +67,7 @@ describe("docs/PARITY.md", () => {
       [...names.matchAll(/`(\w+)`/g)].map(([, name]) => name),
     );
     expect(new Set(files).size).toBe(24);
-    expect(rows.filter((cells) => !findLinks(getEvidence(cells)).some(isTest))).toEqual([]);
+    expect(rows.filter((cells) => !findLinks(page, getEvidence(cells)).some(isTest))).toEqual([]);
   });
 
   it.each([
@@ -107,7 +79,9 @@ describe("docs/PARITY.md", () => {
       Array.from({ length: count }, (_, i) => i + 1),
     );
     expect(
-      rows.filter((cells) => !findLinks(getEvidence(cells)).some(isTest)).map(([number]) => number),
+      rows
+        .filter((cells) => !findLinks(page, getEvidence(cells)).some(isTest))
+        .map(([number]) => number),
     ).toEqual([]);
   });
 
@@ -125,7 +99,7 @@ describe("docs/PARITY.md", () => {
   ])("has a test for each implemented feature under %s", (heading) => {
     const rows = readRows(heading);
     expect(rows.length).toBeGreaterThan(0);
-    const bare = rows.filter((cells) => !findLinks(getEvidence(cells)).some(isTest));
+    const bare = rows.filter((cells) => !findLinks(page, getEvidence(cells)).some(isTest));
     expect(bare.filter(([, ours = ""]) => !ours.includes("not here yet"))).toEqual([]);
   });
 });
