@@ -24,10 +24,9 @@ export { CertificatesError, type CertificatesErrorCode, isCertificatesError } fr
 export { type IdentifyOptions, identifyForCluster } from "./identify.js";
 export { type IdentifyByNameOptions, identifyByName } from "./identify-by-name.js";
 export { nodeServerName } from "./names.js";
-export {
-  type AuthorityOptions,
-  type ClientCertificateOptions,
-  certificateDefaults,
-  type NodeCertificateOptions,
+export type {
+  AuthorityOptions,
+  ClientCertificateOptions,
+  NodeCertificateOptions,
 } from "./options.js";
 export { checkValidity, type ValidityOptions, type ValidityReport } from "./validity.js";

@@ -23,7 +23,6 @@ export {
   keyValueClient,
 } from "./machines/key-value/key-value-client.js";
 export type { KeyPage } from "./machines/key-value/key-value-codec.js";
-export { keyValueStoreName } from "./machines/key-value/key-value-codec.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
 export {
   type WalBacked,
@@ -36,11 +35,6 @@ export {
   type NetworkFaults,
 } from "./network/raft/network-faults.js";
 export type { MessageTap } from "./network/raft/tap-network.js";
-export {
-  type PeerNetworkLimits,
-  raftProtocol,
-  TransportPeerNetwork,
-} from "./network/raft/transport-peer-network.js";
 export {
   type CreateTransportOptions,
   createTransport,

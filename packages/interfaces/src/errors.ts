@@ -43,7 +43,10 @@ export type CodedErrorGuard<Instance extends CodedError> = (
   code?: Instance["code"],
 ) => error is Instance;
 
-/** An option that failed validation. Errors list these in `details.invalidOptions`. */
+/**
+ * An option that failed validation. Errors list these in `details.invalidOptions`.
+ * @internal
+ */
 export interface InvalidOption {
   /** The option's name, or its path if it is nested: `shippingLane.chunkBytes`. */
   readonly option: string;

@@ -7,7 +7,29 @@
 
 export { InvariantError } from "./assert.js";
 // For implementing storage or a network, or for driving the core directly.
-export * from "./configuration/index.js";
+export {
+  type ConfigChangeError,
+  type ConfigChangeErrorCode,
+  type Configuration,
+  type ConfigurationChange,
+  type DecodeOutcome,
+  decodeConfiguration,
+  decodeConfigurationChange,
+  emptyConfiguration,
+  encodeConfiguration,
+  encodeConfigurationChange,
+  isJoint,
+  leaveJointChange,
+  listMembers,
+  type MemberChange,
+  type MemberChangeType,
+  maxChangeContextBytes,
+  maxConfigurationChanges,
+  maxConfigurationMembers,
+  type Transition,
+  validateConfiguration,
+  validateConfigurationChange,
+} from "./configuration/index.js";
 export type {
   Applied,
   ApplyRange,
@@ -40,7 +62,34 @@ export type {
   StoredLog,
 } from "./interfaces.js";
 export type { LogStart } from "./log/raft-log.js";
-export type * from "./messages.js";
+export type {
+  AppendEntries,
+  AppendEntriesResponse,
+  ApplyProgress,
+  ForwardProposals,
+  ForwardProposalsResponse,
+  ForwardRejection,
+  Heartbeat,
+  HeartbeatResponse,
+  InstallSnapshot,
+  Message,
+  MessageType,
+  PreVote,
+  PreVoteResponse,
+  ProposalRejection,
+  Quiesce,
+  ReadIndexRequest,
+  ReadIndexResponse,
+  ReadRejection,
+  Recover,
+  RecoverResponse,
+  RequestVote,
+  RequestVoteResponse,
+  SnapshotPrefix,
+  SnapshotResumeOffset,
+  TimeoutNow,
+  Wake,
+} from "./messages.js";
 export type {
   ChangeOptions,
   LearnerOptions,
@@ -80,13 +129,6 @@ export {
   raftCoreDefaults,
   resolveRaftCoreOptions,
 } from "./options.js";
-export {
-  jointCommittedIndex,
-  jointVoteResult,
-  majorityCommittedIndex,
-  majorityVoteResult,
-  type VoteResult,
-} from "./quorum/index.js";
 export type * from "./trace.js";
 export type {
   Entry,
@@ -100,4 +142,4 @@ export type {
   TermRun,
 } from "./types.js";
 export { recoveringIndex } from "./types.js";
-export { decodeMessages, encodeMessages, messageFormatVersion } from "./wire/message-codec.js";
+export { decodeMessages, encodeMessages } from "./wire/message-codec.js";

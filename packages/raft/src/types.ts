@@ -62,7 +62,10 @@ export interface HardState {
   readonly nonVotingUntilIndex?: Index;
 }
 
-/** The value of {@link HardState.nonVotingUntilIndex} while a node is recovering from data loss. */
+/**
+ * The value of {@link HardState.nonVotingUntilIndex} while a node is recovering from data loss.
+ * @internal
+ */
 export const recoveringIndex: Index = Number.MAX_SAFE_INTEGER - 1;
 
 /** The value of {@link HardState.nonVotingUntilIndex} once a node's committed log has diverged. */

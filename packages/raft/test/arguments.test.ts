@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
+import { leaveJoint } from "../src/configuration/changer.js";
 import {
   decodeMessages,
   emptyConfiguration,
   inspectGroup,
-  leaveJoint,
   listMembers,
-  majorityVoteResult,
   openRaftNode,
 } from "../src/index.js";
+import { majorityVoteResult } from "../src/quorum/majority.js";
 
 const identity = { id: 1, configuration: emptyConfiguration };
 

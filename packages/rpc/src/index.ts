@@ -24,7 +24,7 @@ export type {
 } from "./connection/client.js";
 export type { RpcContext } from "./context.js";
 export { isRpcError, RpcError, type RpcErrorCode, type RpcErrorOptions } from "./errors.js";
-export { rpcProtocol, rpcStreamCodes } from "./frames/frame-format.js";
+export { rpcStreamCodes } from "./frames/frame-format.js";
 export type { RpcMetadata } from "./frames/metadata.js";
 export {
   defineMethod,
@@ -35,7 +35,7 @@ export {
   type OneWayMethod,
   type StreamMethod,
 } from "./method.js";
-export { type RpcConfig, type RpcOptions, resolveRpcOptions, rpcDefaults } from "./options.js";
+export { type RpcOptions, rpcDefaults } from "./options.js";
 export {
   createRouter,
   type OneWayHandler,
@@ -78,4 +78,4 @@ export {
   type ServiceClient,
 } from "./service/service-client.js";
 export type { RpcStats } from "./stats.js";
-export { type RpcStatus, rpcStatusNumbers } from "./status.js";
+export type { RpcStatus } from "./status.js";

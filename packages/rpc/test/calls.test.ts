@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { rpcProtocol } from "../src/frames/frame-format.js";
 import {
   bytesCodec,
   cborCodec,
@@ -7,7 +8,6 @@ import {
   defineOneWay,
   type RpcContext,
   RpcError,
-  rpcProtocol,
   textCodec,
   voidCodec,
 } from "../src/index.js";

@@ -1,13 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { decodeErrorBody, encodeErrorBody, maxErrorBodyBytes } from "../src/frames/error-body.js";
-import {
-  isRpcError,
-  RpcError,
-  resolveRpcOptions,
-  rpcDefaults,
-  rpcStatusNumbers,
-} from "../src/index.js";
-import { statusFromNumber } from "../src/status.js";
+import { isRpcError, RpcError, rpcDefaults } from "../src/index.js";
+import { resolveRpcOptions } from "../src/options.js";
+import { rpcStatusNumbers, statusFromNumber } from "../src/status.js";
 
 describe("RpcError", () => {
   it("carries its status, code and outcome", () => {

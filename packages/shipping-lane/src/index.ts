@@ -15,7 +15,6 @@ export {
   type ShippingLaneOptions,
   shippingLaneDefaults,
 } from "./options.js";
-export { laneProtocol } from "./protocol/frame-format.js";
 export type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 export type {
   IncomingOffer,

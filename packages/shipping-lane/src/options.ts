@@ -58,7 +58,10 @@ export interface ShippingLaneOptions {
   readonly maxPartialAgeMs?: number;
 }
 
-/** {@link ShippingLaneOptions} after defaults and validation. */
+/**
+ * {@link ShippingLaneOptions} after defaults and validation.
+ * @internal
+ */
 export type ShippingLaneConfig = Readonly<Required<ShippingLaneOptions>>;
 
 /** The defaults of {@link ShippingLaneOptions}. */
@@ -119,6 +122,7 @@ const rules: Rules<ShippingLaneConfig> = {
 /**
  * Applies the defaults and validates the options.
  * @throws {RangeError} listing every invalid option.
+ * @internal
  */
 export function resolveShippingLaneOptions(options: ShippingLaneOptions = {}): ShippingLaneConfig {
   const config = withDefaults(shippingLaneDefaults, options);

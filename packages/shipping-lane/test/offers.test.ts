@@ -1,6 +1,7 @@
 import type { Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { type IncomingOffer, type LaneError, laneProtocol } from "../src/index.js";
+import type { IncomingOffer, LaneError } from "../src/index.js";
+import { laneProtocol } from "../src/protocol/frame-format.js";
 import { captureError, content, fingerprint, LaneHarness, Pair } from "./support/harness.js";
 
 describe("the receiver", () => {

@@ -7,12 +7,10 @@
 export { sometimes } from "./adapters/current-run.js";
 export { type Explanation, explain } from "./explain.js";
 export * from "./linearizability/index.js";
-export { RaftOracle } from "./oracles/raft-oracle.js";
-export { OracleViolation } from "./oracles/violation.js";
-export { type ChangeKind, changeKinds, type FaultKind, faultKinds } from "./plan/kinds.js";
+export type { ChangeKind, FaultKind } from "./plan/kinds.js";
 export type { ClusterPlan, KeptSteps, NodeTuning } from "./plan/plan.js";
 export { type Profile, profiles } from "./plan/profiles.js";
-export { createPlan, runCluster } from "./run/cluster-run.js";
+export { runCluster } from "./run/cluster-run.js";
 export type { ClusterRunOptions, ClusterRunResult, RunFailure } from "./run/options.js";
 export type { RunRecord } from "./run/tracer.js";
 export {
@@ -25,4 +23,3 @@ export {
 export type { GeneratorContext, Workload } from "./service/service.js";
 export { type SimulateOptions, simulate } from "./simulate.js";
 export { type SimulateStoreOptions, simulateStore } from "./simulate-store.js";
-export { type PageContent, renderPage } from "./viewer/page.js";

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { checkLinearizability, registerModel, runCluster, toOperations } from "../src/index.js";
+import { checkLinearizability, registerModel, runCluster } from "../src/index.js";
+import { toOperations } from "../src/linearizability/history.js";
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;

@@ -22,7 +22,6 @@ export {
   type ManualTime,
   type ManualTimeOptions,
 } from "./manual-time/manual-time.js";
-export { streamRejectedCode } from "./memory-transport/codes.js";
 export {
   encodeFakeCertificate,
   identifyFakeCertificate,
@@ -35,7 +34,7 @@ export {
   type MemoryTransportOptions,
   memoryTransportDefaults,
 } from "./memory-transport/options.js";
-export { DatagramSocket, maxDatagramBytes } from "./network/datagram-socket.js";
+export { DatagramSocket } from "./network/datagram-socket.js";
 export { type LinkConfig, type LinkOptions, linkDefaults } from "./network/options.js";
 export {
   type Direction,

@@ -28,8 +28,4 @@ export {
   type QuicTransportOptions,
   quicTransportDefaults,
 } from "./options.js";
-export {
-  applicationProtocol,
-  createQuicTransport,
-  type QuicTransportDependencies,
-} from "./quic-transport.js";
+export { createQuicTransport, type QuicTransportDependencies } from "./quic-transport.js";

@@ -27,4 +27,4 @@ export {
   type TcpTransportOptions,
   tcpTransportDefaults,
 } from "./options.js";
-export { applicationProtocol, createTcpTransport } from "./tcp-transport.js";
+export { createTcpTransport } from "./tcp-transport.js";

@@ -18,7 +18,6 @@ export {
   walrusDefaults,
 } from "./options.js";
 export { prepareWalrus } from "./prepare-walrus.js";
-export { readDefaults } from "./read/log-reader.js";
 export { type DumpOptions, type DumpReport, dumpWalrus } from "./tools/dump.js";
 export type { DumpedRecord } from "./tools/dumped-record.js";
 export { inspectWalrus, type LogSummary, type SegmentSummary } from "./tools/inspect.js";

@@ -140,7 +140,10 @@ export interface WalrusOptions {
   readonly blocking?: boolean | undefined;
 }
 
-/** Validated options with the defaults applied. */
+/**
+ * Validated options with the defaults applied.
+ * @internal
+ */
 export interface WalrusConfig {
   readonly directory: string;
   /** Null accepts any log, or creates one. */
@@ -164,7 +167,10 @@ export interface WalrusConfig {
   readonly blocking: boolean;
 }
 
-/** The default options. */
+/**
+ * The default options.
+ * @internal
+ */
 export const walrusDefaults: Readonly<Omit<WalrusConfig, "directory" | "expectedLogId">> = {
   /**
    * Large enough that sealing (three fsyncs) is rare, and small enough to reclaim space in useful
@@ -232,6 +238,7 @@ const rules: Omit<Rules<WalrusConfig>, "maxDiskBytes"> = {
 /**
  * Applies the defaults and validates the options.
  * @throws {WalrusError} `OCTOPII_WALRUS_INVALID_OPTIONS`, listing every invalid option.
+ * @internal
  */
 export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
   if (typeof options !== "object" || options === null) {

@@ -10,12 +10,7 @@ export {
   type RuntimeErrorCode,
   type RuntimeErrorOptions,
 } from "./errors.js";
-export {
-  type RuntimeConfig,
-  type RuntimeOptions,
-  resolveRuntimeOptions,
-  runtimeDefaults,
-} from "./options.js";
+export type { RuntimeOptions } from "./options.js";
 export {
   createRuntime,
   type GroupOptions,

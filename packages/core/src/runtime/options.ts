@@ -27,7 +27,7 @@ export interface RuntimeOptions {
 export type RuntimeConfig = Readonly<Required<RuntimeOptions>>;
 
 /** The defaults of {@link RuntimeOptions}. */
-export const runtimeDefaults: RuntimeConfig = Object.freeze({
+const runtimeDefaults: RuntimeConfig = Object.freeze({
   /** The size of the Node.js thread pool. Idle threads exit. */
   workers: 4,
   /** A few hundred per worker: enough for a burst, without queueing calls past their deadlines. */

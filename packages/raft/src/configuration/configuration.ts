@@ -44,7 +44,10 @@ export function isJoint(configuration: Configuration): boolean {
   return configuration.votersOutgoing.length > 0;
 }
 
-/** Returns all members, ascending and without duplicates. */
+/**
+ * Returns all members, ascending and without duplicates.
+ * @internal
+ */
 export function listMembers(configuration: Configuration): NodeId[] {
   checkArgument("listMembers()", "configuration", configuration, aConfiguration);
   const { voters, votersOutgoing, learners } = configuration;

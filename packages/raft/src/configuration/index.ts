@@ -1,8 +1,6 @@
 export type { DecodeOutcome } from "./bytes.js";
 export {
-  type ChangeRoute,
   type ConfigurationChange,
-  getChangeRoute,
   leaveJointChange,
   type MemberChange,
   type MemberChangeType,

@@ -78,12 +78,18 @@ export interface RaftNodeOptions extends RaftCoreOptions {
   readonly catchUpRounds?: number;
 }
 
-/** The driver's part of {@link RaftNodeOptions}, with defaults applied. */
+/**
+ * The driver's part of {@link RaftNodeOptions}, with defaults applied.
+ * @internal
+ */
 export type RaftNodeConfig = Required<Omit<RaftNodeOptions, keyof RaftCoreOptions>>;
 
 const mebibyte = 1024 * 1024;
 
-/** The driver's default options. {@link RaftNodeOptions} explains them. */
+/**
+ * The driver's default options. {@link RaftNodeOptions} explains them.
+ * @internal
+ */
 export const raftNodeDefaults: RaftNodeConfig = {
   tickMs: 100,
   requestTimeoutMs: 10_000,
@@ -123,6 +129,7 @@ const rules: Rules<RaftNodeConfig> = {
 /**
  * Applies the defaults and validates the options.
  * @throws {RangeError} listing every invalid option.
+ * @internal
  */
 export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig {
   checkArgument("resolveRaftNodeOptions()", "options", options, anObject);

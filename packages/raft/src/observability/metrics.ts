@@ -9,7 +9,10 @@ import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
 import { Instruments } from "./instruments.js";
 import { messageTypes } from "./label-values.js";
 
-/** Turns a node's events into metrics. */
+/**
+ * Turns a node's events into metrics.
+ * @internal
+ */
 export interface RaftMetrics {
   /**
    * Records one event. Pass it to `openRaftNode`, or to a `RaftCore` as its trace sink. Allocates
@@ -27,6 +30,7 @@ export interface RaftMetrics {
  * Creates the metrics of one node. Names start with `octopii_raft_`, and every label has a fixed
  * set of values regardless of what peers send.
  * @param labels - added to every metric, for example the node and the group.
+ * @internal
  */
 export function createRaftMetrics(metrics: Metrics, labels: MetricLabels = {}): RaftMetrics {
   checkArgument(

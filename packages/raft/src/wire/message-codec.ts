@@ -15,7 +15,7 @@ import { ByteReader, MalformedBytes } from "./byte-reader.js";
 import { ByteWriter } from "./byte-writer.js";
 
 /** The version of the wire format. Receivers reject any other version. */
-export const messageFormatVersion = 1;
+const messageFormatVersion = 1;
 
 /** The wire code is the list position, so only append to this list. */
 const messageTypes: readonly MessageType[] = [

@@ -3,12 +3,12 @@ import {
   type Configuration,
   type ConfigurationChange,
   emptyConfiguration,
-  jointVoteResult,
   listMembers,
   type Message,
   type RaftCoreOptions,
   type TraceEvent,
 } from "../../src/index.js";
+import { jointVoteResult } from "../../src/quorum/joint.js";
 import type { StoredSnapshot } from "./disk.js";
 import { Oracle, type OracleLike } from "./oracle.js";
 import { type ReplicaHost, SimulatedReplica } from "./replica.js";

@@ -2,12 +2,12 @@ import {
   type Configuration,
   type Entry,
   isJoint,
-  jointVoteResult,
   listMembers,
   type Message,
   type RaftStatus,
   type SnapshotMetadata,
 } from "../../src/index.js";
+import { jointVoteResult } from "../../src/quorum/joint.js";
 import type { Disk } from "./disk.js";
 import type { LogImage } from "./log-image.js";
 import { checkInvariant } from "./violation.js";

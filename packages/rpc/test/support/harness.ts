@@ -1,11 +1,6 @@
 import type { Logger } from "@octopii/interfaces";
-import {
-  createRpc,
-  type Rpc,
-  type RpcClient,
-  type RpcOptions,
-  rpcProtocol,
-} from "../../src/index.js";
+import { rpcProtocol } from "../../src/frames/frame-format.js";
+import { createRpc, type Rpc, type RpcClient, type RpcOptions } from "../../src/index.js";
 import {
   createConnectionPair,
   type FakeConnection,

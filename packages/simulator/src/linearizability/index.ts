@@ -6,7 +6,7 @@ export {
   type LinearizabilityResult,
   type Violation,
 } from "./check.js";
-export { type EventType, type HistoryEvent, toOperations } from "./history.js";
+export type { EventType, HistoryEvent } from "./history.js";
 export {
   encodeEdn,
   encodeJson,
@@ -30,16 +30,10 @@ export {
   registerModel,
 } from "./models/register.js";
 export { type StoreInput, type StoreOutput, storeJepsen, storeModel } from "./models/store.js";
-export {
-  type LinearizabilityConfig,
-  type LinearizabilityOptions,
-  linearizabilityDefaults,
-  resolveLinearizabilityOptions,
-} from "./options.js";
+export type { LinearizabilityOptions } from "./options.js";
 export {
   createHistoryRecorder,
   type HistoryRecorder,
   type HistoryRecorderOptions,
-  historyRecorderDefaults,
 } from "./recorder.js";
 export type { Evidence } from "./stuck-point.js";

@@ -13,7 +13,7 @@ export interface HistoryRecorderOptions {
 }
 
 /** The defaults of {@link HistoryRecorderOptions}. */
-export const historyRecorderDefaults: Readonly<Required<HistoryRecorderOptions>> = {
+const historyRecorderDefaults: Readonly<Required<HistoryRecorderOptions>> = {
   maxEvents: 1_000_000,
 };
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { type Arguments, readArguments } from "../../src/adapters/arguments.js";
 import { explainFailures } from "../../src/adapters/explain-failures.js";
-import { createPlan } from "../../src/index.js";
+import { createPlan } from "../../src/run/cluster-run.js";
 import type { SeedFailure } from "../../src/runner/summary.js";
 
 const { argv } = process;

@@ -2,12 +2,14 @@ import { describe, expect, it } from "vitest";
 import {
   appendMapModel,
   checkLinearizability,
-  linearizabilityDefaults,
   type Model,
   partitionBy,
   registerModel,
-  resolveLinearizabilityOptions,
 } from "../../src/linearizability/index.js";
+import {
+  linearizabilityDefaults,
+  resolveLinearizabilityOptions,
+} from "../../src/linearizability/options.js";
 import { seeded } from "./seeded.js";
 import { appendHistory, registerHistory } from "./workloads.js";
 

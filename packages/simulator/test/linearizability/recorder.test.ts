@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { toOperations } from "../../src/linearizability/history.js";
 import {
   appendMapJepsen,
   checkEvents,
@@ -13,7 +14,6 @@ import {
   type StoreOutput,
   storeJepsen,
   toJepsen,
-  toOperations,
 } from "../../src/linearizability/index.js";
 
 function recorder<Input = RegisterInput, Output = RegisterOutput>(maxEvents?: number) {

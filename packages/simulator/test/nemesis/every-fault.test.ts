@@ -1,12 +1,7 @@
 import { describe, expect, it } from "vitest";
-import {
-  type ClusterPlan,
-  createPlan,
-  type FaultKind,
-  faultKinds,
-  runCluster,
-} from "../../src/index.js";
-import { repairableFaults } from "../../src/plan/kinds.js";
+import { type ClusterPlan, type FaultKind, runCluster } from "../../src/index.js";
+import { faultKinds, repairableFaults } from "../../src/plan/kinds.js";
+import { createPlan } from "../../src/run/cluster-run.js";
 
 /** A quiet cluster of three, with small segments and values that fill them. */
 const quiet: Partial<ClusterPlan> = {

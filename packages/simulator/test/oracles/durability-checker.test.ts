@@ -2,7 +2,7 @@ import { createSimulation } from "@octopii/testing";
 import { openWalrus, prepareWalrus } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
 import { logDirectory } from "../../src/cluster/simulated-member.js";
-import { RaftOracle } from "../../src/index.js";
+import { RaftOracle } from "../../src/oracles/raft-oracle.js";
 import { holdsRecord } from "../../src/run/stored-logs.js";
 import { createConfiguration, entry, Group } from "./group.js";
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type Attempt, type ClusterPlan, createPlan, shrink } from "../../src/index.js";
+import { type Attempt, type ClusterPlan, shrink } from "../../src/index.js";
+import { createPlan } from "../../src/run/cluster-run.js";
 
 const drawn = createPlan({
   seed: 1,

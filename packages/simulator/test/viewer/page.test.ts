@@ -1,7 +1,8 @@
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { type RunRecord, renderPage, runCluster } from "../../src/index.js";
+import { type RunRecord, runCluster } from "../../src/index.js";
 import { buildLanes } from "../../src/viewer/lanes.js";
+import { renderPage } from "../../src/viewer/page.js";
 
 it("shows each node's roles from start to crash", () => {
   const records: RunRecord[] = [

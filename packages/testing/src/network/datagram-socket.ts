@@ -36,7 +36,7 @@ export class DatagramSocket {
 
   /**
    * Sends a copy of `bytes` to the process that is running at host `to` when they arrive.
-   * @throws RangeError if `bytes` exceeds {@link maxDatagramBytes}.
+   * @throws RangeError if `bytes` exceeds the UDP limit of 65,507 bytes.
    */
   send(to: string, bytes: Uint8Array): void {
     if (bytes.length > maxDatagramBytes) {

@@ -5,4 +5,4 @@
  * @packageDocumentation
  */
 export { openUdpProxy, type UdpProxy, type UdpProxyStats } from "./adapters/udp-proxy.js";
-export { type UdpFaults, type UdpProxyOptions, udpFaultDefaults } from "./options.js";
+export type { UdpFaults, UdpProxyOptions } from "./options.js";

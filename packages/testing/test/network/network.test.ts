@@ -1,10 +1,6 @@
 import { describe, expect, test } from "vitest";
-import {
-  createSimulation,
-  type LinkOptions,
-  maxDatagramBytes,
-  type World,
-} from "../../src/index.js";
+import { createSimulation, type LinkOptions, type World } from "../../src/index.js";
+import { maxDatagramBytes } from "../../src/network/datagram-socket.js";
 
 /** Creates three machines and records each datagram that they receive, with its arrival time. */
 function createHarness(seed: number | string, network: LinkOptions = {}) {

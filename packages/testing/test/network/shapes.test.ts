@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import {
   createSimulation,
-  maxDatagramBytes,
   type NetworkFault,
   type SimulatedNetwork,
   type World,
 } from "../../src/index.js";
+import { maxDatagramBytes } from "../../src/network/datagram-socket.js";
 
 const hosts = ["a", "b", "c", "d", "e"];
 

@@ -3,12 +3,8 @@ import { once } from "node:events";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { createRandom } from "../../src/index.js";
 import { applyCorruption, applyFaults } from "../../src/udp-proxy/apply-faults.js";
-import {
-  openUdpProxy,
-  type UdpFaults,
-  type UdpProxy,
-  udpFaultDefaults,
-} from "../../src/udp-proxy/index.js";
+import { openUdpProxy, type UdpFaults, type UdpProxy } from "../../src/udp-proxy/index.js";
+import { udpFaultDefaults } from "../../src/udp-proxy/options.js";
 
 const sockets: Socket[] = [];
 let proxy: UdpProxy | null = null;

@@ -317,6 +317,7 @@ function importBindingOnce(): ReturnType<typeof importBinding> {
  * loaded on first use, so this package can be imported without it.
  * @param load - replaces the import of the binding.
  * @throws {QuicTransportError} `OCTOPII_QUIC_UNAVAILABLE` if no binary loads on this platform.
+ * @internal
  */
 export async function loadNativeEngine(
   load: () => Promise<{ readonly default: unknown }> = importBindingOnce,

@@ -14,7 +14,7 @@ import type { SegmentFiles } from "./segment-files.js";
 import { type Span, SpanPlan } from "./span.js";
 
 /** The default limits of one read, sized to fit one network frame. */
-export const readDefaults: Readonly<{ maxEntries: number; maxBytes: number }> = {
+const readDefaults: Readonly<{ maxEntries: number; maxBytes: number }> = {
   maxEntries: 1024,
   maxBytes: 1024 * 1024,
 };

@@ -28,6 +28,7 @@ const rules = {
 /**
  * Returns the ID and address that the `discovery` option gives this replica.
  * @throws {CoreError} `CONFIGURATION_INVALID`
+ * @internal
  */
 export function identifyReplica(options: DiscoveryOptions): Member {
   const discovery = resolveDiscovery(options);

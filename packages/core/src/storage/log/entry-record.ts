@@ -16,7 +16,10 @@ const baseBytes = 17;
 /** The array index is the value stored on disk, so only append to this list. */
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
-/** A WAL record that cannot be decoded. It was written by a newer release, or not by Raft. */
+/**
+ * A WAL record that cannot be decoded. It was written by a newer release, or not by Raft.
+ * @internal
+ */
 export class UnreadableRecordError extends Error {
   readonly code = "OCTOPII_CORE_UNREADABLE_RECORD" as const;
 

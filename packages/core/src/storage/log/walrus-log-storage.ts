@@ -40,7 +40,10 @@ export interface SkippedPrefix {
   readonly controlIndexes: readonly Index[];
 }
 
-/** Observes the log while {@link WalrusLogStorage.load} reads it. */
+/**
+ * Observes the log while {@link WalrusLogStorage.load} reads it.
+ * @internal
+ */
 export interface LoadObserver {
   /** Awaited first. With null, the whole log is read. */
   readonly findPrefix?: (log: LogOutline) => Promise<SkippedPrefix | null>;
@@ -56,6 +59,7 @@ export interface LoadObserver {
  * Stores Raft logs in a Walrus WAL. Each group has three topics: entries, hard states and bases.
  * One atomic batch and one fsync cover all three. A record's index in the entries topic is its Raft
  * index. In the other two topics, only the latest record matters.
+ * @internal
  */
 export class WalrusLogStorage implements LogStorage {
   readonly #wal: Walrus;
