@@ -138,8 +138,9 @@ describe("raft metrics", () => {
     const made = [...metrics.kinds.keys()].map((key) =>
       key.slice("octopii_raft_".length, key.indexOf("{")),
     );
-    const page = await readFile(new URL("../../../../docs/reference/raft.md", import.meta.url), "utf8");
-    const table = page.slice(page.indexOf("## Metrics"), page.indexOf("## Performance"));
+    const path = new URL("../../../../docs/reference/raft.md", import.meta.url);
+    const page = await readFile(path, "utf8");
+    const table = page.slice(page.indexOf("## Metrics"));
     const named = table
       .split("\n")
       .flatMap((line) =>
