@@ -1,8 +1,9 @@
 import { buildRustPeer } from "../peers/rust-peer.js";
 import { createRow, measuredOrPublished, type Row } from "../row.js";
+import { readSize } from "../store/cluster.js";
 import { type Group, openGroup, proposalsPerSecond } from "./group.js";
 
-const rounds = 5;
+const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
 
 /**
  * openraft's published figures for this setup, from an Apple M1 Max. Shown if it cannot be built.

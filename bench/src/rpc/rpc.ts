@@ -3,11 +3,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createRow, median, type Row } from "../row.js";
+import { readSize } from "../store/cluster.js";
 import type { BenchClient } from "./contender.js";
 import { type ContenderName, contenders } from "./contenders.js";
 
-const rounds = 5;
-const sampleMs = 1_200;
+const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
+const sampleMs = readSize("OCTOPII_BENCH_ROUND_MS", 1_200);
 const small = Buffer.alloc(64, 1);
 const large = Buffer.alloc(1024 * 1024, 1);
 

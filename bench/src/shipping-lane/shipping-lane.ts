@@ -4,13 +4,14 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createRow, type Row } from "../row.js";
+import { readSize } from "../store/cluster.js";
 import { createIdentities, type Identities } from "../transport/credentials.js";
 import type { Job, Report } from "./lane-process.js";
 import { startRsync } from "./rsync.js";
 
 const mebibyte = 1024 * 1024;
-const fileMebibytes = Number(process.env.OCTOPII_BENCH_FILE_MIB ?? 1024);
-const rounds = 3;
+const fileMebibytes = readSize("OCTOPII_BENCH_FILE_MIB", 1_024);
+const rounds = readSize("OCTOPII_BENCH_ROUNDS", 3);
 const toSpeed = (durationMs: number): number => (fileMebibytes * 1_000) / durationMs;
 
 /** Sends a file between two processes over TCP and QUIC, alternating with rsync over SSH. */

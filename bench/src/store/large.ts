@@ -4,7 +4,7 @@ import { createRow, type Row } from "../row.js";
 import { planCluster, readSize, withDirectory } from "./cluster.js";
 import { fill, scan, startRowsNode, toKey } from "./rows-store.js";
 
-const rounds = 5;
+const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
 const valueBytes = 1_024;
 const mebibyte = 2 ** 20;
 

@@ -4,7 +4,7 @@ import { createRow, type Row } from "../row.js";
 import { findLeader, planCluster, readSize, withDirectory } from "./cluster.js";
 import { type EngineName, startRowsNode, toKey } from "./rows-store.js";
 
-const rounds = 5;
+const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
 const inFlight = 256;
 const keys = Array.from({ length: 10_000 }, (_, row) => toKey(row));
 const value = new Uint8Array(64).fill(1);

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
 import { createRow, type Figure, measuredOrPublished, type Row } from "../row.js";
+import { readSize } from "../store/cluster.js";
 import {
   bareAppends,
   bareReadGigabytesPerSecond,
@@ -18,8 +19,8 @@ import {
 } from "./log-runs.js";
 import { rustEntriesPerSecond } from "./walrus-in-rust.js";
 
-const rounds = 5;
-const milliseconds = 1500;
+const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
+const milliseconds = readSize("OCTOPII_BENCH_ROUND_MS", 1_500);
 /** The size on disk of a 256-byte entry. */
 const recordBytes = 24 + 256;
 
