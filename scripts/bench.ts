@@ -24,7 +24,9 @@ Benchmarks (default: all):
     store-blocking    the longest event-loop block in a snapshot, a scan and a restore
   cluster             node processes and a client process, against etcd; needs Linux and Go
     cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
+    cluster-sweep     throughput and latency by concurrency and by value size (4 minutes)
     cluster-variants  packets per put, an embedded caller, 1 to 5 nodes, a 5 ms round trip
+    cluster-metrics   throughput with metrics on, against metrics off
     cluster-memory    resident memory over ten minutes of load
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     walrus-speed      appends and reads, compared with bare loops and fio
@@ -32,7 +34,7 @@ Benchmarks (default: all):
     walrus-choices    the alternatives to the chosen file I/O and checksum
 
 Options:
-  --json FILE   also write all results and samples to FILE
+  --json FILE   also write all results and samples to FILE, for "pnpm bench:page"
 
 The last line counts the goals that were met and missed. The exit code is 0 if all goals were met,
 1 if a goal was missed or a reference implementation is unavailable, and 2 for invalid arguments.`,

@@ -1,16 +1,17 @@
-import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
-import { cpus, totalmem } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { benchClusterMemory } from "./cluster/memory.js";
 import { benchClusterMetrics } from "./cluster/metrics.js";
 import { benchClusterSpeed } from "./cluster/speed.js";
+import { benchClusterSweep } from "./cluster/sweep.js";
 import { benchClusterVariants } from "./cluster/variants.js";
 import { benchFailover } from "./failover/failover.js";
 import { benchRaftAllocations } from "./raft/allocations.js";
 import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
 import { benchRpc } from "./rpc/rpc.js";
+import { describeRun, type Run } from "./run.js";
 import { benchShippingLane } from "./shipping-lane/shipping-lane.js";
 import { benchSimulator } from "./simulator/simulator.js";
 import { benchStoreBlocking } from "./store/blocking.js";
@@ -35,6 +36,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "store-speed": benchStoreSpeed,
   "store-blocking": benchStoreBlocking,
   "cluster-speed": benchClusterSpeed,
+  "cluster-sweep": benchClusterSweep,
   "cluster-variants": benchClusterVariants,
   "cluster-metrics": benchClusterMetrics,
   "cluster-memory": benchClusterMemory,
@@ -61,11 +63,15 @@ async function main(): Promise<number> {
     );
     return 2;
   }
-  const rows: Row[] = [];
-  for (const name of names) rows.push(...((await groups[name]?.(progress)) ?? []));
+  const context = await describeRun();
+  const benchmarks: Run["benchmarks"] = {};
+  for (const name of names) benchmarks[name] = (await groups[name]?.(progress)) ?? [];
+  const rows = Object.values(benchmarks).flat();
   for (const row of rows) process.stdout.write(`${line(row)}\n`);
-  if (values.json !== undefined)
-    writeFileSync(values.json, `${JSON.stringify({ ...context(), rows }, null, 2)}\n`);
+  if (values.json !== undefined) {
+    mkdirSync(dirname(values.json), { recursive: true });
+    writeFileSync(values.json, `${JSON.stringify({ ...context, benchmarks }, null, 2)}\n`);
+  }
   const met = rows.filter((row) => row.met === true).length;
   const missed = rows.filter((row) => row.met === false).length;
   const missing = rows.filter((row) => row.peer !== null && row.peerValue === null).length;
@@ -102,19 +108,5 @@ const show = (value: number): string =>
   Math.abs(value) >= 100 ? Math.round(value).toLocaleString("en") : value.toFixed(2);
 
 const showRatio = (ratio: number): string => `${ratio.toFixed(ratio < 0.1 ? 3 : 2)}x`;
-
-function context(): Record<string, unknown> {
-  const [cpu] = cpus();
-  return {
-    machine: {
-      cpu: cpu?.model ?? "unknown",
-      cores: cpus().length,
-      memoryBytes: totalmem(),
-      platform: `${process.platform} ${process.arch}`,
-    },
-    versions: { node: process.version, v8: process.versions.v8 },
-    commit: execFileSync("git", ["rev-parse", "HEAD"], { encoding: "utf8" }).trim(),
-  };
-}
 
 process.exitCode = await main();

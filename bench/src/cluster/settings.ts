@@ -16,7 +16,7 @@ export interface Settings {
 
 const allContenders = ["tcp", "quic", "quic-jumbo", "etcd", "floor"];
 
-export function readSettings(progress: (line: string) => void): Settings {
+export function readSettings(progress: (line: string) => void, defaultRoundMs = 1_500): Settings {
   const selected = process.env.OCTOPII_BENCH_CONTENDERS?.split(",") ?? allContenders;
   const unknown = selected.find((name) => !allContenders.includes(name));
   if (unknown !== undefined)
@@ -26,7 +26,7 @@ export function readSettings(progress: (line: string) => void): Settings {
   const rows = new RegExp(process.env.OCTOPII_BENCH_WORKLOADS ?? "");
   return {
     rounds: readSize("OCTOPII_BENCH_ROUNDS", 5),
-    roundMs: readSize("OCTOPII_BENCH_ROUND_MS", 1_500),
+    roundMs: readSize("OCTOPII_BENCH_ROUND_MS", defaultRoundMs),
     etcd: selected.includes("etcd") ? buildEtcd(progress) : null,
     progress,
     select: (names) => names.filter((name) => selected.includes(name)),

@@ -1,6 +1,6 @@
 import { createRow, type Figure, median, type Row } from "../row.js";
 import type { ContenderName, Contenders } from "./contenders.js";
-import type { Load } from "./load.js";
+import type { Load, RoundResult } from "./load.js";
 import type { Settings } from "./settings.js";
 
 /** A load, the figure to take from it, and the goals for that figure. */
@@ -16,6 +16,7 @@ export interface Workload {
 }
 
 export type Samples = Map<ContenderName, number[]>;
+type Results = Map<ContenderName, RoundResult[]>;
 
 const figures = {
   perSecond: { unit: "calls/s", better: "more" },
@@ -34,23 +35,45 @@ export function createSmallPuts(inFlight: number): Load {
 export const warmUpRounds = 3;
 
 /** Runs interleaved rounds, after a longer one that warms up the compiler and the connections. */
-export async function sampleWorkload(
-  { name, load, figure, contenders: names = defaultContenders }: Workload,
+export async function runRounds(
+  load: Load,
+  names: readonly ContenderName[],
   contenders: Contenders,
-  { rounds, roundMs, progress }: Settings,
-): Promise<Samples> {
-  const samples: Samples = new Map();
+  { rounds, roundMs }: Settings,
+): Promise<Results> {
+  const results: Results = new Map();
   for (let round = 0; round <= rounds; round++) {
     for (const contender of names) {
       const durationMs = round === 0 ? warmUpRounds * roundMs : roundMs;
       const result = await contenders.get(contender)?.run({ ...load, durationMs });
       if (round > 0 && result !== undefined)
-        samples.set(contender, [...(samples.get(contender) ?? []), result[figure]]);
+        results.set(contender, [...(results.get(contender) ?? []), result]);
     }
   }
+  return results;
+}
+
+/** Takes the workload's figure from each round, and reports the medians as progress. */
+export function takeSamples(
+  { name, figure }: Workload,
+  results: Results,
+  { progress }: Settings,
+): Samples {
+  const samples: Samples = new Map(
+    [...results].map(([who, rounds]) => [who, rounds.map((round) => round[figure])]),
+  );
   const medians = [...samples].map(([who, values]) => `${who} ${median(values).toFixed(2)}`);
   progress(`cluster: ${name}: ${medians.join(", ")} ${figures[figure].unit}`);
   return samples;
+}
+
+export async function sampleWorkload(
+  workload: Workload,
+  contenders: Contenders,
+  settings: Settings,
+): Promise<Samples> {
+  const { load, contenders: names = defaultContenders } = workload;
+  return takeSamples(workload, await runRounds(load, names, contenders, settings), settings);
 }
 
 /** Returns a row for each of Octopii's contenders against etcd, and one against the floor. */
