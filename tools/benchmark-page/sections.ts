@@ -1,0 +1,72 @@
+/** A part of the page. It is omitted if none of its benchmarks has results. */
+export interface Section {
+  readonly title: string;
+  /** Matches the names that `pnpm bench` accepts. */
+  readonly benchmarks: RegExp;
+  /** What is measured. It must not contain results. */
+  readonly method: string;
+}
+
+export const sections: readonly Section[] = [
+  {
+    title: "Cluster sweep",
+    benchmarks: /^cluster-sweep$/,
+    method: `Three node processes and one client process write to the key-value store of
+\`@octopii/coordination\`, or to etcd through its Go client. Both systems use mutual TLS and fsync
+before they acknowledge a put. Each caller waits for its previous put, so latency includes queueing.`,
+  },
+  {
+    title: "Cluster",
+    benchmarks: /^cluster-(?!sweep$)/,
+    method: `Three node processes and one client process, with mutual TLS and fsync. Gets are
+linearizable. The floor is a Node.js program that only copies, fsyncs and acknowledges bytes.`,
+  },
+  {
+    title: "Failover",
+    benchmarks: /^failover$/,
+    method: `One client writes one key at a time while the leader is stopped (SIGTERM), killed
+(SIGKILL), frozen (SIGSTOP) or partitioned, or while each member restarts in turn. An outage is the
+longest time between two successful writes. Both systems have an election timeout of 1 s. The
+default transport prefers QUIC.`,
+  },
+  {
+    title: "RPC",
+    benchmarks: /^rpc$/,
+    method: `Echo calls and a server stream between two processes, with mutual TLS and raw bytes as
+messages. gRPC runs without protobuf.`,
+  },
+  {
+    title: "Store",
+    benchmarks: /^store-/,
+    method: `Commands write one row of 64 bytes, with 256 in flight and three nodes in one process.
+By default, event loop blocks are measured with 1,000,000 rows, and the heap and the restart with
+2 GiB in LMDB.`,
+  },
+  {
+    title: "Write-ahead log",
+    benchmarks: /^walrus-/,
+    method: `Entries have 256 bytes unless the row states a size. A synced append is durable when it
+returns. The plain loops and fio use the same file system, without framing or checksums.`,
+  },
+  {
+    title: "Raft",
+    benchmarks: /^raft-/,
+    method: "Three replicas in one process, with in-memory storage and network and empty commands.",
+  },
+  {
+    title: "File transfer",
+    benchmarks: /^shipping-lane$/,
+    method: `\`@octopii/shipping-lane\` sends a file, of 1 GiB by default, between two processes until
+it is durable. The time of rsync excludes the SSH login.`,
+  },
+  {
+    title: "Transports",
+    benchmarks: /^transport$/,
+    method: "Both endpoints run in one process, with mutual TLS.",
+  },
+  {
+    title: "Simulator",
+    benchmarks: /^simulator$/,
+    method: "Simulated events and seeds on one core.",
+  },
+];

@@ -1,0 +1,97 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { createRow, type Row } from "../../../bench/src/row.js";
+import type { Run } from "../../../bench/src/run.js";
+import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { listCharts, readRuns } from "../files.js";
+import { renderPage } from "../page.js";
+
+function createRun(benchmarks: Run["benchmarks"], busyPercent = 0): Run {
+  return {
+    date: "2026-01-02",
+    commit: "0123456789",
+    machine: { cpu: "CPU", cores: 2, memoryBytes: 2 ** 30, platform: "linux x64", busyPercent },
+    versions: { node: "v20.19.0", v8: "11" },
+    settings: {},
+    benchmarks,
+  };
+}
+
+function compare(
+  name: string,
+  unit: string,
+  ours: number,
+  theirs: number,
+  goalRatio?: number,
+): Row {
+  return createRow({
+    name,
+    unit,
+    better: unit === "ms" ? "less" : "more",
+    samples: [ours],
+    peer: { name: "etcd 3.7, in this run", samples: [theirs] },
+    ...(goalRatio !== undefined && { goalRatio }),
+  });
+}
+
+async function render(...runs: Run[]): Promise<string> {
+  const files = await renderPage(new Map(runs.map((run, index) => [`${index}.json`, run])));
+  return files.get("docs/benchmarks.md") ?? "";
+}
+
+describe("the benchmark page", () => {
+  it("matches the committed results", async () => {
+    const files = await renderPage(readRuns(repositoryRoot));
+    const remedy = "is stale. Run pnpm bench:page";
+    expect(["docs/benchmarks.md", ...listCharts(repositoryRoot)].sort(), remedy).toEqual(
+      [...files.keys()].sort(),
+    );
+    for (const [path, text] of files)
+      expect(readFileSync(join(repositoryRoot, path), "utf8"), `${path} ${remedy}`).toBe(text);
+  });
+
+  it("marks losses and missed goals, and omits benchmarks without results", async () => {
+    const rows = [
+      compare("cluster/tcp/put-256B-1000-in-flight", "calls/s", 4_000, 2_000, 10),
+      compare("cluster/quic/put-256B-p50", "ms", 3, 2),
+    ];
+    const page = await render(createRun({ "cluster-speed": rows }));
+    expect(page.split("\n").filter((line) => /^\|.*\d/.test(line))).toEqual([
+      "| [Cluster](#cluster) | **1 of 2** | **1 of 1** |",
+      "| Cluster: QUIC, put 256 B, 1 in flight, p50 latency | **3 ms** | 2 ms (etcd 3.7) |",
+      "| TCP, put 256 B, 1,000 in flight | 4,000/s | 2,000/s (etcd 3.7) | 2× | **Missed**: ≥ 10× |",
+      "| QUIC, put 256 B, 1 in flight, p50 latency | **3 ms** | 2 ms (etcd 3.7) | 1.5× | |",
+    ]);
+    expect(page).not.toMatch(/Failover|busy machine/);
+  });
+
+  it("sorts a sweep by its axis and shows etcd once", async () => {
+    const rows = ["perSecond", "p50Ms", "p99Ms"].flatMap((figure) => [
+      compare(`cluster/tcp/by-concurrency/put-256B-64-in-flight/${figure}`, "calls/s", 90, 50),
+      compare(`cluster/quic/by-concurrency/put-256B-64-in-flight/${figure}`, "calls/s", 70, 50),
+      compare(`cluster/tcp/by-concurrency/put-256B-8-in-flight/${figure}`, "calls/s", 30, 20),
+      compare(`cluster/quic/by-concurrency/put-256B-8-in-flight/${figure}`, "calls/s", 10, 20),
+    ]);
+    expect(await render(createRun({ "cluster-sweep": rows }))).toContain(
+      [
+        "| Puts in flight | Octopii TCP | Octopii QUIC | etcd 3.7 |",
+        "| --- | --- | --- | --- |",
+        "| 8 | 30/s | **10/s** | 20/s |",
+        "| 64 | 90/s | 70/s | 50/s |",
+      ].join("\n"),
+    );
+  });
+
+  it("warns about a run on a busy machine", async () => {
+    expect(await render(createRun({}, 90))).toMatch(/busy machine.*`0.json`/);
+  });
+
+  it("rejects results that it would hide or show twice", async () => {
+    const rows = [compare("rpc/tcp/unary-1MiB", "calls/s", 1, 1)];
+    await expect(render(createRun({ other: rows }))).rejects.toThrow('no section shows "other"');
+    await expect(render(createRun({ rpc: rows }), createRun({ rpc: rows }))).rejects.toThrow(
+      '0.json and 1.json both have "rpc/tcp/unary-1MiB"',
+    );
+  });
+});
