@@ -1,0 +1,17 @@
+import type { Store } from "@octopii/store";
+import { type Context, Hono } from "hono";
+import type { store } from "./store.js";
+
+/** A request that is repeated with the same key, on any node, takes effect once. */
+const once = (c: Context) => ({ idempotencyKey: c.req.header("Idempotency-Key") });
+
+export function createApi({ commands, queries }: Store<typeof store>): Hono {
+  const api = new Hono();
+  api.post("/deposits", async (c) => c.json(await commands.deposit(await c.req.json(), once(c))));
+  api.post("/transfers", async (c) => c.json(await commands.transfer(await c.req.json(), once(c))));
+  api.get("/accounts/:name", async (c) => {
+    const account = await queries.account(c.req.param("name"));
+    return account === undefined ? c.notFound() : c.json(account);
+  });
+  return api;
+}

@@ -1,0 +1,32 @@
+/** Runs one node and its HTTP server. */
+import { serve } from "@hono/node-server";
+import { createHttpHandler } from "@octopii/http";
+import { closeOnSignal, startNode } from "@octopii/store";
+import { Hono } from "hono";
+import { bodyLimit } from "hono/body-limit";
+import { createApi } from "./api.js";
+import { handleError } from "./handle-error.js";
+import { store } from "./store.js";
+
+// The OCTOPII_* variables describe the cluster. Without them, this starts a single node.
+const node = await startNode(store);
+
+const app = new Hono();
+app.use(bodyLimit({ maxSize: 1024 * 1024 }));
+app.mount("/ops", createHttpHandler(node).fetch); // dashboard, /livez, /readyz and /metrics
+app.route("/", createApi(node));
+app.onError(handleError);
+
+const hostname = process.env.HTTP_HOST ?? "127.0.0.1";
+const port = Number(process.env.HTTP_PORT ?? 3000);
+const server = serve({ fetch: app.fetch, hostname, port }, (info) =>
+  console.log(`listening on http://${hostname}:${info.port} (process ${process.pid})`),
+);
+
+closeOnSignal({
+  events: node.cluster.events,
+  async close() {
+    server.close();
+    await node.close(); // finishes pending calls and transfers leadership
+  },
+});

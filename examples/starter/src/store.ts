@@ -1,0 +1,38 @@
+import { defineStore, table } from "@octopii/store";
+import { z } from "zod";
+
+const name = z.string().min(1).max(100);
+const amount = z.number().int().positive();
+
+export const store = defineStore({
+  name: "bank",
+  tables: { accounts: table<{ deposited: number; balance: number }>() },
+
+  // A command is a synchronous transaction. It commits all of its writes or none.
+  commands: {
+    deposit: {
+      input: z.object({ account: name, amount }),
+      run({ db }, { account, amount }) {
+        const { deposited, balance } = db.accounts.get(account) ?? { deposited: 0, balance: 0 };
+        db.accounts.set(account, { deposited: deposited + amount, balance: balance + amount });
+        return { balance: balance + amount };
+      },
+    },
+    transfer: {
+      input: z.object({ from: name, to: name, amount }),
+      run({ db, reject }, { from, to, amount }) {
+        const source = db.accounts.get(from) ?? { deposited: 0, balance: 0 };
+        if (source.balance < amount) return reject("NO_FUNDS", { balance: source.balance });
+        db.accounts.set(from, { ...source, balance: source.balance - amount });
+        const target = db.accounts.get(to) ?? { deposited: 0, balance: 0 };
+        db.accounts.set(to, { ...target, balance: target.balance + amount });
+        return { balance: db.accounts.get(from)?.balance };
+      },
+    },
+  },
+
+  // A query on any node sees every command that has been acknowledged.
+  queries: {
+    account: ({ db }, account: string) => db.accounts.get(account),
+  },
+});
