@@ -1,9 +1,9 @@
 /**
  * Copies packages into a project as tarballs.
  *
- * The project lists every tarball itself, and the tarballs name each other as optional peers. A
- * package manager never fetches an optional peer, so it looks up no `@octopii` name in a registry.
- * Overrides would need different settings for npm and for each major version of pnpm.
+ * The project lists every tarball itself, and the tarballs name each other as optional peers, so no
+ * `@octopii` name is looked up in a registry. Overrides would need different settings for npm and
+ * for each major version of pnpm.
  */
 import { createHash } from "node:crypto";
 import {
@@ -101,7 +101,8 @@ export function vendorPackages(directory: string, selected: Selected): void {
   for (const field of fields) {
     const entries = Object.entries(manifest[field] ?? {}).filter(([name]) => !selected.has(name));
     for (const [name, { pkg, field: target }] of selected)
-      if (target === field) entries.push([name, `file:${vendorFolder}/${pack(pkg, vendor)}`]);
+      if (target === field)
+        entries.push([name, `file:${vendorFolder}/${pack(pkg, selected, vendor)}`]);
     entries.sort(([a], [b]) => a.localeCompare(b, "en"));
     updated[field] = entries.length === 0 ? undefined : Object.fromEntries(entries);
   }
@@ -109,13 +110,17 @@ export function vendorPackages(directory: string, selected: Selected): void {
 }
 
 /** Returns the tarball's name. It includes a hash, because package managers cache by name. */
-function pack({ directory, folder, manifest }: WorkspacePackage, vendor: string): string {
+function pack(pkg: WorkspacePackage, selected: Selected, vendor: string): string {
+  const { directory, folder, manifest } = pkg;
   const cwd = mkdtempSync(join(tmpdir(), "octopii-vendor-"));
   try {
     const filter = (path: string) => !path.endsWith(".tsbuildinfo");
     for (const name of (manifest.files as string[]).filter((file) => !file.startsWith("!")))
       cpSync(join(directory, name), join(cwd, "package", name), { recursive: true, filter });
-    writeFileSync(join(cwd, "package/package.json"), JSON.stringify(toVendored(manifest), null, 2));
+    writeFileSync(
+      join(cwd, "package/package.json"),
+      JSON.stringify(toVendored(manifest, selected), null, 2),
+    );
     const file = join(cwd, "package.tgz");
     create({ cwd, file, sync: true, gzip: true, portable: true, noMtime: true }, ["package"]);
     const hash = createHash("sha256").update(readFileSync(file)).digest("hex").slice(0, 8);
@@ -127,8 +132,13 @@ function pack({ directory, folder, manifest }: WorkspacePackage, vendor: string)
   }
 }
 
-function toVendored(manifest: Manifest): object {
-  const peers = listOwnNames({ ...manifest.dependencies, ...manifest.peerDependencies });
+function toVendored(manifest: Manifest, selected: Selected): object {
+  const named = listOwnNames({ ...manifest.dependencies, ...manifest.peerDependencies });
+  // npm looks up an optional peer that the project does not provide.
+  const peers = named.filter((name) => selected.has(name));
+  const otherPeers = Object.entries(manifest.peerDependenciesMeta ?? {}).filter(
+    ([name]) => !name.startsWith(scope),
+  );
   const forEachPeer = (value: unknown) => Object.fromEntries(peers.map((name) => [name, value]));
   return {
     ...manifest,
@@ -138,7 +148,7 @@ function toVendored(manifest: Manifest): object {
     optionalDependencies: resolveThirdParty(manifest.optionalDependencies),
     peerDependencies: { ...resolveThirdParty(manifest.peerDependencies), ...forEachPeer("*") },
     peerDependenciesMeta: {
-      ...Object(manifest.peerDependenciesMeta),
+      ...Object.fromEntries(otherPeers),
       ...forEachPeer({ optional: true }),
     },
   };

@@ -82,5 +82,8 @@ const files = { certificate: "admin.pem", privateKey: "admin.key", authorities: 
 write("client.json", JSON.stringify({ cluster, addresses: ids.map(address), ...files }));
 
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, stop);
+// npm signals only the shell that started this script, so also stop when that shell exits.
+const parent = process.ppid;
+setInterval(() => process.ppid !== parent && !isStopping && stop(), 500);
 console.log(`Dashboard: http://127.0.0.1:${httpPort + 1}/ops/ (Ctrl-C stops the cluster)`);
 for (const id of ids) start(id);

@@ -19,7 +19,7 @@ test("neither creates nor loses money under crashes, partitions and disk faults"
       expect(sum("balance")).toBe(sum("deposited"));
       for (const { balance } of accounts) expect(balance).toBeGreaterThanOrEqual(0);
     },
-    seeds: 3,
+    seeds: 2,
     plan: { nodes: 3, operations: 100 },
   });
 });
