@@ -32,7 +32,7 @@ export interface ShippingLane {
    * Sends a file in constant memory. Resolves once the peer has verified and published it. After
    * `DISCONNECTED`, `TIMEOUT`, `CLOSED` or a crash, call it again to resume: chunks that the peer
    * has saved are not resent.
-   * @throws {LaneError} See the README for the codes.
+   * @throws {LaneError} with one of the codes in `LaneErrorCode`.
    * @throws the signal's reason if it aborts.
    */
   sendFile(
