@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join, resolve } from "node:path";
+import { repositoryRoot } from "../../scripts/lib/root.js";
 import { syntaxCheckers } from "./check-syntax.js";
 import { checkTypes } from "./check-types.js";
 import { type CodeBlock, type Problem, parseCodeBlocks } from "./code-blocks.js";
@@ -25,7 +26,8 @@ export async function checkPages(
   const pages = Object.entries(texts).map(([page, text]) => parseCodeBlocks(page, text));
   const root = mkdtempSync(join(tmpdir(), "octopii-docs-"));
   try {
-    const examples = writeExamples(root, pages);
+    const inherited = Object.entries(texts).map(([page, text]) => readContinuedPage(page, text));
+    const examples = writeExamples(root, pages, inherited);
     const problems = [...pages.flatMap(checkFences), ...checkTypes(examples)];
     const queue = examples.filter(
       ({ block }) => block.flags.includes("run") && !problems.some((one) => one.block === block),
@@ -50,6 +52,14 @@ export async function checkPages(
   } finally {
     rmSync(root, { recursive: true, force: true });
   }
+}
+
+/** Returns the blocks of the page that a `<!-- continues PATH -->` comment names. */
+function readContinuedPage(page: string, text: string): CodeBlock[] {
+  const target = /^<!-- continues (\S+) -->$/m.exec(text)?.[1];
+  if (target === undefined) return [];
+  const path = resolve(repositoryRoot, dirname(page), target);
+  return parseCodeBlocks(path, readFileSync(path, "utf8"));
 }
 
 /** Checks the flags of each block, and the syntax of languages other than TypeScript. */

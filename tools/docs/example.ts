@@ -15,13 +15,22 @@ export interface Example {
   readonly expectedOutput: string | undefined;
 }
 
-/** Writes the TypeScript blocks of the pages below the empty directory `root`. */
-export function writeExamples(root: string, pages: readonly (readonly CodeBlock[])[]): Example[] {
+/**
+ * Writes the TypeScript blocks of the pages below the empty directory `root`. `inherited` has, for
+ * each page, the blocks of another page that it may import.
+ */
+export function writeExamples(
+  root: string,
+  pages: readonly (readonly CodeBlock[])[],
+  inherited: readonly (readonly CodeBlock[])[],
+): Example[] {
   symlinkSync(join(repositoryRoot, "docs/node_modules"), join(root, "node_modules"));
   writeFileSync(join(root, "package.json"), '{ "type": "module" }');
   const examples: Example[] = [];
-  for (const blocks of pages) {
+  for (const [page, blocks] of pages.entries()) {
     const named = new Map<string, string>();
+    for (const { name, source } of inherited[page] ?? [])
+      if (name !== undefined) named.set(name, source);
     for (const [index, block] of blocks.entries()) {
       if (block.name !== undefined) named.set(block.name, block.source);
       if (block.language !== "ts") continue;
