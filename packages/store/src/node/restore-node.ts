@@ -31,11 +31,7 @@ export async function restoreNode(
     const message = `${path} is a backup of ${stateMachine ?? "an unnamed state machine"}, not of store/${definition.name}. Use a backup of this store.`;
     throw new CoreError("OCTOPII_CORE_STATE_MACHINE_MISMATCH", message);
   }
-  const completed: StartOptions = await completeOptions(
-    definition.name,
-    options,
-    dependencies.logger,
-  );
+  const completed: StartOptions = completeOptions(definition.name, options, dependencies.logger);
   const { certificates, dev, engine, tasks, ...nodeOptions } = completed;
   return restoreBackup(path, nodeOptions as NodeOptions, dependencies);
 }

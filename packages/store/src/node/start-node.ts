@@ -1,7 +1,8 @@
 import { anObject, aPath, boolean, checkArgument, optional } from "@octopii/common";
+import { isCoreError } from "@octopii/core";
 import { type CertificateOptions, loadCredentials } from "../client/adapters/load-credentials.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { completeOptions } from "./adapters/environment.js";
+import { completeOptions, fallBackToFreePort, usesDefaultAddress } from "./adapters/environment.js";
 import { createStoreNode } from "./create-store-node.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
@@ -26,13 +27,29 @@ export async function startNode<D extends StoreDefinition>(
     checkArgument("startNode()", "options.certificates", options.certificates, optional(aPath));
   checkArgument("startNode()", "options.dev", options.dev, optional(boolean));
   checkArgument("startNode()", "dependencies", dependencies, anObject);
-  const completed = await completeOptions(String(definition?.name), options, dependencies.logger);
+  const completed = completeOptions(String(definition?.name), options, dependencies.logger);
   const { certificates, dev, ...rest } = completed;
   const credentials =
     rest.credentials ?? (dev ? await loadCredentials(completed as CertificateOptions) : undefined);
   const identity = credentials ? { credentials } : certificates && { certificates };
   const nodeOptions = { ...rest, ...identity } as StoreNodeOptions;
-  const node = createStoreNode(definition, nodeOptions, dependencies);
+  try {
+    return await createAndStart(definition, nodeOptions, dependencies);
+  } catch (error) {
+    if (!isCoreError(error, "OCTOPII_CORE_ADDRESS_IN_USE") || !usesDefaultAddress(completed))
+      throw error;
+    // A local node is useful without clients. Probing the port first would race with other nodes.
+    const listenAddress = fallBackToFreePort(dependencies.logger);
+    return createAndStart(definition, { ...nodeOptions, listenAddress }, dependencies);
+  }
+}
+
+async function createAndStart<D extends StoreDefinition>(
+  definition: D,
+  options: StoreNodeOptions,
+  dependencies: StoreNodeDependencies,
+): Promise<StoreNode<D>> {
+  const node = createStoreNode(definition, options, dependencies);
   try {
     await node.start();
   } catch (error) {

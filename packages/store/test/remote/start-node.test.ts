@@ -1,3 +1,4 @@
+import { createSocket } from "node:dgram";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,7 +7,7 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
 import { connect, startNode } from "../../src/index.js";
 import { type Counter, defineCounter } from "./support.js";
@@ -102,4 +103,32 @@ it.each([
 ])("does not start alone if only %s is set, to %s", async (name, value, message) => {
   vi.stubEnv(name, value);
   await expect(startNode(defineCounter())).rejects.toThrow(message);
+});
+
+it("starts local nodes on free ports if the default UDP port is in use", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const socket = createSocket("udp4");
+  onTestFinished(() => void socket.close());
+  // If another process has the port and frees it, the first node takes it from the second.
+  await new Promise<void>((resolve) =>
+    socket.once("error", () => resolve()).bind(7001, "127.0.0.1", resolve),
+  );
+  const dev = { dev: true, certificates: join(root, "certificates") };
+  await using first = await startNode(defineCounter(), dev);
+  await using second = await startNode(defineCounter(), { ...dev, directory: join(root, "b") });
+  for (const node of [first, second]) expect(await node.commands.add({ by: 1 })).toBe(1);
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("set OCTOPII_LISTEN_ADDRESS"));
+});
+
+it("does not move a local node away from an address that the caller chose", async () => {
+  const listenAddress = await reserveAddress();
+  const options = { dev: true, certificates: join(root, "certificates"), listenAddress };
+  const node = await startNode(defineCounter(), options);
+  try {
+    const second = startNode(defineCounter(), { ...options, directory: join(root, "second") });
+    await expect(second).rejects.toMatchObject({ code: "OCTOPII_CORE_ADDRESS_IN_USE" });
+  } finally {
+    await node.close();
+  }
 });

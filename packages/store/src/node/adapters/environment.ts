@@ -1,4 +1,3 @@
-import { createServer } from "node:net";
 import { join as joinPath } from "node:path";
 import { mergeOptions } from "@octopii/common";
 import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
@@ -22,11 +21,7 @@ const localNode = {
  * cluster, returns the options of a single local node.
  * @throws {CoreError} `CONFIGURATION_INVALID` if they describe only part of one.
  */
-export async function completeOptions(
-  name: string,
-  given: Options,
-  logger: Logger | undefined,
-): Promise<Options> {
+export function completeOptions(name: string, given: Options, logger: Logger | undefined): Options {
   const variables = readEnvironment({ names: ["dev", "tasks"], logger });
   const options = mergeOptions<Options>(variables, given);
   if (given.members !== undefined) return options;
@@ -37,14 +32,7 @@ export async function completeOptions(
       (one) => one === undefined,
     )
   ) {
-    const listenAddress = options.listenAddress ?? (await findListenAddress(logger));
-    return {
-      ...localNode,
-      directory: joinPath(".octopii", name),
-      listenAddress,
-      ...options,
-      dev: true,
-    };
+    return { ...localNode, directory: joinPath(".octopii", name), ...options, dev: true };
   }
   const required = {
     ...(discovery === undefined && { id }),
@@ -60,13 +48,12 @@ export async function completeOptions(
   return options;
 }
 
-/** A local node is useful without clients, so it starts even if another program has its port. */
-async function findListenAddress(logger: Logger | undefined): Promise<string> {
-  const isFree = await new Promise<boolean>((resolve) => {
-    const server = createServer().once("error", () => resolve(false));
-    server.listen(7001, "127.0.0.1", () => server.close(() => resolve(true)));
-  });
-  if (isFree) return localAddress;
+/** Whether the result of {@link completeOptions} is a local node without a chosen address. */
+export const usesDefaultAddress = ({ members, listenAddress }: Options): boolean =>
+  members === localNode.members && listenAddress === undefined;
+
+/** Warns that the default address is in use, and returns one with any free port. */
+export function fallBackToFreePort(logger: Logger | undefined): string {
   const message = "The default address is in use; set OCTOPII_LISTEN_ADDRESS to serve clients";
   if (logger === undefined) process.emitWarning(`${message} (${localAddress}).`);
   else logger.warn({ address: localAddress }, message);
