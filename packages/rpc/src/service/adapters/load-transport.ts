@@ -41,12 +41,14 @@ export const errorLogger: Logger = {
 export async function loadTransport(options: TransportOptions): Promise<Transport> {
   const { transport = "tcp", certificates, dev, serverName, logger = errorLogger } = options;
   if (typeof transport !== "string") return transport;
-  const files = await load("certificates", () => import("@octopii/certificates"));
-  const create = await load(`transport-${transport}`, async () =>
+  // esbuild tolerates a missing package only if `.catch()` directly follows its import.
+  const files = await import("@octopii/certificates").catch(rejectMissing("certificates"));
+  const create =
     transport === "tcp"
-      ? (await import("@octopii/transport-tcp")).createTcpTransport
-      : (await import("@octopii/transport-quic")).createQuicTransport,
-  );
+      ? (await import("@octopii/transport-tcp").catch(rejectMissing("transport-tcp")))
+          .createTcpTransport
+      : (await import("@octopii/transport-quic").catch(rejectMissing("transport-quic")))
+          .createQuicTransport;
   const credentials = dev
     ? await files.loadDevCertificates(certificates)
     : await files.readCertificateDirectory(certificates ?? "");
@@ -56,11 +58,9 @@ export async function loadTransport(options: TransportOptions): Promise<Transpor
   return create({ credentials, identify, ...(serverName && { serverName }) }, { logger });
 }
 
-async function load<Module>(name: string, importModule: () => Promise<Module>): Promise<Module> {
-  try {
-    return await importModule();
-  } catch (cause) {
+function rejectMissing(name: string): (cause: unknown) => never {
+  return (cause) => {
     const message = `Failed to load @octopii/${name}: ${describeCause(cause)}. Install it, or pass a transport object.`;
     throw new RpcError("FAILED_PRECONDITION", message, { outcome: "failed", cause });
-  }
+  };
 }
