@@ -327,7 +327,7 @@ export async function loadNativeEngine(
     quiche = (await load()).default as Quiche;
   } catch (cause) {
     const platform = `${process.platform}-${process.arch}`;
-    const message = `Cannot load the native QUIC engine on ${platform} (${describeCause(cause)}). Use @octopii/transport-tcp instead, or on linux-arm64 install @infisical/quic.`;
+    const message = `Cannot load the native QUIC engine on ${platform} (${describeCause(cause)}). Use @octopii/transport-tcp instead, or on linux-arm64 install @infisical/quic. In a bundle, mark @matrixai/quic as external.`;
     throw new QuicTransportError("OCTOPII_QUIC_UNAVAILABLE", message, {
       cause,
       details: { platform },
