@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -54,6 +55,17 @@ jobs:
       - run: npx -y pnpm@12 conformance:fetch
       - run: npx -y pnpm@12 conformance etcd-raft .cache/conformance/etcd-raft
       - run: npx -y pnpm@12 conformance porcupine .cache/conformance/porcupine
+
+  release-check:
+    name: Use the packages from a local registry
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - run: npx -y pnpm@12 release:check
 
   actionlint:
     name: Lint the workflows
