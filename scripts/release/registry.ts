@@ -45,11 +45,11 @@ export async function startRegistry(directory: string): Promise<Registry> {
     `registry=${url}\n@octopii:registry=${url}\n${host}:_authToken=local\n` +
       "audit=false\nfund=false\nupdate-notifier=false\n",
   );
-  const path = (process.env.PATH ?? "").split(delimiter);
-  const PATH = path.filter((entry) => !entry.startsWith(repositoryRoot)).join(delimiter);
+  const folders = (process.env.PATH ?? "").split(delimiter);
+  const path = folders.filter((entry) => !entry.startsWith(repositoryRoot)).join(delimiter);
   // Unset the rest. NODE_PATH would let a project resolve this repository's packages.
   const unset = Object.fromEntries(Object.keys(process.env).map((name) => [name, undefined]));
-  return { url, env: { ...unset, HOME: home, PATH, TMPDIR: directory, NO_COLOR: "1" } };
+  return { url, env: { ...unset, HOME: home, PATH: path, TMPDIR: directory, NO_COLOR: "1" } };
 }
 
 /** Versions a copy of the built packages in `cwd`, publishes it, and returns the version. */
