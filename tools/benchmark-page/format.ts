@@ -6,6 +6,7 @@ export function formatNumber(value: number): string {
 }
 
 export function formatQuantity(value: number, unit: string): string {
+  if (unit === "calls") return formatNumber(value);
   return formatNumber(value) + (/^(1|calls|messages)\/s$/.test(unit) ? "/s" : ` ${unit}`);
 }
 

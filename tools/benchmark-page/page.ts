@@ -112,6 +112,8 @@ you could use instead, Octopii loses ${losses.length === 0 ? "no comparison." : 
 
 function toCells(row: Row): string[] {
   const { name, unit, peer, peerValue, ratio } = row;
+  // These rows measure only the peer.
+  if (/^failover\/\w+-etcd-/.test(name)) return [createLabel(name), "", formatValue(row), "", ""];
   const theirs = peerValue === null ? "not measured" : formatQuantity(peerValue, unit);
   return [
     createLabel(name),

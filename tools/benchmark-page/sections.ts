@@ -17,7 +17,7 @@ before they acknowledge a put. Each caller waits for its previous put, so latenc
   },
   {
     title: "Cluster",
-    benchmarks: /^cluster-(?!sweep$)/,
+    benchmarks: /^cluster-(?!sweep$|metrics$)/,
     method: `Three node processes and one client process, with mutual TLS and fsync. Gets are
 linearizable. The floor is a Node.js program that only copies, fsyncs and acknowledges bytes.`,
   },
@@ -46,7 +46,13 @@ By default, event loop blocks are measured with 1,000,000 rows, and the heap and
     title: "Write-ahead log",
     benchmarks: /^walrus-/,
     method: `Entries have 256 bytes unless the row states a size. A synced append is durable when it
-returns. The plain loops and fio use the same file system, without framing or checksums.`,
+returns. The plain loops and fio use the same file system, without framing or checksums. Walrus in
+Rust always syncs a batch, so its unsynced figure is for single appends by two threads.`,
+  },
+  {
+    title: "Metrics",
+    benchmarks: /^cluster-metrics$/,
+    method: "A cluster whose metrics are scraped every second, against one with metrics off.",
   },
   {
     title: "Raft",
