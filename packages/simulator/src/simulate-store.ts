@@ -64,7 +64,8 @@ export async function simulateStore<D extends StoreDefinition>(
     if (result.failure === null) continue;
     const { oracle, message } = result.failure;
     const replay = `To replay this run, pass { seed: ${seed} } to simulateStore().`;
-    throw new Error(`Seed ${seed} failed: ${oracle}: ${message}\n${replay}`, { cause: result });
+    const problem = message.startsWith(`${oracle}: `) ? message : `${oracle}: ${message}`;
+    throw new Error(`Seed ${seed} failed: ${problem}\n${replay}`, { cause: result });
   }
   return results;
 }

@@ -47,7 +47,7 @@ it("passes a store whose handlers call Math.random()", slow, async () => {
 
 it("throws with the seed and the rows that broke the invariant", slow, async () => {
   await expect(simulateStore(defineBank(1), options)).rejects.toThrow(
-    /^Seed 2 failed: invariant: .*\+ balances\["bank"\] = -\d+.*pass \{ seed: 2 \}/s,
+    /^Seed 2 failed: invariant: it .*\+ balances\["bank"\] = -\d+.*pass \{ seed: 2 \}/s,
   );
 });
 
