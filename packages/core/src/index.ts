@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export type { Logger, Metrics, Outcome, TlsCredentials, Transport } from "@octopii/interfaces";
 export {
   type Client,
   type ClientDependencies,

@@ -4,6 +4,14 @@
  *
  * @packageDocumentation
  */
+export type {
+  Connection,
+  Logger,
+  Metrics,
+  PeerIdentity,
+  TlsCredentials,
+  Transport,
+} from "@octopii/interfaces";
 export { createChannel } from "./channel/channel.js";
 export type { ChannelPolicy, FailedAttempt, Failure } from "./channel/policy.js";
 export type {

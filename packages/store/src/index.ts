@@ -4,7 +4,19 @@
  * @packageDocumentation
  */
 
-export { type BackupInfo, closeOnSignal, verifyBackup } from "@octopii/core";
+export {
+  type BackupInfo,
+  closeOnSignal,
+  inspectNode,
+  isCoreError,
+  type Member,
+  type Node,
+  type NodeEvents,
+  type NodeStatus,
+  recoverCluster,
+  verifyBackup,
+} from "@octopii/core";
+export type { Logger, Metrics, Outcome, TlsCredentials } from "@octopii/interfaces";
 export type { CertificateOptions } from "./client/adapters/load-credentials.js";
 export { type ConnectOptions, connect } from "./client/connect.js";
 export type {

@@ -4,6 +4,7 @@
  *
  * @packageDocumentation
  */
+export type { FileSystem, Logger, Metrics } from "@octopii/interfaces";
 export {
   isWalrusError,
   WalrusError,
