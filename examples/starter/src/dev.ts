@@ -62,6 +62,7 @@ function start(id: number): void {
       setTimeout(start, restartDelayMs, id);
     } else {
       log(`failed with exit code ${code}`);
+      log("If you renamed the store, delete its old data with: npm run dev -- --fresh");
       process.exitCode = 1;
       stop();
     }
