@@ -13,6 +13,9 @@ export interface NodeMessage {
 /** The environment variable that marks a node as a child of `octopii dev`, sharing its terminal. */
 export const supervisedVariable = "OCTOPII_SUPERVISED";
 
+/** Variables that describe one deployed node. Development nodes must not share their values. */
+const deploymentVariable = /^OCTOPII_(LISTEN_ADDRESS|JOIN|DISCOVERY|CERTIFICATES|HTTP|BACKUP)/;
+
 /**
  * The state of a node's process.
  *
@@ -92,7 +95,10 @@ export class NodeProcess {
     const log = this.#openLog();
     const { size: logStart } = fstatSync(log);
     const args = [this.#program, "node", "--config", this.paths.config];
-    const env = { ...process.env, [supervisedVariable]: "1" };
+    const inherited = Object.entries(process.env).filter(
+      ([name]) => !deploymentVariable.test(name),
+    );
+    const env = { ...Object.fromEntries(inherited), [supervisedVariable]: "1" };
     const child = spawn(process.execPath, args, {
       env,
       stdio: ["ignore", log, log, "ipc"],

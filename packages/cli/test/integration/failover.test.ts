@@ -13,9 +13,14 @@ let cluster: DevCluster;
 
 beforeAll(async () => {
   checkBuild();
+  // The nodes must not inherit a variable that is meant for a deployed node.
+  vi.stubEnv("OCTOPII_LISTEN_ADDRESS", "127.0.0.1:0");
   cluster = await openDevCluster({ directory, nodes: 3, cluster: "test", program });
 });
-afterAll(() => cluster?.close());
+afterAll(() => {
+  vi.unstubAllEnvs();
+  return cluster?.close();
+});
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
