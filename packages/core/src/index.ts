@@ -7,6 +7,11 @@
 
 export type { Logger, Metrics, Outcome, TlsCredentials, Transport } from "@octopii/interfaces";
 export {
+  createAuthority,
+  issueNodeCertificate,
+  readCertificateDirectory,
+} from "@octopii/certificates";
+export {
   type Client,
   type ClientDependencies,
   type ClientOptions,

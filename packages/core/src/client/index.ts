@@ -6,6 +6,7 @@
  * @packageDocumentation
  */
 
+export { readCertificateDirectory } from "@octopii/certificates";
 export { type CounterClient, counterClient } from "../machines/counter.js";
 export {
   type KeyPageOptions,
