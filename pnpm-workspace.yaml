@@ -44,8 +44,11 @@ catalog:
   tsup: 8.5.1
   tsx: 4.23.15
   turbo: 2.11.11
+  typedoc: 0.28.20
+  typedoc-plugin-markdown: 4.14.1
   typescript: 6.0.3
   valibot: 1.6.0
+  vitepress: 1.6.4
   vitest: 4.1.12
   xxhash-wasm: 1.1.0
   yaml: 2.9.1

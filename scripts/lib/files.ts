@@ -9,7 +9,10 @@ const ignoredFolders = new Set([
   ".turbo",
   ".cache",
   ".octopii",
+  ".temp",
 ]);
+/** TypeDoc's output. */
+const apiReference = join("docs", "api");
 
 /**
  * Lists the files below `root/under`, sorted, as forward-slash paths relative to `root`. Skips
@@ -26,7 +29,7 @@ export function listFiles(
     for (const entry of readdirSync(directory, { withFileTypes: true })) {
       const path = join(directory, entry.name);
       if (entry.isDirectory()) {
-        if (!ignoredFolders.has(entry.name)) visit(path);
+        if (!ignoredFolders.has(entry.name) && relative(root, path) !== apiReference) visit(path);
       } else if (entry.isFile()) {
         const fromRoot = relative(root, path).split(sep).join("/");
         if (wanted(fromRoot)) found.push(fromRoot);

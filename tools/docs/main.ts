@@ -20,8 +20,7 @@ The last line is "N passed, N failed". The exit code is 0 if blocks were checked
   true,
 );
 
-const isHandwritten = (path: string) =>
-  path.endsWith(".md") && !/^docs\/api\/|\.api\.md$/.test(path);
+const isHandwritten = (path: string) => path.endsWith(".md") && !path.endsWith(".api.md");
 const paths = positionals.length > 0 ? positionals : listFiles(repositoryRoot, ".", isHandwritten);
 const texts = paths.map((path) => {
   const file = resolve(repositoryRoot, path);

@@ -41,10 +41,15 @@ function checkLink(root: string, path: string, text: string, target: string): st
   return listAnchors(content).has(anchor) ? null : "refers to a missing heading";
 }
 
-/**
- * Returns GitHub's anchors for the headings: lower case, no punctuation, hyphens for spaces, and a
- * numeric suffix for duplicates.
- */
+/** Returns GitHub's anchor for a heading: lower case, no punctuation and hyphens for spaces. */
+export function toAnchor(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}\s_-]/gu, "")
+    .replace(/\s/g, "-");
+}
+
+/** Returns GitHub's anchors for the headings. Duplicates get a numeric suffix. */
 function listAnchors(text: string): Set<string> {
   const anchors = new Set<string>();
   const counts = new Map<string, number>();
@@ -54,10 +59,7 @@ function listAnchors(text: string): Set<string> {
     .matchAll(/^#{1,6}\s+(.+?)\s*#*$/gm);
   for (const [, heading = ""] of headings) {
     const plain = heading.replace(/\[([^\]]*)\]\([^)]*\)/g, "$1");
-    const slug = plain
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N}\s_-]/gu, "")
-      .replace(/\s/g, "-");
+    const slug = toAnchor(plain);
     const seen = counts.get(slug) ?? 0;
     counts.set(slug, seen + 1);
     anchors.add(seen === 0 ? slug : `${slug}-${seen}`);

@@ -1,0 +1,50 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { DefaultTheme } from "vitepress";
+
+const docs = join(import.meta.dirname, "..");
+
+/** Lists the pages of a folder: those in `first`, then the others by name. */
+function listFolder(folder: string, ...first: string[]): string[] {
+  if (!existsSync(join(docs, folder))) return [];
+  const names = readdirSync(join(docs, folder)).map((file) => file.replace(/\.md$/, ""));
+  return [...new Set([...first, ...names.sort()])].map((name) => `${folder}/${name}`);
+}
+
+/** Links to pages under their titles. */
+function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
+  return pages
+    .filter((page) => existsSync(join(docs, `${page}.md`)))
+    .map((page) => {
+      const title = /^# (.+)$/m.exec(readFileSync(join(docs, `${page}.md`), "utf8"))?.[1];
+      if (title === undefined) throw new Error(`docs/${page}.md has no title. Add a "# " heading.`);
+      return { text: title.replaceAll("`", ""), link: `/${page.replace(/index$/, "")}` };
+    });
+}
+
+const tutorial = listFolder("tutorial", "first-store", "http-api", "test-under-faults", "deploy");
+const guides = listFolder("guides", "locks", "cron", "outbox", "schema-changes", "large-data");
+
+export const sidebar: DefaultTheme.SidebarItem[] = [
+  { text: "Start", items: linkTo("index", "install", ...tutorial) },
+  { text: "Guides", items: linkTo(...guides) },
+  { text: "Operate", items: linkTo("OPERATIONS", "SECURITY") },
+  {
+    text: "Concepts",
+    items: [
+      { text: "Guarantees", collapsed: true, items: linkTo(...listFolder("guarantees", "index")) },
+      ...linkTo("comparison", "scaling", "benchmarks", "compatibility", "bundling"),
+      ...linkTo("migrate-from-rust"),
+    ],
+  },
+  { text: "Reference", collapsed: true, items: linkTo(...listFolder("reference", "store")) },
+  { text: "API", collapsed: true, items: linkTo(...listFolder("api", "index")) },
+  {
+    text: "Internals",
+    collapsed: true,
+    items: [
+      ...linkTo("ARCHITECTURE", "WALRUS-FORMAT", "LANE-FORMAT"),
+      ...linkTo("EVIDENCE", "PARITY", "MUTATIONS", "DEPENDENCIES"),
+    ],
+  },
+];

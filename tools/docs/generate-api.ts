@@ -1,0 +1,62 @@
+/** Writes the API reference to docs/api, from the built declarations of the published packages. */
+import { join } from "node:path";
+import { Application, Converter, type TypeDocOptions } from "typedoc";
+import type { PluginOptions } from "typedoc-plugin-markdown";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import { listEntries, listPublicPackages } from "../../scripts/lib/workspace.js";
+
+const specifiers = new Map(
+  listPublicPackages(repositoryRoot).flatMap(({ directory, manifest }) =>
+    listEntries(manifest)
+      .filter(({ importable }) => importable)
+      .map(({ file, specifier }) => [join(directory, file.replace(/\.js$/, ".d.ts")), specifier]),
+  ),
+);
+
+const options: TypeDocOptions & PluginOptions = {
+  name: "API",
+  entryPoints: [...specifiers.keys()],
+  tsconfig: join(repositoryRoot, "docs/.vitepress/tsconfig.api.json"),
+  out: join(repositoryRoot, "docs/api"),
+  plugin: ["typedoc-plugin-markdown"],
+  router: "module",
+  entryFileName: "index",
+  excludeScopesInPaths: true,
+  flattenOutputFiles: true,
+  readme: "none",
+  disableSources: true,
+  excludeExternals: true,
+  excludeInternal: true,
+  skipErrorChecking: true,
+  validation: { notExported: false },
+  hideBreadcrumbs: true,
+  hidePageHeader: true,
+  sanitizeComments: true,
+  useCodeBlocks: true,
+  parametersFormat: "table",
+  interfacePropertiesFormat: "table",
+  classPropertiesFormat: "table",
+  typeAliasPropertiesFormat: "table",
+  typeDeclarationFormat: "table",
+  propertyMembersFormat: "table",
+  tableColumnSettings: {
+    hideInherited: true,
+    hideModifiers: true,
+    hideOverrides: true,
+    hideSources: true,
+  },
+};
+
+const app = await Application.bootstrapWithPlugins(options);
+// Name each module by its import specifier. TypeDoc would use its file path.
+app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
+  if (reflection.parent?.isProject() !== true) return;
+  const file = context.getSymbolFromReflection(reflection)?.declarations?.[0]?.getSourceFile();
+  reflection.name = specifiers.get(file?.fileName ?? "") ?? reflection.name;
+});
+const project = await app.convert();
+if (project !== undefined) {
+  app.validate(project);
+  await app.generateOutputs(project);
+}
+if (project === undefined || app.logger.hasErrors()) process.exitCode = 1;
