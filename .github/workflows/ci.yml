@@ -67,6 +67,17 @@ jobs:
           node-version: "24"
       - run: npx -y pnpm@12 release:check
 
+  docs:
+    name: Build the documentation site
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - run: npx -y pnpm@12 docs:build
+
   actionlint:
     name: Lint the workflows
     runs-on: ubuntu-latest

@@ -1,7 +1,8 @@
-import { posix } from "node:path";
+import { readFileSync } from "node:fs";
+import { join, posix } from "node:path";
 import { defineConfig, type MarkdownRenderer } from "vitepress";
 import { inspectSite } from "../../tools/docs/inspect-site.js";
-import { toAnchor } from "../../tools/lint/documents.js";
+import { inspectLinks, toAnchor } from "../../tools/lint/documents.js";
 import { sidebar } from "./sidebar.js";
 
 const repository = "https://github.com/octopii/octopii-node";
@@ -31,7 +32,8 @@ export default defineConfig({
   head: [["link", { rel: "icon", href: "data:," }]],
   cacheDir: "../.cache/vitepress",
   metaChunk: true,
-  ignoreDeadLinks: "localhostLinks",
+  // `buildEnd` checks the links, including their anchors.
+  ignoreDeadLinks: true,
   markdown: { anchor: { slugify: toAnchor }, attrs: { disable: true }, config: adaptMarkdown },
   // The search index is one large chunk, which loads when the search opens.
   vite: { build: { chunkSizeWarningLimit: 4_000 } },
@@ -45,8 +47,12 @@ export default defineConfig({
     outline: [2, 3],
     search: { provider: "local", options: { detailedView: true } },
   },
-  buildEnd({ outDir, site }) {
-    const problems = inspectSite(outDir, site.base);
+  buildEnd({ outDir, pages, site, srcDir }) {
+    // Links to repository files are external in the built site, so check them in the sources.
+    const findings = pages
+      .filter((page) => !page.startsWith("api/"))
+      .flatMap((page) => inspectLinks(join(srcDir, ".."), `docs/${page}`, readFileSync(join(srcDir, page), "utf8")));
+    const problems = [...findings.map(({ where, message }) => `${where}: ${message}`), ...inspectSite(outDir, site.base)];
     if (problems.length > 0) throw new Error(`The site is broken:\n${problems.join("\n")}`);
   },
 });

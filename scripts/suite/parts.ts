@@ -36,6 +36,7 @@ export function listParts(conformanceDirectory: string, nowMs: number): Part[] {
     },
     { name: "tests", command: vitestCommand, counts: true, timeoutMs: 35 * minuteMs },
     createScriptPart("check", "scripts/check.ts", [], 10 * minuteMs),
+    createScriptPart("docs", "tools/docs/main.ts", [], 10 * minuteMs),
     createConformancePart("etcd-raft", conformanceDirectory),
     createConformancePart("porcupine", conformanceDirectory),
     createScriptPart(

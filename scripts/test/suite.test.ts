@@ -191,6 +191,7 @@ describe("listParts", () => {
       "build",
       "tests",
       "check",
+      "docs",
       "conformance etcd-raft",
       "conformance porcupine",
       "sim",

@@ -22,7 +22,7 @@ export interface Example {
 export function writeExamples(
   root: string,
   pages: readonly (readonly CodeBlock[])[],
-  inherited: readonly (readonly CodeBlock[])[],
+  inherited: readonly (readonly CodeBlock[])[] = [],
 ): Example[] {
   symlinkSync(join(repositoryRoot, "docs/node_modules"), join(root, "node_modules"));
   writeFileSync(join(root, "package.json"), '{ "type": "module" }');
@@ -49,7 +49,7 @@ export function writeExamples(
   return examples;
 }
 
-/** Compiles the files of an example next to their sources, and returns the compiled block's path. */
+/** Compiles an example's files next to their sources, and returns the compiled block's path. */
 export function compileExample({ directory, file, files }: Example): string {
   const toOutputPath = (name: string) => join(directory, name.replace(/ts$/, "js"));
   const compilerOptions = {

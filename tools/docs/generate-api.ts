@@ -34,17 +34,7 @@ const options: TypeDocOptions & PluginOptions = {
   sanitizeComments: true,
   useCodeBlocks: true,
   parametersFormat: "table",
-  interfacePropertiesFormat: "table",
-  classPropertiesFormat: "table",
-  typeAliasPropertiesFormat: "table",
-  typeDeclarationFormat: "table",
-  propertyMembersFormat: "table",
-  tableColumnSettings: {
-    hideInherited: true,
-    hideModifiers: true,
-    hideOverrides: true,
-    hideSources: true,
-  },
+  groupOrder: ["Functions", "Classes", "Interfaces", "*", "References"],
 };
 
 const app = await Application.bootstrapWithPlugins(options);
@@ -59,4 +49,4 @@ if (project !== undefined) {
   app.validate(project);
   await app.generateOutputs(project);
 }
-if (project === undefined || app.logger.hasErrors()) process.exitCode = 1;
+if (project === undefined || app.logger.hasErrors() || app.logger.hasWarnings()) process.exitCode = 1;

@@ -1,0 +1,106 @@
+/** Claims about code blocks that one run of `pnpm docs:check` cannot show. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { reservePort } from "../../../scripts/suite/reserve-ports.js";
+import { parseCodeBlocks } from "../code-blocks.js";
+import { compileExample, type Example, writeExamples } from "../example.js";
+import { runExample } from "../run-example.js";
+
+const timeout = 120_000;
+
+/** Returns the first TypeScript block that contains `marker`, after edits to the page's text. */
+function loadExample(page: string, marker: string, edits: Record<string, string> = {}): Example {
+  let text = readFileSync(join(repositoryRoot, page), "utf8");
+  for (const [from, to] of Object.entries(edits)) {
+    expect(text).toContain(from);
+    text = text.replaceAll(from, to);
+  }
+  const root = mkdtempSync(join(tmpdir(), "octopii-docs-"));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const examples = writeExamples(root, [parseCodeBlocks(page, text)]);
+  const example = examples.find(({ block }) => block.code.includes(marker));
+  if (example === undefined) throw new Error(`No TypeScript block in ${page} contains ${marker}.`);
+  return example;
+}
+
+const expectOutput = async (example: Example, expectedOutput: string) =>
+  expect(await runExample({ ...example, expectedOutput }, timeout)).toBeNull();
+
+describe("the documentation", { timeout }, () => {
+  it.each([
+    ["packages/rpc/README.md", "import", 10],
+    ["packages/store/README.md", "import", 15],
+    ["packages/simulator/README.md", "await simulateStore", 15],
+  ])("keeps the first example of %s short", (page, start, maxLines) => {
+    const { code } = loadExample(page, start).block;
+    const lines = code.slice(code.indexOf(start)).split("\n");
+    expect(lines.filter((line) => !/^\s*(\/\/|$)/.test(line)).length).toBeLessThanOrEqual(maxLines);
+  });
+
+  it("recovers the WAL example's state in a second run", async () => {
+    const example = loadExample("docs/guides/wal.md", "// stock.ts");
+    await expectOutput(example, "3");
+    await expectOutput(example, "6");
+  });
+
+  it("passes the simulator example once its bug is fixed", async () => {
+    const example = loadExample("docs/reference/simulator.md", "class Counter", {
+      "async restore()": "async restore(chunks: AsyncIterable<Uint8Array>)",
+      "this.#count = 0; // the bug": "for await (const chunk of chunks) this.#count = count(chunk);",
+      "seed <= 20": "seed <= 3",
+    });
+    await expectOutput(example, "");
+  });
+
+  it("creates the node with custom RPC methods", async () => {
+    const options = JSON.stringify({
+      id: 1,
+      cluster: "shop",
+      directory: "none",
+      members: [{ id: 1, address: "127.0.0.1:7001" }],
+      credentials: { certificate: "", privateKey: "", authorities: "" },
+    });
+    const declaration = "export function greetingNode";
+    const example = loadExample("docs/reference/core.md", declaration, {
+      [declaration]: `console.log(greetingNode(${options}).id);\n${declaration}`,
+    });
+    await expectOutput(example, "1");
+  });
+
+  it("runs the RPC guide as two processes, and survives a server restart", async () => {
+    const loop = "for await (const text of client.list()) console.log(text);";
+    const example = loadExample("docs/guides/rpc.md", "// client.ts", {
+      "7400": String(await reservePort()),
+      // A loaded machine can take longer than this for the first handshake.
+      "timeoutMs: 1_000": `timeoutMs: ${timeout}`,
+      // The client pauses until its input ends.
+      [loop]: `${loop}\nfor await (const _ of process.stdin);`,
+    });
+    compileExample(example);
+    const start = (file: string) => {
+      const cwd = example.directory;
+      const child = spawn(process.execPath, [file], { cwd, env: { ...process.env, HOME: cwd } });
+      onTestFinished(() => void child.kill("SIGKILL"));
+      child.stderr.pipe(process.stderr);
+      const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+      return { child, exit: once(child, "exit"), read: async () => (await lines.next()).value };
+    };
+
+    const server = start("server.js");
+    expect(await server.read()).toMatch(/^Listening/);
+    const client = start("client.js");
+    expect(await client.read()).toBe("Buy tea (developer)");
+    server.child.kill("SIGKILL");
+    await server.exit;
+    expect(await start("server.js").read()).toMatch(/^Listening/);
+    client.child.stdin.end();
+    expect(await client.read()).toBe("No note 99.");
+    expect(await client.exit).toEqual([0, null]);
+  });
+});
