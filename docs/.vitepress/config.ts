@@ -34,7 +34,7 @@ export default defineConfig({
   metaChunk: true,
   // `buildEnd` checks the links, including their anchors.
   ignoreDeadLinks: true,
-  markdown: { anchor: { slugify: toAnchor }, attrs: { disable: true }, config: adaptMarkdown },
+  markdown: { anchor: { slugify: toAnchor }, config: adaptMarkdown },
   // The search index is one large chunk, which loads when the search opens.
   vite: { build: { chunkSizeWarningLimit: 4_000 } },
   themeConfig: {
@@ -51,8 +51,13 @@ export default defineConfig({
     // Links to repository files are external in the built site, so check them in the sources.
     const findings = pages
       .filter((page) => !page.startsWith("api/"))
-      .flatMap((page) => inspectLinks(join(srcDir, ".."), `docs/${page}`, readFileSync(join(srcDir, page), "utf8")));
-    const problems = [...findings.map(({ where, message }) => `${where}: ${message}`), ...inspectSite(outDir, site.base)];
+      .flatMap((page) =>
+        inspectLinks(join(srcDir, ".."), `docs/${page}`, readFileSync(join(srcDir, page), "utf8")),
+      );
+    const problems = [
+      ...findings.map(({ where, message }) => `${where}: ${message}`),
+      ...inspectSite(outDir, site.base),
+    ];
     if (problems.length > 0) throw new Error(`The site is broken:\n${problems.join("\n")}`);
   },
 });

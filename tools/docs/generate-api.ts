@@ -33,6 +33,7 @@ const options: TypeDocOptions & PluginOptions = {
   hidePageHeader: true,
   sanitizeComments: true,
   useCodeBlocks: true,
+  useCustomAnchors: true,
   parametersFormat: "table",
   groupOrder: ["Functions", "Classes", "Interfaces", "*", "References"],
 };
@@ -49,4 +50,5 @@ if (project !== undefined) {
   app.validate(project);
   await app.generateOutputs(project);
 }
-if (project === undefined || app.logger.hasErrors() || app.logger.hasWarnings()) process.exitCode = 1;
+if (project === undefined || app.logger.hasErrors() || app.logger.hasWarnings())
+  process.exitCode = 1;

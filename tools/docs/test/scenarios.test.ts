@@ -52,7 +52,8 @@ describe("the documentation", { timeout }, () => {
   it("passes the simulator example once its bug is fixed", async () => {
     const example = loadExample("docs/reference/simulator.md", "class Counter", {
       "async restore()": "async restore(chunks: AsyncIterable<Uint8Array>)",
-      "this.#count = 0; // the bug": "for await (const chunk of chunks) this.#count = count(chunk);",
+      "this.#count = 0; // the bug":
+        "const all = []; for await (const chunk of chunks) all.push(chunk); this.#count = count(Buffer.concat(all));",
       "seed <= 20": "seed <= 3",
     });
     await expectOutput(example, "");
