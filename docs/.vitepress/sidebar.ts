@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { DefaultTheme } from "vitepress";
 
@@ -6,20 +6,17 @@ const docs = join(import.meta.dirname, "..");
 
 /** Lists the pages of a folder: those in `first`, then the others by name. */
 function listFolder(folder: string, ...first: string[]): string[] {
-  if (!existsSync(join(docs, folder))) return [];
   const names = readdirSync(join(docs, folder)).map((file) => file.replace(/\.md$/, ""));
   return [...new Set([...first, ...names.sort()])].map((name) => `${folder}/${name}`);
 }
 
 /** Links to pages under their titles. */
 function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
-  return pages
-    .filter((page) => existsSync(join(docs, `${page}.md`)))
-    .map((page) => {
-      const title = /^# (.+)$/m.exec(readFileSync(join(docs, `${page}.md`), "utf8"))?.[1];
-      if (title === undefined) throw new Error(`docs/${page}.md has no title. Add a "# " heading.`);
-      return { text: title.replaceAll("`", ""), link: `/${page.replace(/index$/, "")}` };
-    });
+  return pages.map((page) => {
+    const title = /^# (.+)$/m.exec(readFileSync(join(docs, `${page}.md`), "utf8"))?.[1];
+    if (title === undefined) throw new Error(`docs/${page}.md has no title. Add a "# " heading.`);
+    return { text: title.replaceAll("`", ""), link: `/${page.replace(/index$/, "")}` };
+  });
 }
 
 const tutorial = listFolder("tutorial", "first-store", "http-api", "test-under-faults", "deploy");
