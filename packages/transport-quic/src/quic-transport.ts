@@ -23,7 +23,7 @@ import { Endpoint, type EndpointHost } from "./session/endpoint.js";
 import type { QuicConnection } from "./session/quic-connection.js";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
-const applicationProtocol: string = "octopii/1";
+export const applicationProtocol: string = "octopii/1";
 
 /** Replaceable dependencies of the QUIC transport, for tests and simulations. */
 export interface QuicTransportDependencies extends TransportDependencies {

@@ -30,7 +30,7 @@ import { createError } from "./session/create-error.js";
 import { type ConnectionHost, TcpConnection } from "./session/tcp-connection.js";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
-const applicationProtocol: string = "octopii-tcp/1";
+export const applicationProtocol: string = "octopii-tcp/1";
 
 const listenerClosed: ConnectionClose = {
   by: "local",

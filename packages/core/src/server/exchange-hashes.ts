@@ -8,7 +8,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 
 const roundMs = 1_000;
 
-const hashesMethod: OneWayMethod<HashReport> = defineOneWay(
+export const hashesMethod: OneWayMethod<HashReport> = defineOneWay(
   "octopii.hashes",
   cborCodec<HashReport>(),
 );

@@ -11,7 +11,7 @@ interface HandoverReport {
   readonly dependsOnCaller: boolean;
 }
 
-const handoverMethod: Method<void, HandoverReport> = defineMethod("octopii.handover", {
+export const handoverMethod: Method<void, HandoverReport> = defineMethod("octopii.handover", {
   request: voidCodec,
   response: cborCodec<HandoverReport>(),
 });

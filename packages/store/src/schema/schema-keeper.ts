@@ -28,7 +28,7 @@ export interface SchemaDependencies {
   readonly logger: Logger;
 }
 
-const reportMethod: Method<null, CodeReport> = defineMethod("octopii-store.v1.schema", {
+export const reportMethod: Method<null, CodeReport> = defineMethod("octopii-store.v1.schema", {
   request: cborCodec<null>(),
   response: cborCodec<CodeReport>(),
 });

@@ -1,0 +1,29 @@
+import type { Format } from "./fixture.js";
+import { certificates } from "./formats/certificates.js";
+import { coreClient, laneTransfer, rpcCalls, storeClient } from "./formats/conversations.js";
+import { coreDirectories } from "./formats/core-directories.js";
+import { memberMessages } from "./formats/member-messages.js";
+import { partialFile } from "./formats/partial-file.js";
+import { raftMessages } from "./formats/raft-messages.js";
+import { lmdbDirectory, storeBackup, storeDirectory } from "./formats/store-directories.js";
+import { transportFrames } from "./formats/transport-frames.js";
+import { journal, wal } from "./formats/wal.js";
+
+/** All formats, by the name of their fixture directory. */
+export const formats: Readonly<Record<string, Format>> = {
+  certificates,
+  "core-client": coreClient,
+  "core-directories": coreDirectories,
+  journal,
+  "lane-transfer": laneTransfer,
+  "lmdb-directory": lmdbDirectory,
+  "member-messages": memberMessages,
+  "partial-file": partialFile,
+  "raft-messages": raftMessages,
+  "rpc-calls": rpcCalls,
+  "store-backup": storeBackup,
+  "store-client": storeClient,
+  "store-directory": storeDirectory,
+  "transport-frames": transportFrames,
+  wal,
+};

@@ -1,0 +1,156 @@
+/** What clients and servers send to each other. Append new calls; do not change recorded ones. */
+import assert from "node:assert/strict";
+import { createCoordinator } from "../../../packages/coordination/src/index.js";
+import {
+  createClient,
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  verifyBackup,
+} from "../../../packages/core/src/index.js";
+import {
+  bidiStream,
+  createRpc,
+  createServiceClient,
+  defineService,
+  RpcError,
+  registerService,
+  unary,
+} from "../../../packages/rpc/src/index.js";
+import { connect, createStoreNode } from "../../../packages/store/src/index.js";
+import { defineConversation } from "../conversation.js";
+import { decodeText, encodeText, type Format } from "../fixture.js";
+import { defineLedger, richValue } from "../ledger.js";
+import { getDependencies, getNodeOptions, getSystem, sleep, spawn } from "../simulation.js";
+import { cargo, interruptTransfer, openLane, resumeTransfer } from "./partial-file.js";
+
+const addresses = ["n1:7000"];
+
+const service = defineService("sample", {
+  echo: unary<unknown, unknown>(),
+  fail: unary<void, void>(),
+  hang: unary<void, void>(),
+  double: bidiStream<number, number>(),
+});
+
+export const rpcCalls: Format = defineConversation(async (world, tap) => {
+  const [server, caller] = [spawn(world, 1), spawn(world, 2)];
+  const seen: unknown[] = [];
+  const rpc = createRpc({ clock: server.clock, scheduler: server.scheduler });
+  rpc.router.onOneWay("note", (payload) => void seen.push(decodeText(payload)));
+  registerService(rpc.router, service, {
+    echo: (value, { metadata }) => [value, metadata.trace],
+    fail() {
+      throw new RpcError("NOT_FOUND", "No such user.", { details: { id: 7 } });
+    },
+    hang: (_, { signal }) =>
+      new Promise(() => signal.addEventListener("abort", () => seen.push("cancelled"))),
+    async *double(values) {
+      for await (const value of values) yield value * 2;
+    },
+  });
+  await server.transport.listen({ address: "n1:7000", onConnection: (one) => rpc.serve(one) });
+  const connection = await tap(caller.transport).connect("n1:7000");
+  const raw = createRpc({ clock: caller.clock, scheduler: caller.scheduler }).client(connection);
+  const client = createServiceClient(raw, service);
+
+  raw.notify("note", encodeText("one way"));
+  assert.deepEqual(await client.echo(richValue, { metadata: { trace: "t1" } }), [richValue, "t1"]);
+  await assert.rejects(client.fail(), {
+    status: "NOT_FOUND",
+    message: /No such user/,
+    details: { id: 7 },
+  });
+  const doubled: number[] = [];
+  for await (const value of client.double([1, 2, 3])) doubled.push(value);
+  assert.deepEqual(doubled, [2, 4, 6]);
+  const controller = new AbortController();
+  world.scheduler().setTimer(100, () => controller.abort());
+  await assert.rejects(client.hang(undefined, { signal: controller.signal }));
+  await sleep(world, 100);
+  assert.deepEqual(seen, ["one way", "cancelled"]);
+});
+
+export const laneTransfer: Format = defineConversation(async (world, tap) => {
+  const opened = await openLane(world, tap);
+  await interruptTransfer(opened);
+  await resumeTransfer(opened);
+  await assert.rejects(
+    opened.lane.sendBytes(await opened.connect(), cargo.subarray(0, 8), {
+      name: "unwanted",
+      metadata: { owner: "ada" },
+    }),
+    { code: "OCTOPII_LANE_REJECTED", message: /not for ada/ },
+  );
+});
+
+export const coreClient: Format = defineConversation(async (world, tap) => {
+  const node = createNode(getNodeOptions(1, 1), {
+    ...getDependencies(spawn(world, 1)),
+    stateMachine: keyValueStore(),
+  });
+  await node.start();
+  await keyValueClient(node).put("a", encodeText("first"));
+  const process = spawn(world, null);
+  const client = createClient(
+    { addresses },
+    { ...getSystem(process), transport: tap(process.transport) },
+  );
+
+  const session = await client.openSession();
+  assert.equal(await keyValueClient(session).put("b", encodeText("second")), false);
+  await session.close();
+  const kv = keyValueClient(client);
+  assert.deepEqual(await kv.keys(), ["a", "b"]);
+  assert.equal(await kv.delete("a"), true);
+  assert.equal(await kv.get("a"), null);
+  assert.equal(decodeText(await kv.get("b", { consistency: "stale" })), "second");
+  await assert.rejects(client.propose(encodeText("garbage")), { code: "OCTOPII_CORE_REJECTED" });
+  await client.addLearner(2, "n2:7000");
+  await client.revokeCertificate("A0");
+  assert.deepEqual(await client.listRevokedCertificates(), ["A0"]);
+  const { id, role, members } = await client.status("n1:7000");
+  assert.deepEqual(
+    [id, role, members.map(({ address }) => address)],
+    [1, "leader", ["n1:7000", "n2:7000"]],
+  );
+  assert((await client.snapshotAt("n1:7000")) > 0);
+  await client.backup("/kv.backup");
+  assert.equal((await verifyBackup("/kv.backup", getSystem(process))).stateMachine, "octopii.kv");
+});
+
+export const storeClient: Format = defineConversation(async (world, tap) => {
+  const ledger = defineLedger(async () => undefined);
+  const node = createStoreNode(ledger, getNodeOptions(1, 1), getDependencies(spawn(world, 1)));
+  await node.start();
+  await node.commands.add({ name: "ada", amount: 1 });
+  const process = spawn(world, null);
+  const client = connect<typeof ledger>(
+    { addresses, name: "ledger" },
+    { ...getSystem(process), transport: tap(process.transport) },
+  );
+
+  for (let attempt = 0; attempt < 2; attempt++)
+    assert.equal(await client.commands.add({ name: "ada", amount: 2 }, { idempotencyKey: "k" }), 3);
+  assert.equal(await client.commands.remove("nobody"), false);
+  await client.commands.fill(richValue);
+  assert.deepEqual((await client.queries.values())[0]?.value, richValue);
+  assert.equal(await client.queries.total("ada", { consistency: "stale" }), 3);
+  await assert.rejects(client.commands.refuse(), { code: "REFUSED", data: { limit: 3 } });
+  await assert.rejects(client.commands.remove("ada", { idempotencyKey: "k" }), {
+    code: "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED",
+  });
+  const { value: change } = await client.watch("totals", { afterRevision: 0 }).next();
+  assert.deepEqual([change.key, change.value], ["ada", 1]);
+
+  const coordinator = createCoordinator(client, {
+    clock: process.clock,
+    scheduler: process.scheduler,
+  });
+  await coordinator.kv.put("config", "kept");
+  assert.equal((await coordinator.kv.get("config"))?.value, "kept");
+  const leadership = await coordinator.campaign("primary", "ada");
+  assert.equal((await coordinator.getLeader("primary"))?.token, leadership.token);
+  await leadership.resign();
+  assert.equal(await coordinator.getLeader("primary"), undefined);
+});

@@ -1,0 +1,92 @@
+/** The data directories of a key-value cluster with sessions, a revocation and a learner. */
+import assert from "node:assert/strict";
+import {
+  createClient,
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+} from "../../../packages/core/src/index.js";
+import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.js";
+import { encodeSessionCommand } from "../../../packages/core/src/protocol/envelope.js";
+import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
+import type { SimulatedProcess, World } from "../../../packages/testing/src/index.js";
+import { decodeText, encodeText, type Format } from "../fixture.js";
+import {
+  copyDisk,
+  getDependencies,
+  getNodeOptions,
+  simulate,
+  sleep,
+  spawn,
+} from "../simulation.js";
+
+/** The key that each session writes. The first is in the snapshot, and the second in the log. */
+const keys = ["snapshot", "log"];
+
+async function start(world: World, processes: readonly SimulatedProcess[]) {
+  const nodes = processes.map((process, at) =>
+    createNode(getNodeOptions(at + 1, 2), {
+      ...getDependencies(process),
+      stateMachine: keyValueStore(),
+    }),
+  );
+  await Promise.all(nodes.map((node) => node.start()));
+  const client = createClient({ addresses: ["n1:7000"] }, getDependencies(spawn(world, null)));
+  return { nodes: nodes as [Node, Node], client };
+}
+
+export const coreDirectories: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const processes = [spawn(world, 1), spawn(world, 2)];
+      const { nodes, client } = await start(world, processes);
+      const sessions = new Map<string, Uint8Array>();
+      for (const [at, key] of keys.entries()) {
+        const session = await client.openSession();
+        await keyValueClient(session).put(key, encodeText(`in the ${key}`));
+        sessions.set(`session-${key}.txt`, encodeText(String(session.id)));
+        await client.addLearner(3 + at, `n${3 + at}:7000`);
+        await client.revokeCertificate(`A${at}`);
+        await sleep(world, 200);
+        if (key === "snapshot") for (const node of nodes) await node.snapshot();
+      }
+      // Node 1 shuts down, and node 2 loses power.
+      const crashed = copyDisk(processes[1] as SimulatedProcess);
+      await nodes[0].close();
+      return new Map([...copyDisk(processes[0] as SimulatedProcess), ...crashed, ...sessions]);
+    }),
+  verify: (files) =>
+    simulate(async (world) => {
+      const processes = [spawn(world, 1, files), spawn(world, 2, files)];
+      const { nodes, client } = await start(world, processes);
+      for (const key of keys) {
+        // A retry returns the first result, which says that the key was new, and has no effect.
+        const session = Number(decodeText(files.get(`session-${key}.txt`)));
+        const command = encodeKeyValueRequest({
+          operation: "put",
+          key,
+          value: encodeText("retry"),
+        });
+        const retry = encodeSessionCommand({
+          session,
+          sequence: 1,
+          lowestPendingSequence: 1,
+          command,
+        });
+        assert.deepEqual([...(await client.call(proposeMethod, retry))], [0]);
+        for (const node of nodes)
+          assert.equal(decodeText(await keyValueClient(node).get(key)), `in the ${key}`);
+      }
+      for (const node of nodes) {
+        assert.deepEqual(await node.listRevokedCertificates(), ["A0", "A1"]);
+        assert.deepEqual(
+          node.membership().map(({ address, membership }) => `${address} ${membership}`),
+          ["n1:7000 voter", "n2:7000 voter", "n3:7000 learner", "n4:7000 learner"],
+        );
+      }
+      // A node that cannot read its files moves them aside and copies the state of a peer.
+      for (const process of processes)
+        assert(![...copyDisk(process).keys()].some((path) => path.includes("quarantine")));
+    }),
+};

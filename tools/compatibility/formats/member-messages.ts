@@ -1,0 +1,157 @@
+/** What members send to each other apart from Raft messages. */
+import {
+  acceptHandshake,
+  type Handshake,
+  linkProtocol,
+  sendHandshake,
+} from "../../../packages/core/src/network/peers/handshake.js";
+import { snapshotProtocol } from "../../../packages/core/src/network/raft/snapshot-frames.js";
+import { raftProtocol } from "../../../packages/core/src/network/raft/transport-peer-network.js";
+import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
+import {
+  revokedCode,
+  revokedWhileOpenCode,
+  tooManyClientsCode,
+} from "../../../packages/core/src/protocol/close-codes.js";
+import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
+import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
+import {
+  hashBytes,
+  hashText,
+  hashWord,
+} from "../../../packages/core/src/replication/divergence/hash.js";
+import { diskLowMethod } from "../../../packages/core/src/server/disk-monitor.js";
+import { hashesMethod } from "../../../packages/core/src/server/exchange-hashes.js";
+import { handoverMethod } from "../../../packages/core/src/server/handover.js";
+import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
+import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
+import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
+import { forwardMethod, inputLimitMethod } from "../../../packages/store/src/rpc/protocol.js";
+import { reportMethod } from "../../../packages/store/src/schema/schema-keeper.js";
+import { encodeText, type Format } from "../fixture.js";
+import { createConstants, createSample, defineSamples } from "../samples.js";
+
+const hello: Handshake = {
+  kind: "hello",
+  incarnation: 0xfedcba98,
+  helloCount: 2,
+  storageId: 3,
+  clusterId: 4,
+  membersHash: 5,
+  stateMachineHash: 6,
+  firstStorageId: 7,
+  bootstrapStorageId: 8,
+  hasHistory: true,
+};
+const responses = [
+  "accept",
+  "yield",
+  "storageIdMismatch",
+  "clusterIdMismatch",
+  "stateMachineMismatch",
+] as const;
+
+/** Passes `input` to one side of a handshake, and returns what that side wrote. */
+function exchange(input: Uint8Array, start: (stream: Stream) => void): Uint8Array {
+  const unread = [input];
+  const written: Uint8Array[] = [];
+  const stream: Partial<Stream> = {
+    ended: true,
+    read: () => unread.shift() ?? null,
+    write: (bytes) => written.push(bytes) > 0,
+    end: () => undefined,
+  };
+  start(stream as Stream);
+  stream.onReadable?.();
+  return Buffer.concat(written);
+}
+
+const dial = (input: Uint8Array, message: Handshake, onResponse: (response: unknown) => void) =>
+  exchange(input, (stream) => {
+    const connection: Partial<Connection> = { openStream: () => stream };
+    sendHandshake(connection as Connection, message, onResponse);
+  });
+
+const createHandshake = (message: Handshake) =>
+  createSample(message, {
+    encode: (value) => dial(new Uint8Array(0), value, () => undefined),
+    decode(bytes) {
+      let received: unknown;
+      const keep = <T>(value: T): T => {
+        received = value;
+        return value;
+      };
+      if (message.kind === "hello") exchange(bytes, (stream) => acceptHandshake(stream, keep));
+      else dial(bytes, hello, keep);
+      return received;
+    },
+  });
+
+const caller = {
+  name: "ada",
+  cluster: "test",
+  nodeId: null,
+  role: "admin",
+  serialNumber: "A0",
+} as const;
+
+export const memberMessages: Format = defineSamples({
+  protocols: createConstants({ linkProtocol, raftProtocol, snapshotProtocol }),
+  "close codes": createConstants({ tooManyClientsCode, revokedCode, revokedWhileOpenCode }),
+  "rpc frame types": createConstants(frameTypes),
+  "rpc frame flags": createConstants(frameFlags),
+  "rpc stream codes": createConstants(rpcStreamCodes),
+  "hash functions": createConstants({
+    word: hashWord(1, 2),
+    bytes: hashBytes(1, encodeText("a result")),
+    text: hashText(1, "a rejection"),
+  }),
+  "handshake hello": createHandshake(hello),
+  ...Object.fromEntries(
+    responses.map((kind) => [
+      `handshake ${kind}`,
+      createHandshake({ ...hello, kind, hasHistory: false, isRestoring: true }),
+    ]),
+  ),
+  "skip entry": createSample(
+    { kind: "skip", index: 9 },
+    { encode: ({ index }) => encodeSkip(index), decode: decodeEnvelope },
+  ),
+  [adminMethod.name]: createSample(
+    { request: { type: "replace", id: 1, newId: 4, address: "n4:7000" }, forwarded: true, caller },
+    adminMethod.request,
+  ),
+  [leaderMethod.name]: createSample(
+    { id: 1, term: 2, leaderId: 3, leaderAddress: "n3:7000" },
+    leaderMethod.response,
+  ),
+  [serialNumbersMethod.name]: createSample(
+    { own: "A1", caller: null },
+    serialNumbersMethod.response,
+  ),
+  [handoverMethod.name]: createSample(
+    { canLead: true, dependsOnCaller: false },
+    handoverMethod.response,
+  ),
+  [diskLowMethod.name]: createSample(true, diskLowMethod.message),
+  [hashesMethod.name]: createSample(
+    { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
+    hashesMethod.message,
+  ),
+  [reportMethod.name]: createSample(
+    { id: 1, version: 3, migratesFrom: 2, hasFailed: false },
+    reportMethod.response,
+  ),
+  [inputLimitMethod.name]: createSample(1_048_576, inputLimitMethod.response),
+  [forwardMethod.name]: createSample(
+    {
+      id: "batch",
+      time: 1_700_000_000_000,
+      calls: [["add", 1.5, "key"]],
+      store: "ledger",
+      consistency: "lease",
+      caller,
+    },
+    forwardMethod.request,
+  ),
+});

@@ -1,0 +1,118 @@
+/** Raft messages, and the stream that carries a snapshot. */
+import {
+  decodeResponse,
+  encodeResponse,
+  SnapshotDecoder,
+  SnapshotEncoder,
+} from "../../../packages/core/src/network/raft/snapshot-frames.js";
+import {
+  decodeMessages,
+  encodeMessages,
+  type InstallSnapshot,
+  type Message,
+  type MessageType,
+} from "../../../packages/raft/src/index.js";
+import { forwardRejections, readRejections } from "../../../packages/raft/src/messages.js";
+import { encodeText, type Format } from "../fixture.js";
+import { createConstants, createSample, defineSamples } from "../samples.js";
+
+const join = (chunks: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(chunks));
+
+const envelope = { group: 1, from: 2, to: 3, term: 2 ** 40 };
+const commit = { commitIndex: 8, commitTerm: 4 };
+const prefix = { bytes: 9, sha256: new Uint8Array(32).fill(7) };
+const configuration = {
+  voters: [1, 2],
+  votersOutgoing: [2, 3],
+  learners: [4],
+  learnersNext: [3],
+  autoLeave: true,
+};
+const snapshot = { index: 12, term: 5, configuration };
+const entries = (["command", "noop", "configuration", "bootstrap"] as const).map((kind, at) => ({
+  index: 11 + at,
+  term: 6,
+  kind,
+  data: encodeText(kind === "noop" ? "" : kind),
+}));
+
+/** The type requires a sample of every message. */
+const bodies: {
+  [Type in MessageType]: Omit<Extract<Message, { type: Type }>, "type" | keyof typeof envelope>;
+} = {
+  AppendEntries: { prevLogIndex: 10, prevLogTerm: 5, entries, leaderCommit: 9 },
+  AppendEntriesResponse: { rejected: true, index: 10, hintIndex: 7, hintTerm: 4 },
+  InstallSnapshot: { snapshot, omitted: prefix },
+  SnapshotResumeOffset: { index: 12, prefix },
+  RequestVote: { lastLogIndex: 10, lastLogTerm: 5, leadershipTransfer: true, ...commit },
+  RequestVoteResponse: { granted: true, ...commit },
+  PreVote: { lastLogIndex: 10, lastLogTerm: 5, ...commit },
+  PreVoteResponse: { granted: false, ...commit },
+  Heartbeat: { commitIndex: 8, acknowledgedIndex: 9, acknowledgedTerm: 5, readRound: 6 },
+  HeartbeatResponse: { applyProgress: { appliedIndex: 7, steps: 4 }, readRound: 6 },
+  Recover: { recoveryId: 21 },
+  RecoverResponse: { recoveryId: 21, index: 10 },
+  ReadIndex: { requestId: 22, lease: true },
+  ReadIndexResponse: { requestId: 22, index: 10, rejection: null },
+  TimeoutNow: {},
+  Quiesce: { commitIndex: 8 },
+  Wake: {},
+  ForwardProposals: { requestId: 23, commands: [encodeText("a"), encodeText("bc")] },
+  ForwardProposalsResponse: {
+    requestId: 23,
+    count: 2,
+    firstIndex: 11,
+    entryTerm: 6,
+    rejection: null,
+  },
+};
+
+const messages = Object.entries(bodies).map(([type, body]) => [
+  type,
+  createSample([{ type, ...envelope, ...body } as Message], {
+    encode: (value) => join(encodeMessages(value)),
+    decode: decodeMessages,
+  }),
+]);
+
+const message: InstallSnapshot = { type: "InstallSnapshot", ...envelope, snapshot };
+const snapshotStream = createSample(
+  { message, data: encodeText("state"), end: null },
+  {
+    encode(value) {
+      const encoder = new SnapshotEncoder();
+      return join([
+        ...encoder.message(value.message),
+        ...encoder.data(value.data),
+        ...encoder.end(),
+      ]);
+    },
+    decode(bytes) {
+      let end = 0;
+      const next = (): Uint8Array => {
+        const start = end + 4;
+        end = start + Buffer.from(bytes).readUInt32LE(end);
+        return bytes.slice(start, end);
+      };
+      const decoder = new SnapshotDecoder();
+      return {
+        message: decoder.message(next(), envelope.from),
+        data: decoder.data(next()),
+        end: decoder.data(next()),
+      };
+    },
+  },
+);
+const responseCodec = {
+  encode: (rejection: string | null) => join(encodeResponse(rejection)),
+  decode: (bytes: Uint8Array) => decodeResponse(bytes.subarray(4)),
+};
+
+export const raftMessages: Format = defineSamples({
+  ...Object.fromEntries(messages),
+  "forward rejections": createConstants(Object.fromEntries(forwardRejections.entries())),
+  "read rejections": createConstants(Object.fromEntries(readRejections.entries())),
+  "snapshot stream": snapshotStream,
+  "snapshot accepted": createSample(null, responseCodec),
+  "snapshot rejected": createSample("no space", responseCodec),
+});

@@ -1,0 +1,197 @@
+/** A store's data directory with each engine, and its backup. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { noopLogger } from "../../../packages/common/src/index.js";
+import { createCoordinator } from "../../../packages/coordination/src/index.js";
+import { createStoreNode, restoreNode, type StoreNode } from "../../../packages/store/src/index.js";
+import { lmdbEngine } from "../../../packages/store-lmdb/src/index.js";
+import { systemClock, systemScheduler } from "../../../packages/system/src/index.js";
+import {
+  createMemoryNetwork,
+  createMemoryTransport,
+  type SimulatedProcess,
+  type World,
+} from "../../../packages/testing/src/index.js";
+import { type Files, type Format, readFiles, writeFiles } from "../fixture.js";
+import { defineLedger, richValue, rowKeys } from "../ledger.js";
+import {
+  copyDisk,
+  getDependencies,
+  getNodeOptions,
+  getSystem,
+  simulate,
+  sleep,
+  spawn,
+} from "../simulation.js";
+
+type Ledger = StoreNode<ReturnType<typeof defineLedger>>;
+
+const options = getNodeOptions(1, 1);
+const payment = { name: "ada", amount: 5 };
+const idleLedger = defineLedger(async () => undefined);
+
+async function start(process: SimulatedProcess, definition: typeof idleLedger): Promise<Ledger> {
+  const node = createStoreNode(
+    definition,
+    { ...options, tasks: { maxAttempts: 1, effectTimeoutMs: 60_000 } },
+    { ...getDependencies(process), logger: noopLogger },
+  );
+  await node.start();
+  return node;
+}
+
+/** Leaves some rows in a snapshot and some only in the log. */
+async function writeRows(node: Ledger): Promise<void> {
+  await node.commands.add(payment, { idempotencyKey: "payment" });
+  await node.commands.add({ name: "gone", amount: 1 });
+  await node.commands.fill(richValue);
+  await node.cluster.snapshot();
+  await node.commands.remove("gone");
+  await node.commands.add({ name: "ada", amount: 2 });
+}
+
+async function verifyRows(node: Ledger): Promise<void> {
+  assert.deepEqual(
+    await node.queries.values(),
+    rowKeys.map((key) => ({ key, value: richValue })),
+  );
+  assert.equal(await node.commands.add(payment, { idempotencyKey: "payment" }), 5);
+  assert.equal(await node.queries.total("ada"), 7);
+  assert.equal(await node.queries.total("gone"), undefined);
+}
+
+/** Returns a running node with pending timers, effects, leases and locks. */
+async function fillStore(world: World, process: SimulatedProcess): Promise<Ledger> {
+  const node = await start(
+    process,
+    defineLedger((text) =>
+      text === "dead" ? Promise.reject(new Error("refused")) : new Promise(() => undefined),
+    ),
+  );
+  const coordinator = createCoordinator(node, {
+    clock: process.clock,
+    scheduler: process.scheduler,
+  });
+  const lease = await coordinator.grantLease({ ttlMs: 60_000, keepAlive: false });
+  await coordinator.kv.put("leased", "soon gone", { lease: lease.id });
+  await coordinator.kv.put("config", "kept");
+  await coordinator.campaign("primary", "ada", { ttlMs: 60_000 });
+  await node.commands.send("dead");
+  await sleep(world, 2_000);
+  await node.commands.send("pending");
+  await node.commands.addLater(30_000);
+  await writeRows(node);
+  await sleep(world, 100);
+  return node;
+}
+
+async function verifyStore(world: World, process: SimulatedProcess): Promise<Ledger> {
+  const sent: string[] = [];
+  const node = await start(
+    process,
+    defineLedger(async (text) => void sent.push(text)),
+  );
+  await verifyRows(node);
+  const coordinator = createCoordinator(node, {
+    clock: process.clock,
+    scheduler: process.scheduler,
+  });
+  assert.equal((await coordinator.kv.get("leased"))?.value, "soon gone");
+  assert.equal((await coordinator.getLeader("primary"))?.value, "ada");
+  assert.equal(await node.queries.total("timer"), undefined);
+  const [dead] = await node.queries.deadLetters();
+  assert.deepEqual([dead?.input, dead?.error.message], ["dead", "refused"]);
+
+  await sleep(world, 130_000);
+  assert.deepEqual(sent, ["pending"]);
+  assert.equal(await node.queries.total("timer"), 1);
+  assert.equal(await node.queries.total("cron"), 1);
+  assert.equal(await coordinator.kv.get("leased"), undefined);
+  assert.equal(await coordinator.getLeader("primary"), undefined);
+  assert.equal((await coordinator.kv.get("config"))?.value, "kept");
+  return node;
+}
+
+/** The directory of a node that lost power. */
+export const storeDirectory: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1);
+      await fillStore(world, process);
+      return copyDisk(process);
+    }),
+  verify: (files) =>
+    simulate(async (world) => {
+      const node = await verifyStore(world, spawn(world, 1, files));
+      const history: unknown[] = [];
+      for await (const { value } of node.watch("totals", { prefix: "ada", afterRevision: 0 }))
+        if (history.push(value) === 2) break;
+      assert.deepEqual(history, [5, 7]);
+    }),
+};
+
+export const storeBackup: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1);
+      await (await fillStore(world, process)).backup("/ledger.backup");
+      return new Map([...copyDisk(process)].filter(([path]) => path === "ledger.backup"));
+    }),
+  verify: (files) =>
+    simulate(async (world) => {
+      const process = spawn(world, 1, files);
+      await restoreNode(idleLedger, "/ledger.backup", options, getSystem(process));
+      await verifyStore(world, process);
+    }),
+};
+
+/** LMDB needs a real directory. Returns the files that the node leaves in it. */
+async function useLmdb(
+  files: Files,
+  use: (node: Ledger, restores: number) => Promise<void>,
+): Promise<Files> {
+  const directory = mkdtempSync(join(tmpdir(), "octopii-fixture-"));
+  try {
+    writeFiles(directory, files);
+    const engine = lmdbEngine();
+    const restore = engine.restore.bind(engine);
+    let restores = 0;
+    engine.restore = (rows) => {
+      restores++;
+      return restore(rows);
+    };
+    const identity = { name: "n1", cluster: "test", nodeId: 1 };
+    const transport = createMemoryTransport(createMemoryNetwork(systemScheduler), {
+      identity,
+      host: "n1",
+    });
+    const clock = { ...systemClock, wallTime: () => Date.UTC(2026, 0, 1) };
+    const node = createStoreNode(
+      idleLedger,
+      { ...options, directory, engine, minFreeBytes: 0 },
+      { transport, clock },
+    );
+    try {
+      await node.start();
+      await use(node, restores);
+    } finally {
+      await node.close();
+    }
+    return new Map([...readFiles(directory)].filter(([path]) => !/lock/i.test(path)));
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+/** The directory of a node that was closed. */
+export const lmdbDirectory: Format = {
+  record: () => useLmdb(new Map(), writeRows),
+  async verify(files) {
+    await useLmdb(files, async (node, restores) => {
+      assert.equal(restores, 0, "The node rebuilt the database instead of reading it.");
+      await verifyRows(node);
+    });
+  },
+};

@@ -1,0 +1,102 @@
+/** The framing that the transports add to TLS and QUIC. */
+import { quicCodes } from "../../../packages/transport-quic/src/index.js";
+import { applicationProtocol as quicProtocol } from "../../../packages/transport-quic/src/quic-transport.js";
+import {
+  ControlDecoder,
+  type ControlMessage,
+  controlVersion,
+  encodeControl,
+} from "../../../packages/transport-quic/src/wire/control.js";
+import {
+  abortMark,
+  decodePreamble,
+  encodePreamble,
+  endMark,
+} from "../../../packages/transport-quic/src/wire/preamble.js";
+import { tcpCodes } from "../../../packages/transport-tcp/src/index.js";
+import { applicationProtocol as tcpProtocol } from "../../../packages/transport-tcp/src/tcp-transport.js";
+import * as tcp from "../../../packages/transport-tcp/src/wire/frame.js";
+import {
+  type FrameHandler,
+  FrameReader,
+} from "../../../packages/transport-tcp/src/wire/frame-reader.js";
+import { encodeText, type Format } from "../fixture.js";
+import { createConstants, createSample, defineSamples, type Sample } from "../samples.js";
+
+/** A TCP frame, for which the reader must call the handler's method `name` with `args`. */
+function createFrame<Args extends unknown[]>(
+  name: keyof FrameHandler,
+  encode: (...args: Args) => Uint8Array,
+  ...args: Args
+): Sample {
+  return createSample(args, {
+    encode: (value) => encode(...value),
+    decode(bytes) {
+      let received: unknown = null;
+      const listen =
+        (key: string | symbol) =>
+        (...values: unknown[]) => {
+          if (key === name) received = values;
+          return null;
+        };
+      const handler = new Proxy({} as FrameHandler, {
+        get: (_, key) => key !== "isDone" && listen(key),
+      });
+      return new FrameReader(handler).push(bytes) ?? received;
+    },
+  });
+}
+
+function encodeStreamFrame(
+  type: number,
+  id: number,
+  payload: Uint8Array = new Uint8Array(0),
+): Uint8Array {
+  const frame = new Uint8Array(tcp.frameHeaderBytes + payload.length);
+  tcp.writeHeader(frame, 0, type, payload.length, id);
+  frame.set(payload, tcp.frameHeaderBytes);
+  return frame;
+}
+
+const id = 2 ** 33 + 4;
+const token = encodeText("12345678");
+const hello = {
+  maxFrameBytes: 16_384,
+  streamWindowBytes: 65_536,
+  connectionWindowBytes: 1_048_576,
+  streams: 100,
+};
+const controlMessages: ControlMessage[] = [
+  { type: "credit", bidirectional: 100, unidirectional: 70_000 },
+  { type: "stop", streamId: id, code: 5 },
+  { type: "reset", streamId: 8, code: 6 },
+];
+
+export const transportFrames: Format = defineSamples({
+  "tcp constants": createConstants({ alpn: tcpProtocol, ...tcpCodes }),
+  "tcp hello": createFrame("hello", tcp.encodeHello, hello),
+  "tcp open": createFrame("open", tcp.encodeOpen, id, "sample/1"),
+  "tcp data": createFrame("data", encodeStreamFrame.bind(null, tcp.frameTypes.data), id, token),
+  "tcp end": createFrame("end", encodeStreamFrame.bind(null, tcp.frameTypes.end), id),
+  "tcp reset": createFrame("reset", tcp.encodeReset, id, 5),
+  "tcp stop": createFrame("stop", tcp.encodeStop, id, 6),
+  "tcp stream limit": createFrame("streamLimit", tcp.encodeStreamLimit, id, 70_000),
+  "tcp connection limit": createFrame("connectionLimit", tcp.encodeConnectionLimit, 80_000),
+  "tcp stream count": createFrame("streamCount", tcp.encodeStreamCount, 3, 4),
+  "tcp ping": createFrame("ping", tcp.encodePing, token),
+  "tcp pong": createFrame("pong", tcp.encodePong, token),
+  "tcp close": createFrame("close", tcp.encodeClose, 7, "closing"),
+  "quic constants": createConstants({ alpn: quicProtocol, endMark, abortMark, ...quicCodes }),
+  "quic preamble": createSample(
+    { kind: "complete", protocol: "sample/1", length: 10 },
+    { encode: ({ protocol }) => encodePreamble(protocol), decode: decodePreamble },
+  ),
+  "quic control stream": createSample(controlMessages, {
+    encode: (messages) =>
+      Buffer.concat([Uint8Array.of(controlVersion), ...messages.map(encodeControl)]),
+    decode(bytes) {
+      const messages: ControlMessage[] = [];
+      return new ControlDecoder().push(bytes, (message) => messages.push(message)) ?? messages;
+    },
+  }),
+});

@@ -1,0 +1,72 @@
+/** A write-ahead log on its own, and as the journal of `walBacked`. */
+import assert from "node:assert/strict";
+import { counter, walBacked } from "../../../packages/core/src/index.js";
+import type { SimulatedProcess } from "../../../packages/testing/src/index.js";
+import { openWalrus } from "../../../packages/walrus/src/index.js";
+import { decodeText, encodeText, type Format } from "../fixture.js";
+import { copyDisk, getSystem, simulate, spawn } from "../simulation.js";
+
+const open = (process: SimulatedProcess) =>
+  openWalrus({ directory: "/log", segmentBytes: 4_096, preallocateBytes: 0 }, getSystem(process));
+
+/** Large enough that the log has sealed segments. */
+const getOrder = (index: number): string => `order ${index}`.padEnd(600, ".");
+
+export const wal: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1);
+      const log = await open(process);
+      for (let index = 1; index <= 10; index++)
+        await log.append("orders", encodeText(getOrder(index)));
+      await log.appendBatch([
+        { topic: "orders", truncateFront: 3 },
+        { topic: "orders", truncateBack: 10 },
+        { topic: "événements", append: [new Uint8Array(0), encodeText("last")] },
+      ]);
+      await log.cursor("orders", "billing").seek(5);
+      await log.cursor("orders", "dropped").seek(4);
+      await log.dropCursor("orders", "dropped");
+      await log.close();
+      return copyDisk(process);
+    }),
+  verify: (files) =>
+    simulate(async (world) => {
+      const log = await open(spawn(world, 1, files));
+      const read = async (topic: string) =>
+        (await log.read(topic, log.bounds(topic).first)).map(({ index, payload }) => [
+          index,
+          decodeText(payload),
+        ]);
+      assert.deepEqual(log.status().recovery, { clean: true, tornBytes: 0, deadCorruption: [] });
+      assert.deepEqual(
+        await read("orders"),
+        [3, 4, 5, 6, 7, 8, 9].map((index) => [index, getOrder(index)]),
+      );
+      assert.deepEqual(await read("événements"), [
+        [1, ""],
+        [2, "last"],
+      ]);
+      assert.deepEqual([...log.cursors("orders")], [["billing", 5]]);
+      assert.equal(await log.append("orders", encodeText("new")), 10);
+    }),
+};
+
+export const journal: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1);
+      const machine = await walBacked(counter(), await open(process));
+      machine.apply(encodeText("40"), { index: 1, term: 1 });
+      await machine.compact?.(1);
+      machine.apply(encodeText("2"), { index: 2, term: 1 });
+      await machine.sync();
+      return copyDisk(process);
+    }),
+  verify: (files) =>
+    simulate(async (world) => {
+      const inner = counter();
+      const machine = await walBacked(inner, await open(spawn(world, 1, files)));
+      assert.deepEqual([machine.appliedIndex, inner.value], [2, 42]);
+    }),
+};
