@@ -13,6 +13,7 @@ catalog:
   "@hono/node-server": 2.1.13
   "@matrixai/logger": 4.0.3
   "@matrixai/quic": 2.0.9
+  "@microsoft/api-extractor": 7.61.0
   "@opentelemetry/api": 1.9.1
   "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 2.2.0

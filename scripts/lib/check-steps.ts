@@ -9,6 +9,7 @@ export const checkSteps: Readonly<Record<string, string>> = {
   promises: "floating promises and incomplete switches (oxlint)",
   packages: "contents and types of the packed tarballs (publint, attw)",
   manifests: "consistency of the package.json files (sherif)",
+  api: "the API reports match the declarations (API Extractor)",
 };
 
 /** The fields that we read from the file written by `turbo run --summarize`. */

@@ -44,3 +44,8 @@ export function listFiles(
 export function isTypeScript(path: string): boolean {
   return /\.[cm]?ts$/.test(path) && !/\.d\.[cm]?ts$/.test(path);
 }
+
+/** Whether a path is a Markdown file other than a generated API report. */
+export function isDocument(path: string): boolean {
+  return path.endsWith(".md") && !path.endsWith(".api.md");
+}

@@ -1,11 +1,11 @@
 /** The Markdown half of `pnpm format`: rewraps every Markdown file in place. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { listFiles } from "../../scripts/lib/files.js";
+import { isDocument, listFiles } from "../../scripts/lib/files.js";
 import { repositoryRoot } from "../../scripts/lib/root.js";
 import { formatMarkdown } from "./markdown.js";
 
-for (const path of listFiles(repositoryRoot, ".", (file) => file.endsWith(".md"))) {
+for (const path of listFiles(repositoryRoot, ".", isDocument)) {
   const text = readFileSync(join(repositoryRoot, path), "utf8");
   const formatted = await formatMarkdown(text);
   if (formatted === text) continue;

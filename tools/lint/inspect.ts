@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isTypeScript, listFiles } from "../../scripts/lib/files.js";
+import { isDocument, isTypeScript, listFiles } from "../../scripts/lib/files.js";
 import { inspectDeterminism } from "./determinism.js";
 import { inspectDependencies, inspectLinks } from "./documents.js";
 import type { Finding } from "./finding.js";
@@ -14,7 +14,7 @@ import { parse } from "./syntax.js";
 export function inspectRepository(root: string): Finding[] {
   const read = (path: string): [string, string] => [path, readFileSync(join(root, path), "utf8")];
   const sources = new Map(listFiles(root, ".", isTypeScript).map(read));
-  const documents = listFiles(root, ".", (path) => path.endsWith(".md")).map(read);
+  const documents = listFiles(root, ".", isDocument).map(read);
   return [
     ...inspectDeterminism(sources),
     ...[...sources].flatMap(([path, text]) => inspectSource(path, text)),

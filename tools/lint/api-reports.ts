@@ -1,0 +1,97 @@
+/** Compares the API report of each published entry point with its declarations, or updates it. */
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { CompilerState, Extractor, ExtractorConfig } from "@microsoft/api-extractor";
+import { createPatch } from "diff";
+import { parseCommandLine } from "../../scripts/lib/command-line.js";
+import { listFiles } from "../../scripts/lib/files.js";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import { listEntries, listPublicPackages } from "../../scripts/lib/workspace.js";
+
+const { values } = parseCommandLine(
+  `Usage: tsx tools/lint/api-reports.ts [--update]
+
+Fails if a report in packages/NAME/api differs from the built declarations.
+
+  --update   write the reports instead`,
+  { update: { type: "boolean" } },
+);
+
+const scratch = join(repositoryRoot, ".cache/api");
+
+function configure(directory: string, name: string, declarations: string): ExtractorConfig {
+  const compilerOptions = {
+    target: "ES2023",
+    module: "NodeNext",
+    types: ["node"],
+    strict: true,
+    skipLibCheck: true,
+  };
+  return ExtractorConfig.prepare({
+    configObjectFullPath: undefined,
+    packageJsonFullPath: join(directory, "package.json"),
+    configObject: {
+      projectFolder: directory,
+      mainEntryPointFilePath: declarations,
+      newlineKind: "lf",
+      compiler: { overrideTsconfig: { compilerOptions, files: [declarations] } },
+      apiReport: {
+        enabled: true,
+        reportFileName: name,
+        reportFolder: scratch,
+        reportTempFolder: join(scratch, "temporary"),
+        // A type that is reachable from an export is public, even if it has no exported name.
+        includeForgottenExports: true,
+      },
+    },
+  });
+}
+
+/** Returns the text of each report, by its path in the repository. */
+function createReports(): Map<string, string> {
+  const entries = listPublicPackages(repositoryRoot).flatMap(({ folder, directory, manifest }) =>
+    listEntries(manifest)
+      .filter(({ importable }) => importable)
+      .map(({ specifier, file }) => {
+        const name = specifier.replace("@octopii/", "").replaceAll("/", "-");
+        const config = configure(directory, name, join(directory, file.replace(/\.js$/, ".d.ts")));
+        return { name, path: `packages/${folder}/api/${name}.api.md`, config };
+      }),
+  );
+  rmSync(scratch, { recursive: true, force: true });
+  mkdirSync(scratch, { recursive: true });
+  // One program for all entry points is several times faster than one for each.
+  const additionalEntryPoints = entries.map(({ config }) => config.mainEntryPointFilePath);
+  let compilerState: CompilerState | undefined;
+  const reports = new Map<string, string>();
+  for (const { name, path, config } of entries) {
+    compilerState ??= CompilerState.create(config, { additionalEntryPoints });
+    const { succeeded } = Extractor.invoke(config, {
+      compilerState,
+      localBuild: true,
+      messageCallback(message) {
+        message.handled = message.logLevel !== "error";
+      },
+    });
+    if (!succeeded) throw new Error(`API Extractor failed for ${path}. See the errors above.`);
+    reports.set(path, readFileSync(join(scratch, `${name}.api.md`), "utf8"));
+  }
+  return reports;
+}
+
+const reports = createReports();
+const committed = listFiles(repositoryRoot, "packages", (path) => path.endsWith(".api.md"));
+for (const path of new Set([...reports.keys(), ...committed])) {
+  const file = join(repositoryRoot, path);
+  const before = committed.includes(path) ? readFileSync(file, "utf8") : "";
+  const after = reports.get(path) ?? "";
+  if (before === after) continue;
+  if (values.update !== true) {
+    console.error(`${createPatch(path, before, after)}${path} is stale. Run pnpm api:update.\n`);
+    process.exitCode = 1;
+  } else if (after === "") rmSync(file);
+  else {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, after);
+  }
+}
