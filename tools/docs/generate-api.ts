@@ -34,6 +34,8 @@ const options: TypeDocOptions & PluginOptions = {
   sanitizeComments: true,
   useCodeBlocks: true,
   useCustomAnchors: true,
+  // Without a prefix, these anchors collide with those that VitePress gives to the other headings.
+  anchorPrefix: "api-",
   parametersFormat: "table",
   groupOrder: ["Functions", "Classes", "Interfaces", "*", "References"],
 };
