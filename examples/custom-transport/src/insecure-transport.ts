@@ -153,7 +153,7 @@ class Link implements octopii.Connection {
     this.remoteAddress = `${socket.remoteAddress ?? "dialed"}:${socket.remotePort ?? 0}`;
     this.ready.catch(() => undefined);
     this.socketClosed = new Promise((resolve) => socket.once("close", resolve));
-    socket.on("data", (chunk) => this.#handleChunk(chunk));
+    socket.on("data", (chunk: Buffer) => this.#handleChunk(chunk));
     socket.on("error", (error) => this.#handleSocketError(error.message));
     socket.on("close", () => this.#handleSocketError("the peer closed the socket"));
     this.#handshakeTimer = setTimeout(
