@@ -5,12 +5,13 @@
  * @packageDocumentation
  */
 
-export type { Logger, Metrics, Outcome, TlsCredentials, Transport } from "@octopii/interfaces";
 export {
   createAuthority,
+  issueClientCertificate,
   issueNodeCertificate,
   readCertificateDirectory,
 } from "@octopii/certificates";
+export type { Logger, Metrics, Outcome, TlsCredentials, Transport } from "@octopii/interfaces";
 export {
   type Client,
   type ClientDependencies,
