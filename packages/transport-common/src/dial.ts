@@ -125,7 +125,7 @@ export class Dial<C extends BaseConnection> {
       .sort()
       .join(", ");
     const target = address.includes(hosts) ? address : `${address} (${hosts})`;
-    const message = `Connecting to ${target} timed out after ${timeoutMs} ms. Check that an Octopii node is listening there and that ${network} traffic can reach it.`;
+    const message = `Connecting to ${target} timed out after ${timeoutMs} ms. Check that an Octopii node or server is listening there and that ${network} traffic can reach it.`;
     this.fail(createError("CONNECT_TIMEOUT", message, options));
   }
 
@@ -164,7 +164,7 @@ export function createDialError(
     return createError("PEER_REJECTED", message, { details: { ...details, rejection } });
   }
   if (by === "timeout") {
-    const message = `The handshake with ${address} timed out. Check that an Octopii node is listening there.`;
+    const message = `The handshake with ${address} timed out. Check that an Octopii node or server is listening there.`;
     return createError("CONNECT_TIMEOUT", message, { details });
   }
   const message = `The connection to ${address} closed during the handshake: ${reason === "" ? `code ${code}` : reason}.`;

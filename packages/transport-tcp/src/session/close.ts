@@ -45,7 +45,7 @@ function toSocketError(
   const make = (code: TcpTransportErrorCode, message: string): TcpTransportError =>
     new TcpTransportError(code, message, { cause: failure.cause, details });
   if (unreachable.includes(failure.code)) {
-    const message = `Cannot connect to ${address}: ${failure.message}. Check that an Octopii node is listening there and that the host is reachable.`;
+    const message = `Cannot connect to ${address}: ${failure.message}. Check that an Octopii node or server is listening there and that the host is reachable.`;
     return make("OCTOPII_TCP_CONNECT_REFUSED", message);
   }
   if (failure.code === "ETIMEDOUT")
