@@ -132,7 +132,7 @@ export const storeClient: Format = defineConversation(async (world, tap) => {
 
   for (let attempt = 0; attempt < 2; attempt++)
     assert.equal(await client.commands.add({ name: "ada", amount: 2 }, { idempotencyKey: "k" }), 3);
-  assert.equal(await client.commands.remove("nobody"), false);
+  assert.equal(await client.commands.remove("absent"), false);
   await client.commands.fill(richValue);
   assert.deepEqual((await client.queries.values())[0]?.value, richValue);
   assert.equal(await client.queries.total("ada", { consistency: "stale" }), 3);
