@@ -83,7 +83,7 @@ function runSeed<D extends StoreDefinition>(
       return null;
     },
     checkState: (db) => {
-      const problem = findProblem(() => invariant?.({ db }));
+      const problem = findProblem(invariant, { db });
       if (problem !== null) throw new OracleViolation("invariant", problem);
     },
   });
@@ -94,13 +94,14 @@ function runSeed<D extends StoreDefinition>(
   );
 }
 
-function findProblem(invariant: () => unknown): string | null {
+function findProblem<C>(invariant: ((context: C) => unknown) | undefined, context: C) {
   try {
-    const result = invariant();
+    const result = invariant?.(context);
     if (!(result instanceof Promise)) return result === false ? "it returned false" : null;
     result.catch(() => undefined);
     return "it returned a promise, but must be synchronous";
   } catch (error) {
-    return `it threw ${getStack(error)}`;
+    // The frames from this function on are the simulator's, and would bury the changed rows.
+    return `it threw ${getStack(error).replace(/\n +at findProblem .*/s, "")}`;
   }
 }

@@ -51,6 +51,25 @@ it("throws with the seed and the rows that broke the invariant", slow, async () 
   );
 });
 
+it("shows only the invariant's stack frames, and old rows before new ones", slow, async () => {
+  const countdown = defineStore({
+    name: "countdown",
+    tables: { counts: table<number>() },
+    commands: { decrement: ({ db }) => db.counts.set("left", (db.counts.get("left") ?? 9) - 1) },
+  });
+  const run = simulateStore(countdown, {
+    workload: ({ commands }) => commands.decrement(),
+    invariant({ db }) {
+      if ((db.counts.get("left") ?? 9) < 3) throw new Error("too low");
+    },
+    seed: 2,
+    plan: { nodes: 3, operations: 20, clients: 1, faults: [] },
+  });
+  await expect(run).rejects.toThrow(
+    /too low\n.*simulate-store\.test\.ts.*\nRows .*\n {2}- .* = \d\n {2}\+ .* = \d\n/,
+  );
+});
+
 it("shows the rows that differ between replicas", slow, async () => {
   const service = createStoreService({
     definition: defineBank(),
