@@ -11,6 +11,8 @@ const statuses: Record<string, ContentfulStatusCode> = {
   OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED: 400,
   OCTOPII_STORE_TOO_LARGE: 413,
   // The caller can retry these with the same Idempotency-Key.
+  OCTOPII_COORDINATION_CLOSED: 503,
+  OCTOPII_COORDINATION_TIMEOUT: 503,
   OCTOPII_STORE_BUSY: 503,
   OCTOPII_STORE_CLOSED: 503,
   OCTOPII_STORE_NOT_LEADER: 503,
