@@ -18,7 +18,10 @@ const reportRounds = 5;
 const defaultMinFreeBytes = 256 * 1024 * 1024;
 
 /** Whether the sender's disk is low. Sent every round while it is, and once afterwards. */
-export const diskLowMethod: OneWayMethod<boolean> = defineOneWay("octopii.disk-low", cborCodec<boolean>());
+export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
+  "octopii.disk-low",
+  cborCodec<boolean>(),
+);
 
 interface Context extends StorageContext {
   readonly dependencies: StorageContext["dependencies"] & { readonly stateMachine: StateMachine };
