@@ -18,6 +18,15 @@ const maxSpareBufferBytes = 1024 * 1024;
 
 /** One large Map would block the event loop when it grows, and holds at most 2 ** 24 keys. */
 const shardCount = 64;
+const slotCount = 4_096;
+
+/**
+ * Maps a hash slot to its shard. The largest shard has twice the slots of the smallest, because
+ * equal shards would all double their tables in the same event loop turn.
+ */
+const shardOfSlot = Uint8Array.from({ length: slotCount }, (_, slot) =>
+  Math.floor(shardCount * Math.log2(1 + slot / slotCount)),
+);
 
 /**
  * The rows in a tree for scans and snapshots, and in a hash index for single keys. Descending the
@@ -79,7 +88,7 @@ class Rows {
   #getShard(key: string): Map<string, Row> {
     let hash = 0;
     for (let i = 0; i < key.length; i++) hash = (hash * 31 + key.charCodeAt(i)) | 0;
-    return this.#shards[hash & (shardCount - 1)] as Map<string, Row>;
+    return this.#shards[shardOfSlot[hash & (slotCount - 1)] as number] as Map<string, Row>;
   }
 }
 
