@@ -331,12 +331,18 @@ class ClusterClient extends AdminBase implements Client {
         if (method !== staleQueryMethod.name) this.#tracker.onResponse(address);
       },
       onSlow: (address, requestBytes) => this.#tracker.onSlow(address, requestBytes),
-      isPatient: isQuery,
-      // A slow query is not repeated, and once it is sent, a dead member looks like a busy one.
-      getProbe: (method) => (isQuery(method) ? statusMethod.name : undefined),
+      isPatient,
+      // Once a patient call is sent, a dead member looks like a busy one.
+      getProbe: (method) => (isPatient(method) ? statusMethod.name : undefined),
     };
   }
 }
+
+/**
+ * Whether a call waits for a silent member. A repeated query would stall the next member too, and
+ * an abandoned admin operation would leave the operator with an unknown outcome.
+ */
+const isPatient = (method: string): boolean => isQuery(method) || method === adminMethod.name;
 
 /** A missing address must fail the channel's check instead of selecting any member. */
 const pinTo = (address: string): ChannelCallOptions => ({ address: address ?? null });

@@ -48,7 +48,7 @@ export class RetryTimers {
     return this.#wakeCount;
   }
 
-  /** Ends the current sleeps, because a retry may succeed now. */
+  /** Ends the current sleeps. A node calls it each time it finds a leader. */
   wake(): void {
     this.#wakeCount++;
     for (const wake of [...this.#waiting.values()]) wake();

@@ -332,18 +332,23 @@ class ClusterNode extends AdminBase implements Node {
   async #start(): Promise<void> {
     const running = await openNode(this.#context);
     this.#running = running;
-    const { clientRetryMs: retryMs, maxEntryBytes } = this.#context.config;
+    const { clientRetryMs, maxEntryBytes } = this.#context.config;
+    // A client abandons a node that is in an old term, and the outcome of a held call is then
+    // unknown. A node that has not had a leader yet therefore rejects calls immediately.
+    const withRetry = <Options>(options: Options): Options & RetryOptions => ({
+      ...options,
+      retryMs: this.#retryTimers.wakeCount === 0 ? 0 : clientRetryMs,
+    });
     const served: ServedNode = {
       propose: async (data, options) => {
         if (!this.#context.dependencies.remoteProposals) throw remoteProposalError();
         const rejection = validateEntry(data, maxEntryBytes);
         if (rejection !== null) throw rejection;
-        return this.#proposeEntry(data, { ...options, retryMs });
+        return this.#proposeEntry(data, withRetry(options));
       },
-      query: (request, options, context) => this.#query(request, { ...options, retryMs }, context),
-      operate: (message, options, sender) =>
-        this.#operate(message, { ...options, retryMs }, sender),
-      listRevoked: (options) => this.#listRevoked({ ...options, retryMs }),
+      query: (request, options, context) => this.#query(request, withRetry(options), context),
+      operate: (message, options, sender) => this.#operate(message, withRetry(options), sender),
+      listRevoked: (options) => this.#listRevoked(withRetry(options)),
       snapshot: (options) => this.snapshot(options),
       status: () => this.status(),
     };

@@ -1,7 +1,15 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { bytes, members, startCluster } from "../support/cluster.js";
+import {
+  adminIdentity,
+  bytes,
+  createJoiningNode,
+  createTestNode,
+  members,
+  startCluster,
+  type TestCluster,
+} from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -118,5 +126,77 @@ describe("a caller inside a follower", () => {
     await world.runUntilSettled(world.process(`n${leader.id}`).transport.close());
     await world.runFor(20);
     expect((await measure(Promise.all(others.map((node) => put(node))))).result).toBe("ok");
+  });
+});
+
+describe("a client whose first node is not the leader", () => {
+  /** Returns an admin client whose first call goes to `first`. */
+  function connectTo({ world }: TestCluster, first: string) {
+    const { clock, scheduler, random, transport } = world.process("client", adminIdentity);
+    const others = members.map(({ address }) => address).filter((address) => address !== first);
+    const rest = random.fork("client");
+    const draws = [0];
+    return createClient(
+      { addresses: [first, ...others] },
+      {
+        transport,
+        clock,
+        scheduler,
+        random: Object.assign(Object.create(rest), { uint32: () => draws.pop() ?? rest.uint32() }),
+      },
+    );
+  }
+
+  async function setUpJoining(seed: number) {
+    const cluster = await startCluster(seed, keyValueStore, { tickMs: 100 });
+    const { node } = createJoiningNode(cluster, 4, { tickMs: 100 });
+    await cluster.world.runUntilSettled(node.start());
+    return { ...cluster, client: connectTo(cluster, "n4:7000") };
+  }
+
+  it("replaces a member with that node, which has not joined yet", async () => {
+    const { world, client, follower, leader } = await setUpJoining(7);
+    await world.runUntilSettled(client.replaceMember(follower().id, 4, "n4:7000"));
+    expect(leader().membership()).toContainEqual(expect.objectContaining({ id: 4 }));
+  });
+
+  it("completes a plain command at once if the node has not joined", async () => {
+    const { world, client } = await setUpJoining(8);
+    const startedAt = world.now();
+    await world.runUntilSettled(put(client));
+    expect(world.now() - startedAt).toBeLessThan(100);
+  });
+
+  it("completes a plain command if the node has restarted and missed an election", async () => {
+    const cluster = await startCluster(9, keyValueStore, { tickMs: 100 });
+    const { world, nodes } = cluster;
+    const old = cluster.leader();
+    const name = `n${old.id}`;
+    const others = nodes.filter((node) => node !== old);
+    world.process(name).kill();
+    await world.runUntil(() => others.some((node) => node.isLeader));
+    world.network.partition(
+      [name],
+      others.map(({ id }) => `n${id}`),
+    );
+    const process = world.process(name).restart();
+    const restarted = createTestNode(process, old.id, keyValueStore(), [], { tickMs: 100 });
+    await world.runUntilSettled(restarted.start());
+    const client = connectTo(cluster, `${name}:7000`);
+    await world.runUntilSettled(put(client));
+    expect(await world.runUntilSettled(keyValueClient(client).get("k"))).toEqual(bytes("v"));
+  });
+
+  it("waits for a membership change while the follower that forwarded it is paused", async () => {
+    const cluster = await startCluster(10, keyValueStore, { tickMs: 100 });
+    const { world } = cluster;
+    const name = `n${cluster.follower().id}`;
+    const client = connectTo(cluster, `${name}:7000`);
+    await world.runUntilSettled(client.status(`${name}:7000`));
+    world.process(name).pause();
+    const added = client.addLearner(4, "n4:7000").then(() => "ok", String);
+    await world.runFor(900);
+    world.process(name).resume();
+    expect(await world.runUntilSettled(added)).toBe("ok");
   });
 });
