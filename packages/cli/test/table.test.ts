@@ -73,6 +73,11 @@ describe("renderTable", () => {
     );
   });
 
+  it("omits the pid column if no process ID is known", () => {
+    const remote = rows.map((one) => ({ ...one, pid: null }));
+    expect(renderTable(remote, 79, plain)[0]).toMatch(/address +state/);
+  });
+
   it("renders the same text with and without colours", () => {
     const coloured = renderTable(rows, 79, colourful);
     expect(coloured.map(stripVTControlCharacters)).toEqual(renderTable(rows, 79, plain));

@@ -62,8 +62,10 @@ const columns: readonly Column[] = [
 /** Renders the status table, header first, with no line wider than `width`. */
 export function renderTable(rows: readonly NodeRow[], width: number, paint: Paint): string[] {
   const commit = getLeaderCommitIndex(rows);
+  const hasPids = rows.some(({ pid }) => pid !== null);
+  const known = columns.filter(({ title }) => title !== "pid" || hasPids);
   for (let rank = 2; rank >= 0; rank--) {
-    const shown = columns.filter((column) => column.rank <= rank);
+    const shown = known.filter((column) => column.rank <= rank);
     for (const gap of [2, 1]) {
       const lines = layOut(shown, rows, commit, gap, paint);
       if (lines.every((line) => measureWidth(line) <= width)) return lines;
