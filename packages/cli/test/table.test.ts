@@ -112,7 +112,7 @@ describe("renderTable", () => {
 
   it("shows a node that rejects the client", () => {
     const rejected = [row(1, "rejected", null)];
-    expect(renderTable(rejected, 79, plain)[1]).toMatch(/^ +1 +- .* - {2}rejected$/);
+    expect(renderTable(rejected, 79, plain)[1]).toMatch(/^ +1 +- .*:20001 {2}rejected$/);
     expect(renderTable(rejected, 79, colourful)[1]).toContain("\x1b[31mrejected\x1b[39m");
     expect(toStatusJson("dev", rejected)).toMatchObject({
       leader: null,
