@@ -16,11 +16,13 @@ export const hashesMethod: OneWayMethod<HashReport> = defineOneWay(
 /**
  * Sends this replica's hashes to the other members once per round, and compares theirs with its
  * own, until the node closes. A lost report is made up for by the next one.
+ * @returns See {@link RunningNode.isStateConfirmed}.
  */
 export function exchangeHashes(
-  { config: { id, cluster }, dependencies: { scheduler } }: NodeContext,
+  { config: { id, cluster }, dependencies }: NodeContext,
   { rpc, memberCalls, group }: Pick<RunningNode, "rpc" | "memberCalls" | "group">,
-): void {
+): RunningNode["isStateConfirmed"] {
+  const { scheduler } = dependencies;
   const { raft, stateMachine, alarms } = group;
   const detector = new DivergenceDetector(id, alarms);
   rpc.router.onOneWay(hashesMethod, (report, { peer }) => {
@@ -50,4 +52,12 @@ export function exchangeHashes(
       if (member !== id) memberCalls.notify(member, hashesMethod, report, {});
   };
   scheduler.setTimer(roundMs, runRound);
+  return (index) => {
+    const own = stateMachine.getHashes();
+    if (own === null) return false;
+    const [, lastCommandIndex = 0] = own.results.at(-1) ?? [];
+    const hasDigest = dependencies.stateMachine.digest !== undefined && !alarms.get("digestFailed");
+    const { configuration } = raft.status();
+    return detector.isConfirmed(configuration, Math.min(index, lastCommandIndex), hasDigest);
+  };
 }

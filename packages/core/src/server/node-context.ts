@@ -44,6 +44,8 @@ export interface RunningNode {
   readonly snapshots: FileSnapshotStorage;
   readonly admission: Admission;
   readonly diskMonitor: DiskMonitor;
+  /** Whether a majority of the voters has confirmed this node's state at an applied index. */
+  isStateConfirmed(index: number): boolean;
   /** Closes every component, even if some fail to close. */
   close(): Promise<void>;
 }

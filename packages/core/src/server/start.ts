@@ -73,7 +73,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       () => group.close(),
     );
     admission.start();
-    exchangeHashes(context, { rpc, memberCalls, group });
+    const isStateConfirmed = exchangeHashes(context, { rpc, memberCalls, group });
     trackAppliedIndex(context, directory, group.raft);
     const links = [peers, managedTransport ?? transport];
     const closeOrder = [
@@ -95,6 +95,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       group,
       snapshots,
       admission,
+      isStateConfirmed,
       diskMonitor: new DiskMonitor(context, { rpc, memberCalls, group, wal }),
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };

@@ -42,7 +42,7 @@ export interface BackupSchedule {
   readonly intervalMs?: number;
   /**
    * How many of this node's backups of the current cluster to keep. Fewer are kept if the volume is
-   * full. Default: 24.
+   * full, and more while no majority of the voters confirms this node's state. Default: 24.
    */
   readonly keep?: number;
 }

@@ -70,6 +70,21 @@ export class DivergenceDetector {
     });
   }
 
+  /**
+   * Whether a majority of the voters has reported the same hashes as this replica, at the command
+   * at `index` or a later one. The absence of an alarm does not prove that.
+   */
+  isConfirmed({ voters }: Configuration, index: Index, hasDigest: boolean): boolean {
+    const agrees = (peer: Peer | undefined): boolean =>
+      peer !== undefined &&
+      listDifferences(peer).length === 0 &&
+      // There is no result before the first command.
+      Math.max(peer.results.equalIndex, 0) >= index &&
+      (!hasDigest || peer.digests.equalIndex >= index);
+    const agreeing = voters.filter((id) => id === this.#id || agrees(this.#peers.get(id)));
+    return 2 * agreeing.length > voters.length;
+  }
+
   updateAlarm(configuration: Configuration): void {
     const members = listMembers(configuration);
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);

@@ -1,4 +1,4 @@
-import { getParentDirectory } from "@octopii/common";
+import { getErrorCode, getParentDirectory } from "@octopii/common";
 import type { RpcRouter } from "@octopii/rpc";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import { backupMethod } from "../../protocol/methods.js";
@@ -30,6 +30,8 @@ interface BackupsHost {
 }
 
 const maxRetryDelayMs = 60_000;
+/** Members exchange hashes once a second. */
+const confirmationTimeoutMs = 5_000;
 /**
  * What follows the cluster name and node ID in a file name: the time in milliseconds and the
  * cluster ID. The ID keeps a cluster that starts empty after a total loss from deleting the backups
@@ -125,7 +127,7 @@ export class NodeBackups {
         if (isFirst) this.lastScheduledAt = (await this.#list(directory)).at(-1)?.time ?? null;
         const dueInMs = (this.lastScheduledAt ?? -Infinity) + intervalMs - clock.wallTime();
         await task.sleep(Math.ceil(Math.min(Math.max(dueInMs, 0), intervalMs)));
-        await this.#writeScheduled(schedule, task.signal);
+        await this.#writeScheduled(schedule, task);
       } catch (error) {
         if (task.signal.aborted) return;
         const retryMs = Math.min(intervalMs, maxRetryDelayMs);
@@ -137,29 +139,59 @@ export class NodeBackups {
 
   async #writeScheduled(
     { directory, keep }: Required<BackupSchedule>,
-    signal: AbortSignal,
+    task: TaskContext,
   ): Promise<void> {
     const { clock, fileSystem, logger } = this.#context.dependencies;
     const time = Math.floor(clock.wallTime());
-    const path = `${directory}/${this.#prefix}${time}-${this.#host.getClusterId()}.backup`;
     await this.#makeDirectory(directory);
-    const { index, bytes } = await this.#writeOrPrune(directory, path, signal);
+    // Names must sort in the order of the backups, even if the clock has been set back.
+    const nameTime = Math.max(time, ((await this.#list(directory)).at(-1)?.time ?? 0) + 1);
+    const path = `${directory}/${this.#prefix}${nameTime}-${this.#host.getClusterId()}.backup`;
+    const { index, bytes } = await this.#writeOrPrune(directory, path, task);
+    const isConfirmed = await this.#confirmState(index, task).catch(async (error: unknown) => {
+      if (isCoreError(error, "OCTOPII_CORE_UNAVAILABLE")) await fileSystem.remove(path);
+      throw error;
+    });
     this.lastScheduledAt = time;
     logger.info({ path, index, bytes }, "Scheduled backup written");
-    // The new file is not the last one if the clock has been set back.
-    const others = (await this.#list(directory)).filter((file) => file.path !== path);
-    for (const file of others.reverse().slice(keep - 1)) await fileSystem.remove(file.path);
+    if (!isConfirmed) return;
+    for (const file of (await this.#list(directory)).slice(0, -keep))
+      await fileSystem.remove(file.path);
   }
 
-  async #writeOrPrune(directory: string, path: string, signal: AbortSignal): Promise<BackupInfo> {
+  async #writeOrPrune(directory: string, path: string, task: TaskContext): Promise<BackupInfo> {
     for (;;) {
       try {
-        return await this.write(path, { signal });
+        return await this.write(path, { signal: task.signal });
       } catch (error) {
         const missingBytes = getMissingBytes(error);
-        if (missingBytes === 0 || !(await this.#prune(directory, missingBytes))) throw error;
+        if (missingBytes === 0) throw error;
+        const { appliedIndex } = this.#host.expectReady().group.raft.status();
+        const isConfirmed = await this.#confirmState(appliedIndex, task);
+        if (!isConfirmed || !(await this.#prune(directory, missingBytes))) throw error;
       }
     }
+  }
+
+  /**
+   * Waits until a majority of the voters has confirmed the state at `index`. Until then, the old
+   * backups may be the only good ones: the alarm comes late, and a restart clears it.
+   * @returns False after a timeout.
+   * @throws {CoreError} `UNAVAILABLE` if a majority has another state.
+   */
+  async #confirmState(index: number, task: TaskContext): Promise<boolean> {
+    const { config, dependencies } = this.#context;
+    const { group, isStateConfirmed } = this.#host.expectReady();
+    for (let waitedMs = 0; waitedMs < confirmationTimeoutMs; waitedMs += config.tickMs) {
+      expectMajorityState(group, config.id);
+      if (isStateConfirmed(index)) return true;
+      await task.sleep(config.tickMs);
+    }
+    dependencies.logger.warn(
+      { index },
+      "Keeping old backups, because no majority of the voters has confirmed this node's state",
+    );
+    return false;
   }
 
   /**
@@ -193,6 +225,8 @@ export class NodeBackups {
         return path;
       } catch (error) {
         if (!isCoreError(error, "OCTOPII_CORE_BACKUP_INVALID")) throw error;
+        // A file that could not be read may be valid.
+        if (getErrorCode(error.cause) !== undefined) throw error;
       }
     }
     return null;
