@@ -89,3 +89,25 @@ it("does not replace /dev/stdout when it is redirected to a file", async () => {
   await cluster.start(1);
   await expect(run(cluster.node(1).backup("/dev/stdout"))).rejects.toThrow("not a regular file");
 });
+
+it("does not restore into a directory that was filled while it read the backup", async () => {
+  const { cluster, world, run } = await start();
+  await run(cluster.node(1).backup("/old.backup"));
+  await cluster.write(1);
+  await run(cluster.node(1).backup("/new.backup"));
+  cluster.crash(1, 2, 3);
+  const host = world.process("n1").restart();
+  const { fileSystem } = host;
+  const open = fileSystem.open.bind(fileSystem);
+  fileSystem.open = async (path, options) => {
+    if (path === "/old.backup") await restoreBackup("/new.backup", restoreOptions, host);
+    return open(path, options);
+  };
+  await expect(run(restoreBackup("/old.backup", restoreOptions, host))).rejects.toThrow(
+    "it is not empty",
+  );
+  const node = createTestNode(host, 1, keyValueStore(), [], restoreOptions);
+  cluster.nodes.set(1, node);
+  await run(node.start());
+  await cluster.expectAllWrites(1);
+});

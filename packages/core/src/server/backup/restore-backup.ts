@@ -72,22 +72,23 @@ export async function restoreBackup(
       `node ${config.id} joins an existing cluster, so start it with an empty directory and restore only the initial members`,
     ]);
   const dependencies = resolveStorageDependencies(provided);
-  const { fileSystem } = dependencies;
-  const fail = (problem: string, cause?: unknown): never => {
-    const message = `Cannot restore into ${config.directory}: ${problem}. Use an empty directory that this process can write.`;
+  const context = { config, dependencies };
+  const onError = (cause: unknown): never => {
+    const message = `Cannot restore into ${config.directory}: ${getErrorMessage(cause)}. Use an empty directory that this process can write.`;
     throw new CoreError("OCTOPII_CORE_DIRECTORY_UNUSABLE", message, { cause });
   };
-  const onError = (error: unknown): never => fail(getErrorMessage(error), error);
-  const names = await fileSystem
-    .readDirectory(config.directory)
-    .catch(ifMissing([]))
-    .catch(onError);
-  // The root of a new ext4 volume has this entry.
-  const found = names.find((name) => name !== "lost+found");
-  if (found !== undefined) fail(`it is not empty (it contains ${found})`);
-  return withBackup(path, fileSystem, (backup) =>
-    fillDirectory({ config, dependencies }, backup).catch(onError),
+  await expectEmpty(context).catch(onError);
+  return withBackup(path, dependencies.fileSystem, (backup) =>
+    fillDirectory(context, backup).catch(onError),
   );
+}
+
+/** @param own - An entry that the restore has created. */
+async function expectEmpty({ config, dependencies }: StorageContext, own?: string): Promise<void> {
+  const names = await dependencies.fileSystem.readDirectory(config.directory).catch(ifMissing([]));
+  // The root of a new ext4 volume has this entry.
+  const found = names.find((name) => name !== "lost+found" && name !== own);
+  if (found !== undefined) throw new Error(`it is not empty (it contains ${found})`);
 }
 
 async function withBackup(
@@ -117,6 +118,8 @@ async function fillDirectory(context: StorageContext, backup: VerifiedBackup): P
   // The log's lock excludes a node or a second restore.
   const wal = await openLog(context, directory, {});
   try {
+    // One of them may have used the directory while the backup was being verified.
+    await expectEmpty(context, "log");
     await writeSnapshot(context, backup, metadata);
     // The node votes only after the members have agreed on a cluster ID.
     const hardState = {
