@@ -284,7 +284,9 @@ export class Admission {
     const bootstrapStorageIds = this.#initialIds.map(
       (id) => [id, this.#reports.get(id)?.storageId ?? storageId] as const,
     );
-    const clusterId = hashText(bootstrapStorageIds.join(" "));
+    // Copies of restored directories have the same storage IDs, but each set is another cluster.
+    const salt = this.isRestored ? ` ${this.#context.dependencies.clock.wallTime()}` : "";
+    const clusterId = hashText(bootstrapStorageIds.join(" ") + salt);
     await this.#directory.update({
       clusterId,
       bootstrapStorageIds,

@@ -111,3 +111,21 @@ it("does not restore into a directory that was filled while it read the backup",
   await run(node.start());
   await cluster.expectAllWrites(1);
 });
+
+it("creates another cluster ID each time a copy of a restored directory starts", async () => {
+  const { cluster, world, run } = await start();
+  await run(cluster.node(1).backup("/a.backup"));
+  await run(restoreBackup("/a.backup", restoreOptions, world.process("n1")));
+  cluster.crash(1, 2, 3);
+  const copy = cluster.image(1);
+  const startCopy = async (): Promise<number> => {
+    world.process("n1").crash();
+    world.process("n1").disk.restore(copy);
+    const host = world.process("n1").restart();
+    const node = createTestNode(host, 1, keyValueStore(), [], restoreOptions);
+    await run(node.start());
+    await world.runUntil(() => node.isLeader);
+    return node.clusterId;
+  };
+  expect(await startCopy()).not.toBe(await startCopy());
+});
