@@ -50,7 +50,7 @@ export class Admission {
   readonly #reports = new Map<NodeId, StorageReport>();
   #identity: StorageIdentity;
   /** The time before which the coordinator does not bootstrap. */
-  readonly #listenUntil: number;
+  #listenUntil: number;
   /** Whether discovery cannot rule out that a replica has data. */
   #needsSurvey: boolean;
   #warnAt = 0;
@@ -112,6 +112,7 @@ export class Admission {
           this.isRestoring ? { ...this.#identity, isRestoring: true } : this.#identity,
         getBootstrapStorageId: (id) => this.#getBootstrapStorageId(id),
         onReport: (id, report) => this.#onReport(id, report),
+        onRestoringPeerRejected: () => this.#postponeBootstrap(),
         save: (peers) => this.#save(directory.update({ peers })),
       }),
     );
@@ -198,6 +199,12 @@ export class Admission {
     throw configurationError([
       `${directory} was restored with the members ${restored}, but the node ${found}. Start it with the options of the restore, or empty the directory and restore again`,
     ]);
+  }
+
+  /** Creates no empty cluster for as long as a restored member keeps dialing this node. */
+  #postponeBootstrap(): void {
+    const { config, dependencies } = this.#context;
+    this.#listenUntil = dependencies.clock.now() + 2 * config.reconnectMaxMs + config.clientRetryMs;
   }
 
   #poll(): void {

@@ -277,6 +277,19 @@ describe("restore", () => {
     await set.expectVoters(1, 2, 3);
     await set.expectOneCluster();
   });
+
+  it("creates no empty cluster while restored replicas that DNS omits dial it", async () => {
+    const set = await startSet(15, [1, 2, 3]);
+    const backup = await set.backup(1);
+    set.wipe(1);
+    await set.restore(backup, 3, 2, 3);
+    set.isHidden = (asker, id) => asker === 1 && id !== 1;
+    set.start(1, 1, 2, 3);
+    await set.world.runFor(15_000);
+    expect(set.clusterIds.size).toBe(0);
+    set.wipe(2, 3);
+    await set.expectVoters(1);
+  });
 });
 
 describe("recovery from lost quorum", () => {

@@ -31,6 +31,7 @@ export const createEmptyKnownPeers = (): KnownPeers =>
     }),
     getBootstrapStorageId: () => 0,
     onReport: () => undefined,
+    onRestoringPeerRejected: () => undefined,
     save: () => undefined,
   });
 

@@ -28,6 +28,8 @@ export interface KnownPeersHost {
   getBootstrapStorageId(id: NodeId): number;
   /** Called for each accepted report. */
   onReport(id: NodeId, report: StorageReport): void;
+  /** Called when this node rejects a peer that was restored and waits for its bootstrap. */
+  onRestoringPeerRejected(): void;
   /** Called with all records after each change. */
   save(records: readonly PeerRecord[]): void;
 }
@@ -66,8 +68,10 @@ export class KnownPeers {
       peer.isRestoring &&
       !own.isRestoring &&
       this.#host.getBootstrapStorageId(id) !== peer.storageId
-    )
+    ) {
+      this.#host.onRestoringPeerRejected();
       return "clusterIdMismatch";
+    }
     const field = own.clusterId === 0 && peer.clusterId === 0 ? "membersHash" : "clusterId";
     if (own[field] !== 0 && peer[field] !== 0 && own[field] !== peer[field])
       return "clusterIdMismatch";
