@@ -12,7 +12,7 @@ export const defaultTimeoutMs = 10_000;
 const firstAttemptTimeoutMs = 1_000;
 
 /** Options of {@link runChange}. */
-export interface ChangeOptions {
+export interface ChangeOptions<Value = unknown> {
   /**
    * The completed change as a clause that follows "It is unknown whether", such as
    * `"colour" was stored`.
@@ -25,6 +25,11 @@ export interface ChangeOptions {
    * message, which gives the cause and says whether the node was added.
    */
   readonly waitsForCatchUp?: boolean | undefined;
+  /**
+   * Completes the change after an attempt with an unknown outcome, whether or not that attempt was
+   * applied. Default: the unknown outcome is reported.
+   */
+  readonly resume?: ((timeoutMs: number) => Promise<Value>) | undefined;
   /** Default: {@link defaultTimeoutMs}. */
   readonly timeoutMs?: number | undefined;
   /** Aborts the change, which then rejects with the signal's reason. */
@@ -69,24 +74,30 @@ export function runQuery<Value>(
 }
 
 /**
- * Runs a request that changes state, retrying only while it has definitely not been applied.
+ * Runs a request that changes state. Without `resume`, it is retried only while it has definitely
+ * not been applied.
  * @throws `OCTOPII_CLI_NO_QUORUM` if the request timed out and was not applied.
  * @throws An error with the outcome `unknown` if the request may have been applied.
  */
 export async function runChange<Value>(
   call: (timeoutMs: number) => Promise<Value>,
-  { what, check, waitsForCatchUp = false, timeoutMs = defaultTimeoutMs, signal }: ChangeOptions,
+  change: ChangeOptions<Value>,
 ): Promise<Value> {
+  const { what, check, waitsForCatchUp, resume, timeoutMs = defaultTimeoutMs, signal } = change;
+  let attempt = call;
   // The client fails over by itself while nothing has been applied. A shorter attempt timeout would
   // only cause more unknown outcomes.
   const options: RetryOptions = {
     timeoutMs,
     attemptTimeoutMs: timeoutMs,
-    effect: "once",
+    effect: resume === undefined ? "once" : "idempotent",
+    onUnknown: () => {
+      attempt = resume ?? call;
+    },
     ...(signal && { signal }),
   };
   try {
-    return await retry(call, options);
+    return await retry((limit) => attempt(limit), options);
   } catch (error) {
     if (signal?.aborted) throw signal.reason;
     if (hasUnknownOutcome(error)) {

@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { type Client, CoreError, type NodeStatus } from "@octopii/core";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { connect, readClientConfig } from "../src/config/client-config.js";
 import type { DevCluster } from "../src/dev/cluster.js";
 import { Shell } from "../src/dev/shell.js";
 import { plain } from "../src/dev/text.js";
@@ -54,6 +56,74 @@ describe("octopii kv with a lost response", () => {
       /^octopii: It is unknown whether "a key" was stored: .*Run "octopii kv get KEY" to check\.\n$/,
     );
     expect({ code, stdout }).toEqual({ code: 1, stdout: '{"key":"a key","outcome":"unknown"}\n' });
+  });
+});
+
+describe("octopii members with a lost response", () => {
+  const lost = new CoreError("OCTOPII_CORE_UNAVAILABLE", "Closed.", { outcome: "unknown" });
+  const rejected = new CoreError("OCTOPII_CORE_CHANGE_REJECTED", "Rejected.");
+  const members = (...words: string[]) => octopii("members", ...words, "--config", node.config);
+  const replace = () => members("replace", "3", "4", "127.0.0.1:1");
+  afterEach(() => void vi.restoreAllMocks());
+
+  /** Stubs all clients. The voters are 1, 2 and 3, and `laterVoters` after the first status. */
+  async function stubClients(laterVoters = [1, 2, 3]) {
+    const client = connect(readClientConfig(node.config));
+    await client.close();
+    const prototype: Client = Object.getPrototypeOf(client);
+    const createStatus = (ids: readonly number[]) => {
+      const voters = ids.map((id) => ({ id, membership: "voter" }));
+      return { id: 1, leaderId: 1, members: voters } as unknown as NodeStatus;
+    };
+    vi.spyOn(prototype, "status")
+      .mockResolvedValueOnce(createStatus([1, 2, 3]))
+      .mockResolvedValue(createStatus(laterVoters));
+    const stub = (name: "remove" | "replaceMember" | "demote") =>
+      vi.spyOn(prototype, name).mockResolvedValue();
+    return { remove: stub("remove"), replaceMember: stub("replaceMember"), demote: stub("demote") };
+  }
+
+  it("repeats a removal", async () => {
+    const { remove } = await stubClients();
+    remove.mockRejectedValueOnce(lost);
+    expect(await members("remove", "3")).toMatchObject({ code: 0, stderr: "" });
+    expect(remove).toHaveBeenCalledTimes(2);
+  });
+
+  it("repeats a replacement that was not applied", async () => {
+    const { remove, replaceMember } = await stubClients();
+    replaceMember.mockRejectedValueOnce(lost);
+    expect(await replace()).toMatchObject({ code: 0, stderr: "" });
+    expect(replaceMember).toHaveBeenCalledTimes(2);
+    expect(remove).not.toHaveBeenCalled();
+  });
+
+  it("confirms a replacement that was applied", async () => {
+    const { remove, replaceMember } = await stubClients([1, 2, 4]);
+    replaceMember.mockRejectedValueOnce(lost).mockRejectedValue(rejected);
+    expect(await replace()).toMatchObject({ code: 0, stdout: "Node 4 replaced node 3.\n" });
+    expect(remove).toHaveBeenCalledExactlyOnceWith(3, expect.anything());
+  });
+
+  it("keeps the old node if the new node has not become a voter", async () => {
+    const { remove, replaceMember } = await stubClients();
+    replaceMember.mockRejectedValueOnce(lost).mockRejectedValue(rejected);
+    expect((await replace()).stderr).toMatch(/It is unknown whether node 4 replaced node 3/);
+    expect(remove).not.toHaveBeenCalled();
+  });
+
+  it("does not send a replacement whose new node is already a voter", async () => {
+    const { replaceMember } = await stubClients();
+    const { stderr } = await members("replace", "3", "2", "127.0.0.1:1");
+    expect(stderr).toMatch(/Node 2 is already a voter/);
+    expect(replaceMember).not.toHaveBeenCalled();
+  });
+
+  it("does not repeat a demotion", async () => {
+    const { demote } = await stubClients();
+    demote.mockRejectedValueOnce(lost);
+    expect((await members("demote", "3")).stderr).toMatch(/It is unknown whether node 3/);
+    expect(demote).toHaveBeenCalledOnce();
   });
 });
 

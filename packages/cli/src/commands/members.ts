@@ -1,4 +1,4 @@
-import { type Client, CoreError, type NodeStatus } from "@octopii/core";
+import { type Client, CoreError, isCoreError, type NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
 import { parseNodeAddress, parseNodeId } from "../argument-parsers.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
@@ -26,6 +26,11 @@ interface MembershipChange {
   /** Returns why the change makes no sense for the current membership, or null if it does. */
   readonly validate: (status: NodeStatus) => string | null;
   readonly apply: (client: Client, options: { readonly timeoutMs: number }) => Promise<void>;
+  /**
+   * Completes the change after an unknown outcome. Only removals have it, because a delayed first
+   * attempt of another change could undo the operator's next command.
+   */
+  readonly resume?: (call: ClusterCall, options: { readonly timeoutMs: number }) => Promise<void>;
   readonly waitsForCatchUp?: true;
 }
 
@@ -36,11 +41,14 @@ const requireMember =
       ? null
       : `Node ${id} is not a member. Run "octopii members" to list the members.`;
 
+const isVoter = ({ members }: NodeStatus, id: number): boolean =>
+  members.some((member) => member.id === id && member.membership === "voter");
+
 const add = (id: number, address: string): MembershipChange => ({
   what: `node ${id} was added at ${address}`,
   // Adding an existing voter would only change its address, so the ID is probably a typo.
-  validate: ({ members }) =>
-    members.some((member) => member.id === id && member.membership === "voter")
+  validate: (status) =>
+    isVoter(status, id)
       ? `Node ${id} is already a voter. Use "move" to change its address, or "demote" to make it a learner.`
       : null,
   apply: (client, options) => client.addLearner(id, address, options),
@@ -61,8 +69,20 @@ const demote = (id: number): MembershipChange => ({
 
 const replace = (oldId: number, id: number, address: string): MembershipChange => ({
   what: `node ${id} replaced node ${oldId}`,
-  validate: requireMember(oldId),
+  validate: (status) =>
+    requireMember(oldId)(status) ??
+    (isVoter(status, id)
+      ? `Node ${id} is already a voter. Use another ID, or run "octopii members remove ${oldId}".`
+      : null),
   apply: (client, options) => client.replaceMember(oldId, id, address, options),
+  resume: ({ client, config }, options) =>
+    client.replaceMember(oldId, id, address, options).catch(async (error: unknown) => {
+      if (!isCoreError(error, "OCTOPII_CORE_CHANGE_REJECTED")) throw error;
+      const status = await fetchLeaderStatus(client, config, options.timeoutMs).catch(() => null);
+      if (status === null || !isVoter(status, id)) throw error;
+      // The earlier attempt was applied. The removal waits until a quorum has confirmed it.
+      await client.remove(oldId, options);
+    }),
   waitsForCatchUp: true,
 });
 
@@ -70,6 +90,7 @@ const remove = (id: number): MembershipChange => ({
   what: `node ${id} was removed`,
   validate: requireMember(id),
   apply: (client, options) => client.remove(id, options),
+  resume: ({ client }, options) => client.remove(id, options),
 });
 
 const move = (id: number, address: string): MembershipChange => ({
@@ -117,14 +138,16 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
 }
 
 async function applyChange(
-  { what, validate, apply, waitsForCatchUp }: MembershipChange,
-  { client, config, timeoutMs, json, io }: ClusterCall,
+  { what, validate, apply, resume, waitsForCatchUp }: MembershipChange,
+  call: ClusterCall,
 ): Promise<void> {
+  const { client, config, timeoutMs, json, io } = call;
   const problem = validate(await fetchLeaderStatus(client, config, timeoutMs));
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
   await runChange((limit) => apply(client, { timeoutMs: limit }), {
     what,
     check: "octopii members",
+    resume: resume && ((limit) => resume(call, { timeoutMs: limit })),
     waitsForCatchUp,
     timeoutMs,
   });
