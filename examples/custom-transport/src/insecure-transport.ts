@@ -31,6 +31,7 @@ export interface InsecureTransportOptions {
 
 const version = 1;
 const maxStreams = 4_096;
+const keepAlivesPerTimeout = 3;
 const errorCode = 0xffff_ffff;
 type Settings = Required<InsecureTransportOptions>;
 
@@ -142,7 +143,8 @@ class Link implements octopii.Connection {
   #nextId: number;
   #lastPeerId = 0;
   #rest: Buffer = Buffer.alloc(0);
-  #lastReceivedAt = Date.now();
+  /** Silence is counted in intervals, so that a stall of this process is not blamed on the peer. */
+  #silentIntervals = 0;
 
   constructor(socket: Socket, isDialer: boolean, settings: Settings) {
     this.#socket = socket;
@@ -160,7 +162,10 @@ class Link implements octopii.Connection {
       () => this.fail(new Error("The handshake timed out.")),
       settings.idleTimeoutMs,
     );
-    this.#keepAliveTimer = setInterval(() => this.#keepAlive(), settings.idleTimeoutMs / 3);
+    this.#keepAliveTimer = setInterval(
+      () => this.#keepAlive(),
+      settings.idleTimeoutMs / keepAlivesPerTimeout,
+    );
     if (isDialer) this.send(kinds.hello, version, encode(settings.identity));
   }
 
@@ -234,13 +239,13 @@ class Link implements octopii.Connection {
 
   #keepAlive(): void {
     if (this.#state !== "open") return;
-    if (Date.now() - this.#lastReceivedAt > this.#settings.idleTimeoutMs)
+    if (++this.#silentIntervals > keepAlivesPerTimeout)
       this.#end({ by: "timeout", code: errorCode, reason: "idle timeout" });
     else this.send(kinds.ping, 0);
   }
 
   #handleChunk(chunk: Buffer): void {
-    this.#lastReceivedAt = Date.now();
+    this.#silentIntervals = 0;
     let bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     while (bytes.length >= headerBytes && this.#state !== "closed") {
       const length = bytes.readUInt32BE(5);
