@@ -12,10 +12,12 @@ const directory = await mkdtemp(join(tmpdir(), "octopii-tickets-"));
 const nodes = await startCluster(directory, Number(process.env.BASE_PORT ?? 7100), () =>
   ticketOffice(3),
 );
+// The first command also waits for the bootstrap and an election. The default timeout is 10 s.
+const options = { timeoutMs: 45_000 };
 
 for (const [i, buyer] of ["Ada", "Grace", "Ada", "Barbara", "Linus"].entries()) {
   try {
-    const seat = decode((await nodes[i % 3]?.propose(encode(buyer))) ?? encode("0"));
+    const seat = decode((await nodes[i % 3]?.propose(encode(buyer), options)) ?? encode("0"));
     console.log(`node ${(i % 3) + 1} sold seat ${seat} to ${buyer}`);
   } catch (error) {
     // A rejection is a normal result: every replica reaches it, and later commands still apply.

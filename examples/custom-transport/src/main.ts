@@ -21,10 +21,12 @@ const nodes = members.map(({ id }) => {
 });
 await Promise.all(nodes.map((node) => node.start()));
 
+// A write may have to wait for an election. The default timeout is 10 s.
+const options = { timeoutMs: 45_000 };
 const write = async (key: string, value: string, through: (typeof nodes)[number]) => {
   for (;;) {
     try {
-      return await keyValueClient(through).put(key, new TextEncoder().encode(value));
+      return await keyValueClient(through).put(key, new TextEncoder().encode(value), options);
     } catch (error) {
       // After an unknown outcome, putting the same value again is harmless.
       if (!isCoreError(error) || error.outcome !== "unknown") throw error;
