@@ -59,10 +59,10 @@ export const createClientConfigOption = (): Option =>
     .default(defaultClientConfigPath);
 
 /**
- * A connection that receives nothing for this long is closed. Short, because a client can fail over
- * to another member.
+ * A connection that receives nothing for this long is closed. It outlasts a pause of 3 s on either
+ * side, because closing it makes the outcome of a pending admin operation unknown.
  */
-const idleTimeoutMs = 2_000;
+const idleTimeoutMs = 5_000;
 
 /**
  * Reads a client configuration: `cluster`, `addresses`, the directory `certificates` or the paths
