@@ -266,7 +266,7 @@ describe("a node with a fatal error", () => {
       join(import.meta.dirname, "../../dist/main.js"),
     ]);
     await seen(/Node started/);
-    await fillUntilFull(own).catch(() => undefined);
+    await fillUntilFull(own, ended);
     const { code, stderr } = await ended;
     child.kill();
     expect(stderr).toMatch(/octopii: Node 1 stopped: .+\n$/);
@@ -275,7 +275,8 @@ describe("a node with a fatal error", () => {
   });
 });
 
-async function fillUntilFull(node: SingleNode): Promise<void> {
+/** Writes until the node has exited. */
+async function fillUntilFull(node: SingleNode, ended: Promise<unknown>): Promise<void> {
   const { connectStore } = await import("../../src/config/client-config.js");
   const credentials = { ...node.client, authorities: node.authority.certificate };
   const client = connectStore({
@@ -283,13 +284,13 @@ async function fillUntilFull(node: SingleNode): Promise<void> {
     addresses: [`127.0.0.1:${node.port}`],
     credentials,
   });
-  try {
+  const write = async (): Promise<void> => {
     for (let i = 0; i < 20; i++)
       await client.commands.kvPut(
         { key: `key-${i}`, value: new Uint8Array(2 * 1024) },
-        { timeoutMs: 2_000 },
+        { timeoutMs: 60_000 },
       );
-  } finally {
-    await client.close();
-  }
+  };
+  await Promise.race([write().catch(() => undefined), ended]);
+  await client.close();
 }

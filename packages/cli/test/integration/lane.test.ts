@@ -17,7 +17,9 @@ const digest = (file: string): string =>
   createHash("sha256").update(readFileSync(file)).digest("hex");
 /** Whether a file in the directory has received several chunks. */
 const hasBegun = (inbox: string): boolean =>
-  readdirSync(inbox).some((name) => statSync(join(inbox, name)).size > 1_000_000);
+  readdirSync(inbox).some((name) => statSync(join(inbox, name)).size > 2_000_000);
+/** Makes a transfer last 5 s, so that it cannot finish while this process is stalled. */
+const slowly = "--max-bytes-per-second=4000000";
 const partial = expect.stringMatching(/^\.octopii-lane-/);
 
 beforeAll(async () => {
@@ -112,6 +114,7 @@ describe("octopii send", () => {
     await first.seen(/Listening on/);
     const sending = octopii(
       "send",
+      slowly,
       path("file.bin"),
       "--to",
       `127.0.0.1:${port}`,
@@ -156,6 +159,7 @@ describe("octopii send", () => {
     await receiver.seen(/Listening on/);
     const sender = start([
       "send",
+      slowly,
       path("file.bin"),
       "--to",
       `127.0.0.1:${port}`,
@@ -174,6 +178,7 @@ describe("octopii send", () => {
     expect(kept).toEqual([partial]);
     const interrupted = octopii(
       "send",
+      slowly,
       path("file.bin"),
       "--to",
       `127.0.0.1:${port}`,

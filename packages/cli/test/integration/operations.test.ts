@@ -1,5 +1,5 @@
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
@@ -15,9 +15,18 @@ vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const directory = createDevDirectory(join(temporaryDirectory(), "cluster"));
 const layout = createLayout(directory);
 let cluster: DevCluster;
+/**
+ * An election during a change makes its outcome unknown. A timeout of 3 s outlasts the stalls of a
+ * busy machine.
+ */
+const electionTicks = 30;
 
 beforeAll(async () => {
   checkBuild();
+  for (const { config } of [1, 2, 3].map((id) => layout.node(id))) {
+    mkdirSync(dirname(config), { mode: 0o700 });
+    writeFileSync(config, JSON.stringify({ electionTicks }));
+  }
   cluster = await openDevCluster({ directory, nodes: 3, cluster: "test", program });
   await cluster.waitForLeader({ timeoutMs: 30_000 });
 });
@@ -61,6 +70,7 @@ async function startJoiningNode(address: string) {
     cluster: "test",
     id: 4,
     join: true,
+    electionTicks,
     directory: "node-4-data",
     members: [{ id: 4, address }],
     certificate: "4.pem",
