@@ -55,7 +55,7 @@ const allowedImports = {
 /** Additional packages that the tests of any package may import. */
 const allowedInTests = ["testing", "certificates", "transport-quic", "transport-tcp", "system"];
 
-/** Test helpers that the tests of both transports import by path. */
+/** Test helpers that the tests of core and both transports import by path. */
 const transportTestSupport = "^packages/transport-common/test/support/";
 
 /** Packages that are bundled into the published ones, so users cannot import them. */
@@ -112,7 +112,9 @@ function createPackageRules(name) {
         pathNot: [
           matchSources([...allowed, ...inTests, ...allowedInTests]),
           `^packages/${name}/`,
-          ...(packages.includes("transport-common") ? [transportTestSupport] : []),
+          ...(name === "core" || packages.includes("transport-common")
+            ? [transportTestSupport]
+            : []),
         ],
       },
     },

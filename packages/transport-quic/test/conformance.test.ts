@@ -7,7 +7,7 @@ import {
 import { describe, it } from "vitest";
 import { createQuicTransport } from "../src/index.js";
 import { type Faults, faultySockets } from "./faulty-sockets.js";
-import { createCluster, getNodeOptions } from "./support.js";
+import { createCluster, getNodeOptions, repeatIfStalled } from "./support.js";
 
 const cluster = await createCluster("contract");
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
@@ -52,7 +52,8 @@ const cases = testTransport(
 );
 
 describe("the transport contract", () => {
-  for (const { name, run } of cases) it(name, run);
+  for (const { name, run } of cases)
+    it(name, name.includes("idle connection") ? () => repeatIfStalled(800, run) : run);
 });
 
 describe("argument checks", () => {

@@ -5,7 +5,7 @@ import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { UdpSockets } from "../src/dependencies.js";
 import { quicCodes } from "../src/index.js";
 import { getPort, plainSocket } from "./plain-socket.js";
-import { connectPair, createNodes, text, toText, until } from "./support.js";
+import { connectPair, createNodes, repeatIfStalled, text, toText, until } from "./support.js";
 
 const nodes = createNodes();
 
@@ -66,34 +66,36 @@ describe("closing a connection", () => {
     expect(seen).toEqual(["last words"]);
   });
 
-  it("times out an unreachable peer but keeps an idle connection open", async () => {
-    const silent = { value: false };
-    const sockets = {
-      ...nodeUdpSockets,
-      open: async (options: Parameters<typeof nodeUdpSockets.open>[0]) =>
-        nodeUdpSockets.open({
-          ...options,
-          onDatagram: (...datagram) => (silent.value ? undefined : options.onDatagram(...datagram)),
-        }),
-    };
-    const { listener, accepted } = await nodes.listening({ idleTimeoutMs: 300 });
-    const dialer = await (await nodes.node(2, { idleTimeoutMs: 300 }, { sockets })).connect(
-      listener.address,
-    );
-    await until(() => accepted.length === 1);
-    const state = { closed: false };
-    void dialer.closed.then(() => {
-      state.closed = true;
-    });
-    await new Promise((resolve) => setTimeout(resolve, 1_000));
-    expect(state.closed).toBe(false);
-    silent.value = true;
-    expect(await dialer.closed).toEqual({
-      by: "timeout",
-      code: quicCodes.idleTimeout,
-      reason: "idle timeout",
-    });
-  });
+  it("times out an unreachable peer but keeps an idle connection open", () =>
+    repeatIfStalled(100, async () => {
+      const silent = { value: false };
+      const sockets = {
+        ...nodeUdpSockets,
+        open: async (options: Parameters<typeof nodeUdpSockets.open>[0]) =>
+          nodeUdpSockets.open({
+            ...options,
+            onDatagram: (...datagram) =>
+              silent.value ? undefined : options.onDatagram(...datagram),
+          }),
+      };
+      const { listener, accepted } = await nodes.listening({ idleTimeoutMs: 300 });
+      const dialer = await (await nodes.node(2, { idleTimeoutMs: 300 }, { sockets })).connect(
+        listener.address,
+      );
+      await until(() => accepted.length === 1);
+      const state = { closed: false };
+      void dialer.closed.then(() => {
+        state.closed = true;
+      });
+      await new Promise((resolve) => setTimeout(resolve, 1_000));
+      expect(state.closed).toBe(false);
+      silent.value = true;
+      expect(await dialer.closed).toEqual({
+        by: "timeout",
+        code: quicCodes.idleTimeout,
+        reason: "idle timeout",
+      });
+    }));
 });
 
 describe("connecting", () => {

@@ -9,7 +9,7 @@ import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import { createQuicTransport, type QuicTransportDependencies } from "../src/index.js";
 import { getPort, plainSocket } from "./plain-socket.js";
 import { RawClient, type RawClientOptions } from "./raw-client.js";
-import { acceptAny, createCertificates, getRejection, until } from "./support.js";
+import { acceptAny, createCertificates, getRejection, steadyTime, until } from "./support.js";
 
 const { cluster, good, trusted, invalid } = await createCertificates();
 
@@ -31,7 +31,7 @@ function transport(
   const credentials = { ...own, authorities: trusted };
   return createQuicTransport(
     { credentials, identify, handshakeTimeoutMs: 300, connectTimeoutMs: 3_000 },
-    dependencies,
+    { ...steadyTime, ...dependencies },
   );
 }
 

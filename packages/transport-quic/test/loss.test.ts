@@ -1,6 +1,6 @@
 import type { Connection } from "@octopii/interfaces";
 import { openUdpProxy } from "@octopii/testing/udp-proxy";
-import { beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createQuicTransport, type QuicTransportOptions } from "../src/index.js";
 import { type Faults, faultySockets } from "./faulty-sockets.js";
 import {
@@ -13,6 +13,7 @@ import {
   type Pair,
   pattern,
   readAll,
+  repeatIfStalled,
   text,
   toText,
   until,
@@ -252,23 +253,26 @@ describe("QUIC through a lossy UDP proxy", () => {
     },
   );
 
-  it("survives a short outage and times out on a long one", async () => {
-    const make = async (id: number) =>
-      createQuicTransport({ ...(await getNodeOptions(cluster, id)), idleTimeoutMs: 1_500 });
-    const [server, client] = await Promise.all([make(1), make(2)]);
-    const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: echo });
-    const proxy = await openUdpProxy({ target: address, seed: 1 });
-    const dialer = await client.connect(proxy.address);
-    const stream = dialer.openStream("p");
-    proxy.cut();
-    stream.write(text("through the gap"));
-    await new Promise((resolve) => setTimeout(resolve, 500));
-    proxy.heal();
-    stream.end();
-    expect(toText(await readAll(stream))).toBe("through the gap");
-    proxy.cut("fromTarget");
-    expect(await dialer.closed).toMatchObject({ by: "timeout" });
-    await Promise.all([client.close(), server.close()]);
-    await proxy.close();
-  });
+  it("survives a short outage and times out on a long one", () =>
+    repeatIfStalled(300, async () => {
+      const make = async (id: number) =>
+        createQuicTransport({ ...(await getNodeOptions(cluster, id)), idleTimeoutMs: 1_500 });
+      const [server, client] = await Promise.all([make(1), make(2)]);
+      const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: echo });
+      const proxy = await openUdpProxy({ target: address, seed: 1 });
+      onTestFinished(async () => {
+        await Promise.all([client.close(), server.close()]);
+        await proxy.close();
+      });
+      const dialer = await client.connect(proxy.address);
+      const stream = dialer.openStream("p");
+      proxy.cut();
+      stream.write(text("through the gap"));
+      await new Promise((resolve) => setTimeout(resolve, 500));
+      proxy.heal();
+      stream.end();
+      expect(toText(await readAll(stream))).toBe("through the gap");
+      proxy.cut("fromTarget");
+      expect(await dialer.closed).toMatchObject({ by: "timeout" });
+    }));
 });

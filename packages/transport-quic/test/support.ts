@@ -3,6 +3,7 @@ import { createQuicTransport } from "../src/index.js";
 
 export * from "../../transport-common/test/support/cluster.js";
 export * from "../../transport-common/test/support/nodes.js";
+export * from "../../transport-common/test/support/stalls.js";
 export * from "../../transport-common/test/support/streams.js";
 
 export const connectPair = createPairConnector(createQuicTransport);

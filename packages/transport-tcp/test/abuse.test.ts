@@ -12,6 +12,7 @@ import {
   echo,
   getNodeOptions,
   readAll,
+  steadyTime,
   text,
   toText,
   until,
@@ -47,7 +48,7 @@ function holdTimers(heldMs: number): { scheduler: Scheduler; expire: () => void 
 
 async function listening(
   options: Partial<TcpTransportOptions> = {},
-  scheduler: Scheduler = systemScheduler,
+  scheduler: Scheduler = steadyTime.scheduler,
 ) {
   const server = createTcpTransport(
     { ...(await getNodeOptions(cluster, 1)), ...options },

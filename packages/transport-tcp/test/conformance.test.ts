@@ -1,5 +1,4 @@
 import { type AddressInfo, createServer, type Server } from "node:net";
-import { systemScheduler } from "@octopii/system";
 import {
   createRelayedTransport,
   rejectionReason,
@@ -8,18 +7,21 @@ import {
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { createTcpTransport } from "../src/index.js";
-import { createCluster, getNodeOptions } from "./support.js";
+import { createCluster, getNodeOptions, steadyTime } from "./support.js";
 
 const cluster = await createCluster("contract");
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
 /** Limits that the cases exceed, so that they detect credit that is never renewed. */
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 const make = async (id: number, idleTimeoutMs: number | null) =>
-  createTcpTransport({
-    ...(await getNodeOptions(cluster, id)),
-    ...limits,
-    ...(idleTimeoutMs === null ? {} : { idleTimeoutMs }),
-  });
+  createTcpTransport(
+    {
+      ...(await getNodeOptions(cluster, id)),
+      ...limits,
+      ...(idleTimeoutMs === null ? {} : { idleTimeoutMs }),
+    },
+    steadyTime,
+  );
 
 // Accepts connections and never responds.
 const mute: Server = createServer((socket) => {
@@ -54,7 +56,7 @@ const cases = testTransport(
     const { transport, cut, dispose } = createRelayedTransport(server);
     return { ...fixture, server: transport, cut, dispose };
   },
-  { scheduler: systemScheduler, streamTotal: 1_250, connectionBytes: 8 * 1024 * 1024 },
+  { scheduler: steadyTime.scheduler, streamTotal: 1_250, connectionBytes: 8 * 1024 * 1024 },
 );
 
 describe("the transport contract", () => {

@@ -6,7 +6,14 @@ import type { Identify, Listener, TlsCredentials, Transport } from "@octopii/int
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { createTcpTransport } from "../src/index.js";
 import { parseTarget } from "./raw-peer.js";
-import { acceptAny, createCertificates, getRejection, turns, until } from "./support.js";
+import {
+  acceptAny,
+  createCertificates,
+  getRejection,
+  steadyTime,
+  turns,
+  until,
+} from "./support.js";
 
 const { cluster, good, trusted, invalid } = await createCertificates();
 
@@ -26,12 +33,10 @@ function transport(
   authorities = trusted,
 ) {
   const credentials: TlsCredentials = { ...own, authorities };
-  return createTcpTransport({
-    credentials,
-    identify,
-    handshakeTimeoutMs: 300,
-    connectTimeoutMs: 2_000,
-  });
+  return createTcpTransport(
+    { credentials, identify, handshakeTimeoutMs: 300, connectTimeoutMs: 2_000 },
+    steadyTime,
+  );
 }
 
 describe("a listener", () => {

@@ -10,6 +10,7 @@ import type { TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import { createQuicTransport, loadNativeEngine } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { onTestFinished } from "vitest";
+import { steadyTime } from "../../../transport-common/test/support/stalls.js";
 import {
   DualTransport,
   type DualTransportParts,
@@ -36,7 +37,7 @@ export function createDual(
   const all = { identify: identifyForCluster({ cluster }), ...options };
   return new DualTransport({
     quic: createQuicTransport(all),
-    tcp: createTcpTransport(all),
+    tcp: createTcpTransport(all, steadyTime),
     loadEngine: loadNativeEngine,
     ...parts,
   });

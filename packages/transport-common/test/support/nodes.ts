@@ -10,6 +10,7 @@ import type {
 } from "@octopii/interfaces";
 import { afterEach, beforeAll, expect } from "vitest";
 import { type Cluster, createCluster, getNodeOptions } from "./cluster.js";
+import { steadyTime } from "./stalls.js";
 
 type CreateTransport<Options, Dependencies> = (
   options: Options,
@@ -105,6 +106,7 @@ export class Nodes<
   createTransport(options: Options, dependencies?: Dependencies): RotatingTransport {
     const transport = this.#create(options, {
       logger: this.logger,
+      ...steadyTime,
       ...dependencies,
     } as unknown as Dependencies);
     this.#transports.push(transport);
