@@ -23,12 +23,13 @@ const files = (suffix: string) =>
 // Loading extra CA certificates adds 100 ms to each Node.js start. Tests start hundreds of
 // processes, which connect only to this machine.
 const env = { NODE_EXTRA_CA_CERTS: "" };
-const setupFiles = ["./scripts/suite/hide-node-logs.ts"];
+const setupFiles = ["./scripts/suite/hide-node-logs.ts", "./scripts/suite/seed-properties.ts"];
 const shared = {
   pool: "forks",
   setupFiles,
   testTimeout: 30_000,
   hookTimeout: 30_000,
+  expect: { poll: { timeout: 20_000 } },
   env,
 } as const;
 

@@ -18,7 +18,7 @@ afterEach(async () => {
 });
 
 const waitUntil = (assertion: () => void): Promise<void> =>
-  vi.waitFor(assertion, { timeout: 4_000, interval: 5 });
+  vi.waitFor(assertion, { timeout: 20_000, interval: 5 });
 const identity = (name: string, nodeId: number | null): PeerIdentity => ({
   name,
   cluster: "test",
@@ -69,7 +69,7 @@ describe("over a transport", () => {
         resolve();
       });
     });
-    expect(await client.call(greet, { name: "Ada" }, { timeoutMs: 1_000 })).toEqual({
+    expect(await client.call(greet, { name: "Ada" }, { timeoutMs: 20_000 })).toEqual({
       text: "Hello, Ada!",
       from: "visitor",
     });

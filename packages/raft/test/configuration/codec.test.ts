@@ -14,9 +14,6 @@ import {
 } from "../../src/configuration/index.js";
 import { anySteps, buildMembership, createConfiguration, steps } from "./generators.js";
 
-// A fixed seed makes every run test the same cases.
-fc.configureGlobal({ seed: 4 });
-
 const transition = fc.constantFrom<Transition>("auto", "implicit", "explicit");
 
 const memberChange: fc.Arbitrary<MemberChange> = fc

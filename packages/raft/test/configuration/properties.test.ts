@@ -20,9 +20,6 @@ import {
 import { jointVoteResult } from "../../src/quorum/index.js";
 import { accepted, anySteps, buildMembership, stepsExceptNode1 } from "./generators.js";
 
-// A fixed seed makes every run test the same cases.
-fc.configureGlobal({ seed: 4 });
-
 /** Like `toStrictEqual`, but much faster when the values are equal. */
 function expectEqual(actual: unknown, expected: unknown): void {
   if (!isDeepStrictEqual(actual, expected)) expect(actual).toStrictEqual(expected);
