@@ -1,5 +1,4 @@
 // Runs one node in the directory given as argument, and prints its count after each command.
-import { writeSync } from "node:fs";
 import { defineStore, startNode, table } from "@octopii/store";
 import { lmdbEngine } from "../src/index.js";
 
@@ -37,5 +36,7 @@ const node = await startNode(store, {
   engine: lmdbEngine(),
 });
 const options = { timeoutMs: 60_000 };
-writeSync(1, `${JSON.stringify(await node.queries.inspect(undefined, options))}\n`);
-for (;;) writeSync(1, `${await node.commands.add(undefined, options)}\n`);
+/** Waits for the write. `writeSync` would throw EAGAIN if the reader fell behind. */
+const print = (line: unknown) => new Promise((done) => process.stdout.write(`${line}\n`, done));
+await print(JSON.stringify(await node.queries.inspect(undefined, options)));
+for (;;) await print(await node.commands.add(undefined, options));
