@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import type { ResolveHost } from "@octopii/interfaces";
+import { systemClock, systemScheduler } from "@octopii/system";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { UdpSockets } from "../src/dependencies.js";
@@ -79,7 +80,9 @@ describe("closing a connection", () => {
           }),
       };
       const { listener, accepted } = await nodes.listening({ idleTimeoutMs: 300 });
-      const dialer = await (await nodes.node(2, { idleTimeoutMs: 300 }, { sockets })).connect(
+      // Keep-alives must follow the same clock as the engine's idle timeout.
+      const dependencies = { sockets, clock: systemClock, scheduler: systemScheduler };
+      const dialer = await (await nodes.node(2, { idleTimeoutMs: 300 }, dependencies)).connect(
         listener.address,
       );
       await until(() => accepted.length === 1);

@@ -52,7 +52,7 @@ async function listening(
 ) {
   const server = createTcpTransport(
     { ...(await getNodeOptions(cluster, 1)), ...options },
-    { logger, scheduler },
+    { ...steadyTime, logger, scheduler },
   );
   toClose.push(() => server.close());
   const accepted: Connection[] = [];

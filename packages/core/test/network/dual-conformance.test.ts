@@ -8,6 +8,7 @@ import {
   testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { steadyTime } from "../../../transport-common/test/support/stalls.js";
 import { createTransport } from "../../src/index.js";
 import { createDual, issue, loadMissingEngine } from "../support/dual.js";
 
@@ -52,7 +53,7 @@ describe.each(["QUIC", "TCP"])("the transport contract if %s wins", (winner) => 
       const { transport, cut, dispose } = createRelayedTransport(server);
       return { ...fixture, server: transport, cut, dispose };
     },
-    { scheduler: systemScheduler, streamTotal: 1_250, connectionBytes: 8 * 1024 * 1024 },
+    { scheduler: steadyTime.scheduler, streamTotal: 1_250, connectionBytes: 8 * 1024 * 1024 },
   );
   for (const { name, run } of cases) it(name, run);
 });
