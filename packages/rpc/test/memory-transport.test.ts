@@ -8,6 +8,7 @@ import {
   defineMethod,
   defineOneWay,
   RpcError,
+  rpcStreamCodes,
   textCodec,
 } from "../src/index.js";
 import { rejection } from "./support/harness.js";
@@ -143,4 +144,15 @@ describe("over a transport", () => {
       expect(connection.stats().openStreams).toBe(0);
     });
   });
+});
+
+it("does not report the close code of a connection as a stream code", async () => {
+  const { server, client, accepted } = await connectPair();
+  server.router.handle("wait", () => {
+    accepted[0]?.close(rpcStreamCodes.frameTooLarge, "replaced");
+    return new Promise<Uint8Array>(() => undefined);
+  });
+  const error = await rejection(client.call("wait", new Uint8Array()));
+  expect(error.outcome).toBe("unknown");
+  expect(error.details).toBeUndefined();
 });

@@ -45,7 +45,7 @@ export class FrameStream implements FrameWriterOwner {
     endpoint.counters.openStreams += 1;
     stream.onReadable = () => this.read();
     stream.onDrain = () => this.#onDrain();
-    stream.onClose = (close) => this.#markLost(describeClose(close), close.error?.code);
+    stream.onClose = (close) => this.#markLost(describeClose(close), getAbortCode(close));
   }
 
   get open(): boolean {
@@ -160,7 +160,7 @@ export class FrameStream implements FrameWriterOwner {
 
   onWriteFailed(error: unknown): void {
     const reason = getErrorMessage(error);
-    const code = (error as { details?: Partial<StreamClose> } | null)?.details?.error?.code;
+    const code = getAbortCode((error as { details?: Partial<StreamClose> } | null)?.details);
     this.abort(rpcStreamCodes.closed, `Failed to write to the stream: ${reason}`, code);
   }
 
@@ -199,6 +199,11 @@ export class FrameStream implements FrameWriterOwner {
     this.#owner.onLost(reason, code);
     if (this.#endpoint.counters.openStreams === 0) this.#endpoint.deadlines.release();
   }
+}
+
+/** A connection's close code belongs to the application, and is not one of `rpcStreamCodes`. */
+function getAbortCode(close: Partial<StreamClose> | undefined): number | undefined {
+  return close?.error?.by === "connection" ? undefined : close?.error?.code;
 }
 
 /**
