@@ -153,6 +153,5 @@ it("does not report the close code of a connection as a stream code", async () =
     return new Promise<Uint8Array>(() => undefined);
   });
   const error = await rejection(client.call("wait", new Uint8Array()));
-  expect(error.outcome).toBe("unknown");
-  expect(error.details).toBeUndefined();
+  expect(error).toMatchObject({ outcome: "unknown", details: undefined });
 });
