@@ -90,6 +90,7 @@ describe("closing a connection", () => {
       void dialer.closed.then(() => {
         state.closed = true;
       });
+      // Three idle timeouts. The QUIC engine reads the OS clock, so this time cannot be simulated.
       await new Promise((resolve) => setTimeout(resolve, 1_000));
       expect(state.closed).toBe(false);
       silent.value = true;

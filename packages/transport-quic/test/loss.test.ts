@@ -268,6 +268,7 @@ describe("QUIC through a lossy UDP proxy", () => {
       const stream = dialer.openStream("p");
       proxy.cut();
       stream.write(text("through the gap"));
+      // The outage takes real time, because the QUIC engine reads the OS clock.
       await new Promise((resolve) => setTimeout(resolve, 500));
       proxy.heal();
       stream.end();

@@ -78,6 +78,7 @@ const replace = (oldId: number, id: number, address: string): MembershipChange =
   resume: ({ client, config }, options) =>
     client.replaceMember(oldId, id, address, options).catch(async (error: unknown) => {
       if (!isCoreError(error, "OCTOPII_CORE_CHANGE_REJECTED")) throw error;
+      // Without a status, the rejection is the more useful error.
       const status = await fetchLeaderStatus(client, config, options.timeoutMs).catch(() => null);
       if (status === null || !isVoter(status, id)) throw error;
       // The earlier attempt was applied. The removal waits until a quorum has confirmed it.

@@ -334,7 +334,7 @@ class ClusterNode extends AdminBase implements Node {
     this.#running = running;
     const { clientRetryMs, maxEntryBytes } = this.#context.config;
     // A client abandons a node that is in an old term, and the outcome of a held call is then
-    // unknown. A node that has not had a leader yet therefore rejects calls immediately.
+    // unknown. Until the node's first leader wakes the timers, it therefore rejects immediately.
     const withRetry = <Options>(options: Options): Options & RetryOptions => ({
       ...options,
       retryMs: this.#retryTimers.wakeCount === 0 ? 0 : clientRetryMs,

@@ -42,8 +42,7 @@ import { Background } from "./background.js";
 export interface NodeDependencies {
   readonly stateMachine: StateMachine;
   /**
-   * Default: the transport named by the `transport` option, loaded at start. The node closes
-   * it.
+   * Default: the transport named by the `transport` option, loaded at start. The node closes it.
    */
   readonly transport?: Transport;
   readonly fileSystem?: FileSystem;

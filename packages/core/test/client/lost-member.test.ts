@@ -135,6 +135,7 @@ describe("a client whose first node is not the leader", () => {
     const { clock, scheduler, random, transport } = world.process("client", adminIdentity);
     const others = members.map(({ address }) => address).filter((address) => address !== first);
     const rest = random.fork("client");
+    // The client's first random number selects its first address.
     const draws = [0];
     return createClient(
       { addresses: [first, ...others] },

@@ -83,7 +83,7 @@ export async function restoreBackup(
   );
 }
 
-/** @param own - An entry that the restore has created. */
+/** Throws if the data directory has an entry other than `own`, which the restore has created. */
 async function expectEmpty({ config, dependencies }: StorageContext, own?: string): Promise<void> {
   const names = await dependencies.fileSystem.readDirectory(config.directory).catch(ifMissing([]));
   // The root of a new ext4 volume has this entry.
