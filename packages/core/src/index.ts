@@ -52,19 +52,19 @@ export type { LogEntriesOptions, LogEntry } from "./replication/log-entries.js";
 export * from "./runtime/index.js";
 export { closeOnSignal } from "./server/adapters/close-on-signal.js";
 export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
-export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
-export { createNode } from "./server/cluster-node.js";
-export type { NodeDependencies } from "./server/dependencies.js";
-export { identifyReplica } from "./server/discovery/replica.js";
-export type { Node } from "./server/node.js";
-export type { NodeEventMap, NodeEvents } from "./server/node-event-emitter.js";
-export type { NodeLane, NodeSendOptions } from "./server/node-lane.js";
 export {
   inspectNode,
   type RecoveryInfo,
   recoverCluster,
   type StorageDependencies,
-} from "./server/recover-cluster.js";
+} from "./server/backup/recover-cluster.js";
+export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
+export { identifyReplica } from "./server/bootstrap/replica.js";
+export { createNode } from "./server/cluster-node.js";
+export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
+export type { Node } from "./server/node.js";
+export type { NodeDependencies } from "./server/options/dependencies.js";
+export type { NodeLane, NodeSendOptions } from "./server/rpc/node-lane.js";
 export { UnreadableRecordError } from "./storage/log/entry-record.js";
 export { type LoadObserver, WalrusLogStorage } from "./storage/log/walrus-log-storage.js";
 export type {

@@ -20,9 +20,9 @@ import {
   hashText,
   hashWord,
 } from "../../../packages/core/src/replication/divergence/hash.js";
-import { diskLowMethod } from "../../../packages/core/src/server/disk-monitor.js";
-import { hashesMethod } from "../../../packages/core/src/server/exchange-hashes.js";
-import { handoverMethod } from "../../../packages/core/src/server/handover.js";
+import { diskLowMethod } from "../../../packages/core/src/server/disk/disk-monitor.js";
+import { handoverMethod } from "../../../packages/core/src/server/lifecycle/handover.js";
+import { hashesMethod } from "../../../packages/core/src/server/monitoring/exchange-hashes.js";
 import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
 import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
 import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";

@@ -30,30 +30,30 @@ import { validateAddressee } from "../types/state-machine-name.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runOrForward } from "./admin/run-or-forward.js";
-import type { Admission } from "./admission.js";
 import { NodeBackups } from "./backup/node-backups.js";
-import { CommitTimer } from "./commit-timer.js";
+import type { Admission } from "./bootstrap/admission.js";
+import { startJoining } from "./bootstrap/start-joining.js";
+import { Handover, serveHandover } from "./lifecycle/handover.js";
+import { openNode } from "./lifecycle/start.js";
+import { CommitTimer } from "./monitoring/commit-timer.js";
+import { instrumentNode } from "./monitoring/instrument-node.js";
+import { NodeEventEmitter, type NodeEvents } from "./monitoring/node-event-emitter.js";
+import { getPeerProgress, getStatus } from "./monitoring/node-status.js";
+import { Recorders } from "./monitoring/recorders.js";
+import type { Node } from "./node.js";
+import type { NodeContext, RunningNode } from "./node-context.js";
 import {
   type NodeDependencies,
   resolveDependencies,
   validateDependencies,
-} from "./dependencies.js";
-import { Handover, serveHandover } from "./handover.js";
-import { instrumentNode } from "./metrics/instrument-node.js";
-import { Recorders } from "./metrics/recorders.js";
-import type { Node } from "./node.js";
-import type { NodeContext, RunningNode } from "./node-context.js";
-import { NodeEventEmitter, type NodeEvents } from "./node-event-emitter.js";
-import { MemberLane, type NodeLane } from "./node-lane.js";
-import { getPeerProgress, getStatus } from "./node-status.js";
+} from "./options/dependencies.js";
+import { resolveNodeOptions } from "./options/resolve-options.js";
 import { audit } from "./permissions/audit.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
-import { resolveNodeOptions } from "./resolve-options.js";
 import { LeaderPolls } from "./rpc/leader-polls.js";
+import { MemberLane, type NodeLane } from "./rpc/node-lane.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
 import { QueryRunner } from "./rpc/query-runner.js";
-import { openNode } from "./start.js";
-import { startJoining } from "./start-joining.js";
 
 const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 

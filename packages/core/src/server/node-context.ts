@@ -8,14 +8,14 @@ import type { RetryTimers } from "../protocol/retry-timers.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
 import type { NodeConfig } from "../types/node-options.js";
-import type { Admission } from "./admission.js";
-import type { CommitTimer } from "./commit-timer.js";
-import type { ResolvedDependencies } from "./dependencies.js";
-import type { DiskMonitor } from "./disk-monitor.js";
-import type { Recorders } from "./metrics/recorders.js";
-import type { NodeEventEmitter } from "./node-event-emitter.js";
-import type { ConnectedPeers } from "./node-lane.js";
+import type { Admission } from "./bootstrap/admission.js";
+import type { DiskMonitor } from "./disk/disk-monitor.js";
+import type { CommitTimer } from "./monitoring/commit-timer.js";
+import type { NodeEventEmitter } from "./monitoring/node-event-emitter.js";
+import type { Recorders } from "./monitoring/recorders.js";
+import type { ResolvedDependencies } from "./options/dependencies.js";
 import type { Permissions } from "./permissions/permissions.js";
+import type { ConnectedPeers } from "./rpc/node-lane.js";
 import type { ManagedTransport } from "./transport/managed-transport.js";
 
 /** The state that a node has from its creation, before it is started. */

@@ -8,8 +8,8 @@ import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import type { Instrumentation } from "../types/instrumentation.js";
 import type { Operation } from "../types/operation.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
-import type { NodeEvents } from "./node-event-emitter.js";
-import type { NodeLane } from "./node-lane.js";
+import type { NodeEvents } from "./monitoring/node-event-emitter.js";
+import type { NodeLane } from "./rpc/node-lane.js";
 
 /** A cluster member that runs inside your process. Create one with `createNode`. */
 export interface Node extends ClusterAdmin {

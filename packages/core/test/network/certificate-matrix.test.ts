@@ -9,7 +9,7 @@ import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterAll, describe, expect, it } from "vitest";
 import { validateCredentials } from "../../src/network/tls/validate-credentials.js";
-import { resolveNodeOptions } from "../../src/server/resolve-options.js";
+import { resolveNodeOptions } from "../../src/server/options/resolve-options.js";
 import {
   hasOpenssl,
   type Issued,

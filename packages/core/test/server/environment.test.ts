@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
 import { createNode, keyValueStore, readEnvironment } from "../../src/index.js";
-import { nodeOptionNames } from "../../src/server/resolve-options.js";
+import { nodeOptionNames } from "../../src/server/options/resolve-options.js";
 
 function read(variables: Record<string, string>) {
   const warn = vi.fn();

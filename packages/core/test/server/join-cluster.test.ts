@@ -6,7 +6,7 @@ import {
   keyValueStore,
   type NetworkFaults,
 } from "../../src/index.js";
-import { getJoinState } from "../../src/server/join-cluster.js";
+import { getJoinState } from "../../src/server/bootstrap/join-cluster.js";
 import {
   bytes,
   createIdentity,

@@ -1,5 +1,5 @@
 import { checkArgument, describeCause, withMethods } from "@octopii/common";
-import type { NodeEvents } from "../node-event-emitter.js";
+import type { NodeEvents } from "../monitoring/node-event-emitter.js";
 
 interface Target {
   close(): unknown;

@@ -2,7 +2,7 @@ import { anObject, arrayOf, aString, checkOptions, withMethods } from "@octopii/
 import type { Logger } from "@octopii/interfaces";
 import { configurationError } from "../../types/errors.js";
 import type { Member, NodeOptions } from "../../types/node-options.js";
-import { nodeOptionNames } from "../resolve-options.js";
+import { nodeOptionNames } from "../options/resolve-options.js";
 
 /** Options of {@link readEnvironment}. */
 export interface EnvironmentOptions {

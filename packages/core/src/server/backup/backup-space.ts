@@ -1,8 +1,8 @@
 import { getErrorCode } from "@octopii/common";
 import { CoreError, isCoreError } from "../../types/errors.js";
-import { getMinFreeBytes } from "../disk-monitor.js";
+import { getMinFreeBytes } from "../disk/disk-monitor.js";
+import { reservedBytes } from "../disk/space-reclaimer.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
-import { reservedBytes } from "../space-reclaimer.js";
 
 /** A backup file does not fit into its directory. */
 class DestinationFullError extends Error {

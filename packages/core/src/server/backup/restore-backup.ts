@@ -23,9 +23,9 @@ import {
   createSnapshotStorage,
   openLog,
   type StorageContext,
-} from "../open-storage.js";
-import { resolveStorageDependencies, type StorageDependencies } from "../recover-cluster.js";
-import { resolveNodeOptions } from "../resolve-options.js";
+} from "../disk/open-storage.js";
+import { resolveNodeOptions } from "../options/resolve-options.js";
+import { resolveStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
 
 /**
  * The new log starts beyond the indexes that the old cluster used after the backup, so that an

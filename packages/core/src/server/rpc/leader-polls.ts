@@ -1,7 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { type LeaderView, maxLeaderPollMs } from "../../protocol/methods.js";
 import type { NodeStatus } from "../../types/status.js";
-import type { NodeEvents } from "../node-event-emitter.js";
+import type { NodeEvents } from "../monitoring/node-event-emitter.js";
 
 /** Further polls return immediately. A client has at most one poll on each member. */
 const maxPolls = 4_096;

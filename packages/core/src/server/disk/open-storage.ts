@@ -1,12 +1,12 @@
 import { getErrorCode } from "@octopii/common";
 import { isRaftError } from "@octopii/raft";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
-import { getAuthorityFingerprints } from "../network/tls/authorities.js";
-import { DataDirectory } from "../storage/directory/data-directory.js";
-import { getLogLimits } from "../storage/log/log-limits.js";
-import { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
-import type { NodeConfig } from "../types/node-options.js";
-import type { ResolvedDependencies } from "./dependencies.js";
+import { getAuthorityFingerprints } from "../../network/tls/authorities.js";
+import { DataDirectory } from "../../storage/directory/data-directory.js";
+import { getLogLimits } from "../../storage/log/log-limits.js";
+import { FileSnapshotStorage } from "../../storage/snapshots/file-snapshot-storage.js";
+import type { NodeConfig } from "../../types/node-options.js";
+import type { ResolvedDependencies } from "../options/dependencies.js";
 
 /** What is needed to open a node's storage. */
 export interface StorageContext {

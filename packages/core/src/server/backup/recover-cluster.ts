@@ -7,20 +7,20 @@ import {
 } from "@octopii/raft";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { Walrus } from "@octopii/walrus";
-import type { DataDirectory } from "../storage/directory/data-directory.js";
-import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
-import { CoreError } from "../types/errors.js";
-import type { NodeOptions } from "../types/node-options.js";
-import type { NodeDependencies } from "./dependencies.js";
+import type { DataDirectory } from "../../storage/directory/data-directory.js";
+import { WalrusLogStorage } from "../../storage/log/walrus-log-storage.js";
+import { CoreError } from "../../types/errors.js";
+import type { NodeOptions } from "../../types/node-options.js";
 import {
   createDataDirectory,
   createSnapshotStorage,
   isDamage,
   openLog,
   type StorageContext,
-} from "./open-storage.js";
-import { resolveNodeOptions } from "./resolve-options.js";
-import { loadCertificates } from "./transport/certificate-files.js";
+} from "../disk/open-storage.js";
+import type { NodeDependencies } from "../options/dependencies.js";
+import { resolveNodeOptions } from "../options/resolve-options.js";
+import { loadCertificates } from "../transport/certificate-files.js";
 
 /**
  * The log that {@link recoverCluster} would keep from a stopped node. Among several surviving

@@ -1,14 +1,14 @@
 import type { NodeId, Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
-import { KnownPeers } from "../network/peers/known-peers.js";
-import type { Peers } from "../network/peers/peers.js";
-import type { RaftGroup } from "../replication/raft-group.js";
-import type { DataDirectory, DirectoryState } from "../storage/directory/data-directory.js";
-import { hashText } from "../storage/directory/identity-file.js";
-import { configurationError } from "../types/errors.js";
-import type { NodeConfig } from "../types/node-options.js";
-import type { StorageIdentity, StorageReport } from "../types/storage-identity.js";
-import type { ResolvedDependencies } from "./dependencies.js";
+import { KnownPeers } from "../../network/peers/known-peers.js";
+import type { Peers } from "../../network/peers/peers.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import type { DataDirectory, DirectoryState } from "../../storage/directory/data-directory.js";
+import { hashText } from "../../storage/directory/identity-file.js";
+import { configurationError } from "../../types/errors.js";
+import type { NodeConfig } from "../../types/node-options.js";
+import type { StorageIdentity, StorageReport } from "../../types/storage-identity.js";
+import type { ResolvedDependencies } from "../options/dependencies.js";
 
 /** What {@link Admission} needs from its node. */
 interface AdmissionContext {

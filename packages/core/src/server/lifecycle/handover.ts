@@ -2,7 +2,7 @@ import { settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
-import type { NodeContext, RunningNode } from "./node-context.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
 
 /** What a closing leader needs to know about another member. */
 interface HandoverReport {

@@ -3,30 +3,35 @@ import type { Connection, NodeId, Transport } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
 import { createRpc, type Rpc } from "@octopii/rpc";
 import type { Walrus } from "@octopii/walrus";
-import { Peers } from "../network/peers/peers.js";
-import { FaultyNetwork } from "../network/raft/network-faults.js";
-import { tapNetwork } from "../network/raft/tap-network.js";
-import { TransportPeerNetwork } from "../network/raft/transport-peer-network.js";
-import { adminMethod } from "../protocol/admin-request.js";
-import { MemberCalls } from "../protocol/member-calls.js";
-import { leaderMethod, snapshotMethod, statusMethod } from "../protocol/methods.js";
-import { maxCallTimeoutMs } from "../protocol/retry.js";
-import { RaftGroup } from "../replication/raft-group.js";
-import type { DataDirectory } from "../storage/directory/data-directory.js";
-import type { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
-import { Admission } from "./admission.js";
-import { pinInitialMembers } from "./discovery/replica.js";
-import { DiskMonitor } from "./disk-monitor.js";
-import { exchangeHashes } from "./exchange-hashes.js";
-import type { NodeContext, RunningNode } from "./node-context.js";
-import { createDataDirectory, createSnapshotStorage, isDamage, openLog } from "./open-storage.js";
-import { type FetchStatus, guardNetwork } from "./permissions/guard-network.js";
-import { createNodeRouter } from "./rpc/node-router.js";
-import { trackAppliedIndex } from "./track-applied-index.js";
-import { loadCertificates } from "./transport/certificate-files.js";
-import { ConnectionLimit } from "./transport/connection-limit.js";
-import { listen } from "./transport/listen.js";
-import { ManagedTransport } from "./transport/managed-transport.js";
+import { Peers } from "../../network/peers/peers.js";
+import { FaultyNetwork } from "../../network/raft/network-faults.js";
+import { tapNetwork } from "../../network/raft/tap-network.js";
+import { TransportPeerNetwork } from "../../network/raft/transport-peer-network.js";
+import { adminMethod } from "../../protocol/admin-request.js";
+import { MemberCalls } from "../../protocol/member-calls.js";
+import { leaderMethod, snapshotMethod, statusMethod } from "../../protocol/methods.js";
+import { maxCallTimeoutMs } from "../../protocol/retry.js";
+import { RaftGroup } from "../../replication/raft-group.js";
+import type { DataDirectory } from "../../storage/directory/data-directory.js";
+import type { FileSnapshotStorage } from "../../storage/snapshots/file-snapshot-storage.js";
+import { Admission } from "../bootstrap/admission.js";
+import { pinInitialMembers } from "../bootstrap/replica.js";
+import { DiskMonitor } from "../disk/disk-monitor.js";
+import {
+  createDataDirectory,
+  createSnapshotStorage,
+  isDamage,
+  openLog,
+} from "../disk/open-storage.js";
+import { trackAppliedIndex } from "../disk/track-applied-index.js";
+import { exchangeHashes } from "../monitoring/exchange-hashes.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
+import { type FetchStatus, guardNetwork } from "../permissions/guard-network.js";
+import { createNodeRouter } from "../rpc/node-router.js";
+import { loadCertificates } from "../transport/certificate-files.js";
+import { ConnectionLimit } from "../transport/connection-limit.js";
+import { listen } from "../transport/listen.js";
+import { ManagedTransport } from "../transport/managed-transport.js";
 
 /** Extra space for the headers around a command in an RPC context or a Raft message. */
 const envelopeBytes = 64 * 1024;

@@ -19,18 +19,18 @@ import {
 import { rpcDefaults } from "@octopii/rpc";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
-import { findNonTextFields, pemTextReason } from "../network/tls/validate-credentials.js";
-import { maxEnvelopeOverheadBytes } from "../protocol/envelope.js";
-import { isAddress } from "../types/address.js";
-import type { BackupSchedule } from "../types/backup.js";
-import { CoreError, configurationError } from "../types/errors.js";
+import { findNonTextFields, pemTextReason } from "../../network/tls/validate-credentials.js";
+import { maxEnvelopeOverheadBytes } from "../../protocol/envelope.js";
+import { isAddress } from "../../types/address.js";
+import type { BackupSchedule } from "../../types/backup.js";
+import { CoreError, configurationError } from "../../types/errors.js";
 import {
   type Member,
   type NodeConfig,
   type NodeOptions,
   raftOnlyOptions,
-} from "../types/node-options.js";
-import { deriveMembers, resolveDiscovery } from "./discovery/replica.js";
+} from "../../types/node-options.js";
+import { deriveMembers, resolveDiscovery } from "../bootstrap/replica.js";
 
 /** Half of the default election timeout, so that a member that returns is dialed within one. */
 const defaultReconnectMaxMs = 500;

@@ -1,6 +1,6 @@
 import type { RaftNode } from "@octopii/raft";
 import type { Walrus } from "@octopii/walrus";
-import type { DiskUsage } from "../types/status.js";
+import type { DiskUsage } from "../../types/status.js";
 
 /** A snapshot that takes longer still completes, and still compacts the log. */
 const snapshotTimeoutMs = 60_000;

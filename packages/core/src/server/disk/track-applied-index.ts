@@ -1,6 +1,6 @@
 import type { RaftNode } from "@octopii/raft";
-import type { DataDirectory } from "../storage/directory/data-directory.js";
-import type { NodeContext } from "./node-context.js";
+import type { DataDirectory } from "../../storage/directory/data-directory.js";
+import type { NodeContext } from "../node-context.js";
 
 const intervalMs = 100;
 

@@ -14,8 +14,8 @@ import type {
   ShippingLaneStats,
   TransferResult,
 } from "@octopii/shipping-lane";
-import type { CallOptions } from "../types/call-options.js";
-import { CoreError } from "../types/errors.js";
+import type { CallOptions } from "../../types/call-options.js";
+import { CoreError } from "../../types/errors.js";
 
 /** Options of {@link NodeLane.sendFile}. */
 export interface NodeSendOptions extends SendOptions {

@@ -1,6 +1,6 @@
 import { listMembers, type RaftStatus } from "@octopii/raft";
-import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
-import type { NodeContext, RunningNode } from "./node-context.js";
+import type { MemberStatus, NodeStatus, PeerProgress } from "../../types/status.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
 
 /**
  * Builds a node's status.

@@ -2,7 +2,7 @@ import { getErrorMessage } from "@octopii/common";
 import type { TaskContext } from "../../runtime/task.js";
 import type { DiscoveryConfig } from "../../types/node-options.js";
 import type { NodeStatus } from "../../types/status.js";
-import { validateSeed } from "../join-cluster.js";
+import { validateSeed } from "./join-cluster.js";
 import { type DiscoveryHost, type Sighting, surveyReplicas, withClient } from "./survey.js";
 
 /** The first and the longest delay between two surveys. */

@@ -1,6 +1,6 @@
 import type { Clock } from "@octopii/interfaces";
-import type { NodeEvent } from "../types/events.js";
-import type { CommitLatency } from "../types/status.js";
+import type { NodeEvent } from "../../types/events.js";
+import type { CommitLatency } from "../../types/status.js";
 
 /** While this many batches are uncommitted, further ones are not timed. */
 const maxBatches = 1024;

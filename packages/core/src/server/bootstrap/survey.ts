@@ -2,8 +2,8 @@ import { formatAddress, getErrorMessage, parseAddress } from "@octopii/common";
 import type { PeerIdentity, ResolvedHost } from "@octopii/interfaces";
 import type { Client } from "../../client/client.js";
 import type { NodeStatus } from "../../types/status.js";
-import { createNodeClient } from "../join-cluster.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { createNodeClient } from "./join-cluster.js";
 
 /** The deadline of one status request, including the dial. */
 const statusTimeoutMs = 3_000;

@@ -3,8 +3,8 @@ import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
 import {
   DivergenceDetector,
   type HashReport,
-} from "../replication/divergence/divergence-detector.js";
-import type { NodeContext, RunningNode } from "./node-context.js";
+} from "../../replication/divergence/divergence-detector.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
 
 const roundMs = 1_000;
 

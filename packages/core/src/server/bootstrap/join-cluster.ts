@@ -1,13 +1,13 @@
 import { getErrorMessage } from "@octopii/common";
 import type { NodeId, PeerIdentity, Transport } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
-import { type Client, createClient } from "../client/client.js";
-import type { TaskContext } from "../runtime/task.js";
-import { isCoreError } from "../types/errors.js";
-import type { Halt } from "../types/halt.js";
-import { stateMachineMismatchError } from "../types/state-machine-name.js";
-import type { NodeStatus } from "../types/status.js";
-import type { NodeContext, RunningNode } from "./node-context.js";
+import { type Client, createClient } from "../../client/client.js";
+import type { TaskContext } from "../../runtime/task.js";
+import { isCoreError } from "../../types/errors.js";
+import type { Halt } from "../../types/halt.js";
+import { stateMachineMismatchError } from "../../types/state-machine-name.js";
+import type { NodeStatus } from "../../types/status.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
 
 /** The first and the longest delay between polls of the seed member. */
 const pollDelayMs = { initial: 500, max: 10_000 };

@@ -1,9 +1,9 @@
 import type { Clock, Logger, NodeId, Scheduler } from "@octopii/interfaces";
 import type { SnapshotStorage, SnapshotWriter } from "@octopii/raft";
-import { createRuntime, type Runtime } from "../runtime/runtime.js";
-import type { TaskOptions } from "../runtime/task.js";
-import type { TaskGroup } from "../runtime/task-group.js";
-import type { NodeEvent } from "../types/events.js";
+import { createRuntime, type Runtime } from "../../runtime/runtime.js";
+import type { TaskOptions } from "../../runtime/task.js";
+import type { TaskGroup } from "../../runtime/task-group.js";
+import type { NodeEvent } from "../../types/events.js";
 
 /** What {@link Background} needs from its node. */
 export interface BackgroundDependencies {
