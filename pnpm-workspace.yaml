@@ -4,7 +4,7 @@ packages:
   - bench
   - docs
 
-# One version of each dependency for the whole repository. docs/DEPENDENCIES.md explains each entry.
+# One version of each dependency for the whole repository. docs/dependencies.md explains each entry.
 catalog:
   "@arethetypeswrong/cli": 0.18.5
   "@biomejs/biome": 2.6.8

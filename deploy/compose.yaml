@@ -1,4 +1,4 @@
-# Three nodes on one host. docs/OPERATIONS.md shows how to issue their certificates.
+# Three nodes on one host. docs/operations.md shows how to issue their certificates.
 name: octopii
 
 x-node: &node

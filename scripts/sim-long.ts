@@ -1,4 +1,4 @@
-/** `pnpm sim:long`: simulates the next range of seeds and records it in docs/EVIDENCE.md. */
+/** `pnpm sim:long`: simulates the next range of seeds and records it in docs/evidence.md. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,18 +10,18 @@ import { run, scriptCommand } from "./lib/run.js";
 const { values } = parseCommandLine(
   `Usage: pnpm sim:long [--minutes M] [--seeds N] [--profile P]
 
-Runs the simulator, starting at the first seed that docs/EVIDENCE.md does not cover yet.
+Runs the simulator, starting at the first seed that docs/evidence.md does not cover yet.
 
   --minutes M   start no new seed after M minutes (default: 28)
   --seeds N     run at most N seeds (default: 100,000)
   --profile P   the simulator profile (default: nightly)
 
-Appends a row to docs/EVIDENCE.md that lists any failed seeds, and writes their reports to
+Appends a row to docs/evidence.md that lists any failed seeds, and writes their reports to
 .cache/sim-failures. The exit code is that of "pnpm sim".`,
   { minutes: { type: "string" }, seeds: { type: "string" }, profile: { type: "string" } },
 );
 
-const evidence = join(repositoryRoot, "docs/EVIDENCE.md");
+const evidence = join(repositoryRoot, "docs/evidence.md");
 const profile = String(values.profile ?? "nightly");
 const minutes = String(values.minutes ?? 28);
 const first = nextSeed(parseSimulationRows(readFileSync(evidence, "utf8")));

@@ -1,4 +1,4 @@
-# A cluster of three nodes. docs/OPERATIONS.md shows how to create its secrets and how to scale it.
+# A cluster of three nodes. docs/operations.md shows how to create its secrets and how to scale it.
 apiVersion: v1
 kind: Service
 metadata:

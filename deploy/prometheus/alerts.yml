@@ -1,5 +1,5 @@
 # Alert rules for Octopii. Add this file to `rule_files` in prometheus.yml.
-# docs/OPERATIONS.md has a runbook entry for each alert.
+# docs/operations.md has a runbook entry for each alert.
 groups:
   - name: octopii
     rules:
@@ -12,7 +12,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has no leader.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiinoleader
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiinoleader
 
       - alert: OctopiiClusterMissing
         expr: |
@@ -25,7 +25,7 @@ groups:
           summary: >-
             No node of {{ $labels.cluster }} can be scraped.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiiclustermissing
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiiclustermissing
 
       - alert: OctopiiNodeDown
         expr: |
@@ -39,7 +39,7 @@ groups:
           summary: >-
             The node at {{ $labels.instance }} is not running.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiinodedown
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiinodedown
 
       - alert: OctopiiPeerUnreachable
         expr: octopii_peer_connected == 0
@@ -50,7 +50,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} cannot reach node {{ $labels.peer }}.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiipeerunreachable
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiipeerunreachable
 
       - alert: OctopiiFrequentElections
         expr: increase(octopii_raft_leader_changes_total[15m]) > 5
@@ -60,7 +60,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} sees frequent leader changes.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiifrequentelections
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiifrequentelections
 
       - alert: OctopiiFollowerLagging
         expr: octopii_peer_lag_entries > 1000 and octopii_peer_connected == 1
@@ -71,7 +71,7 @@ groups:
           summary: >-
             Node {{ $labels.peer }} of {{ $labels.cluster }} trails the leader.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiifollowerlagging
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiifollowerlagging
 
       - alert: OctopiiNodeRecovering
         expr: octopii_node_recovering == 1
@@ -82,7 +82,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} does not vote.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiinoderecovering
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiinoderecovering
 
       - alert: OctopiiStateMachineHalted
         expr: octopii_node_halted == 1
@@ -92,7 +92,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has stopped applying entries.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiistatemachinehalted
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiistatemachinehalted
 
       - alert: OctopiiReplicaDiverged
         expr: octopii_alarm_active{type=~"logDiverged|stateDiverged"} == 1
@@ -102,7 +102,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiireplicadiverged
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiireplicadiverged
 
       - alert: OctopiiDigestFailed
         expr: octopii_alarm_active{type="digestFailed"} == 1
@@ -113,7 +113,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} cannot compute its state digest.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiidigestfailed
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiidigestfailed
 
       - alert: OctopiiQuotaExceeded
         expr: octopii_alarm_active{type="quotaExceeded"} == 1
@@ -123,7 +123,7 @@ groups:
           summary: >-
             The data of {{ $labels.cluster }} has reached its quota.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiiquotaexceeded
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiiquotaexceeded
 
       - alert: OctopiiDiskLow
         expr: octopii_alarm_active{type="diskLow"} == 1
@@ -133,7 +133,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is out of disk space.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiidisklow
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiidisklow
 
       - alert: OctopiiSpaceRunningOut
         expr: |
@@ -146,7 +146,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is close to its quota or to a full disk.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiispacerunningout
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiispacerunningout
 
       - alert: OctopiiSlowFsync
         expr: histogram_quantile(0.99, rate(octopii_wal_fsync_duration_seconds_bucket[5m])) > 0.25
@@ -157,7 +157,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has a slow disk.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiislowfsync
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiislowfsync
 
       - alert: OctopiiNodeStalled
         expr: increase(octopii_raft_stalls_total[10m]) > 0
@@ -167,7 +167,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} had a stall in its {{ $labels.part }}.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiinodestalled
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiinodestalled
 
       - alert: OctopiiEventLoopBlocked
         expr: |
@@ -180,7 +180,7 @@ groups:
           summary: >-
             The event loop at {{ $labels.instance }} is often blocked.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiieventloopblocked
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiieventloopblocked
 
       - alert: OctopiiSnapshotsFailing
         expr: increase(octopii_raft_snapshots_total{phase="failed"}[30m]) > 0
@@ -190,7 +190,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} failed to take a snapshot.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiisnapshotsfailing
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiisnapshotsfailing
 
       - alert: OctopiiCertificateExpiring
         expr: octopii_certificate_expiration_timestamp_seconds - time() < 14 * 86400
@@ -200,7 +200,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} needs a new {{ $labels.kind }} certificate.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiicertificateexpiring
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiicertificateexpiring
 
       - alert: OctopiiBackupOverdue
         expr: |
@@ -213,7 +213,7 @@ groups:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has no recent backup.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiibackupoverdue
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiibackupoverdue
 
       - alert: OctopiiDeadLetters
         expr: max by (cluster) (octopii_store_dead_letters) > 0
@@ -224,4 +224,4 @@ groups:
           summary: >-
             Timers or effects of {{ $labels.cluster }} failed permanently.
           runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/OPERATIONS.md#octopiideadletters
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiideadletters

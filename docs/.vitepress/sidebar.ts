@@ -25,7 +25,7 @@ const guides = listFolder("guides", "locks", "cron", "outbox", "schema-changes",
 export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Start", items: linkTo("index", "install", ...tutorial) },
   { text: "Guides", items: linkTo(...guides) },
-  { text: "Operate", items: linkTo("OPERATIONS", "SECURITY") },
+  { text: "Operate", items: linkTo("operations", "security") },
   {
     text: "Concepts",
     items: [
@@ -40,8 +40,8 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     text: "Internals",
     collapsed: true,
     items: [
-      ...linkTo("ARCHITECTURE", "WALRUS-FORMAT", "LANE-FORMAT"),
-      ...linkTo("EVIDENCE", "PARITY", "MUTATIONS", "DEPENDENCIES"),
+      ...linkTo("architecture", "reference/walrus-format", "reference/lane-format"),
+      ...linkTo("evidence", "PARITY", "mutations", "dependencies"),
     ],
   },
 ];

@@ -1,4 +1,4 @@
-/** One `pnpm sim:long` run, as recorded in docs/EVIDENCE.md. */
+/** One `pnpm sim:long` run, as recorded in docs/evidence.md. */
 export interface SimulationRow {
   /** For example, 2026-01-31. */
   readonly date: string;
@@ -83,7 +83,7 @@ export function nextSeed(rows: readonly SimulationRow[]): number {
 function tableLines(document: string): string[] {
   const lines = document.split("\n");
   const at = lines.indexOf(heading);
-  if (at < 0) throw new Error(`docs/EVIDENCE.md has no table with the header ${heading}`);
+  if (at < 0) throw new Error(`docs/evidence.md has no table with the header ${heading}`);
   const rows = lines.slice(at + 2);
   const end = rows.findIndex((line) => !line.startsWith("|"));
   return end < 0 ? rows : rows.slice(0, end);

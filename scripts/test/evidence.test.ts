@@ -42,8 +42,8 @@ describe("the table of simulation runs", () => {
     expect(() => parseSimulationRows("# Evidence")).toThrow(/no table/);
   });
 
-  it("lists and explains every failed seed in docs/EVIDENCE.md", () => {
-    const evidence = readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8");
+  it("lists and explains every failed seed in docs/evidence.md", () => {
+    const evidence = readFileSync(join(repositoryRoot, "docs/evidence.md"), "utf8");
     const explained = /^### Failed seeds$(.*?)^## /ms
       .exec(evidence)?.[1]
       ?.match(/\d+/g)
@@ -54,9 +54,9 @@ describe("the table of simulation runs", () => {
     }
   });
 
-  it("has no overlapping seed ranges in docs/EVIDENCE.md", () => {
+  it("has no overlapping seed ranges in docs/evidence.md", () => {
     const rows = parseSimulationRows(
-      readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8"),
+      readFileSync(join(repositoryRoot, "docs/evidence.md"), "utf8"),
     );
     expect(rows.length).toBeGreaterThan(0);
     for (const { first, last } of rows) expect(last).toBeGreaterThanOrEqual(first);

@@ -1,4 +1,4 @@
-// Runs the `sh` blocks of docs/OPERATIONS.md in order, with `bash -e`, against three real nodes.
+// Runs the `sh` blocks of docs/operations.md in order, with `bash -e`, against three real nodes.
 //
 // - The working directory has `node-1.json` to `node-4.json` (node 4 is not a member yet),
 //   `client.json` with the admin role, and the certificate authority in `authority`.
@@ -18,7 +18,7 @@ import { checkBuild, program } from "../../packages/cli/test/support/program.js"
 import { repositoryRoot } from "../lib/root.js";
 import { reservePorts } from "../suite/reserve-ports.js";
 
-const guide = readFileSync(join(repositoryRoot, "docs/OPERATIONS.md"), "utf8");
+const guide = readFileSync(join(repositoryRoot, "docs/operations.md"), "utf8");
 const blocks = [
   ...guide.matchAll(/(?:<!-- ((?:tested in|not run:) [^>]*) -->\s*)?```sh\n(.*?)```/gs),
 ].map(([, note, code = ""]) => ({ note, code }));

@@ -67,9 +67,9 @@ function listAnchors(text: string): Set<string> {
   return anchors;
 }
 
-const dependenciesPage = "docs/DEPENDENCIES.md";
+const dependenciesPage = "docs/dependencies.md";
 
-/** Checks that the pnpm catalog and docs/DEPENDENCIES.md list the same packages. */
+/** Checks that the pnpm catalog and docs/dependencies.md list the same packages. */
 export function inspectDependencies(root: string): Finding[] {
   const catalog = listCatalogNames(readFileSync(join(root, "pnpm-workspace.yaml"), "utf8"));
   const document = existsSync(join(root, dependenciesPage))

@@ -15,7 +15,7 @@ Checks the rules that are specific to this repository:
   - Limits start with max or min, and constants are camelCase.
   - There are no unfinished-work markers, suppressed type errors or disabled tests.
   - Packages have the required manifest fields and files.
-  - Markdown links resolve, and docs/DEPENDENCIES.md explains every dependency.
+  - Markdown links resolve, and docs/dependencies.md explains every dependency.
 
 Prints one line per finding. The exit code is 0 if there are none, and 1 otherwise.`,
   {},

@@ -12,7 +12,7 @@ const pieceBytes = 256 * 1024;
 
 /**
  * Compares the log's design alternatives: how files are synced, whether they are preallocated with
- * zeros, and how records are hashed. See the design decisions in docs/ARCHITECTURE.md.
+ * zeros, and how records are hashed. See the design decisions in docs/architecture.md.
  */
 export async function benchWalrusChoices(progress: (line: string) => void): Promise<Row[]> {
   const directory = mkdtempSync(

@@ -211,7 +211,7 @@ describe("a QUIC listener under attack", () => {
       if (taken <= 0 || sent % 50 === 0) await new Promise((resolve) => setImmediate(resolve));
     }
     await expectService(address);
-    // Measured: about 250 bytes per piece for both ends together. SECURITY.md has the worst case.
+    // Measured: about 250 bytes per piece for both ends together. security.md has the worst case.
     expect(residentBytes() - before).toBeLessThan(48 * mebibyte);
     let read = 0;
     await until(() => {

@@ -416,12 +416,12 @@ describe("packages and documents", () => {
     );
   });
 
-  it("requires the catalog and docs/DEPENDENCIES.md to match", () => {
+  it("requires the catalog and docs/dependencies.md to match", () => {
     const yaml = readFileSync(join(root, "pnpm-workspace.yaml"), "utf8");
     expect(listCatalogNames(yaml)).toContain("@biomejs/biome");
     expect(listCatalogNames(yaml)).toContain("typescript");
     const document = listCatalogNames(yaml).map((name) => `| \`${name}\` | The reason for it. |\n`);
-    write("docs/DEPENDENCIES.md", document.join(""));
+    write("docs/dependencies.md", document.join(""));
     expect(inspectDependencies(root)).toEqual([]);
     write(
       "pnpm-workspace.yaml",

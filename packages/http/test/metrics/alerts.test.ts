@@ -78,9 +78,9 @@ function toInput([selector, values]: [string, number | string]): object {
 }
 
 test("has a runbook entry and a test case for each alert", () => {
-  const guide = readFileSync(join(root, "docs/OPERATIONS.md"), "utf8");
+  const guide = readFileSync(join(root, "docs/operations.md"), "utf8");
   expect(findAll(guide, /(?<=^### )Octopii\w+$/gm).sort()).toEqual(alerts.toSorted());
-  expect(findAll(rules, /(?<=OPERATIONS\.md#)\w+/g)).toEqual(alerts.map((a) => a.toLowerCase()));
+  expect(findAll(rules, /(?<=operations\.md#)\w+/g)).toEqual(alerts.map((a) => a.toLowerCase()));
   const tested = cases.flatMap(([, ...names]) => names.map((name) => `Octopii${name}`));
   expect(new Set(tested)).toEqual(new Set(alerts));
 });

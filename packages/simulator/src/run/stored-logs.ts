@@ -44,7 +44,7 @@ export async function readStoredLog(
 
 /**
  * Whether a record with this payload (and index, if given) would survive a power failure. Source:
- * docs/WALRUS-FORMAT.md.
+ * docs/reference/walrus-format.md.
  */
 export function holdsRecord(disk: SimulatedDisk, payload: Uint8Array, index?: Index): boolean {
   if (index === undefined) return disk.containsDurable(logDirectory, payload);
