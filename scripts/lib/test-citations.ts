@@ -11,7 +11,7 @@ export interface Link {
 }
 
 /** Matches a link and the quoted test titles that follow it. */
-export const linkPattern = /\[[^\]]*\]\(([^)]+)\)((?:,? "[^"]+")*)/g;
+const linkPattern = /\[[^\]]*\]\(([^)]+)\)((?:,? "[^"]+")*)/g;
 
 /** Returns the links in `text`, which is part of `page`. A citation may span several lines. */
 export function findLinks(page: string, text: string): Link[] {

@@ -22,7 +22,7 @@ import { getOutcome } from "../support/promises.js";
 
 /**
  * Regression tests for the cases in which Octopii in Rust loses data, stops or returns wrong
- * results. docs/PARITY.md lists them.
+ * results.
  */
 
 beforeAll(() => prepareWalrus());
