@@ -41,7 +41,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     collapsed: true,
     items: [
       ...linkTo("architecture", "reference/walrus-format", "reference/lane-format"),
-      ...linkTo("evidence", "mutations", "dependencies"),
+      ...linkTo("evidence", "dependencies"),
     ],
   },
 ];
