@@ -223,9 +223,9 @@ const rules = [
     comment: "An example may import only published packages, as a user would.",
     from: { path: "^examples/([^/]+)/" },
     to: {
-      path: `^(packages/${anyOf(privatePackages)}|scripts|tools|bench|examples)/`,
+      path: `^(packages/${anyOf(privatePackages)}|tools|bench|examples)/`,
       // Its test chooses the ports, which parallel tests must not share.
-      pathNot: ["^examples/$1/", "^scripts/suite/reserve-ports\\.ts$"],
+      pathNot: ["^examples/$1/", "^tools/suite/reserve-ports\\.ts$"],
     },
   },
   {
@@ -236,9 +236,9 @@ const rules = [
   },
   {
     name: "source-without-tests",
-    comment: "Published code must not import tests, scripts, tools, examples or benchmarks.",
+    comment: "Published code must not import tests, tools, examples or benchmarks.",
     from: { path: "^packages/[^/]+/src/" },
-    to: { path: "^(packages/[^/]+/test|scripts|tools|examples|bench)/" },
+    to: { path: "^(packages/[^/]+/test|tools|examples|bench)/" },
   },
   {
     name: "no-cycle",

@@ -17,13 +17,13 @@ const resolve = {
 };
 
 const files = (suffix: string) =>
-  ["packages/*/test", "scripts/test", "tools/*/test", "examples/*/test"].map(
+  ["packages/*/test", "tools/*/test", "examples/*/test"].map(
     (folder) => `${folder}/**/*.${suffix}.ts`,
   );
 // Loading extra CA certificates adds 100 ms to each Node.js start. Tests start hundreds of
 // processes, which connect only to this machine.
 const env = { NODE_EXTRA_CA_CERTS: "" };
-const setupFiles = ["./scripts/suite/hide-node-logs.ts", "./scripts/suite/seed-properties.ts"];
+const setupFiles = ["./tools/suite/hide-node-logs.ts", "./tools/suite/seed-properties.ts"];
 const shared = {
   pool: "forks",
   setupFiles,

@@ -1,8 +1,8 @@
 /** `pnpm bench:page`: generates the benchmark page from the committed results. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { parseCommandLine } from "../../scripts/lib/command-line.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
+import { parseCommandLine } from "../shared/command-line.js";
+import { repositoryRoot } from "../shared/root.js";
 import { listCharts, readRuns } from "./files.js";
 import { renderPage } from "./page.js";
 

@@ -1,8 +1,8 @@
 /** Reads and writes the recorded fixtures, which are in `fixtures/VERSION/FORMAT`. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { listFiles } from "../../scripts/lib/files.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
+import { listFiles } from "../shared/files.js";
+import { repositoryRoot } from "../shared/root.js";
 
 /** The contents of files, by relative path. */
 export type Files = ReadonlyMap<string, Uint8Array>;

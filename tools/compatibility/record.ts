@@ -1,6 +1,6 @@
 /** `pnpm fixtures:record`: records the disk and wire formats of a release. */
 import { join } from "node:path";
-import { exitWithUsageError, parseCommandLine } from "../../scripts/lib/command-line.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { fixturesDirectory, recordVersion } from "./fixture.js";
 import { formats } from "./formats.js";
 

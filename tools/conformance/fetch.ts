@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { parseCommandLine } from "../../scripts/lib/command-line.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { getConformanceDirectory } from "../../scripts/suite/parts.js";
+import { parseCommandLine } from "../shared/command-line.js";
+import { repositoryRoot } from "../shared/root.js";
+import { getConformanceDirectory } from "../suite/parts.js";
 
 /** A pinned release of another project. */
 interface Upstream {

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { parseCommandLine } from "../../scripts/lib/command-line.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { reportTally } from "../../scripts/lib/tally.js";
+import { parseCommandLine } from "../shared/command-line.js";
+import { repositoryRoot } from "../shared/root.js";
+import { reportTally } from "../shared/tally.js";
 import { CountingReport, type Report } from "./report.js";
 
 /** Replays one project's test data from `dir`. */

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { repositoryRoot } from "../../scripts/lib/root.js";
+import { repositoryRoot } from "../shared/root.js";
 import { syntaxCheckers } from "./check-syntax.js";
 import { checkTypes } from "./check-types.js";
 import { type CodeBlock, type Problem, parseCodeBlocks } from "./code-blocks.js";

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import ts from "typescript";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { readJson } from "../../scripts/lib/workspace.js";
+import { repositoryRoot } from "../shared/root.js";
+import { readJson } from "../shared/workspace.js";
 import type { Problem } from "./code-blocks.js";
 import type { Example } from "./example.js";
 

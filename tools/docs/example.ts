@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import ts from "typescript";
-import { repositoryRoot } from "../../scripts/lib/root.js";
+import { repositoryRoot } from "../shared/root.js";
 import type { CodeBlock } from "./code-blocks.js";
 
 /** A TypeScript block, written to its own directory with the named blocks that precede it. */

@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { Application, Converter, type TypeDocOptions } from "typedoc";
 import type { PluginOptions } from "typedoc-plugin-markdown";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { listEntries, listPublicPackages } from "../../scripts/lib/workspace.js";
+import { repositoryRoot } from "../shared/root.js";
+import { listEntries, listPublicPackages } from "../shared/workspace.js";
 
 const specifiers = new Map(
   listPublicPackages(repositoryRoot).flatMap(({ directory, manifest }) =>

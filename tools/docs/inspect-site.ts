@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { listFiles } from "../../scripts/lib/files.js";
+import { listFiles } from "../shared/files.js";
 
 const origin = "https://site.invalid";
 

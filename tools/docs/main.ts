@@ -1,10 +1,10 @@
 /** `pnpm docs:check`: type-checks and runs the code blocks of Markdown files. */
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { exitWithUsageError, parseCommandLine } from "../../scripts/lib/command-line.js";
-import { listFiles } from "../../scripts/lib/files.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { reportTally } from "../../scripts/lib/tally.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
+import { listFiles } from "../shared/files.js";
+import { repositoryRoot } from "../shared/root.js";
+import { reportTally } from "../shared/tally.js";
 import { checkPages } from "./check-pages.js";
 
 const { values, positionals } = parseCommandLine(

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describeFailure, run, toolPath } from "../../scripts/lib/run.js";
+import { describeFailure, run, toolPath } from "../shared/run.js";
 import { compileExample, type Example } from "./example.js";
 
 /** Runs an example in its directory. Returns why it failed, or null if it passed. */

@@ -3,10 +3,10 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { CompilerState, Extractor, ExtractorConfig } from "@microsoft/api-extractor";
 import { createPatch } from "diff";
-import { parseCommandLine } from "../../scripts/lib/command-line.js";
-import { listFiles } from "../../scripts/lib/files.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { listEntries, listPublicPackages } from "../../scripts/lib/workspace.js";
+import { parseCommandLine } from "../shared/command-line.js";
+import { listFiles } from "../shared/files.js";
+import { repositoryRoot } from "../shared/root.js";
+import { listEntries, listPublicPackages } from "../shared/workspace.js";
 
 const { values } = parseCommandLine(
   `Usage: tsx tools/lint/api-reports.ts [--update]

@@ -7,15 +7,15 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { prune } from "../../scripts/lib/prune.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { describeFailure, run, toolPath } from "../../scripts/lib/run.js";
+import { prune } from "../build/prune.js";
+import { repositoryRoot } from "../shared/root.js";
+import { describeFailure, run, toolPath } from "../shared/run.js";
 import {
   listEntries,
   listPublicPackages,
   type Manifest,
   type WorkspacePackage,
-} from "../../scripts/lib/workspace.js";
+} from "../shared/workspace.js";
 import { extractTarball, inspectContents } from "./tarball-contents.js";
 
 const timeoutMs = 2 * 60_000;

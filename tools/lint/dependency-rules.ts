@@ -4,9 +4,9 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { cruise, type ICruiseResult, type IFlattenedRuleSet } from "dependency-cruiser";
-import { isTypeScript, listFiles } from "../../scripts/lib/files.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { listEntries, listPackages, toSourcePath } from "../../scripts/lib/workspace.js";
+import { isTypeScript, listFiles } from "../shared/files.js";
+import { repositoryRoot } from "../shared/root.js";
+import { listEntries, listPackages, toSourcePath } from "../shared/workspace.js";
 
 /** An import that a rule forbids. */
 export interface Violation {
@@ -29,7 +29,7 @@ export interface DependencyReport {
   readonly imports: number;
 }
 
-const topFolders = ["packages", "examples", "bench", "scripts", "tools"];
+const topFolders = ["packages", "examples", "bench", "tools"];
 
 /**
  * Maps package names to their sources, so that the rules need no build. Longer names come first,

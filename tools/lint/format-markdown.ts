@@ -1,8 +1,8 @@
 /** The Markdown half of `pnpm format`: rewraps every Markdown file in place. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isDocument, listFiles } from "../../scripts/lib/files.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
+import { isDocument, listFiles } from "../shared/files.js";
+import { repositoryRoot } from "../shared/root.js";
 import { formatMarkdown } from "./markdown.js";
 
 for (const path of listFiles(repositoryRoot, ".", isDocument)) {

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isDocument, isTypeScript, listFiles } from "../../scripts/lib/files.js";
+import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
 import { inspectDeterminism } from "./determinism.js";
 import { inspectDependencies, inspectLinks } from "./documents.js";
 import type { Finding } from "./finding.js";

@@ -1,6 +1,6 @@
 /** `pnpm lint`: checks the rules that are specific to this repository. */
-import { parseCommandLine } from "../../scripts/lib/command-line.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
+import { parseCommandLine } from "../shared/command-line.js";
+import { repositoryRoot } from "../shared/root.js";
 import { formatFinding } from "./finding.js";
 import { inspectRepository } from "./inspect.js";
 

@@ -2,14 +2,14 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { listFiles } from "../../scripts/lib/files.js";
-import { listImports } from "../../scripts/lib/prune.js";
+import { listImports } from "../build/prune.js";
+import { listFiles } from "../shared/files.js";
 import {
   listPackages,
   type Manifest,
   readJson,
   type WorkspacePackage,
-} from "../../scripts/lib/workspace.js";
+} from "../shared/workspace.js";
 import type { Finding } from "./finding.js";
 import { parse, walk } from "./syntax.js";
 

@@ -3,8 +3,8 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { join, posix } from "node:path";
 import { extract } from "tar";
-import { listImports } from "../../scripts/lib/prune.js";
-import { listEntries, type Manifest } from "../../scripts/lib/workspace.js";
+import { listImports } from "../build/prune.js";
+import { listEntries, type Manifest } from "../shared/workspace.js";
 
 /**
  * The allowed paths. Sources are TypeScript, except for scripts that worker threads load directly.

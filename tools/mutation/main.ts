@@ -1,8 +1,8 @@
 /** `pnpm mutation`: checks that the unit tests and the simulator detect deliberate bugs. */
 import { writeFileSync } from "node:fs";
-import { exitWithUsageError, parseCommandLine } from "../../scripts/lib/command-line.js";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { formatSeconds } from "../../scripts/lib/tally.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
+import { repositoryRoot } from "../shared/root.js";
+import { formatSeconds } from "../shared/tally.js";
 import { getPackage, type Mutant, validateMutant } from "./mutant.js";
 import { mutants } from "./mutants/index.js";
 import { type MutantResult, runMutants } from "./run-mutants.js";

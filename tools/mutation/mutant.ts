@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { listFiles } from "../../scripts/lib/files.js";
+import { listFiles } from "../shared/files.js";
 import { applyPatch, type Patch } from "./patch.js";
 
 /** A deliberate bug. It must have `tests`, a `profile`, or both. */

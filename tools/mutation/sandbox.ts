@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { repositoryRoot } from "../../scripts/lib/root.js";
-import { listPackages } from "../../scripts/lib/workspace.js";
+import { repositoryRoot } from "../shared/root.js";
+import { listPackages } from "../shared/workspace.js";
 import type { Mutant } from "./mutant.js";
 import { applyPatch } from "./patch.js";
 

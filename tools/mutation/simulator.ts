@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "tsup";
-import { run } from "../../scripts/lib/run.js";
+import { run } from "../shared/run.js";
 
 /** The seeds to simulate. */
 export interface SeedRange {

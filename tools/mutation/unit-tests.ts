@@ -1,7 +1,7 @@
 /** Kills mutants with unit tests. */
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
-import { run, toolPath } from "../../scripts/lib/run.js";
+import { run, toolPath } from "../shared/run.js";
 import { getTestFolder, type Mutant } from "./mutant.js";
 
 /** The result of running a package's tests without a mutant. */

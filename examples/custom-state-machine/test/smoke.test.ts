@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
+import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
+import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { createNode, keyValueStore } from "@octopii/core";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort } from "../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../tools/suite/reserve-ports.js";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { openInbox } from "../src/lane/inbox.js";
 import { formatSize } from "../src/lane/progress.js";

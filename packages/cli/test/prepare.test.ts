@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
+import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 import { createLayout } from "../src/dev/layout.js";
 import { prepareCluster } from "../src/dev/prepare.js";
 import { hashDirectory, temporaryDirectory } from "./support/directories.js";

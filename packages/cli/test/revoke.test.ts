@@ -4,7 +4,7 @@ import { readCertificate, readCertificateDirectory } from "@octopii/certificates
 import { coordinationStore } from "@octopii/coordination";
 import { createStoreNode } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
+import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../src/config/client-config.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";

@@ -9,7 +9,7 @@ import {
 } from "@octopii/core";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { reservePorts } from "../../../scripts/suite/reserve-ports.js";
+import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 import { connect, readClientConfig } from "../src/config/client-config.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii, statusOfRunningNodes } from "./support/in-process.js";

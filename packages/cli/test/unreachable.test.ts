@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { coordinationStore } from "@octopii/coordination";
 import { createStoreNode } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../tools/suite/reserve-ports.js";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { octopii } from "./support/in-process.js";
 import { createSingleNode } from "./support/single-node.js";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { reservePort } from "../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../tools/suite/reserve-ports.js";
 
 const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 const resolve = (path: string): string => fileURLToPath(new URL(path, import.meta.url));

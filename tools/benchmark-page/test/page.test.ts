@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { createRow, type Row } from "../../../bench/src/row.js";
 import type { Run } from "../../../bench/src/run.js";
-import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { repositoryRoot } from "../../shared/root.js";
 import { listCharts, readRuns } from "../files.js";
 import { renderPage } from "../page.js";
 

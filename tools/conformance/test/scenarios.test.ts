@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { repositoryRoot } from "../../shared/root.js";
 import { parseDirectives } from "../data-driven.js";
 import { ApplyWindow } from "../etcd-raft/interaction/apply-window.js";
 import { LogView } from "../etcd-raft/interaction/log-view.js";

@@ -2,8 +2,8 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { repositoryRoot } from "../../../scripts/lib/root.js";
-import { listEntries, listPackages, toSourcePath } from "../../../scripts/lib/workspace.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { listEntries, listPackages, toSourcePath } from "../../shared/workspace.js";
 import { type DependencyReport, inspectImports } from "../dependency-rules.js";
 
 /** A source text and the rules that must report it. The list is empty if the file is allowed. */
@@ -146,7 +146,7 @@ const fixtures: Record<string, Fixture> = {
     "source-without-tests",
   ),
   "packages/raft/src/source-to-script.ts": forbidden(
-    value("../../../scripts/tool.js"),
+    value("../../../tools/tool.js"),
     "source-without-tests",
   ),
   // Tests.
@@ -172,15 +172,12 @@ const fixtures: Record<string, Fixture> = {
     value("../../../packages/walrus/src/index.js"),
     "no-deep-import-outside",
   ),
-  "examples/wal/src/neighbour.ts": forbidden(
-    value("../../../scripts/tool.js"),
-    "examples-are-users",
-  ),
+  "examples/wal/src/neighbour.ts": forbidden(value("../../../tools/tool.js"), "examples-are-users"),
   "bench/src/deep.ts": forbidden(
     value("../../packages/walrus/src/inner.js"),
     "no-deep-import-outside",
   ),
-  "scripts/tool.ts": allowed(value("../packages/raft/src/inner.js")),
+  "tools/tool.ts": allowed(value("../packages/raft/src/inner.js")),
   // Cycles are reported once, at their first file.
   "packages/raft/src/cycle-a.ts": forbidden(value("./cycle-b.js"), "no-cycle"),
   "packages/raft/src/cycle-b.ts": allowed(value("./cycle-a.js")),

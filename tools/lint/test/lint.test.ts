@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { repositoryRoot } from "../../shared/root.js";
 import { bans, exceptions } from "../bans.js";
 import { inspectDeterminism } from "../determinism.js";
 import { inspectDependencies, inspectLinks, listCatalogNames } from "../documents.js";

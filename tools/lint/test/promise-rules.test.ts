@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { repositoryRoot } from "../../../scripts/lib/root.js";
-import { run, toolPath } from "../../../scripts/lib/run.js";
-import { readJson } from "../../../scripts/lib/workspace.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { run, toolPath } from "../../shared/run.js";
+import { readJson } from "../../shared/workspace.js";
 
 /** Source files, each with the rule that must report it, or null if it is valid. */
 const fixtures: Record<string, { text: string; rule: string | null }> = {

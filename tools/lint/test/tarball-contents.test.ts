@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "tar";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Manifest } from "../../../scripts/lib/workspace.js";
+import type { Manifest } from "../../shared/workspace.js";
 import { extractTarball, inspectContents } from "../tarball-contents.js";
 
 const manifest: Manifest = {

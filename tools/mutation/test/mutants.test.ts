@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { repositoryRoot } from "../../shared/root.js";
 import { getPackage, validateMutant } from "../mutant.js";
 import { mutants } from "../mutants/index.js";
 

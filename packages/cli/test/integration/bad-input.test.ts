@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { hashDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, octopii, start } from "../support/program.js";
 import { createSingleNode, fill, type SingleNode } from "../support/single-node.js";

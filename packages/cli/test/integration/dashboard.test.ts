@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { createDashboardHandler, serveHttp } from "@octopii/http";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort, reservePorts } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort, reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, start } from "../support/program.js";

@@ -7,7 +7,7 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort, reservePorts } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort, reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { hashDirectory, temporaryDirectory } from "../support/directories.js";
 import { octopii, statusOfRunningNodes } from "../support/in-process.js";
 import { checkBuild, type Run, octopii as spawnOctopii, start } from "../support/program.js";

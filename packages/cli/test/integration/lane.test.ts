@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "n
 import { join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, octopii, program, start } from "../support/program.js";
 import { createSingleNode, type SingleNode } from "../support/single-node.js";

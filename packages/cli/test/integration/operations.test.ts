@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connectStore } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
 import { createLayout } from "../../src/dev/layout.js";

@@ -11,7 +11,7 @@ import type { Member } from "@octopii/core";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createStoreNode, type Engine, memoryEngine } from "@octopii/store";
 import { createQuicTransport } from "@octopii/transport-quic";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import type { CoordinationClient } from "../../src/coordination-client.js";
 

@@ -6,7 +6,7 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connectStore } from "../../src/config/client-config.js";
 import { start } from "./program.js";
 

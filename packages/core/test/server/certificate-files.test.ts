@@ -10,7 +10,7 @@ import {
 import { noopLogger } from "@octopii/common";
 import { systemScheduler } from "@octopii/system";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { createNode, createTransport, keyValueStore, type NodeOptions } from "../../src/index.js";
 
 const cluster = "reef";

@@ -7,7 +7,7 @@ import type { ResolveHost } from "@octopii/interfaces";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { createNode, keyValueStore, type NodeOptions } from "../../src/index.js";
 import { createIdentity, createRecordingLogger, createTestNode } from "../support/cluster.js";
 

@@ -12,7 +12,7 @@ import type { Connection, Identify, TlsCredentials, Transport } from "@octopii/i
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import {
   createClient,
   createNode,

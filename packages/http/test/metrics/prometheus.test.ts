@@ -6,7 +6,7 @@ import { createAuthority, issueNodeCertificate, readCertificate } from "@octopii
 import { createStoreNode, defineStore } from "@octopii/store";
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test } from "vitest";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { createHttpHandler, serveHttp } from "../../src/index.js";
 import { createDirectory, requireProgram, rulesFile } from "./programs.js";
 import { collect, read } from "./support.js";

@@ -8,7 +8,7 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connect, startNode } from "../../src/index.js";
 import { type Counter, defineCounter } from "./support.js";
 

@@ -9,7 +9,7 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { reservePorts } from "../../../../scripts/suite/reserve-ports.js";
+import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { connect } from "../../src/index.js";
 import type { Ledger } from "./ledger.js";
 

@@ -1,0 +1,45 @@
+import { cpSync, existsSync, readdirSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { repositoryRoot } from "../shared/root.js";
+import { type Manifest, readJson } from "../shared/workspace.js";
+import { declineInstallScripts, type Project } from "./install-packages.js";
+import { listOwnNames, resolveThirdParty, type Selection } from "./vendor-packages.js";
+
+const template = join(repositoryRoot, "examples/starter");
+const files = [".gitignore", "README.md", "src", "test", "tsconfig.json", "vitest.config.ts"];
+
+/**
+ * Copies the starter to an empty or missing directory.
+ * @returns the packages to vendor, which its `package.json` does not list yet.
+ */
+export function copyStarter({ directory, manager }: Project): Selection {
+  const existing = existsSync(directory) ? readdirSync(directory) : [];
+  const obstacle = existing.find((name) => name !== ".git");
+  if (obstacle !== undefined)
+    throw new Error(
+      `${directory} is not empty: it contains ${obstacle}. Choose another directory, or add ` +
+        "the packages to that project with install-into.",
+    );
+  for (const file of files)
+    cpSync(join(template, file), join(directory, file), { recursive: true });
+  const source = readJson<Manifest>(join(template, "package.json"));
+  const manifest = {
+    name: basename(directory)
+      .toLowerCase()
+      .replace(/[^a-z0-9-]+/g, "-"),
+    private: true,
+    type: source.type,
+    engines: source.engines,
+    scripts: source.scripts,
+    dependencies: resolveThirdParty(source.dependencies),
+    devDependencies: resolveThirdParty(source.devDependencies),
+    // npm warns about an install script until the project decides about it.
+    allowScripts: { esbuild: false },
+  };
+  writeFileSync(join(directory, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+  if (manager === "pnpm") declineInstallScripts(directory, ["esbuild"]);
+  return {
+    dependencies: listOwnNames(source.dependencies),
+    devDependencies: [...listOwnNames(source.devDependencies), "cli"],
+  };
+}

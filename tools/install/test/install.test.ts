@@ -1,0 +1,165 @@
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { repositoryRoot } from "../../shared/root.js";
+import { reservePorts } from "../../suite/reserve-ports.js";
+import { copyStarter } from "../copy-starter.js";
+import { resolveProject } from "../install-packages.js";
+import { selectPackages, vendorPackages } from "../vendor-packages.js";
+
+function createDirectory(files: Record<string, string> = {}): string {
+  const directory = mkdtempSync(join(tmpdir(), "octopii-install-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(join(directory, path, ".."), { recursive: true });
+    writeFileSync(join(directory, path), text);
+  }
+  return directory;
+}
+
+describe("install-into", () => {
+  /** Vendors rpc and interfaces with their real manifests, and code that exports `build`. */
+  function vendorRpc(project: string, names: string[], build: number): void {
+    const selected = [...selectPackages(project, { dependencies: names })];
+    const withCode = selected.map(([name, { pkg, field }]) => {
+      const code =
+        pkg.folder === "rpc" ? `export * from "@octopii/interfaces"` : `export let build=${build}`;
+      const directory = createDirectory({ "dist/index.js": code });
+      const manifest = { ...pkg.manifest, files: ["dist"] };
+      return [name, { field, pkg: { ...pkg, directory, manifest } }] as const;
+    });
+    vendorPackages(project, new Map(withCode));
+  }
+
+  it.each([
+    ["npm", ["--no-audit", "--no-update-notifier"], "--cache"],
+    ["pnpm", ["--no-frozen-lockfile"], "--store-dir"],
+  ])(
+    "installs with %s, and updates a moved project, without a registry",
+    { timeout: 120_000 },
+    async (manager, options, cacheOption) => {
+      const requests: string[] = [];
+      const server = createServer((request, response) => {
+        requests.push(String(request.url));
+        response.writeHead(404).end();
+      }).listen(0, "127.0.0.1");
+      onTestFinished(() => void server.close());
+      await once(server, "listening");
+      const registry = `--registry=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+      const root = createDirectory();
+      const installAndLoad = async (cwd: string) => {
+        const run = promisify(execFile);
+        const cache = `${cacheOption}=${join(root, "cache")}`;
+        await run(manager, ["install", registry, cache, ...options], { cwd });
+        const load = `import("@octopii/rpc").then((rpc) => console.log(String(rpc.build)))`;
+        return (await run(process.execPath, ["-e", load], { cwd })).stdout;
+      };
+
+      vendorRpc(join(root, "first"), ["rpc"], 1);
+      expect(await installAndLoad(join(root, "first"))).toBe("1\n");
+      renameSync(join(root, "first"), join(root, "moved"));
+      vendorRpc(join(root, "moved"), [], 2);
+      expect(await installAndLoad(join(root, "moved"))).toBe("2\n");
+      expect(readdirSync(join(root, "moved/vendor/octopii"))).toHaveLength(3);
+      expect(requests.filter((url) => url.includes("octopii"))).toEqual([]);
+    },
+  );
+
+  it("keeps the rest of package.json, and changes nothing on a second run", () => {
+    const own = { name: "app", dependencies: { zod: "^4" }, scripts: { test: "true" } };
+    const project = createDirectory({ "package.json": JSON.stringify(own, null, "\t") });
+    const read = () => readFileSync(join(project, "package.json"), "utf8");
+    vendorRpc(project, ["@octopii/rpc"], 1);
+    const first = read();
+    expect(JSON.parse(first)).toMatchObject(own);
+    expect(first).toContain('\n\t"name"');
+    vendorRpc(project, ["rpc"], 1);
+    expect(read()).toBe(first);
+  });
+
+  it("selects the store by default, and keeps development packages out of production", () => {
+    const project = createDirectory();
+    expect(selectPackages(project, {}).has("@octopii/store")).toBe(true);
+    const selected = selectPackages(project, { dependencies: ["core"], devDependencies: ["cli"] });
+    expect(selected.get("@octopii/raft")?.field).toBe("dependencies");
+    expect(selected.get("@octopii/simulator")?.field).toBe("devDependencies");
+    expect(() => selectPackages(project, { dependencies: ["common"] })).toThrow("Choose from");
+  });
+
+  it("detects the package manager, and rejects a directory in the checkout", () => {
+    const workspace = createDirectory({
+      "pnpm-lock.yaml": "",
+      "a/package.json": "{}",
+      "b/package.json": "{}",
+      "b/package-lock.json": "{}",
+      "c/package.json": `{ "packageManager": "yarn@4.0.0" }`,
+    });
+    expect(resolveProject(join(workspace, "a"), false).manager).toBe("pnpm");
+    expect(resolveProject(join(workspace, "b"), false).manager).toBe("npm");
+    expect(() => resolveProject(join(workspace, "c"), false)).toThrow("uses yarn");
+    expect(() => resolveProject(join(repositoryRoot, "app"), false)).toThrow("../my-app");
+  });
+});
+
+describe("create-app", () => {
+  it("does not overwrite a project", () => {
+    const directory = createDirectory({ "package.json": "{}" });
+    expect(() => copyStarter({ directory, manager: "npm" })).toThrow("is not empty");
+  });
+
+  it("creates three nodes that survive killing one", { timeout: 120_000 }, async () => {
+    const cwd = createDirectory();
+    copyStarter({ directory: cwd, manager: "npm" });
+    const manifest = readFileSync(join(cwd, "package.json"), "utf8");
+    expect(manifest).not.toMatch(/catalog:|workspace:/);
+    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
+    const ports = await reservePorts(7);
+    const env = { ...process.env, HTTP_PORT: String(ports[0]), RAFT_PORT: String(ports[3]) };
+    const args = JSON.parse(manifest).scripts.dev.split(" ").slice(1);
+    const dev = spawn(process.execPath, args, { cwd, env, stdio: ["ignore", "pipe", "inherit"] });
+    const closed = once(dev, "close");
+    let output = "";
+    dev.stdout.on("data", (chunk) => {
+      output += chunk;
+    });
+    /** Retries while the cluster has no leader, which the idempotency key makes safe. */
+    const send = async (id: number, path: string, body?: object): Promise<[number, string]> => {
+      const headers = { "Idempotency-Key": path + JSON.stringify(body) };
+      const post = body && { method: "POST", body: JSON.stringify(body), headers };
+      const response = await fetch(`http://127.0.0.1:${ports[id]}${path}`, post);
+      const text = await response.text();
+      return response.status === 503 ? send(id, path, body) : [response.status, text];
+    };
+    try {
+      await expect.poll(() => output, { timeout: 90_000 }).toMatch(/(listening.*){3}/s);
+      for (const id of [1, 2, 3]) await send(id, "/deposits", { account: "ann", amount: 10 });
+      process.kill(Number(/node 1\] listening.*process (\d+)/.exec(output)?.[1]), "SIGKILL");
+      const transfer = (amount: number) =>
+        send(2, "/transfers", { from: "ann", to: "bob", amount });
+      expect(await transfer(3)).toEqual([200, '{"balance":7}']);
+      expect(await transfer(8)).toEqual([409, '{"code":"NO_FUNDS","data":{"balance":7}}']);
+      expect((await transfer(-1))[0]).toBe(400);
+      expect(await send(3, "/accounts/bob")).toEqual([200, '{"deposited":0,"balance":3}']);
+      expect((await send(3, "/ops/livez"))[0]).toBe(200);
+    } finally {
+      dev.kill();
+      await closed;
+    }
+    expect(dev.exitCode).toBe(0);
+  });
+});

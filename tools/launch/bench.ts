@@ -1,0 +1,56 @@
+/** `pnpm bench`: builds the packages and runs the benchmarks in bench/. */
+import { spawnSync } from "node:child_process";
+import { resolve } from "node:path";
+import { buildJavaScript } from "../build/build-javascript.js";
+import { parseCommandLine } from "../shared/command-line.js";
+import { repositoryRoot } from "../shared/root.js";
+
+const { values, positionals } = parseCommandLine(
+  `Usage: pnpm bench [NAME...] [--json FILE]
+
+Benchmarks Octopii and its reference implementations in one run. Use an otherwise idle machine.
+
+Benchmarks (default: all):
+  failover            time without a successful write when the leader stops or fails, against etcd
+  raft                three in-memory replicas
+    raft-speed        proposals per second, and heap size over ten million entries
+    raft-allocations  bytes allocated per proposal, by location
+  transport           QUIC and TCP: bulk, echo, one stream per call, memory of 10,000 streams
+  rpc                 unary calls and a server stream between two processes, against grpc-js
+  shipping-lane       a 1 GiB file over TCP and QUIC, compared with rsync over SSH
+  store               the store; needs 12 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
+    store-large       heap and restart time with 2 GiB in LMDB
+    store-speed       single-row commands with each engine, against core's key-value machine
+    store-blocking    the longest event-loop block in a snapshot, a scan and a restore
+  cluster             node processes and a client process, against etcd; needs Linux and Go
+    cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
+    cluster-sweep     throughput and latency by concurrency and by value size (4 minutes)
+    cluster-variants  packets per put, an embedded caller, 1 to 5 nodes, a 5 ms round trip
+    cluster-metrics   throughput with metrics on, against metrics off
+    cluster-memory    resident memory over ten minutes of load
+  walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
+    walrus-speed      appends and reads, compared with bare loops and fio
+    walrus-opening    opening, scanning and verifying a long log, and the memory of its index
+    walrus-choices    the alternatives to the chosen file I/O and checksum
+
+Options:
+  --json FILE   also write all results and samples to FILE, for "pnpm bench:page"
+
+The last line counts the goals that were met and missed. The exit code is 0 if all goals were met,
+1 if a goal was missed or a reference implementation is unavailable, and 2 for invalid arguments.`,
+  { json: { type: "string" } },
+  true,
+);
+
+buildJavaScript();
+const json = typeof values.json === "string" ? ["--json", resolve(values.json)] : [];
+// A separate process gives the benchmarks a clean heap and access to `gc()`.
+const { status } = spawnSync(
+  process.execPath,
+  ["--expose-gc", "--import", "tsx", "src/main.ts", ...positionals, ...json],
+  {
+    cwd: resolve(repositoryRoot, "bench"),
+    stdio: "inherit",
+  },
+);
+process.exitCode = status ?? 1;

@@ -1,0 +1,51 @@
+/** `pnpm chaos`: builds the packages and runs the fault injection test in tools/chaos. */
+import { spawnSync } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { buildJavaScript } from "../build/build-javascript.js";
+import { createChaosCommand } from "../chaos/command.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
+import { repositoryRoot } from "../shared/root.js";
+
+const { values } = parseCommandLine(
+  `Usage: pnpm chaos [--minutes M] [--seed X] [--stale-reads] [--directory DIR]
+
+Runs five "octopii node" processes with concurrent clients under faults. Checks
+linearizability, lock exclusion, watch completeness and recovery. Partitions,
+packet loss and full disks need Linux and root, and are skipped otherwise.
+
+  --minutes M       how long to inject faults; each occurs at least once
+                    (default: 1)
+  --seed X          selects the faults; the timing is not reproducible
+  --stale-reads     read without consulting the leader, which must fail the run
+  --directory DIR   a new directory for history.jsonl and the nodes' logs
+                    (default: in .cache/chaos)
+
+The last line is the verdict. The exit code is 0 if every check passed, 1 if one
+failed, and 2 for invalid arguments.`,
+  {
+    minutes: { type: "string" },
+    seed: { type: "string" },
+    "stale-reads": { type: "boolean" },
+    directory: { type: "string" },
+  },
+);
+
+const minutes = Number(values.minutes ?? 1);
+if (!Number.isFinite(minutes) || minutes <= 0)
+  exitWithUsageError(`--minutes must be a positive number, but got "${values.minutes}".`);
+const directory =
+  typeof values.directory === "string"
+    ? resolve(process.env.INIT_CWD ?? ".", values.directory)
+    : join(repositoryRoot, ".cache/chaos", new Date().toISOString().replaceAll(":", "-"));
+if (existsSync(directory)) exitWithUsageError(`${directory} exists. Choose a new directory.`);
+
+buildJavaScript();
+const [program, args] = createChaosCommand({
+  minutes,
+  seed: String(values.seed ?? randomInt(2 ** 32)),
+  hasStaleReads: values["stale-reads"] === true,
+  directory,
+});
+process.exitCode = spawnSync(program, args, { cwd: repositoryRoot, stdio: "inherit" }).status ?? 1;

@@ -1,0 +1,12 @@
+/** `pnpm octopii`: builds the packages and runs the CLI in the caller's directory. */
+import { buildJavaScript } from "../build/build-javascript.js";
+import { callerDirectory } from "../shared/root.js";
+import { watchLaunchers } from "./launchers.js";
+
+buildJavaScript();
+process.chdir(callerDirectory);
+// pnpm forwards the `--` in `pnpm octopii -- --option`.
+if (process.argv[2] === "--") process.argv.splice(2, 1);
+const stopWatching = watchLaunchers(() => process.kill(process.pid, "SIGTERM"));
+await import(new URL("../../packages/cli/dist/main.js", import.meta.url).href);
+stopWatching();

@@ -1,0 +1,38 @@
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { repositoryRoot } from "../shared/root.js";
+import { runStep } from "./run-step.js";
+
+const directory = join(repositoryRoot, ".cache", "release-tools");
+const platform = `${process.platform}-${process.arch}`;
+const nodePackage = platform === "darwin-arm64" ? `node-bin-${platform}` : `node-${platform}`;
+
+/** The first is the oldest release that `engines` allows. */
+export const nodeVersions = ["20.19.0", "22.24.0", "24.24.0"] as const;
+export type NodeVersion = (typeof nodeVersions)[number];
+
+/** These take 600 MB, so they are installed on demand instead of as `devDependencies`. */
+const dependencies = {
+  "esbuild-binary": `npm:@esbuild/${platform}@0.28.2`,
+  // Version 6.8 is the last to support Node.js 20.
+  verdaccio: "6.8.0",
+  ...Object.fromEntries(nodeVersions.map((v) => [`node-${v}`, `npm:${nodePackage}@${v}`])),
+};
+
+/** Returns a path inside the tools' `node_modules`. */
+export function locateTool(...path: string[]): string {
+  return join(directory, "node_modules", ...path);
+}
+
+/** Installs the tools from the user's registry, unless an earlier run installed these versions. */
+export async function installTools(): Promise<void> {
+  const manifest = JSON.stringify({ private: true, dependencies });
+  const marker = join(directory, "installed.json");
+  if (existsSync(marker) && readFileSync(marker, "utf8") === manifest) return;
+  console.error("Installing Verdaccio, esbuild and Node.js into .cache/release-tools");
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "package.json"), manifest);
+  await runStep({ cwd: directory }, "npm", "install", "--ignore-scripts", "--no-audit");
+  writeFileSync(marker, manifest);
+}

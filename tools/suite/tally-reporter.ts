@@ -1,0 +1,50 @@
+import { writeFileSync } from "node:fs";
+import { basename } from "node:path";
+import type { Reporter, SerializedError, TestModule, Vitest } from "vitest/node";
+import type { DetailedTally } from "../shared/tally.js";
+
+/**
+ * A Vitest reporter that writes a tally. Vitest's JSON reporter omits errors thrown outside a test,
+ * such as unhandled rejections, although they fail the run.
+ */
+export default class TallyReporter implements Reporter {
+  #file: string | undefined;
+
+  onInit(vitest: Vitest): void {
+    const { outputFile } = vitest.config;
+    this.#file = typeof outputFile === "string" ? outputFile : outputFile?.tally;
+  }
+
+  onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
+    if (this.#file !== undefined)
+      writeFileSync(this.#file, JSON.stringify(countResults(modules, unhandled)));
+  }
+}
+
+/** A file that failed to load, or whose hook threw, counts as one failure. */
+function countResults(
+  modules: readonly TestModule[],
+  unhandled: readonly SerializedError[],
+): DetailedTally {
+  let passed = 0;
+  const failures: string[] = [];
+  for (const module of modules) {
+    const file = basename(module.moduleId);
+    for (const _ of module.children.allTests("passed")) passed += 1;
+    const before = failures.length;
+    for (const test of module.children.allTests("failed"))
+      failures.push(formatFailure(`${file}: ${test.fullName}`, test.result().errors));
+    if (failures.length === before && !module.ok())
+      failures.push(formatFailure(file, module.errors()));
+  }
+  for (const error of unhandled) failures.push(formatFailure("outside of any test", [error]));
+  return { passed, failed: failures.length, failures };
+}
+
+function formatFailure(
+  name: string,
+  errors: readonly { readonly message: string }[] | undefined,
+): string {
+  const message = errors?.[0]?.message.split("\n", 1)[0];
+  return message === undefined ? name : `${name}: ${message}`;
+}
