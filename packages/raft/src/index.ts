@@ -116,13 +116,6 @@ export {
   recoverGroup,
 } from "./node/recover-group.js";
 export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
-export { createStateTrace } from "./observability/state-trace.js";
-export type {
-  StateTraceEvent,
-  StateTraceEventName,
-  TracedChange,
-  TracedMessage,
-} from "./observability/state-trace-event.js";
 export {
   type RaftCoreConfig,
   type RaftCoreOptions,

@@ -111,11 +111,6 @@ export interface RaftCoreOptions {
   readonly stallTimeouts?: number;
   /** The maximum number of pending read index requests. All reads of one turn share a request. */
   readonly maxPendingReads?: number;
-  /**
-   * Also emits an event for every message, write and step, as `createStateTrace` requires. That is
-   * several events per command.
-   */
-  readonly traceSteps?: boolean;
 }
 
 /** {@link RaftCoreOptions} with defaults applied. */
@@ -150,7 +145,6 @@ export const raftCoreDefaults: RaftCoreConfig = {
   maxEagerAppends: 4,
   // Under load, deferring the commit index halves the messages and the follower's steps.
   eagerCommits: false,
-  traceSteps: false,
   maxInflightBytes: 16 * mebibyte,
   maxUncommittedBytes: 64 * mebibyte,
   maxEntryBytes: 16 * mebibyte,
@@ -179,7 +173,6 @@ const rules: Rules<RaftCoreConfig> = {
   maxInflightMessages: integer(1),
   maxEagerAppends: integer(1),
   eagerCommits: boolean,
-  traceSteps: boolean,
   maxInflightBytes: integer(1),
   maxUncommittedBytes: integer(1),
   maxEntryBytes: integer(1),

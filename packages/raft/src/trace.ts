@@ -230,21 +230,6 @@ export type MembershipEvent =
   /** The log discarded the entries up to `index`. */
   | { readonly type: "compact"; readonly index: Index };
 
-/** Emitted only with `traceSteps`, because each command causes several. */
-export type StepEvent =
-  /**
-   * `sent`: the message was created, though it may still wait for a write. `received`: it is about
-   * to be handled.
-   */
-  | { readonly type: "message"; readonly way: "sent" | "received"; readonly message: Message }
-  /** Every write up to `sequence` is durable. */
-  | { readonly type: "durable"; readonly sequence: number }
-  /**
-   * A step ended. `sequence` is that of its write, or 0. `isApplying`: it produced entries to
-   * apply.
-   */
-  | { readonly type: "stepped"; readonly sequence: number; readonly isApplying: boolean };
-
 /**
  * A core event, emitted in order of occurrence. Logs, metrics and test oracles are built on these.
  */
@@ -262,7 +247,6 @@ export type TraceEvent =
   | ElectionEvent
   | ReplicationEvent
   | MembershipEvent
-  | StepEvent
   /** A message carried a higher term, which this node adopts. */
   | { readonly type: "higherTerm"; readonly message: Message; readonly ownTerm: Term }
   /** A message had no effect. */

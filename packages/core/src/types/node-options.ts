@@ -61,7 +61,7 @@ type ConformanceOnly = "confirmChanges" | "stepDownOnRemoval" | "validateChanges
  * Raft options for direct users of `@octopii/raft`. A node lacks the operations and checks they
  * need.
  */
-export const raftOnlyOptions = ["quiesceTicks", "traceSteps"] as const;
+export const raftOnlyOptions = ["quiesceTicks"] as const;
 
 /**
  * A node's identity, addresses and settings. Raft's options, such as `tickMs`, are accepted too.

@@ -1,6 +1,6 @@
 /**
- * Conformance suites for `LogStorage`, `SnapshotStorage` and `StateMachine` that work with any test
- * runner, and in-memory implementations of all of a node's dependencies.
+ * Conformance suites for `LogStorage` and `SnapshotStorage` that work with any test runner, and
+ * in-memory implementations of both and of `PeerNetwork`.
  *
  * @packageDocumentation
  */
@@ -12,12 +12,6 @@ export type {
   LogStorageSuiteOptions,
 } from "./log-storage/options.js";
 export { testLogStorage } from "./log-storage/suite.js";
-export {
-  createMemoryKeyValue,
-  encodeKeyValueCommand,
-  type KeyValueCommand,
-  type MemoryKeyValue,
-} from "./memory/memory-key-value.js";
 export {
   createMemoryLogStorage,
   type MemoryLogStorage,
@@ -38,5 +32,3 @@ export type {
   SnapshotStorageSuiteOptions,
 } from "./snapshot-storage/options.js";
 export { testSnapshotStorage } from "./snapshot-storage/suite.js";
-export type { StateMachineFixture, StateMachineSuiteOptions } from "./state-machine/options.js";
-export { testStateMachine } from "./state-machine/suite.js";

@@ -3,19 +3,14 @@ import type { Entry, EntryKind, HardState, SnapshotMetadata } from "../types.js"
 
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
-/** Returns bytes that vary by position and by seed. */
+/**
+ * Returns bytes that vary by position and by seed. They lie at an unaligned offset in a larger
+ * buffer, as in a follower's network frame.
+ */
 export function sampleBytes(length: number, seed: number): Uint8Array {
-  return inLargerBuffer(
-    Uint8Array.from({ length }, (_, at) => (at * 31 + seed * 101 + (at >>> 8)) & 0xff),
-  );
-}
-
-/** Copies `bytes` to an unaligned offset in a larger buffer, as in a follower's network frame. */
-export function inLargerBuffer(bytes: Uint8Array): Uint8Array {
-  const [before, behind] = [13, 5];
-  const frame = new Uint8Array(before + bytes.length + behind).fill(0xa5);
-  frame.set(bytes, before);
-  return frame.subarray(before, before + bytes.length);
+  const bytes = new Uint8Array(13 + length + 5).fill(0xa5).subarray(13, 13 + length);
+  for (let at = 0; at < length; at++) bytes[at] = at * 31 + seed * 101 + (at >>> 8);
+  return bytes;
 }
 
 /** Entries `[from, to]` of one term, of every kind and with data sizes from 0 to `bytes`. */

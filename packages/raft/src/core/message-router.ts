@@ -67,7 +67,6 @@ export class MessageRouter {
       !this.isKnownMember(message.from)
     )
       return raft.drop(message, "unknownSender");
-    raft.traceMessage("received", message);
     if (message.type === "Wake") return handleWake(raft, message);
     wakeForMessage(raft, message);
     if (message.term > raft.currentTerm && !this.#acceptHigherTerm(message)) return;

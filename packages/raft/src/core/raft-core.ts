@@ -126,12 +126,6 @@ export class RaftCore {
     confirmReadsOfStep(raft);
     const output = takeOutput(raft, this.#lastHardState, proposed, changed);
     if (output.write?.hardState != null) this.#lastHardState = output.write.hardState;
-    if (raft.config.traceSteps)
-      raft.trace({
-        type: "stepped",
-        sequence: output.write?.sequence ?? 0,
-        isApplying: output.apply !== null,
-      });
     return output;
   }
 
@@ -270,10 +264,9 @@ export class RaftCore {
     const { lastIndex, messages, isSynced } = raft.writes.complete(sequence);
     raft.log.markDurable(lastIndex);
     raft.recordWrite(isSynced);
-    if (raft.config.traceSteps) raft.trace({ type: "durable", sequence });
     for (const message of messages) {
       if (message.to === raft.id) this.#router.receive(message);
-      else raft.release(message);
+      else raft.send(message);
     }
     if (raft.role === "leader") handleOwnDurability(raft);
   }

@@ -402,12 +402,6 @@ export class RaftState {
 
   /** Sends a message in this step. */
   send(message: Message): void {
-    this.traceMessage("sent", message);
-    this.release(message);
-  }
-
-  /** Outputs a message that was already traced. */
-  release(message: Message): void {
     this.messages = appendItem(this.messages, message);
   }
 
@@ -415,13 +409,7 @@ export class RaftState {
    * Sends a message once this step's write is durable (invariant: persist before acknowledging).
    */
   sendAfterAppend(message: Message): void {
-    this.traceMessage("sent", message);
     this.messagesAfterAppend = appendItem(this.messagesAfterAppend, message);
-  }
-
-  /** Emits an event only with `traceSteps`. */
-  traceMessage(way: "sent" | "received", message: Message): void {
-    if (this.config.traceSteps) this.trace({ type: "message", way, message });
   }
 
   /** Schedules a message to the follower for the end of the step. */

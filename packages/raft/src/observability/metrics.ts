@@ -4,7 +4,7 @@ import type { Configuration } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
 import type { MessageType } from "../messages.js";
 import type { RaftNodeEvent } from "../node/node-dependencies.js";
-import type { StepEvent, TraceEvent } from "../trace.js";
+import type { TraceEvent } from "../trace.js";
 import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
 import { Instruments } from "./instruments.js";
 import { messageTypes } from "./label-values.js";
@@ -92,11 +92,6 @@ class Recorder {
         return this.#to.snapshots.failed.add(1);
       case "stopped":
         return this.#to.stopped.set(1);
-      case "message":
-      case "durable":
-      case "stepped":
-        // Their effects are counted by other events.
-        return;
       case "invalidMessage":
         this.#to.drops.malformed.add(1);
         return this.#to.droppedMessages.unknown.add(1);
@@ -105,7 +100,7 @@ class Recorder {
     }
   }
 
-  #traced(event: Exclude<TraceEvent, StepEvent>): void {
+  #traced(event: TraceEvent): void {
     const to = this.#to;
     switch (event.type) {
       case "restore":
@@ -144,7 +139,7 @@ class Recorder {
     }
   }
 
-  #replicated(event: Exclude<TraceEvent, ElectionLike | StepEvent>): void {
+  #replicated(event: Exclude<TraceEvent, ElectionLike>): void {
     const to = this.#to;
     switch (event.type) {
       case "append":

@@ -3,7 +3,6 @@ import {
   type ConformanceCase,
   createMemoryLogStorage,
   createMemorySnapshotStorage,
-  encodeKeyValueCommand,
   type LogStorageFixture,
   type SnapshotStorageFixture,
 } from "../../src/conformance/index.js";
@@ -84,18 +83,6 @@ export function snapshotFixture(
     corrupt: async (group, index) => storage.corrupt(group, index),
   };
 }
-
-/** Key-value commands that include sets, gets, deletes and one malformed command. */
-export const keyValueCommands: readonly Uint8Array[] = [
-  ...[1, 2, 3, 4, 5].map((at) => encodeKeyValueCommand({ key: `key ${at}`, value: `value ${at}` })),
-  encodeKeyValueCommand({ key: "schlüssel", value: "größer als zwei Zeichen: 𝛼\n" }),
-  encodeKeyValueCommand({ key: "key 2", value: null }),
-  encodeKeyValueCommand({ key: "key 3", value: "another" }),
-  new Uint8Array([0xff, 0x00]),
-  encodeKeyValueCommand({ key: "key 6", value: "" }),
-  ...[1, 2, 3, 6].map((at) => encodeKeyValueCommand({ key: `key ${at}` })),
-  encodeKeyValueCommand({ key: "schlüssel" }),
-];
 
 const getTitle = ({ name }: ConformanceCase): string => name.slice(name.indexOf(": ") + 2);
 

@@ -1,17 +1,6 @@
 import { describe, test } from "vitest";
-import {
-  createMemoryKeyValue,
-  testLogStorage,
-  testSnapshotStorage,
-  testStateMachine,
-} from "../../src/conformance/index.js";
-import {
-  keyValueCommands,
-  logFixture,
-  microtaskScheduler,
-  requireLoadFirst,
-  snapshotFixture,
-} from "./fixtures.js";
+import { testLogStorage, testSnapshotStorage } from "../../src/conformance/index.js";
+import { logFixture, microtaskScheduler, requireLoadFirst, snapshotFixture } from "./fixtures.js";
 
 describe("the in-memory implementations pass the conformance suites", () => {
   const faults = ["failWrites", "corrupt"] as const;
@@ -25,10 +14,6 @@ describe("the in-memory implementations pass the conformance suites", () => {
       faults,
     }),
     testSnapshotStorage("snapshots", () => snapshotFixture(), { faults: ["corrupt"] }),
-    testStateMachine("keys and values", {
-      create: () => ({ stateMachine: createMemoryKeyValue() }),
-      commands: keyValueCommands,
-    }),
   ];
   for (const { name, run } of suites.flat()) test(name, run);
 });

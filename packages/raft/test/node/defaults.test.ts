@@ -1,12 +1,9 @@
 import { describe, expect, it } from "vitest";
-import {
-  createMemoryKeyValue,
-  createMemoryLogStorage,
-  createMemoryNetwork,
-} from "../../src/conformance/index.js";
+import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
 import { openRaftNode } from "../../src/index.js";
 import { RecordedMetrics } from "../observability/recorded-metrics.js";
 import { drain, Group, set, withVoters } from "./group.js";
+import { createMemoryKeyValue } from "./memory-key-value.js";
 
 describe("optional dependencies", () => {
   it("defaults to the system clock, scheduler and random source", async () => {

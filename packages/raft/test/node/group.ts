@@ -1,12 +1,9 @@
 import type { Logger } from "@octopii/interfaces";
 import { createManualTime, createRandom, type ManualTime } from "@octopii/testing";
 import {
-  createMemoryKeyValue,
   createMemoryLogStorage,
   createMemoryNetwork,
   createMemorySnapshotStorage,
-  encodeKeyValueCommand,
-  type MemoryKeyValue,
   type MemoryLogStorage,
   type MemoryNetwork,
   type MemorySnapshotStorage,
@@ -22,6 +19,11 @@ import {
   type RaftNodeOptions,
 } from "../../src/index.js";
 import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
+import {
+  createMemoryKeyValue,
+  encodeKeyValueCommand,
+  type MemoryKeyValue,
+} from "./memory-key-value.js";
 
 type Dependencies = ResolvedDependencies<string | null>;
 

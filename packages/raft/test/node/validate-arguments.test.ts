@@ -1,9 +1,5 @@
 import { describe, expect, it } from "vitest";
-import {
-  createMemoryKeyValue,
-  createMemoryLogStorage,
-  createMemoryNetwork,
-} from "../../src/conformance/index.js";
+import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
 import {
   openRaftNode,
   type RaftNodeDependencies,
@@ -11,6 +7,7 @@ import {
   resolveRaftNodeOptions,
 } from "../../src/index.js";
 import { catchError, Group, set, withVoters } from "./group.js";
+import { createMemoryKeyValue } from "./memory-key-value.js";
 
 describe("argument validation", () => {
   it("rejects a command that is not a Uint8Array and appends nothing", async () => {

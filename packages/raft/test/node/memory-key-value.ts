@@ -1,5 +1,5 @@
-import type { StateMachine } from "../../interfaces.js";
-import type { Entry } from "../../types.js";
+import type { StateMachine } from "../../src/interfaces.js";
+import type { Entry } from "../../src/types.js";
 
 /** A command for {@link createMemoryKeyValue}. A null `value` removes the key. */
 export interface KeyValueCommand {
