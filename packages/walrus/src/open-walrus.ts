@@ -205,6 +205,7 @@ async function verifyAll(
     path,
   }).run();
   if (problem !== null) throw problem;
+  // Dead data is never read again, so failing the open would only cost a cluster a member.
   for (const corruption of deadCorruption) logger?.warn({ ...corruption }, deadCorruptionWarning);
   return deadCorruption;
 }

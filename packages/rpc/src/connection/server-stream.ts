@@ -242,7 +242,10 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       if (call.duplex !== null) this.fail(call, new RpcError("UNAVAILABLE", message));
   }
 
-  /** Sends GOAWAY and ends the sending side. Every request that has run must have its response. */
+  /**
+   * Sends GOAWAY and ends the sending side. Every request that has run must have its response. A
+   * request can cross the end of the stream, and GOAWAY shows its caller that it did not run.
+   */
   end(): void {
     if (this.#hasSentGoAway) return;
     this.#hasSentGoAway = true;

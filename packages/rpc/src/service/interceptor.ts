@@ -20,7 +20,7 @@ export interface InterceptedCall {
  * Wraps a call of any kind, on a client or a server. It must either call `next()` once or throw,
  * which rejects the call. `next()` resolves with the response, or with undefined when a stream of
  * responses ends or is abandoned. An interceptor can replace an error by throwing another, but it
- * can neither suppress an error nor replace a response.
+ * can neither suppress an error nor replace a response, so the service's types stay true.
  */
 export type Interceptor = (call: InterceptedCall, next: () => Promise<unknown>) => Promise<unknown>;
 

@@ -27,7 +27,8 @@ import { ownPidScope } from "./process-identity.js";
  * file. Confirming moves the claim up the chain with one atomic rename per stale claim.
  *
  * An owner listens on `lock.socket.<nonce>` for as long as its claim is published, so that
- * processes in other containers can determine whether it is alive.
+ * processes in other containers can determine whether it is alive. Node.js has no `flock()`, and a
+ * pid is meaningless in another container.
  */
 
 /** Bounds the retries when other processes keep acquiring and releasing the lock. */

@@ -60,7 +60,10 @@ function discard(attempt: Attempt): void {
   if ("connection" in attempt) attempt.connection.close(0, "connection not needed");
 }
 
-/** Dials QUIC and TCP together, prefers QUIC, and remembers the addresses where it fails. */
+/**
+ * Dials QUIC and TCP together, prefers QUIC, and remembers the addresses where it fails. A delayed
+ * TCP dial would win whenever the peer started between the two.
+ */
 export class DualDialer {
   readonly #dependencies: Dependencies;
   readonly #routes = new Map<string, Route>();

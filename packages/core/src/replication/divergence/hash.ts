@@ -2,7 +2,9 @@ import { readU32 } from "@octopii/common";
 
 /**
  * Adds a 32-bit word to a hash, with the round function of MurmurHash3. It is a bijection of
- * `hash`, so two hashes that differ still differ after the same input.
+ * `hash`, so two hashes that differ still differ after the same input. Most results are a few
+ * bytes, for which a call into WebAssembly would cost more than this hash. It detects mistakes, not
+ * attacks.
  */
 export function hashWord(hash: number, word: number): number {
   const scrambled = Math.imul(word, 0xcc9e2d51);

@@ -55,7 +55,10 @@ export const isAdministrative = (operation: AnyOperation): boolean =>
 /** Accepts the name of an operation. */
 export const anOperation: Rule = oneOf(...Object.keys(permittedRoles));
 
-/** The changes that a learner may make to itself. Any node certificate can become a learner. */
+/**
+ * The changes that a learner may make to itself. Any node certificate can become a learner, which
+ * therefore must not be able to promote itself or remove the voters.
+ */
 const learnerOperations: readonly Operation[] = ["addLearner", "updateAddress", "remove"];
 
 /**

@@ -16,7 +16,11 @@ const connectionsPerNode = 8;
  */
 export const reservedConnections = 1_024;
 
-/** Applies `maxClients` to incoming connections, and reserves more for members and admins. */
+/**
+ * Applies `maxClients` to incoming connections, and reserves more for members and admins. It runs
+ * after the TLS handshake, because only the certificate distinguishes these peers, and only an open
+ * connection can carry an error code.
+ */
 export class ConnectionLimit {
   readonly #config: Pick<NodeConfig, "cluster" | "maxClients">;
   readonly #logger: Logger;
