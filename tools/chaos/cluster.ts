@@ -119,7 +119,7 @@ async function configure(
     privateKey: "tls.key",
     authorities: "ca.crt",
     // Small segments make faults coincide with rotation and compaction.
-    logSegmentBytes: 64 * 1024,
+    tuning: { logSegmentBytes: 64 * 1024 },
   };
   writeFileSync(join(home, "config.json"), JSON.stringify(config));
 }

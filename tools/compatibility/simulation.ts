@@ -56,6 +56,6 @@ export const getNodeOptions = (id: number, size: number) => ({
   cluster: "test",
   directory: `/n${id}`,
   members: Array.from({ length: size }, (_, at) => ({ id: at + 1, address: `n${at + 1}:7000` })),
-  logSegmentBytes: 16_384,
+  tuning: { logSegmentBytes: 16_384 },
   tickMs: 20,
 });

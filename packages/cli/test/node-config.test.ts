@@ -51,7 +51,7 @@ describe("readNodeConfig", () => {
   });
 
   it("resolves paths relative to the file", () => {
-    const options = readNodeConfig(write({ ...good, tickMs: 50, preVote: false }));
+    const options = readNodeConfig(write({ ...good, tickMs: 50, tuning: { preVote: false } }));
     const { cluster, id, members } = good;
     expect(options).toMatchObject({
       cluster,
@@ -59,7 +59,7 @@ describe("readNodeConfig", () => {
       members,
       directory: join(directory, "data"),
       tickMs: 50,
-      preVote: false,
+      tuning: { preVote: false },
     });
     expect(options.certificates).toEqual({
       certificate: join(directory, "own.crt"),
@@ -86,19 +86,21 @@ describe("readNodeConfig", () => {
       certificate: 7,
       color: "red",
       tickms: 5,
-      electionTicks: "many",
+      preVote: false,
+      tuning: { electionTicks: "many" },
       listenAddress: null,
     });
     expect(collectProblems(() => readNodeConfig(path))).toEqual([
-      'unknown option "color"',
-      'unknown option "tickms" (did you mean tickMs?)',
       "listenAddress must not be null (omit it to use the default)",
       "directory must be a path, but it is missing",
       "certificate must be a path, but it is 7",
       `authorities: ${join(directory, "gone.crt")} does not exist`,
+      'unknown option "color"',
+      'unknown option "tickms" (did you mean tickMs?)',
       "id must be a positive integer, not 0",
       "cluster must be 1 to 63 of a-z, 0-9 and -, not undefined",
-      'electionTicks must be a positive integer, not "many"',
+      "preVote is an unstable option: set it as tuning.preVote",
+      'tuning.electionTicks must be a positive integer, not "many"',
     ]);
   });
 

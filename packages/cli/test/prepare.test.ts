@@ -53,7 +53,7 @@ describe("prepareCluster on an existing directory", () => {
   });
 
   it("keeps the user's edits", async () => {
-    edit(layout.node(1).config, { electionTicks: 20, tickMs: 50 });
+    edit(layout.node(1).config, { tuning: { electionTicks: 20 }, tickMs: 50 });
     edit(layout.node(2).config, { maxEntryBytes: 1_048_576 });
     edit(layout.client.config, { connectTimeoutMs: 1_500 });
     const before = hashDirectory(directory);
@@ -62,7 +62,7 @@ describe("prepareCluster on an existing directory", () => {
   });
 
   it("updates and reports the managed fields, and keeps the others", async () => {
-    edit(layout.node(1).config, { electionTicks: 20, directory: "elsewhere" });
+    edit(layout.node(1).config, { tuning: { electionTicks: 20 }, directory: "elsewhere" });
     const [basePort = 0] = await reservePorts(2);
     const { members, updates } = await prepareCluster(layout, { ...request, basePort });
     expect(updates).toBe(
@@ -74,7 +74,7 @@ describe("prepareCluster on an existing directory", () => {
     ]);
     expect(read(layout.node(1).config)).toMatchObject({
       id: 1,
-      electionTicks: 20,
+      tuning: { electionTicks: 20 },
       directory: "data",
       members,
     });

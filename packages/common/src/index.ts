@@ -48,6 +48,7 @@ export {
   integer,
   maxTimerMs,
   nullable,
+  type OptionTable,
   OptionValidator,
   oneOf,
   optional,

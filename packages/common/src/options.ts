@@ -10,6 +10,14 @@ export interface Rule {
 /** A rule for every option in `Config`. */
 export type Rules<Config> = { readonly [Name in keyof Config]-?: Rule };
 
+/**
+ * The default and the rule of every option in `Config`. An option whose default is `undefined` is
+ * required, unless its rule accepts `undefined`.
+ */
+export type OptionTable<Config> = {
+  readonly [Name in keyof Required<Config>]: readonly [Config[Name] | undefined, Rule];
+};
+
 /** The longest delay of a Node.js timer. A longer one fires immediately. */
 export const maxTimerMs: number = 2 ** 31 - 1;
 
@@ -130,6 +138,19 @@ export class OptionValidator {
         this.add(prefix + name, `must be ${expected}, not ${formatValue(value)}`);
     }
     return this;
+  }
+
+  /** Applies the defaults of `table`, and records every invalid value and unknown key. */
+  resolve<Config>(table: OptionTable<Config>, options: object, prefix = ""): Config {
+    this.rejectUnknown(options, table, prefix);
+    const config: Record<string, unknown> = {};
+    for (const [name, [fallback, expects]] of Object.entries<readonly [unknown, Rule]>(table)) {
+      const value = (options as Record<string, unknown> | null)?.[name];
+      config[name] = value === undefined ? fallback : value;
+      if (value !== undefined || fallback === undefined)
+        this.check(config, { [name]: expects }, prefix);
+    }
+    return config as Config;
   }
 
   /** Records a problem if `options` is not an object, or for each key that `known` lacks. */

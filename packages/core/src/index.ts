@@ -64,6 +64,7 @@ export { createNode } from "./server/cluster-node.js";
 export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
 export type { Node } from "./server/node.js";
 export type { NodeDependencies } from "./server/options/dependencies.js";
+export { nodeOptionNames } from "./server/options/resolve-options.js";
 export type { NodeLane, NodeSendOptions } from "./server/rpc/node-lane.js";
 export { UnreadableRecordError } from "./storage/log/entry-record.js";
 export { type LoadObserver, WalrusLogStorage } from "./storage/log/walrus-log-storage.js";
@@ -95,6 +96,7 @@ export type {
   DiscoveryOptions,
   Member,
   NodeOptions,
+  NodeTuning,
   TransportName,
   TransportOptions,
 } from "./types/node-options.js";

@@ -8,7 +8,7 @@ export { sometimes } from "./adapters/current-run.js";
 export { type Explanation, explain } from "./explain.js";
 export * from "./linearizability/index.js";
 export type { ChangeKind, FaultKind } from "./plan/kinds.js";
-export type { ClusterPlan, KeptSteps, NodeTuning } from "./plan/plan.js";
+export type { ClusterPlan, KeptSteps, PlanTuning } from "./plan/plan.js";
 export { type Profile, profiles } from "./plan/profiles.js";
 export { runCluster } from "./run/cluster-run.js";
 export type { ClusterRunOptions, ClusterRunResult, RunFailure } from "./run/options.js";

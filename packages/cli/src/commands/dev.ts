@@ -19,7 +19,7 @@ In a terminal, the command shows a live table and a prompt that accepts put,
 get, del, kill, restart, status, help and quit. Otherwise it reads commands from
 stdin, prints one line per event, and runs until SIGINT or SIGTERM.
 
-You can add node options such as "electionTicks" to DIR/node-N/config.json.
+You can add node options such as "tickMs" to DIR/node-N/config.json.
 Later runs keep them, and report any members or paths that they update.
 
 Examples:

@@ -18,20 +18,25 @@ export class ConfigFile {
 
   /**
    * @param path - Undefined if there is no file, and all fields come from `defaults`.
+   * @param known - The allowed fields. Null if the caller reports unknown fields.
    * @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file is unreadable or not a JSON object.
    */
   constructor(
     path: string | undefined,
-    known: readonly string[],
+    known: readonly string[] | null,
     remedies: Remedies = {},
     defaults: Record<string, unknown> = {},
   ) {
     this.path = path ?? "in the OCTOPII_* variables (no --config was given)";
     this.#fields = mergeOptions(defaults, path === undefined ? {} : readObject(path, remedies));
-    for (const name of Object.keys(this.#fields)) {
-      if (!known.includes(name))
+    for (const name of this.names) {
+      if (known !== null && !known.includes(name))
         this.problems.push(`unknown option "${name}"${suggest(name, known)}`);
     }
+  }
+
+  get names(): readonly string[] {
+    return Object.keys(this.#fields);
   }
 
   get(name: string): unknown {

@@ -5,78 +5,20 @@ import {
   keyValueStore,
   type Member,
   type NodeOptions,
+  nodeOptionNames,
   readEnvironment,
 } from "@octopii/core";
 import type { InvalidOption } from "@octopii/interfaces";
 import { usageError } from "../command.js";
+import { suggest } from "../suggest.js";
 import { readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
 
-/**
- * The node options that are copied from the file unchanged. The type makes it a compile error to
- * omit a new core option.
- */
-const plainOptions: Record<
-  Exclude<keyof NodeOptions, "certificates" | "credentials" | "directory" | "members">,
-  true
-> = {
-  id: true,
-  cluster: true,
-  join: true,
-  discovery: true,
-  listenAddress: true,
-  transport: true,
-  transportOptions: true,
-  logSegmentBytes: true,
-  maxDataBytes: true,
-  minFreeBytes: true,
-  shippingLane: true,
-  maxRpcMemoryBytes: true,
-  maxClients: true,
-  backup: true,
-  reconnectMinMs: true,
-  reconnectMaxMs: true,
-  closeTimeoutMs: true,
-  tickMs: true,
-  requestTimeoutMs: true,
-  maxQueuedProposals: true,
-  maxInboxMessages: true,
-  forwardProposals: true,
-  snapshotThreshold: true,
-  snapshotBytes: true,
-  trailingEntries: true,
-  snapshotBytesPerSecond: true,
-  snapshotStallMs: true,
-  snapshotSyncMs: true,
-  snapshotResumeMs: true,
-  maxCatchUpBytes: true,
-  catchUpRounds: true,
-  electionTicks: true,
-  heartbeatTicks: true,
-  preVote: true,
-  checkQuorum: true,
-  electionDelayTicks: true,
-  leaseReads: true,
-  maxClockDrift: true,
-  maxAppendBytes: true,
-  maxInflightMessages: true,
-  maxEagerAppends: true,
-  maxInflightBytes: true,
-  maxUncommittedBytes: true,
-  maxEntryBytes: true,
-  maxCacheBytes: true,
-  maxApplyBytes: true,
-  stallTimeouts: true,
-  maxPendingReads: true,
-};
-
 const paths = ["directory", "certificates", "certificate", "privateKey", "authorities"];
 /** All fields allowed in a node configuration. */
-export const nodeConfigFields: readonly string[] = [
-  ...Object.keys(plainOptions),
-  ...paths,
-  "members",
-];
+export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths].filter(
+  (name) => name !== "credentials",
+);
 
 /**
  * Reads the configuration of `octopii node` from a file, and what that omits from the environment.
@@ -86,8 +28,11 @@ export const nodeConfigFields: readonly string[] = [
 export function readNodeConfig(path: string | undefined): NodeOptions {
   const file = openNodeConfig(path);
   const plain = Object.fromEntries(
-    Object.keys(plainOptions).map((name) => [name, readNonNull(file, name)]),
+    file.names
+      .filter((name) => ![...paths, "members", "credentials"].includes(name))
+      .map((name) => [name, readNonNull(file, name)]),
   );
+  if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
   const options = {
     ...plain,
     directory: file.filePath("directory"),
@@ -107,7 +52,7 @@ function openNodeConfig(path: string | undefined): ConfigFile {
   // Paths in variables are relative to the working directory, not to the file.
   for (const name of paths) if (name in defaults) defaults[name] = resolve(String(defaults[name]));
   defaults.backup &&= resolveDirectory(".", defaults.backup);
-  return new ConfigFile(path, nodeConfigFields, {}, defaults);
+  return new ConfigFile(path, null, {}, defaults);
 }
 
 /** Makes the `directory` of the `backup` option absolute. Core reports invalid values. */
@@ -148,6 +93,10 @@ function validateInCore(options: NodeOptions, reported: readonly string[]): stri
     if (!isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID")) throw error;
     return (error.details.invalidOptions as readonly InvalidOption[])
       .filter(({ option }) => !reported.some((problem) => problem.startsWith(`${option} must `)))
-      .map(({ option, reason }) => `${option} ${reason}`);
+      .map(({ option, reason }) =>
+        reason === "is not an option" && !option.includes(".")
+          ? `unknown option "${option}"${suggest(option, nodeConfigFields)}`
+          : `${option} ${reason}`,
+      );
   }
 }

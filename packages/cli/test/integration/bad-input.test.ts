@@ -142,15 +142,15 @@ describe("octopii node rejects", () => {
     const changes = {
       id: "one",
       tickMs: -1,
-      electionTick: 5,
+      maxClient: 5,
       privateKey: "missing.key",
       listenAddress: "nowhere",
       members: 3,
     };
     const problems = [
-      'unknown option "electionTick" \\(did you mean electionTicks\\?\\)',
       "members must be a list such as .*, but it is 3",
       "privateKey: \\S*missing\\.key does not exist",
+      'unknown option "maxClient" \\(did you mean maxClients\\?\\)',
       'id must be a positive integer, not "one"',
       'listenAddress must be host:port, not "nowhere"',
       "tickMs must be a number above 0 and at most 2147483647, not -1",

@@ -180,7 +180,7 @@ describe("a node among members of another cluster", () => {
     writeFileSync(join(own.directory, "other.pem"), other.certificate);
     writeFileSync(join(own.directory, "other.key"), other.privateKey);
     writeFileSync(join(own.directory, "other-authority.pem"), otherAuthority.certificate);
-    const options = { transport: "quic", reconnectMinMs: 20, reconnectMaxMs: 50 };
+    const options = { transport: "quic", tuning: { reconnectMaxMs: 50 } };
     const files = {
       certificate: "other.pem",
       privateKey: "other.key",

@@ -19,13 +19,13 @@ let cluster: DevCluster;
  * An election during a change makes its outcome unknown. A timeout of 3 s outlasts the stalls of a
  * busy machine.
  */
-const electionTicks = 30;
+const tuning = { electionTicks: 30 };
 
 beforeAll(async () => {
   checkBuild();
   for (const { config } of [1, 2, 3].map((id) => layout.node(id))) {
     mkdirSync(dirname(config), { mode: 0o700 });
-    writeFileSync(config, JSON.stringify({ electionTicks }));
+    writeFileSync(config, JSON.stringify({ tuning }));
   }
   cluster = await openDevCluster({ directory, nodes: 3, cluster: "test", program });
   await cluster.waitForLeader({ timeoutMs: 30_000 });
@@ -70,7 +70,7 @@ async function startJoiningNode(address: string) {
     cluster: "test",
     id: 4,
     join: true,
-    electionTicks,
+    tuning,
     directory: "node-4-data",
     members: [{ id: 4, address }],
     certificate: "4.pem",

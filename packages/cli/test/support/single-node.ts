@@ -46,7 +46,7 @@ export async function createSingleNode(directory: string): Promise<SingleNode> {
     authorities: "authority.pem",
     // A short tick for a fast election, and small segments so that a few writes create several.
     tickMs: 10,
-    logSegmentBytes: 8 * 1024,
+    tuning: { logSegmentBytes: 8 * 1024 },
   };
   const configure = (name: string, changes: Readonly<Record<string, unknown>>): string => {
     const path = join(directory, `${name}.json`);

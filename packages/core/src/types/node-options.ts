@@ -1,7 +1,7 @@
 import type { CertificateFiles } from "@octopii/certificates";
 import type { NodeId, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import type { RaftNodeOptions } from "@octopii/raft";
-import type { ShippingLaneConfig, ShippingLaneOptions } from "@octopii/shipping-lane";
+import type { ShippingLaneOptions } from "@octopii/shipping-lane";
 import type { BackupSchedule } from "./backup.js";
 
 /**
@@ -54,20 +54,49 @@ export interface DiscoveryConfig {
   readonly id: NodeId;
 }
 
-/** Raft options that only the conformance tests against other implementations change. */
-type ConformanceOnly = "confirmChanges" | "stepDownOnRemoval" | "validateChanges" | "eagerCommits";
+/** The Raft options that are node options too. The others are in {@link NodeTuning}. */
+export const raftOptionNames = [
+  "tickMs",
+  "requestTimeoutMs",
+  "maxEntryBytes",
+  "snapshotThreshold",
+  "snapshotBytes",
+  "snapshotBytesPerSecond",
+  "trailingEntries",
+  "leaseReads",
+] as const;
+
+/** The Raft options that a node does not support. */
+export const raftOnlyOptionNames = [
+  "quiesceTicks",
+  "forwardProposals",
+  "confirmChanges",
+  "stepDownOnRemoval",
+  "validateChanges",
+  "eagerCommits",
+] as const;
 
 /**
- * Raft options for direct users of `@octopii/raft`. A node lacks the operations and checks they
- * need.
+ * Internal limits and Raft's remaining options, for tests, benchmarks and unusual workloads.
+ * Unstable: any release may rename or remove them.
+ * @experimental
  */
-export const raftOnlyOptions = ["quiesceTicks"] as const;
+export interface NodeTuning
+  extends Omit<RaftNodeOptions, (typeof raftOptionNames | typeof raftOnlyOptionNames)[number]> {
+  /** The size at which a log segment is sealed. Default: 64 MiB, as in `@octopii/walrus`. */
+  readonly logSegmentBytes?: number;
+  /** Limits for incoming and outgoing bulk transfers. Default: `shippingLaneDefaults`. */
+  readonly shippingLane?: ShippingLaneOptions;
+  /**
+   * The maximum backoff between dials. Also the time after which a silent dial or connection is
+   * dialed again, but that is at least 500. Default: 500, so that a restarted or moved peer
+   * reconnects within an election timeout.
+   */
+  readonly reconnectMaxMs?: number;
+}
 
-/**
- * A node's identity, addresses and settings. Raft's options, such as `tickMs`, are accepted too.
- */
-export interface NodeOptions
-  extends Omit<RaftNodeOptions, ConformanceOnly | (typeof raftOnlyOptions)[number]> {
+/** A node's identity, addresses and settings. */
+export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNames)[number]> {
   /**
    * This node's ID: a positive safe integer, unique for the lifetime of the cluster. Required
    * unless `discovery` is set.
@@ -126,8 +155,6 @@ export interface NodeOptions
    * one with `CONFIGURATION_INVALID`. Not allowed if a transport is passed in.
    */
   readonly transportOptions?: TransportOptions;
-  /** The size at which a log segment is sealed. Default: 64 MiB, as in `@octopii/walrus`. */
-  readonly logSegmentBytes?: number;
   /**
    * The storage quota. Once the state machine's `getDataBytes()` reaches it, the node raises the
    * `quotaExceeded` alarm and rejects commands that grow the data. The log and snapshots do not
@@ -140,8 +167,6 @@ export interface NodeOptions
    * Default: 256 MiB, or a tenth of the file system if that is less.
    */
   readonly minFreeBytes?: number;
-  /** Limits for incoming and outgoing bulk transfers. Default: `shippingLaneDefaults`. */
-  readonly shippingLane?: ShippingLaneOptions;
   /**
    * The memory budget for the requests and responses of all connections. One connection may use a
    * quarter of it. Beyond it, queries and large commands fail with `BUSY`. Default: 256 MiB.
@@ -158,54 +183,47 @@ export interface NodeOptions
    * retried within a minute. Default: no scheduled backups.
    */
   readonly backup?: BackupSchedule;
-  /** The initial backoff after a failed dial. Default: 100. */
-  readonly reconnectMinMs?: number;
-  /**
-   * The maximum backoff between dials. Also the time after which a silent dial or connection is
-   * dialed again, but that is at least 500. Default: 500, so that a restarted or moved peer
-   * reconnects within an election timeout.
-   */
-  readonly reconnectMaxMs?: number;
   /**
    * The deadline of `close()`. Default: 8,000, below the 10 s after which Docker kills a container.
    */
   readonly closeTimeoutMs?: number;
+  /** Unstable settings that few applications need. They are never read from the environment. */
+  readonly tuning?: NodeTuning;
 }
 
+/** The node options that are not passed on to Raft, with defaults filled in. */
+export interface OwnConfig
+  extends Required<
+    Omit<NodeOptions, keyof RaftNodeOptions | "discovery" | "backup" | "join" | Nullable>
+  > {
+  readonly certificates: string | CertificateFiles | null;
+  readonly credentials: TlsCredentials | null;
+  readonly maxDataBytes: number | null;
+  /** Null for the default, which depends on the size of the file system. */
+  readonly minFreeBytes: number | null;
+}
+
+type Nullable = "certificates" | "credentials" | "maxDataBytes" | "minFreeBytes";
+
 /** {@link NodeOptions} after validation, with defaults filled in. */
-export interface NodeConfig {
-  readonly id: NodeId;
-  readonly cluster: string;
-  readonly directory: string;
-  readonly members: readonly Member[];
+export interface NodeConfig extends OwnConfig {
   readonly join: boolean;
   readonly discovery: DiscoveryConfig | null;
   /** The member to ask when joining; null if this node does not ask to be added. */
   readonly seedAddress: string | null;
   readonly address: string;
-  readonly listenAddress: string;
-  readonly certificates: string | CertificateFiles | null;
-  readonly credentials: TlsCredentials | null;
-  readonly transport: TransportName;
-  readonly transportOptions: TransportOptions;
   readonly requestTimeoutMs: number;
   /** How long this node retries a client's call before the client should try another member. */
   readonly clientRetryMs: number;
   /** How long a node must be without a leader before it accepts an unknown node as one. */
   readonly nonMemberDelayMs: number;
   readonly logSegmentBytes: number;
-  readonly maxDataBytes: number | null;
-  /** Null for the default, which depends on the size of the file system. */
-  readonly minFreeBytes: number | null;
-  readonly shippingLane: ShippingLaneConfig;
-  readonly maxRpcMemoryBytes: number;
-  readonly maxClients: number;
+  readonly shippingLane: ShippingLaneOptions;
   readonly backup: Required<BackupSchedule> | null;
   readonly tickMs: number;
   readonly electionTimeoutMs: number;
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
-  readonly closeTimeoutMs: number;
   readonly maxEntryBytes: number;
   readonly maxAppendBytes: number;
   readonly maxInflightBytes: number;

@@ -20,7 +20,7 @@ async function open(seed: number) {
   // Use the smallest allowed queue. One command must fit even with the envelope overhead.
   const cluster = await startCluster(seed, verbose, {
     maxEntryBytes,
-    maxUncommittedBytes: maxEntryBytes,
+    tuning: { maxUncommittedBytes: maxEntryBytes },
   });
   const { transport, clock, scheduler, random } = cluster.world.process("client");
   const client = createClient(

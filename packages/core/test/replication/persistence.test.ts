@@ -139,7 +139,7 @@ it("does not read the snapshot's data when it resumes", async () => {
 
 it("skips the applied entries at a restart, until a read finds one corrupt", async () => {
   const { cluster, world, write, expectRows, resume, corrupt, follower } = await setUp(1, {
-    logSegmentBytes: 4096,
+    tuning: { logSegmentBytes: 4096 },
   });
   await write(60);
   await world.runFor(500);

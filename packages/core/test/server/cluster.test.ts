@@ -139,7 +139,7 @@ describe("a cluster of three nodes", () => {
   });
 
   it("forwards a burst of proposals that exceeds the maximum frame size", async () => {
-    const overrides = { maxEntryBytes: 64 * 1024, maxAppendBytes: 64 * 1024 };
+    const overrides = { maxEntryBytes: 64 * 1024, tuning: { maxAppendBytes: 64 * 1024 } };
     const { world, follower } = await startCluster(7, keyValueStore, overrides);
     const store = keyValueClient(follower());
     const calls = Array.from({ length: 300 }, (_, i) => store.put(`k${i}`, new Uint8Array(1024)));

@@ -320,7 +320,7 @@ describe("recovery from lost quorum", () => {
       set.wipe(...five.filter((id) => id !== survivor));
       await set.recover(5, survivor);
       // A replica that catches up then passes through each earlier membership.
-      set.options = { maxAppendBytes: 64 };
+      set.options = { tuning: { maxAppendBytes: 64 } };
       set.start(5, ...five);
       for (let step = 0; step < 12; step++) {
         await set.world.runFor(pick(2) === 0 ? pick(1_500) : pick(60));

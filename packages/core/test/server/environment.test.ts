@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { createNode, keyValueStore, readEnvironment } from "../../src/index.js";
-import { nodeOptionNames } from "../../src/server/options/resolve-options.js";
+import { createNode, keyValueStore, nodeOptionNames, readEnvironment } from "../../src/index.js";
 
 function read(variables: Record<string, string>) {
   const warn = vi.fn();
@@ -9,8 +8,10 @@ function read(variables: Record<string, string>) {
 }
 
 describe("readEnvironment", () => {
-  it("has a variable for every option", () => {
-    const names = nodeOptionNames.filter((name) => name !== "members");
+  it("has a variable for every option that cannot weaken safety", () => {
+    const names = nodeOptionNames.filter(
+      (name) => !["members", "leaseReads", "tuning"].includes(name),
+    );
     const toVariable = (name: string): string =>
       `OCTOPII_${name.replace(/[A-Z]/g, "_$&").toUpperCase()}`;
     const { options } = read(Object.fromEntries(names.map((name) => [toVariable(name), "7"])));
@@ -22,7 +23,6 @@ describe("readEnvironment", () => {
       OCTOPII_CLUSTER: "2026",
       OCTOPII_MEMBERS: "1=a:7001, 2=[::1]:7002",
       OCTOPII_MAX_ENTRY_BYTES: "1e6",
-      OCTOPII_PRE_VOTE: "false",
       OCTOPII_JOIN: "a:7001",
       OCTOPII_TRANSPORT: "tcp",
       OCTOPII_TRANSPORT_OPTIONS_IDLE_TIMEOUT_MS: "5000",
@@ -37,7 +37,6 @@ describe("readEnvironment", () => {
         { id: 2, address: "[::1]:7002" },
       ],
       maxEntryBytes: 1_000_000,
-      preVote: false,
       join: "a:7001",
       transport: "tcp",
       transportOptions: { idleTimeoutMs: 5_000, udpPayloadBytes: 1_350 },
@@ -45,22 +44,36 @@ describe("readEnvironment", () => {
     expect(warnings).toEqual([]);
   });
 
-  it.each(["PRE_VOTE", "CHECK_QUORUM", "LEASE_READS", "FORWARD_PROPOSALS", "JOIN"])(
-    "accepts false for OCTOPII_%s, and lets createNode reject other spellings",
-    (name) => {
-      const variable = `OCTOPII_${name}`;
-      expect(Object.values(read({ [variable]: "false" }).options)).toEqual([false]);
-      const members = [{ id: 1, address: "a:7001" }];
-      const base = { id: 1, cluster: "a", directory: "/a", certificates: "/b", members };
-      const create = (text: string) => () =>
-        createNode(
-          { ...base, ...read({ [variable]: text }).options },
-          { stateMachine: keyValueStore() },
-        );
-      expect(create("false")).not.toThrow();
-      for (const text of ["0", "no", "False"]) expect(create(text)).toThrow(/must be/);
-    },
-  );
+  it("accepts false for a boolean, and lets createNode reject other spellings", () => {
+    expect(read({ OCTOPII_JOIN: "false" }).options).toEqual({ join: false });
+    const members = [{ id: 1, address: "a:7001" }];
+    const base = { id: 1, cluster: "a", directory: "/a", certificates: "/b", members };
+    const create = (text: string) => () =>
+      createNode(
+        { ...base, ...read({ OCTOPII_JOIN: text }).options },
+        { stateMachine: keyValueStore() },
+      );
+    expect(create("false")).not.toThrow();
+    for (const text of ["0", "no", "False"]) expect(create(text)).toThrow(/must be/);
+  });
+
+  it.each([
+    ["OCTOPII_PRE_VOTE", "false"],
+    ["OCTOPII_CHECK_QUORUM", "false"],
+    ["OCTOPII_LEASE_READS", "true"],
+    ["OCTOPII_MAX_CLOCK_DRIFT", "0"],
+    ["OCTOPII_SYNC", "never"],
+    ["OCTOPII_TUNING", '{"preVote":false}'],
+    ["OCTOPII_TUNING_PRE_VOTE", "false"],
+  ])("ignores %s=%s with a warning, because it would weaken safety", (variable, text) => {
+    const { options, warnings } = read({ [variable]: text });
+    expect(options).toEqual({});
+    expect(warnings).toEqual([[{ variable }, expect.any(String)]]);
+  });
+
+  it("does not let a variable disable the low disk alarm", () => {
+    expect(() => read({ OCTOPII_MIN_FREE_BYTES: "0" })).toThrow(/must be a positive integer/);
+  });
 
   it("warns about a misspelled variable, but not about those of a Kubernetes service", () => {
     const { options, warnings } = read({

@@ -302,7 +302,13 @@ describe("a node's shipping lane", () => {
     const { transport } = world.process("n1", createIdentity(1));
     const make = () =>
       createNode(
-        { id: 1, cluster: "test", directory: "/data", members, shippingLane: { chunkBytes: 1 } },
+        {
+          id: 1,
+          cluster: "test",
+          directory: "/data",
+          members,
+          tuning: { shippingLane: { chunkBytes: 1 } },
+        },
         { stateMachine: keyValueStore(), transport },
       );
     expect(make).toThrow(/shippingLane\.chunkBytes must be an integer from 1024 to 4194304, not 1/);

@@ -62,8 +62,7 @@ describe("query()", () => {
 
 it("makes a follower the leader on campaign(), and ignores campaign() on the leader", async () => {
   const { world, leader, follower } = await startCluster(113, keyValueStore, {
-    checkQuorum: false,
-    preVote: false,
+    tuning: { checkQuorum: false, preVote: false },
   });
   const [old, next] = [leader(), follower()];
   old.campaign();

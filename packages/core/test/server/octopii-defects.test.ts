@@ -144,7 +144,11 @@ it("rejects a command sent as a query, without changing state", async () => {
 });
 
 describe("a snapshot", () => {
-  const overrides = { snapshotThreshold: 50, trailingEntries: 5, logSegmentBytes: 16 * 1024 };
+  const overrides = {
+    snapshotThreshold: 50,
+    trailingEntries: 5,
+    tuning: { logSegmentBytes: 16 * 1024 },
+  };
   const value = (i: number): string => `value ${i} ${"x".repeat(200)}`;
   const write = async (
     cluster: Awaited<ReturnType<typeof startCluster>>,

@@ -48,6 +48,17 @@ describe("node options", () => {
     ]);
   });
 
+  it("names `tuning` when one of its options is set outside it", () => {
+    expect(getProblems({ ...validOptions, preVote: false, logSegmentBytes: 8_192 })).toEqual([
+      "preVote is an unstable option: set it as tuning.preVote",
+      "logSegmentBytes is an unstable option: set it as tuning.logSegmentBytes",
+    ]);
+    expect(getProblems({ ...validOptions, tuning: { tickMs: 5, quiesceTicks: 50 } })).toEqual([
+      "tuning.tickMs is not an option",
+      "tuning.quiesceTicks is not an option",
+    ]);
+  });
+
   it("reports all problems in one error", () => {
     const problems = getProblems({
       id: 0,
@@ -58,11 +69,8 @@ describe("node options", () => {
         { id: 2, address: "127.0.0.1:99999" },
       ],
       listenAddress: "x",
-      electionTicks: 1,
       tickMs: -1,
-      logSegmentBytes: 1,
-      reconnectMinMs: 5,
-      reconnectMaxMs: 1,
+      tuning: { electionTicks: 1, logSegmentBytes: 1, reconnectMaxMs: 0 },
     });
     expect(problems).toEqual([
       "id must be a positive integer, not 0",
@@ -72,10 +80,10 @@ describe("node options", () => {
       'members[0].address must be host:port, not "nowhere"',
       'members[1].address must be host:port, not "127.0.0.1:99999"',
       "members[1].id 2 is listed twice",
-      "electionTicks (1) must exceed heartbeatTicks (1)",
+      "tuning.reconnectMaxMs must be a number above 0 and at most 2147483647, not 0",
+      "tuning.electionTicks (1) must exceed heartbeatTicks (1)",
       "tickMs must be a number above 0 and at most 2147483647, not -1",
-      expect.stringMatching(/^logSegmentBytes must be an integer from 4096 /),
-      "reconnectMinMs (5) must be above 0 and at most reconnectMaxMs (1)",
+      expect.stringMatching(/^tuning.logSegmentBytes must be an integer from 4096 /),
       expect.stringMatching(/^credentials are missing/),
     ]);
   });

@@ -8,7 +8,7 @@ beforeAll(() => prepareWalrus());
 
 const others = members.slice(1);
 // Force the leader to send the log in many sequential messages.
-const overrides = { maxAppendBytes: 1_000, maxInflightMessages: 1 };
+const overrides = { tuning: { maxAppendBytes: 1_000, maxInflightMessages: 1 } };
 
 function join(world: World, id: number, address: string): Node {
   const own = { ...overrides, join: "n1:7000", members: [{ id, address }] };

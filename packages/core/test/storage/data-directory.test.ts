@@ -68,7 +68,7 @@ class Harness {
       directory: "/data",
       members: [{ id: 1, address }],
       tickMs: 20,
-      logSegmentBytes: 4_096,
+      tuning: { logSegmentBytes: 4_096 },
       ...credentials,
     };
     this.node = createNode(options, {

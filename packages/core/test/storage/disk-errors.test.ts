@@ -66,7 +66,11 @@ describe.each(sweeps)(
 
     // Faults are disabled during startup, because almost no start would succeed at these rates.
     it.each(seeds)("loses no acknowledged write, seed %i", { timeout: 600_000 }, async (seed) => {
-      const overrides = { snapshotThreshold: 50, trailingEntries: 10, logSegmentBytes: 16_384 };
+      const overrides = {
+        snapshotThreshold: 50,
+        trailingEntries: 10,
+        tuning: { logSegmentBytes: 16_384 },
+      };
       const cluster = await FaultyCluster.open(
         1_000 * sweep.percent + seed,
         sweep.size,

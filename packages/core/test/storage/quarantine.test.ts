@@ -7,7 +7,7 @@ import { RestartableCluster } from "../support/restartable-cluster.js";
 beforeAll(prepareWalrus);
 
 type Image = Map<string, Uint8Array>;
-const options = { snapshotThreshold: 10, trailingEntries: 2, logSegmentBytes: 16_384 };
+const options = { snapshotThreshold: 10, trailingEntries: 2, tuning: { logSegmentBytes: 16_384 } };
 
 const find = (image: ReadonlyMap<string, Uint8Array>, pattern: RegExp): string[] =>
   [...image.keys()].filter((path) => pattern.test(path));
@@ -300,13 +300,13 @@ describe("a member with a replaced directory", () => {
   });
 
   it("does not displace a running process with the same ID", async () => {
-    const cluster = new RestartableCluster(8, { reconnectMaxMs: 200 });
+    const cluster = new RestartableCluster(8, { tuning: { reconnectMaxMs: 200 } });
     await cluster.start(1, 2, 3);
     await cluster.write(1);
     const process = cluster.world.process("twin", createIdentity(3));
     const twin = createTestNode(process, 3, keyValueStore(), [], {
       listenAddress: "twin:7000",
-      reconnectMaxMs: 200,
+      tuning: { reconnectMaxMs: 200 },
     });
     await cluster.world.runUntilSettled(twin.start());
     await cluster.world.runFor(4_000);

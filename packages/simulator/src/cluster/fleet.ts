@@ -1,4 +1,4 @@
-import type { Member, NodeStatus } from "@octopii/core";
+import { type Member, type NodeStatus, nodeOptionNames } from "@octopii/core";
 import type { SeededRandom, World } from "@octopii/testing";
 import { drawLimits } from "../plan/draw.js";
 import type { ClusterPlan } from "../plan/plan.js";
@@ -89,10 +89,13 @@ export class Fleet {
     const isSlow =
       plan.mixed && !leaseReads && electionTicks !== undefined && random.fork("pace").chance(1, 3);
     const timeouts = { electionDelayTicks, ...(isSlow && { electionTicks: 2 * electionTicks }) };
+    const options = Object.entries({ ...plan.tuning, ...own, ...timeouts });
+    const pick = (isStable: boolean): object =>
+      Object.fromEntries(options.filter(([name]) => nodeOptionNames.includes(name) === isStable));
     const member = new SimulatedMember(
       id,
       world,
-      { ...plan.tuning, ...own, ...setup, ...timeouts },
+      { ...pick(true), ...setup, tuning: pick(false) },
       source,
       observer,
     );

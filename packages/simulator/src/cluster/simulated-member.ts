@@ -364,16 +364,19 @@ export class SimulatedMember {
       requestTimeoutMs,
       // Injected stalls can outlast the default, and `close()` must finish after them.
       closeTimeoutMs: 600_000,
-      snapshotStallMs,
-      snapshotSyncMs: snapshotStallMs,
-      shippingLane,
+      tuning: {
+        snapshotStallMs,
+        snapshotSyncMs: snapshotStallMs,
+        shippingLane,
+        ...this.#setup.tuning,
+      },
     };
     const onOffer = (offer: IncomingOffer): Promise<void> => this.#observer.offered(this.id, offer);
     const listenAddress = overrides.listenAddress ?? this.address;
     const { onMessage = this.#observer.onMessage } = overrides;
     const options = {
-      ...timing,
       ...this.#setup,
+      ...timing,
       listenAddress,
       id: this.id,
       cluster: clusterName,

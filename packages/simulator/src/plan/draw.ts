@@ -1,7 +1,7 @@
 import { createRandom, type SeededRandom } from "@octopii/testing";
 import { causesDataLoss, filterCompatibleChanges } from "./kinds.js";
 import { applyOverrides, leaseSkew } from "./overrides.js";
-import type { ClusterPlan, KeptSteps, NodeTuning } from "./plan.js";
+import type { ClusterPlan, KeptSteps, PlanTuning } from "./plan.js";
 import type { Profile } from "./profiles.js";
 
 /**
@@ -81,7 +81,7 @@ export function drawPlan(
 const drawOperations = (random: SeededRandom, [least, most]: readonly [number, number]): number =>
   random.between(least, random.between(least, most));
 
-function drawTuning(random: SeededRandom): { maxClockSkew: number; tuning: NodeTuning } {
+function drawTuning(random: SeededRandom): { maxClockSkew: number; tuning: PlanTuning } {
   const leaseReads = random.chance(1, 3);
   const maxClockDrift = random.pick([0.02, 0.1, 0.3]);
   const tuning = {
@@ -102,7 +102,7 @@ function drawTuning(random: SeededRandom): { maxClockSkew: number; tuning: NodeT
 }
 
 /** Draws the limits that may differ between the nodes of one cluster. */
-export function drawLimits(random: SeededRandom): Partial<NodeTuning> {
+export function drawLimits(random: SeededRandom): Partial<PlanTuning> {
   return {
     logSegmentBytes: random.pick([4096, 16_384, 64 * 1024 * 1024]),
     maxCacheBytes: random.pick([1, 2000, 64 * 1024 * 1024]),

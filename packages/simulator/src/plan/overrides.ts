@@ -6,7 +6,7 @@ import {
   filterCompatibleChanges,
   isMembershipChange,
 } from "./kinds.js";
-import { type ClusterPlan, type KeptSteps, type NodeTuning, noBackgroundFaults } from "./plan.js";
+import { type ClusterPlan, type KeptSteps, noBackgroundFaults, type PlanTuning } from "./plan.js";
 
 /** Larger clusters test nothing new. */
 const maxNodes = 9;
@@ -59,7 +59,7 @@ function adjustFaults(
 }
 
 /** The options that differ between nodes if the plan is `mixed`. */
-const mixedNames: readonly (keyof NodeTuning)[] = [
+const mixedNames: readonly (keyof PlanTuning)[] = [
   "logSegmentBytes",
   "maxCacheBytes",
   "maxAppendBytes",
@@ -75,7 +75,7 @@ const overridesLimits = ({ tuning }: Partial<ClusterPlan>): boolean =>
 /** Makes the tick settings, lease settings and clock skew consistent. */
 function reconcileClocks(
   maxClockSkew: number,
-  drawn: NodeTuning,
+  drawn: PlanTuning,
   given: Partial<ClusterPlan>,
 ): Pick<ClusterPlan, "maxClockSkew" | "tuning"> {
   const own = defined(given.tuning ?? {});
@@ -97,9 +97,9 @@ function reconcileClocks(
 
 /** Keeps the election timeout at least twice the heartbeat interval. */
 function reconcileTicks(
-  drawn: NodeTuning,
-  { electionTicks, heartbeatTicks }: NodeTuning,
-): NodeTuning {
+  drawn: PlanTuning,
+  { electionTicks, heartbeatTicks }: PlanTuning,
+): PlanTuning {
   if (electionTicks !== undefined) return { heartbeatTicks: 1 };
   return heartbeatTicks === undefined
     ? {}
@@ -170,7 +170,7 @@ const rules: Rules<ClusterPlan> = {
 };
 
 /** Only the names are checked here. The nodes validate the values. */
-const tuningNames: Readonly<Record<keyof NodeTuning, true>> = {
+const tuningNames: Readonly<Record<keyof PlanTuning, true>> = {
   tickMs: true,
   electionTicks: true,
   heartbeatTicks: true,

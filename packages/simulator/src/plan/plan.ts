@@ -1,9 +1,9 @@
-import type { NodeOptions } from "@octopii/core";
+import type { NodeOptions, NodeTuning } from "@octopii/core";
 import type { ChangeKind, FaultKind } from "./kinds.js";
 
 /** The node options that a plan can set. */
-export type NodeTuning = Pick<
-  NodeOptions,
+export type PlanTuning = Pick<
+  NodeOptions & NodeTuning,
   | "tickMs"
   | "electionTicks"
   | "heartbeatTicks"
@@ -79,7 +79,7 @@ export interface ClusterPlan {
   readonly coreFirst: boolean;
   /** Whether the operator replaces members that have lost their logs. */
   readonly repairs: boolean;
-  readonly tuning: NodeTuning;
+  readonly tuning: PlanTuning;
   /** Whether each node draws its own limits and election timeout, as during a rolling change. */
   readonly mixed: boolean;
   readonly keep: KeptSteps;

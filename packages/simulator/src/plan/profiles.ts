@@ -9,7 +9,7 @@ import {
   repairableFaults,
   targetedFaults,
 } from "./kinds.js";
-import { type ClusterPlan, type NodeTuning, noBackgroundFaults } from "./plan.js";
+import { type ClusterPlan, noBackgroundFaults, type PlanTuning } from "./plan.js";
 
 /** The ranges from which a seed draws its plan. */
 export interface Profile {
@@ -32,7 +32,7 @@ export interface Profile {
   /** Plan values that are the same for every seed. */
   readonly fixed?: Partial<ClusterPlan>;
   /** Node options that are the same for every seed. */
-  readonly tuning?: NodeTuning;
+  readonly tuning?: PlanTuning;
 }
 
 const everything: Profile = {

@@ -20,6 +20,9 @@ const prefix = "OCTOPII_";
 const foreignPattern =
   /^(CONFIG|CLIENT_CONFIG|HTTP|INBOX|LOG_(LEVEL|JSON)|SUPERVISED|COMMAND|NODE_VERSION|(BENCH|CONFORMANCE|TEST|LOCK|FENCING)_\w+)$|(^|_)(SERVICE_(HOST|PORT)\w*|PORT(_\d+_\w+)?)$/;
 
+/** The options that can weaken a safety guarantee, which a stray variable must not do. */
+const unreadableNames = ["tuning", "leaseReads"];
+
 /** The options whose values stay text, even if they look like a number. */
 const textPattern = /(^|_)(CLUSTER|DIRECTORY|CERTIFICATES|NAME)$/;
 
@@ -28,7 +31,11 @@ const textPattern = /(^|_)(CLUSTER|DIRECTORY|CERTIFICATES|NAME)$/;
  * `transportOptions.idleTimeoutMs` is `OCTOPII_TRANSPORT_OPTIONS_IDLE_TIMEOUT_MS`, and `members` is
  * `OCTOPII_MEMBERS=1=a:7001,2=b:7001`. An empty variable counts as unset. `createNode` validates
  * the values.
- * @throws {CoreError} `CONFIGURATION_INVALID` if `OCTOPII_ID` or `OCTOPII_MEMBERS` is malformed.
+ *
+ * No variable turns off a safety mechanism: `tuning` and `leaseReads` have none, and
+ * `OCTOPII_MIN_FREE_BYTES` cannot be 0.
+ * @throws {CoreError} `CONFIGURATION_INVALID` if `OCTOPII_ID`, `OCTOPII_MEMBERS` or
+ *   `OCTOPII_MIN_FREE_BYTES` is malformed.
  */
 export function readEnvironment(settings: EnvironmentOptions = {}): Partial<NodeOptions> {
   checkOptions("readEnvironment()", settings, {
@@ -37,7 +44,8 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
     logger: withMethods("a logger", "warn"),
   });
   const { variables = process.env, names = [], logger } = settings;
-  const known = new Map([...nodeOptionNames, ...names].map((name) => [toSnakeCase(name), name]));
+  const readable = [...nodeOptionNames, ...names].filter((name) => !unreadableNames.includes(name));
+  const known = new Map(readable.map((name) => [toSnakeCase(name), name]));
   const options: Record<string, unknown> = {};
   for (const [variable, raw] of Object.entries(variables)) {
     const text = raw?.trim();
@@ -59,7 +67,7 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
 
 /** Whether an option is an object, with one variable for each field. */
 const isGroup = (path: string): boolean =>
-  /^(CREDENTIALS|TRANSPORT_OPTIONS|SHIPPING_LANE|DISCOVERY|BACKUPS?|TASKS)$/.test(path);
+  /^(CREDENTIALS|TRANSPORT_OPTIONS|DISCOVERY|BACKUP|TASKS)$/.test(path);
 
 const toSnakeCase = (name: string): string => name.replace(/[A-Z]/g, "_$&").toUpperCase();
 
@@ -68,8 +76,8 @@ const toCamelCase = (path: string): string =>
 
 function parseValue(path: string, text: string): unknown {
   if (path === "MEMBERS") return text.split(",").map(parseMember);
-  if (path === "ID" && !/^[1-9]\d*$/.test(text))
-    throw configurationError([`OCTOPII_ID must be a positive integer, not "${text}"`]);
+  if ((path === "ID" || path === "MIN_FREE_BYTES") && !/^[1-9]\d*$/.test(text))
+    throw configurationError([`${prefix}${path} must be a positive integer, not "${text}"`]);
   if (textPattern.test(path)) return text;
   if (text === "true" || text === "false") return text === "true";
   return Number.isNaN(Number(text)) ? text : Number(text);

@@ -1,15 +1,18 @@
 import {
+  anObject,
+  anything,
   integer,
   maxTimerMs,
+  type OptionTable,
   OptionValidator,
   oneOf,
   optional,
+  positive,
   type Rules,
   rule,
   text,
 } from "@octopii/common";
 import {
-  type RaftCoreConfig,
   type RaftNodeOptions,
   raftCoreDefaults,
   raftNodeDefaults,
@@ -28,74 +31,76 @@ import {
   type Member,
   type NodeConfig,
   type NodeOptions,
-  raftOnlyOptions,
+  type OwnConfig,
+  raftOnlyOptionNames,
+  raftOptionNames,
 } from "../../types/node-options.js";
 import { deriveMembers, resolveDiscovery } from "../bootstrap/replica.js";
-
-/** Half of the default election timeout, so that a member that returns is dialed within one. */
-const defaultReconnectMaxMs = 500;
-
-/** The options that are not passed on to Raft. */
-const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true> = {
-  id: true,
-  cluster: true,
-  directory: true,
-  members: true,
-  join: true,
-  discovery: true,
-  listenAddress: true,
-  certificates: true,
-  credentials: true,
-  transport: true,
-  transportOptions: true,
-  logSegmentBytes: true,
-  maxDataBytes: true,
-  minFreeBytes: true,
-  shippingLane: true,
-  maxRpcMemoryBytes: true,
-  maxClients: true,
-  backup: true,
-  reconnectMinMs: true,
-  reconnectMaxMs: true,
-  closeTimeoutMs: true,
-};
 
 const memberRules: Rules<Member> = {
   id: integer(1),
   address: rule("host:port", (value) => isAddress(value, 1)),
 };
 
-const backupRules: Rules<BackupSchedule> = {
-  directory: text("a path"),
-  intervalMs: optional(integer(1, maxTimerMs)),
-  keep: optional(integer(1)),
-};
+const certificatesRule = rule(
+  "a directory, or the paths certificate, privateKey and authorities",
+  (value) => {
+    const { certificate, privateKey, authorities } = Object(value) as Record<string, unknown>;
+    const paths = typeof value === "string" ? [value] : [certificate, privateKey, authorities];
+    return paths.every((path) => typeof path === "string" && path !== "");
+  },
+);
 
-const rules: Partial<Rules<NodeOptions>> = {
-  id: memberRules.id,
-  cluster: text("1 to 63 of a-z, 0-9 and -", /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/),
-  join: optional(
+/** The options that are not passed on to Raft. A function below validates those of `anything`. */
+const table: OptionTable<OwnConfig & Pick<NodeOptions, "join" | "discovery" | "backup">> = {
+  id: [undefined, memberRules.id],
+  cluster: [undefined, text("1 to 63 of a-z, 0-9 and -", /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/)],
+  directory: [undefined, text("a path")],
+  members: [[], anything],
+  discovery: [undefined, anything],
+  join: [
+    false,
     rule(
       "true, false, or a member's host:port",
       (value) => typeof value === "boolean" || isAddress(value, 1),
     ),
-  ),
-  directory: text("a path"),
-  certificates: optional(
-    rule("a directory, or the paths certificate, privateKey and authorities", (value) => {
-      const { certificate, privateKey, authorities } = Object(value) as Record<string, unknown>;
-      const paths = typeof value === "string" ? [value] : [certificate, privateKey, authorities];
-      return paths.every((path) => typeof path === "string" && path !== "");
-    }),
-  ),
-  maxDataBytes: optional(integer(1)),
-  minFreeBytes: optional(integer(0)),
-  maxRpcMemoryBytes: optional(integer(2 ** 20, 2 ** 40)),
-  closeTimeoutMs: optional(integer(1, maxTimerMs)),
-  maxClients: optional(integer(1, 500_000)),
-  transport: optional(oneOf("auto", "quic", "tcp")),
-  listenAddress: optional(rule("host:port", (value) => isAddress(value, 0))),
+  ],
+  listenAddress: [undefined, optional(rule("host:port", (value) => isAddress(value, 0)))],
+  certificates: [null, certificatesRule],
+  credentials: [null, anything],
+  transport: ["auto", oneOf("auto", "quic", "tcp")],
+  transportOptions: [{}, anything],
+  maxDataBytes: [null, integer(1)],
+  minFreeBytes: [null, integer(0)],
+  maxRpcMemoryBytes: [rpcDefaults.maxMemoryBytes, integer(2 ** 20, 2 ** 40)],
+  maxClients: [2_048, integer(1, 500_000)],
+  backup: [undefined, anything],
+  closeTimeoutMs: [8_000, integer(1, maxTimerMs)],
+  tuning: [{}, anObject],
 };
+
+const backupTable: OptionTable<Required<BackupSchedule>> = {
+  directory: [undefined, text("a path")],
+  intervalMs: [3_600_000, integer(1, maxTimerMs)],
+  keep: [24, integer(1)],
+};
+
+/** The `tuning` options that are not passed on to Raft. Their own packages validate the first two. */
+const tuningTable: OptionTable<
+  Pick<NodeConfig, "logSegmentBytes" | "shippingLane" | "reconnectMaxMs">
+> = {
+  logSegmentBytes: [walrusDefaults.segmentBytes, anything],
+  shippingLane: [{}, anything],
+  reconnectMaxMs: [500, positive(maxTimerMs)],
+};
+
+/** The names of all {@link NodeOptions}, for programs that read them from a configuration file. */
+export const nodeOptionNames: readonly string[] = [...Object.keys(table), ...raftOptionNames];
+
+const raftTuningNames = Object.keys({ ...raftCoreDefaults, ...raftNodeDefaults }).filter(
+  (name) => ![...nodeOptionNames, ...raftOnlyOptionNames].includes(name),
+);
+const tuningNames = [...Object.keys(tuningTable), ...raftTuningNames];
 
 /**
  * Validates the options and fills in defaults.
@@ -106,92 +111,88 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     throw configurationError(["options must be an object with id, cluster, directory and members"]);
   const discovery = given.discovery === undefined ? null : resolveDiscovery(given.discovery);
   const options = { ...given, ...(discovery && deriveMembers(discovery)) };
-  validateNodeOptions(options, given, hasTransport);
-  const raft = { ...raftCoreDefaults, ...pickRaftOptions(options) };
-  const { requestTimeoutMs, tickMs } = resolveRaftNodeOptions(options);
-  const address = options.members.find(({ id }) => id === options.id)?.address ?? "";
-  return {
-    id: options.id,
-    cluster: options.cluster,
-    directory: options.directory,
-    members: [...options.members].sort((a, b) => a.id - b.id),
-    join: options.join !== undefined && options.join !== false,
-    discovery,
-    seedAddress: typeof options.join === "string" ? options.join : null,
-    address,
-    listenAddress: options.listenAddress ?? address,
-    certificates: options.certificates ?? null,
-    credentials: options.credentials ?? null,
-    transport: options.transport ?? "auto",
-    transportOptions: { ...options.transportOptions },
-    requestTimeoutMs,
-    // An election is usually over by then.
-    nonMemberDelayMs: 5 * raft.electionTicks * tickMs,
-    tickMs,
-    electionTimeoutMs: raft.electionTicks * tickMs,
-    clientRetryMs: 2 * raft.electionTicks * tickMs,
-    logSegmentBytes: options.logSegmentBytes ?? walrusDefaults.segmentBytes,
-    maxDataBytes: options.maxDataBytes ?? null,
-    minFreeBytes: options.minFreeBytes ?? null,
-    shippingLane: resolveShippingLaneOptions(options.shippingLane),
-    maxRpcMemoryBytes: options.maxRpcMemoryBytes ?? rpcDefaults.maxMemoryBytes,
-    maxClients: options.maxClients ?? 2_048,
-    backup: options.backup === undefined ? null : resolveBackupSchedule(options.backup),
-    reconnectMinMs: options.reconnectMinMs ?? 100,
-    reconnectMaxMs:
-      options.reconnectMaxMs ?? Math.max(options.reconnectMinMs ?? 100, defaultReconnectMaxMs),
-    closeTimeoutMs: options.closeTimeoutMs ?? 8_000,
-    maxEntryBytes: raft.maxEntryBytes,
-    maxAppendBytes: raft.maxAppendBytes,
-    maxInflightBytes: raft.maxInflightBytes,
-    raft: addEnvelopeOverhead(options, raft),
-  };
-}
-
-/** @param given - The options before those that `discovery` stands for were added. */
-function validateNodeOptions(
-  options: NodeOptions,
-  given: NodeOptions,
-  hasTransport: boolean,
-): asserts options is NodeOptions & Pick<NodeConfig, "id" | "members"> {
-  const validator = new OptionValidator()
-    .rejectUnknown(options, {
-      ...ownOptions,
-      ...Object.fromEntries(raftNames.map((name) => [name, true])),
-    })
-    .check(options, rules);
+  const validator = new OptionValidator();
+  const [, rest] = split(options, [...raftOptionNames, ...tuningNames]);
+  const own = validator.resolve(table, rest);
   for (const name of ["id", "members", "join"] as const)
-    if (given.discovery !== undefined && given[name] !== undefined)
+    if (discovery !== null && given[name] !== undefined)
       validator.add(name, "cannot be combined with discovery, which derives it");
-  validateMembers(options, validator);
-  if (options.backup !== undefined)
-    validator
-      .rejectUnknown(options.backup, backupRules, "backup.")
-      .check({ ...options.backup }, backupRules, "backup.");
+  validateMembers(own, validator);
+  const backup =
+    own.backup === undefined ? null : validator.resolve(backupTable, own.backup, "backup.");
   validateTransportOptions(options, hasTransport, validator);
-  validator
-    .include(() => resolveRaftCoreOptions(pickRaftOptions(options)))
-    .include(() => resolveRaftNodeOptions(pickRaftOptions(options)))
-    .include(
-      () => resolveWalrusOptions({ directory: "log", segmentBytes: options.logSegmentBytes }),
-      () => "logSegmentBytes",
-    )
-    .include(
-      () => resolveShippingLaneOptions(options.shippingLane),
-      (name) => `shippingLane.${name}`,
-    );
-  const { reconnectMinMs = 100, reconnectMaxMs = Math.max(reconnectMinMs, defaultReconnectMaxMs) } =
-    options;
-  if (!(reconnectMinMs > 0) || !(reconnectMaxMs >= reconnectMinMs))
-    validator.add(
-      "reconnectMinMs",
-      `(${reconnectMinMs}) must be above 0 and at most reconnectMaxMs (${reconnectMaxMs})`,
-    );
+  const { raft, ...tuning } = resolveTuning(options, validator);
   validateCertificateOptions(options, hasTransport, validator);
   validator.throwIfInvalid(
     "node",
     (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
   );
+  const raftConfig = { ...raftCoreDefaults, ...raftNodeDefaults, ...raft };
+  const { tickMs, maxEntryBytes } = raftConfig;
+  const electionTimeoutMs = raftConfig.electionTicks * tickMs;
+  const address = own.members.find(({ id }) => id === own.id)?.address ?? "";
+  // Raft's limit includes the envelope, so that `maxEntryBytes` applies to the command alone.
+  const maxEnvelopeBytes = maxEntryBytes + maxEnvelopeOverheadBytes;
+  return {
+    ...own,
+    ...tuning,
+    members: [...own.members].sort((a, b) => a.id - b.id),
+    join: own.join !== false,
+    discovery,
+    seedAddress: typeof own.join === "string" ? own.join : null,
+    address,
+    listenAddress: options.listenAddress ?? address,
+    backup,
+    requestTimeoutMs: raftConfig.requestTimeoutMs,
+    // An election is usually over by then.
+    nonMemberDelayMs: 5 * electionTimeoutMs,
+    tickMs,
+    electionTimeoutMs,
+    clientRetryMs: 2 * electionTimeoutMs,
+    reconnectMinMs: Math.min(100, tuning.reconnectMaxMs),
+    maxEntryBytes,
+    maxAppendBytes: raftConfig.maxAppendBytes,
+    maxInflightBytes: raftConfig.maxInflightBytes,
+    raft: {
+      ...raft,
+      maxEntryBytes: maxEnvelopeBytes,
+      maxUncommittedBytes: Math.max(raftConfig.maxUncommittedBytes, maxEnvelopeBytes),
+    },
+  };
+}
+
+/** Returns the options in `names` that are set, and the options that are not in `names`. */
+function split(options: object, names: readonly string[]): [object, object] {
+  const entries = Object.entries(options);
+  return [
+    Object.fromEntries(entries.filter(([name, one]) => names.includes(name) && one !== undefined)),
+    Object.fromEntries(entries.filter(([name]) => !names.includes(name))),
+  ];
+}
+
+/** Resolves `tuning`, and collects Raft's options from both levels. */
+function resolveTuning(options: NodeOptions, validator: OptionValidator) {
+  for (const name of Object.keys(split(options, tuningNames)[0]))
+    validator.add(name, `is an unstable option: set it as tuning.${name}`);
+  const [raftTuning, rest] = split(
+    anObject.accepts(options.tuning) ? { ...options.tuning } : {},
+    raftTuningNames,
+  );
+  const tuning = validator.resolve(tuningTable, rest, "tuning.");
+  const raft: RaftNodeOptions = { ...split(options, raftOptionNames)[0], ...raftTuning };
+  const toPath = (name: string): string => (tuningNames.includes(name) ? `tuning.${name}` : name);
+  validator
+    .include(() => resolveRaftCoreOptions(raft), toPath)
+    .include(() => resolveRaftNodeOptions(raft), toPath)
+    .include(
+      () => resolveWalrusOptions({ directory: "log", segmentBytes: tuning.logSegmentBytes }),
+      () => "tuning.logSegmentBytes",
+    )
+    .include(
+      () => resolveShippingLaneOptions(tuning.shippingLane),
+      (name) => `tuning.shippingLane.${name}`,
+    );
+  return { ...tuning, raft };
 }
 
 function validateCertificateOptions(
@@ -235,7 +236,7 @@ function validateTransportOptions(
   validator.rejectUnknown(transportOptions, allowed, "transportOptions.");
 }
 
-function validateMembers(options: NodeOptions, validator: OptionValidator): void {
+function validateMembers(options: OwnConfig, validator: OptionValidator): void {
   if (!Array.isArray(options.members) || options.members.length === 0) {
     validator.add("members", "must list at least this node");
     return;
@@ -250,42 +251,3 @@ function validateMembers(options: NodeOptions, validator: OptionValidator): void
   if (memberRules.id.accepts(options.id) && !members.some(({ id }) => id === options.id))
     validator.add("members", `must include this node, ${options.id}`);
 }
-
-function resolveBackupSchedule({
-  directory,
-  intervalMs = 3_600_000,
-  keep = 24,
-}: BackupSchedule): Required<BackupSchedule> {
-  return { directory, intervalMs, keep };
-}
-
-const raftNames = [...Object.keys(raftCoreDefaults), ...Object.keys(raftNodeDefaults)].filter(
-  (name) => !raftOnlyOptions.some((one) => one === name),
-);
-
-function pickRaftOptions(options: NodeOptions): RaftNodeOptions {
-  return Object.fromEntries(
-    Object.entries(options).filter(
-      ([name, value]) => raftNames.includes(name) && value !== undefined,
-    ),
-  );
-}
-
-/**
- * Adds the envelope overhead to Raft's limits, so that `maxEntryBytes` applies to the command
- * alone.
- */
-function addEnvelopeOverhead(
-  options: NodeOptions,
-  { maxEntryBytes, maxUncommittedBytes }: RaftCoreConfig,
-): RaftNodeOptions {
-  const bytes = maxEntryBytes + maxEnvelopeOverheadBytes;
-  return {
-    ...pickRaftOptions(options),
-    maxEntryBytes: bytes,
-    maxUncommittedBytes: Math.max(maxUncommittedBytes, bytes),
-  };
-}
-
-/** The names of all node options. */
-export const nodeOptionNames: readonly string[] = [...Object.keys(ownOptions), ...raftNames];
