@@ -7,14 +7,13 @@ import { partialFile } from "./formats/partial-file.js";
 import { raftMessages } from "./formats/raft-messages.js";
 import { lmdbDirectory, storeBackup, storeDirectory } from "./formats/store-directories.js";
 import { transportFrames } from "./formats/transport-frames.js";
-import { journal, wal } from "./formats/wal.js";
+import { wal } from "./formats/wal.js";
 
 /** All formats, by the name of their fixture directory. */
 export const formats: Readonly<Record<string, Format>> = {
   certificates,
   "core-client": coreClient,
   "core-directories": coreDirectories,
-  journal,
   "lane-transfer": laneTransfer,
   "lmdb-directory": lmdbDirectory,
   "member-messages": memberMessages,

@@ -19,23 +19,12 @@ export {
   createClient,
 } from "./client/client.js";
 export {
-  type Counter,
-  type CounterClient,
-  counter,
-  counterClient,
-} from "./machines/counter.js";
-export {
   type KeyPageOptions,
   type KeyValueClient,
   keyValueClient,
 } from "./machines/key-value/key-value-client.js";
 export type { KeyPage } from "./machines/key-value/key-value-codec.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
-export {
-  type WalBacked,
-  type WalBackedOptions,
-  walBacked,
-} from "./machines/wal-backed/wal-backed.js";
 export {
   createNetworkFaults,
   type LinkFaults,

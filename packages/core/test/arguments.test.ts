@@ -1,14 +1,12 @@
 import { createManualTime, createMemoryNetwork, createMemoryTransport } from "@octopii/testing";
 import { expect, test } from "vitest";
 import {
-  counter,
-  counterClient,
   createClient,
   createNetworkFaults,
   createNode,
   createRuntime,
   keyValueClient,
-  walBacked,
+  keyValueStore,
 } from "../src/index.js";
 
 const bytes = new Uint8Array(1);
@@ -16,7 +14,7 @@ const transport = createMemoryTransport(createMemoryNetwork(createManualTime().s
   identity: { name: "n", cluster: "c", nodeId: 1 },
 });
 const options = { id: 1, cluster: "c", directory: "/n", members: [{ id: 1, address: "a:1" }] };
-const node = () => createNode(options, { stateMachine: counter(), transport });
+const node = () => createNode(options, { stateMachine: keyValueStore(), transport });
 const client = () => createClient({ addresses: ["a:1"] }, { transport });
 
 /** Passes a value that the types forbid. */
@@ -25,7 +23,7 @@ const wrong = (value: unknown): never => value as never;
 test.each<[string, () => unknown]>([
   [
     "dependencies.logger must be a logger",
-    () => createNode(options, { stateMachine: counter(), logger: wrong(String) }),
+    () => createNode(options, { stateMachine: keyValueStore(), logger: wrong(String) }),
   ],
   ["options.timeout is unknown", () => node().propose(bytes, wrong({ timeout: 5 }))],
   [
@@ -48,9 +46,7 @@ test.each<[string, () => unknown]>([
   ["options must be an object, not null", () => client().query(bytes, wrong(null))],
   ["address must be host:port", () => client().status(wrong(undefined))],
   ["node ID must be a positive integer, got 2n", () => client().promote(wrong(2n))],
-  ["target must be a node, client or session", () => keyValueClient(wrong(counter()))],
-  ["amount must be a number", () => counterClient(node()).add(wrong("1"))],
-  ["wal must be an open log", () => walBacked(counter(), wrong("data/log"))],
+  ["target must be a node, client or session", () => keyValueClient(wrong(keyValueStore()))],
   ["members must be an array", () => createNetworkFaults().partition(wrong(2))],
   ["options.deadlineMs must be a number", () => createRuntime().close({ deadlineMs: wrong("5") })],
   ["result of defineWorkerTask()", () => createRuntime().run(wrong(String), 1)],

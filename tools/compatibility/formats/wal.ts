@@ -1,6 +1,5 @@
-/** A write-ahead log on its own, and as the journal of `walBacked`. */
+/** A write-ahead log on its own. */
 import assert from "node:assert/strict";
-import { counter, walBacked } from "../../../packages/core/src/index.js";
 import type { SimulatedProcess } from "../../../packages/testing/src/index.js";
 import { openWalrus } from "../../../packages/walrus/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
@@ -49,24 +48,5 @@ export const wal: Format = {
       ]);
       assert.deepEqual([...log.cursors("orders")], [["billing", 5]]);
       assert.equal(await log.append("orders", encodeText("new")), 10);
-    }),
-};
-
-export const journal: Format = {
-  record: () =>
-    simulate(async (world) => {
-      const process = spawn(world, 1);
-      const machine = await walBacked(counter(), await open(process));
-      machine.apply(encodeText("40"), { index: 1, term: 1 });
-      await machine.compact?.(1);
-      machine.apply(encodeText("2"), { index: 2, term: 1 });
-      await machine.sync();
-      return copyDisk(process);
-    }),
-  verify: (files) =>
-    simulate(async (world) => {
-      const inner = counter();
-      const machine = await walBacked(inner, await open(spawn(world, 1, files)));
-      assert.deepEqual([machine.appliedIndex, inner.value], [2, 42]);
     }),
 };

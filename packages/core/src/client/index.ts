@@ -7,7 +7,6 @@
  */
 
 export { readCertificateDirectory } from "@octopii/certificates";
-export { type CounterClient, counterClient } from "../machines/counter.js";
 export {
   type KeyPageOptions,
   type KeyValueClient,

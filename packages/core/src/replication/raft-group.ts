@@ -9,7 +9,6 @@ import {
 } from "@octopii/raft";
 import type { Walrus } from "@octopii/walrus";
 import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
-import { withCompactionHook } from "../storage/snapshots/compaction-hook.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
@@ -106,9 +105,7 @@ export class RaftGroup {
     observer: RaftGroupObserver,
   ): Promise<RaftGroup> {
     const { network, clock, scheduler, random, logger, background } = host;
-    const snapshots = background.trackSnapshots(
-      withCompactionHook(host.snapshots, (index) => machine.compact?.(index)),
-    );
+    const snapshots = background.trackSnapshots(host.snapshots);
     const alarms = new Alarms(logger, (event) => observer.onEvent(event));
     let raft: RaftNode<ApplyResult> | null = null;
     const checkpointer: Checkpointer | null =

@@ -32,7 +32,7 @@ export interface QueryOptions extends CallOptions {
   /**
    * Lets a client also send the query to another member if the first is silent for
    * `connectTimeoutMs`. Set it only for cheap queries: a member that is running an expensive one is
-   * silent too. Default: false; true in `keyValueClient` and `counterClient`.
+   * silent too. Default: false; true in `keyValueClient`.
    */
   readonly hedge?: boolean;
 }

@@ -80,11 +80,6 @@ export interface StateMachine {
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**
-   * Called after the log up to `index` has been replaced by a durable snapshot. Any side data kept
-   * for those entries can be deleted. A throw stops the node.
-   */
-  compact?(index: number): void | Promise<void>;
-  /**
    * Resets to the initial state. Called when the node starts, and when the state is rebuilt without
    * a snapshot. Only a state machine that persists its own state needs it, because Raft restores
    * the snapshot and replays the log.

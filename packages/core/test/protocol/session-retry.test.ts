@@ -1,12 +1,13 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { CoreError, counter, counterClient, createClient, Rejection } from "../../src/index.js";
+import { CoreError, createClient, Rejection } from "../../src/index.js";
 import { decodeEnvelope } from "../../src/protocol/envelope.js";
 import { RetryTimers } from "../../src/protocol/retry-timers.js";
 import { openSession } from "../../src/protocol/session.js";
 import { unwrapResult } from "../../src/replication/apply-result.js";
 import { maxResults, SessionTable } from "../../src/replication/session-table.js";
 import { bytes, members, startCluster } from "../support/cluster.js";
+import { counter, counterClient } from "../support/counter.js";
 
 beforeAll(() => prepareWalrus());
 

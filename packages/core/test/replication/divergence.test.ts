@@ -1,15 +1,13 @@
-import { openWalrus, prepareWalrus } from "@octopii/walrus";
+import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
   type Alarm,
-  counter,
   type Node,
   type NodeOptions,
   Rejection,
   type Restorable,
   recoverCluster,
   type StateMachine,
-  walBacked,
 } from "../../src/index.js";
 import {
   bytes,
@@ -20,6 +18,7 @@ import {
   type TestCluster,
   text,
 } from "../support/cluster.js";
+import { counter } from "../support/counter.js";
 import { getOutcome } from "../support/promises.js";
 
 beforeAll(() => prepareWalrus());
@@ -314,28 +313,6 @@ describe("replicas that agree", () => {
     expect(
       text(await world.runUntilSettled((cluster.nodes[id - 1] as Node).query(bytes("")))),
     ).toBe("3");
-  });
-
-  it("raises no alarm for a state machine that resumes from its own journal", async () => {
-    const cluster = await start(counter);
-    const { world, nodes, events } = cluster;
-    const { id } = cluster.follower();
-    for (const takesSnapshot of [false, true, false]) {
-      world.process(`n${id}`).crash();
-      const process = world.process(`n${id}`).restart();
-      const { fileSystem, clock, scheduler, random } = process;
-      const wal = await world.runUntilSettled(
-        openWalrus({ directory: "/journal" }, { fileSystem, clock, scheduler, random }),
-      );
-      const machine = await world.runUntilSettled(walBacked(counter(), wal));
-      const node = createTestNode(process, id, machine, events[id - 1], compacting);
-      nodes[id - 1] = node;
-      await world.runUntilSettled(node.start());
-      await write(cluster, "1", "invalid", "2");
-      await expectNoAlarmEvents(cluster);
-      expect(machine.digest?.()).toBe(text(machine.query(bytes(""))));
-      if (takesSnapshot) await world.runUntilSettled(node.snapshot());
-    }
   });
 
   it("raises no alarm after recoverCluster()", async () => {

@@ -4,14 +4,9 @@
  */
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import {
-  type Counter,
-  counter,
-  counterClient,
-  keyValueClient,
-  type Node,
-} from "../../src/index.js";
+import { keyValueClient, type Node } from "../../src/index.js";
 import { startCluster, text } from "../support/cluster.js";
+import { type Counter, counter, counterClient } from "../support/counter.js";
 import { FaultyCluster } from "../support/faulty-cluster.js";
 
 beforeAll(() => prepareWalrus());

@@ -1,8 +1,6 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
-  counter,
-  counterClient,
   createClient,
   keyValueClient,
   type Replicated,
@@ -17,6 +15,7 @@ import {
   startCluster,
   type TestCluster,
 } from "../support/cluster.js";
+import { counter, counterClient } from "../support/counter.js";
 import { getOutcome } from "../support/promises.js";
 
 beforeAll(() => prepareWalrus());
@@ -145,7 +144,7 @@ describe("a node with another state machine", () => {
     await world.runUntilSettled(node.start());
     await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
     await world.runFor(3_000);
-    expect(node.status()).toMatchObject({ lastIndex: 0, stateMachine: "octopii.counter" });
+    expect(node.status()).toMatchObject({ lastIndex: 0, stateMachine: "counter" });
     expect(warnings).toContainEqual(expect.stringContaining("state machines with different names"));
   });
 });

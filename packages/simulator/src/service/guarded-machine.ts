@@ -27,7 +27,6 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
     "backPressure",
     "snapshot",
     "restore",
-    "compact",
     "reset",
   ] as const;
   return {
@@ -44,8 +43,7 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
  */
 export function guardStateMachine(machine: StateMachine, observer: MachineObserver): StateMachine {
   const guard = new Guard(observer);
-  const { digest, snapshot, restore, backPressure, compact, reset, getDataBytes, mayGrow } =
-    machine;
+  const { digest, snapshot, restore, backPressure, reset, getDataBytes, mayGrow } = machine;
   return {
     apply: (command, context) =>
       guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
@@ -64,9 +62,6 @@ export function guardStateMachine(machine: StateMachine, observer: MachineObserv
     }),
     ...(backPressure && {
       backPressure: () => guard.call("backPressure", () => backPressure.call(machine)),
-    }),
-    ...(compact && {
-      compact: (index) => guard.call("compact", () => compact.call(machine, index)),
     }),
     ...(reset && { reset: () => guard.call("reset", () => reset.call(machine)) }),
   };

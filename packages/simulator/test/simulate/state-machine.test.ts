@@ -72,8 +72,8 @@ describe("concurrent runs", () => {
   it("attributes unhandled rejections and marks to the right run", async () => {
     const listeners = process.listenerCount("unhandledRejection");
     const [stray, marked] = await Promise.all([
-      run(() => ({ compact: () => void Promise.resolve().then(oops) })),
-      run(() => ({ compact: () => sometimes("tidied up") })),
+      run(() => ({ reset: () => void Promise.resolve().then(oops) })),
+      run(() => ({ reset: () => sometimes("tidied up") })),
     ]);
     expect(stray.failure?.message).toMatch(
       /^unhandled rejection: seed 1: TypeError: oops\n.*state-machine\.test/,
@@ -92,7 +92,7 @@ describe("state machine checks without a model", () => {
         async *snapshot() {
           yield await Promise.resolve(account.query());
         },
-        compact: async () => undefined,
+        reset: async () => undefined,
       }),
       { comparesSnapshots: true },
     );
@@ -104,7 +104,7 @@ describe("state machine checks without a model", () => {
     ["apply", () => ({ apply: oops })],
     ["query", () => ({ query: oops })],
     ["restore", () => ({ restore: async () => oops() })],
-    ["compact", () => ({ compact: async () => oops() })],
+    ["reset", () => ({ reset: async () => oops() })],
     [
       "snapshot",
       (account) => ({ snapshot: () => (account.balance > 0 ? oops() : account.snapshot()) }),
@@ -132,7 +132,7 @@ describe("state machine checks without a model", () => {
       "restore",
       (account) => ({ restore: (chunks) => account.restore(chunks).then(() => sleep(1)) }),
     ],
-    ["compact", () => ({ compact: () => sleep(1) })],
+    ["reset", () => ({ reset: () => sleep(1) })],
     [
       "snapshot",
       (account) => ({

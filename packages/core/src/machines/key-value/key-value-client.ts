@@ -1,8 +1,6 @@
-import { anObject, checkArgument } from "@octopii/common";
+import { anObject, checkArgument, rule } from "@octopii/common";
 import type { CallOptions, QueryOptions } from "../../types/call-options.js";
 import type { Replicated } from "../../types/replicated.js";
-import { addressTo } from "../address-to.js";
-import { aTarget } from "../target-rule.js";
 import {
   decodeFound,
   decodeKeyPage,
@@ -44,12 +42,21 @@ export interface KeyValueClient<Options extends CallOptions = CallOptions> {
   keys(prefix?: string, options?: QueryOptions): Promise<string[]>;
 }
 
+/**
+ * Accepts a node, client or session. A read-only target needs no `propose()`. A state machine also
+ * has `query()`, so it is recognized by `apply()`.
+ */
+const aTarget = rule("a node, client or session", (value) => {
+  const target = value as { query?: unknown; apply?: unknown } | null | undefined;
+  return typeof target?.query === "function" && target.apply === undefined;
+});
+
 /** Creates a client for a cluster whose state machine is `keyValueStore()`. */
 export function keyValueClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): KeyValueClient<Options> {
   checkArgument("keyValueClient()", "target", target, aTarget);
-  const named = addressTo(target, keyValueStoreName);
+  const named = addressToStore(target);
   const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
     checkArgument("keyPage()", "options", options, anObject);
     const { after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
@@ -90,3 +97,20 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
 }
 
 const flag = (bytes: Uint8Array): boolean => bytes[0] === 1;
+
+/** Returns a view of `target` that passes the store's name with every call. */
+function addressToStore<Options extends CallOptions>(
+  target: Replicated<Options>,
+): Replicated<Options> {
+  const named = { stateMachine: keyValueStoreName };
+  const withName = <Given extends CallOptions>(options: Given | undefined): Given => {
+    if (options === undefined) return named as Given;
+    // The target reports options of the wrong type.
+    if (!anObject.accepts(options) || options instanceof AbortSignal) return options;
+    return { ...options, ...named };
+  };
+  return {
+    propose: (command, options) => target.propose(command, withName(options)),
+    query: (request, options) => target.query(request, withName(options)),
+  };
+}

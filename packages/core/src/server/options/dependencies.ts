@@ -193,16 +193,7 @@ export function validateDependencies(dependencies: NodeDependencies, hasQuota: b
 
 function validateStateMachine(machine: Partial<StateMachine>): string[] {
   const problems = (
-    [
-      "digest",
-      "snapshot",
-      "restore",
-      "compact",
-      "reset",
-      "backPressure",
-      "getDataBytes",
-      "mayGrow",
-    ] as const
+    ["digest", "snapshot", "restore", "reset", "backPressure", "getDataBytes", "mayGrow"] as const
   )
     .filter((method) => machine[method] !== undefined && typeof machine[method] !== "function")
     .map((method) => `stateMachine.${method} must be a function, got ${typeof machine[method]}`);
