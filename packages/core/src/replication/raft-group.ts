@@ -45,11 +45,6 @@ export interface RaftGroupHost {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
-  /** Represents the replica and its snapshot writes as tasks of the node's runtime. */
-  readonly background: {
-    trackReplica(onEvent: (event: NodeEvent) => void): (event: NodeEvent) => void;
-    trackSnapshots(storage: SnapshotStorage): SnapshotStorage;
-  };
   /**
    * Checks that the log has not shrunk, and durably records the WAL's ID in the data directory.
    * Awaited before the group can vote.
@@ -104,8 +99,7 @@ export class RaftGroup {
     host: RaftGroupHost,
     observer: RaftGroupObserver,
   ): Promise<RaftGroup> {
-    const { network, clock, scheduler, random, logger, background } = host;
-    const snapshots = background.trackSnapshots(host.snapshots);
+    const { snapshots, network, clock, scheduler, random, logger } = host;
     const alarms = new Alarms(logger, (event) => observer.onEvent(event));
     let raft: RaftNode<ApplyResult> | null = null;
     const checkpointer: Checkpointer | null =
@@ -143,7 +137,7 @@ export class RaftGroup {
     );
     await (checkpointer?.open(host.stateDirectory) ?? replicated.initialize());
     const stateMachine = { ...replicated.forRaft(), resume: () => loader.resumePoint };
-    let onEvent = (event: NodeEvent): void => {
+    const onEvent = (event: NodeEvent): void => {
       observer.onEvent(event);
       if (event.type === "logDiverged") checkDivergence(raft, alarms);
     };
@@ -151,14 +145,12 @@ export class RaftGroup {
       { id: config.id, configuration: createInitialConfiguration(config), recoverIfEmpty: true },
       { storage, snapshots, network, stateMachine, clock, scheduler, random, logger },
       config.raft,
-      (event) => onEvent(event),
+      onEvent,
     ).catch(async (error: unknown) => {
       // Report the original error, not a failure to close.
       await checkpointer?.close(false).catch(() => undefined);
       throw error;
     });
-    // Only now, because a failed attempt to open must leave no task behind.
-    onEvent = background.trackReplica(onEvent);
     checkDivergence(raft, alarms);
     return new RaftGroup(raft, replicated, addressBook, alarms, storage, checkpointer);
   }

@@ -411,7 +411,7 @@ class ClusterNode extends AdminBase implements Node {
     if (await settlesWithin(this.#shutDown(), config.closeTimeoutMs, dependencies.scheduler))
       return;
     // Stops the timers. The files are closed later, if the disk recovers.
-    void dependencies.background.close();
+    void dependencies.closeTasks();
     const message = `Node ${config.id} did not close within ${config.closeTimeoutMs} ms: the disk or the state machine does not respond. ${config.directory} may still be locked. Check the disk and end the process; acknowledged writes are safe.`;
     throw new CoreError("OCTOPII_CORE_CLOSE_TIMEOUT", message, { outcome: "unknown" });
   }
@@ -432,7 +432,7 @@ class ClusterNode extends AdminBase implements Node {
     await this.#starting?.catch(() => undefined);
     const { lane, dependencies } = this.#context;
     await lane.close();
-    await (this.#running ?? dependencies.background).close();
+    await (this.#running?.close() ?? dependencies.closeTasks());
   }
 
   /** A node that may not vote yet still forwards requests, if it knows a leader. */

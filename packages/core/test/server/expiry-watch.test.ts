@@ -36,7 +36,7 @@ it("warns twice a day until the certificate is replaced, and stops with its task
   const watch = new ExpiryWatch(await issue(1), {
     clock: time.clock,
     logger,
-    background: { tasks },
+    tasks,
   });
   await settle();
   expect(runtime.tasks()).toEqual([

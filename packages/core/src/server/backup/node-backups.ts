@@ -78,7 +78,7 @@ export class NodeBackups {
     if (backup === null) return;
     const run = (task: TaskContext): Promise<void> => this.#runSchedule(backup, task);
     const options = { name: "backups", onClose: "cancel", signal: this.#stopping.signal } as const;
-    this.#context.dependencies.background.tasks.spawn(run, options);
+    this.#context.dependencies.tasks.spawn(run, options);
   }
 
   /** Cancels the schedule. Call it before the node rejects calls, which would fail a backup. */

@@ -15,7 +15,7 @@ export function startJoining(
 ): void {
   const { seedAddress, discovery } = context.config;
   const spawn = (name: string, run: (task: TaskContext) => Promise<void>): void =>
-    void context.dependencies.background.tasks.spawn(run, { name, onClose: "cancel" });
+    void context.dependencies.tasks.spawn(run, { name, onClose: "cancel" });
   if (seedAddress !== null)
     spawn("join", (task) => joinCluster(context, running, seedAddress, task, onFailure));
   if (discovery !== null)

@@ -43,7 +43,7 @@ const envelopeBytes = 64 * 1024;
  */
 export async function openNode(context: NodeContext): Promise<RunningNode> {
   const { config, dependencies, lane } = context;
-  const closers: (() => unknown)[] = [() => dependencies.background.close(), () => lane.close()];
+  const closers: (() => unknown)[] = [dependencies.closeTasks, () => lane.close()];
   try {
     const loaded = { ...context, config: await loadCertificates(config, dependencies.fileSystem) };
     const directory = createDataDirectory(loaded, dependencies.stateMachine.name ?? "");
@@ -87,7 +87,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       { close: () => closeGroupAndNetwork(config, group, rpc, links) },
       wal,
       { close: () => directory.drain() },
-      dependencies.background,
+      { close: dependencies.closeTasks },
     ];
     return {
       transport,
@@ -192,7 +192,7 @@ async function openGroup(
   snapshots: FileSnapshotStorage,
 ): Promise<RaftGroup> {
   const { config, dependencies, events } = context;
-  const { stateMachine, clock, scheduler, random, logger, background, onEvent } = dependencies;
+  const { stateMachine, clock, scheduler, random, logger, onEvent } = dependencies;
   await snapshots.prepare();
   const host = {
     wal,
@@ -208,7 +208,6 @@ async function openGroup(
     scheduler,
     random,
     logger,
-    background,
     stateDirectory: `${config.directory}/state`,
     getLogScope: () => directory.logScope,
     recordLog: async (lastIndex: number) => {

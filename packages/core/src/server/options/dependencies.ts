@@ -30,13 +30,13 @@ import {
 } from "@octopii/system";
 import type { NetworkFaults } from "../../network/raft/network-faults.js";
 import type { MessageTap } from "../../network/raft/tap-network.js";
-import type { Runtime } from "../../runtime/runtime.js";
+import { createRuntime, type Runtime } from "../../runtime/runtime.js";
+import type { TaskGroup } from "../../runtime/task-group.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeEvent } from "../../types/events.js";
 import type { Authorize } from "../../types/operation.js";
 import type { StateMachine } from "../../types/state-machine.js";
 import { isStateMachineName } from "../../types/state-machine-name.js";
-import { Background } from "../lifecycle/background.js";
 
 /** The objects and callbacks that a node uses. Only `stateMachine` is required. */
 export interface NodeDependencies {
@@ -121,7 +121,10 @@ export interface ResolvedDependencies {
   readonly remoteProposals: boolean;
   readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
   readonly faults: NetworkFaults | null;
-  readonly background: Background;
+  /** The node's timers and its periodic work, such as scheduled backups. */
+  readonly tasks: TaskGroup;
+  /** Cancels the tasks and timers, and closes the runtime if the node owns it. */
+  readonly closeTasks: () => Promise<void>;
 }
 
 const dependencyNames: Record<keyof NodeDependencies, true> = {
@@ -222,20 +225,17 @@ export function resolveDependencies(
   { id }: { id: NodeId },
   closeNode: () => Promise<void>,
 ): ResolvedDependencies {
-  const { runtime } = provided;
-  const clock = runtime?.clock ?? provided.clock ?? systemClock;
+  const { clock = systemClock, scheduler = systemScheduler } = provided;
   const logger = adaptLogger(provided.logger ?? createDefaultLogger(id, printToStderr));
-  const background = new Background(
-    id,
-    { ...provided, clock, scheduler: provided.scheduler ?? systemScheduler, logger },
-    closeNode,
-  );
+  // The private runtime has no worker threads, so it needs neither piscina nor closing.
+  const runtime = provided.runtime ?? createRuntime({ workers: 0 }, { clock, scheduler, logger });
+  const tasks = runtime.group(`node ${id}`, { beforeClose: closeNode });
   return {
     stateMachine: provided.stateMachine,
     transport: provided.transport ?? null,
     fileSystem: provided.fileSystem ?? nodeFileSystem,
-    clock,
-    scheduler: background.tasks.scheduler,
+    clock: runtime.clock,
+    scheduler: tasks.scheduler,
     random: provided.random ?? systemRandom,
     resolveHost: provided.resolveHost ?? systemResolveHost,
     logger,
@@ -247,6 +247,11 @@ export function resolveDependencies(
     remoteProposals: provided.remoteProposals ?? true,
     beforeClose: provided.beforeClose ?? null,
     faults: provided.faults ?? null,
-    background,
+    tasks,
+    closeTasks: async () => {
+      await tasks.close();
+      // A runtime that is already closing waits for this node, so awaiting it would deadlock.
+      if (provided.ownsRuntime === true && runtime.state === "open") await runtime.close();
+    },
   };
 }

@@ -13,7 +13,7 @@ const intervalMs = 2_000;
 export interface ReloadDependencies {
   readonly fileSystem: FileSystem;
   readonly logger: Logger;
-  readonly background: { readonly tasks: TaskGroup };
+  readonly tasks: TaskGroup;
 }
 
 /**
@@ -42,7 +42,7 @@ export async function loadCertificates(
  */
 export function reloadCertificates(
   config: NodeConfig,
-  { fileSystem, logger, background }: ReloadDependencies,
+  { fileSystem, logger, tasks }: ReloadDependencies,
   replace: (credentials: TlsCredentials) => Promise<void>,
 ): Task<never> {
   const { certificates } = config;
@@ -67,7 +67,7 @@ export function reloadCertificates(
       lastError = error;
     }
   };
-  return background.tasks.spawn(
+  return tasks.spawn(
     async ({ sleep, signal }) => {
       for (;;) {
         await sleep(intervalMs);

@@ -13,7 +13,7 @@ const intervalMs = 12 * 60 * 60 * 1000;
 export interface ExpiryWatchDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly background: { readonly tasks: TaskGroup };
+  readonly tasks: TaskGroup;
 }
 
 /** Periodically checks the node's certificate, and warns before and after it expires. */
@@ -38,8 +38,8 @@ export class ExpiryWatch {
   }
 
   #start(certificate: string): Task<never> {
-    const { clock, logger, background } = this.#dependencies;
-    return background.tasks.spawn(
+    const { clock, logger, tasks } = this.#dependencies;
+    return tasks.spawn(
       async ({ sleep }) => {
         for (;;) {
           const { state, message, remainingMs } = checkValidity(certificate, { clock });
