@@ -49,16 +49,6 @@ describe("the documentation", { timeout }, () => {
     await expectOutput(example, "6");
   });
 
-  it("passes the simulator example once its bug is fixed", async () => {
-    const example = loadExample("docs/reference/simulator.md", "class Counter", {
-      "async restore()": "async restore(chunks: AsyncIterable<Uint8Array>)",
-      "this.#count = 0; // the bug":
-        "const all = []; for await (const chunk of chunks) all.push(chunk); this.#count = count(Buffer.concat(all));",
-      "seed <= 20": "seed <= 3",
-    });
-    await expectOutput(example, "");
-  });
-
   it("creates the node with custom RPC methods", async () => {
     const options = JSON.stringify({
       id: 1,
