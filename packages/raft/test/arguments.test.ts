@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { leaveJoint } from "../src/configuration/changer.js";
 import {
   decodeMessages,
   emptyConfiguration,
@@ -7,7 +6,6 @@ import {
   listMembers,
   openRaftNode,
 } from "../src/index.js";
-import { majorityVoteResult } from "../src/quorum/majority.js";
 
 const identity = { id: 1, configuration: emptyConfiguration };
 
@@ -23,8 +21,6 @@ test.each<[string, () => unknown]>([
   ],
   ["storage must be a log storage", () => inspectGroup(wrong(undefined))],
   ["configuration must be a configuration", () => listMembers(wrong({ voters: [1] }))],
-  ["membership must be a membership", () => leaveJoint(wrong(emptyConfiguration), 1)],
-  ["getVote must be a function", () => majorityVoteResult([1], wrong(new Map()))],
   ["frame must be a Uint8Array", () => decodeMessages(wrong("frame"))],
 ])("rejects a wrong argument with: %s", async (message, call) => {
   await expect(async () => call()).rejects.toThrow(message);

@@ -5,7 +5,7 @@ import {
   majorityVoteResult,
   unboundedIndex,
   type VoteResult,
-} from "../../../packages/raft/src/quorum/index.js";
+} from "../../../packages/raft/src/quorum.js";
 import type { Directive } from "../data-driven.js";
 
 /** The parsed arguments of a quorum directive. */

@@ -107,7 +107,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
   },
   {
     name: "treat half of the voters as a majority",
-    file: "packages/raft/src/quorum/majority.ts",
+    file: "packages/raft/src/quorum.ts",
     patches: [{ find: "return (count >> 1) + 1;", replace: "return (count + 1) >> 1;" }],
     tests: ["quorum", "property/log"],
     profile: "swarm",

@@ -4,7 +4,7 @@ import type { Mutant } from "../mutant.js";
 export const raftMembershipMutants: readonly Mutant[] = [
   {
     name: "commit with only the incoming quorum",
-    file: "packages/raft/src/quorum/joint.ts",
+    file: "packages/raft/src/quorum.ts",
     patches: [{ find: "return Math.min(incoming, outgoing);", replace: "return incoming;" }],
     tests: ["quorum", "property/membership"],
     profile: "swarm",
@@ -22,7 +22,7 @@ export const raftMembershipMutants: readonly Mutant[] = [
   },
   {
     name: "elect a leader with only the incoming quorum",
-    file: "packages/raft/src/quorum/joint.ts",
+    file: "packages/raft/src/quorum.ts",
     patches: [
       {
         find: 'if (votersOutgoing.length === 0 || incoming === "lost") return incoming;',

@@ -133,7 +133,7 @@ export const raftNodeMutants: readonly Mutant[] = [
   },
   {
     name: "decode an invalid boolean",
-    file: "packages/raft/src/wire/message-codec.ts",
+    file: "packages/raft/src/wire/byte-reader.ts",
     patches: [
       {
         find: "if (value > 1) throw new MalformedBytes(",

@@ -1,13 +1,14 @@
-import { aUint8Array, checkArgument } from "@octopii/common";
-import { aChange } from "./argument-rules.js";
-import { ByteReader, ByteWriter, type DecodeOutcome, malformed, unknownVersion } from "./bytes.js";
+import { anObject, aUint8Array, checkArgument } from "@octopii/common";
+import { type ByteReader, MalformedBytes } from "../wire/byte-reader.js";
+import { ByteWriter } from "../wire/byte-writer.js";
+import { type DecodeOutcome, decodeRecord } from "./bytes.js";
 import {
   type ConfigurationChange,
+  changeTypes,
   type MemberChange,
-  type MemberChangeType,
   maxChangeContextBytes,
   maxConfigurationChanges,
-  type Transition,
+  transitions,
   validateConfigurationChange,
 } from "./change.js";
 
@@ -33,23 +34,6 @@ import {
 const version = 1;
 const headerBytes = 4;
 const stepBytes = 12;
-const recordName = "configuration change";
-
-const transitionCodes: Readonly<Record<Transition, number>> = { auto: 0, implicit: 1, explicit: 2 };
-const transitionsByCode: readonly (Transition | undefined)[] = ["auto", "implicit", "explicit"];
-const typeCodes: Readonly<Record<MemberChangeType, number>> = {
-  addVoter: 1,
-  addLearner: 2,
-  removeNode: 3,
-  updateNode: 4,
-};
-const typesByCode: readonly (MemberChangeType | undefined)[] = [
-  undefined,
-  "addVoter",
-  "addLearner",
-  "removeNode",
-  "updateNode",
-];
 
 /**
  * Encodes a change as the data of a `configuration` entry.
@@ -57,23 +41,24 @@ const typesByCode: readonly (MemberChangeType | undefined)[] = [
  *   {@link validateConfigurationChange} first.
  */
 export function encodeConfigurationChange(change: ConfigurationChange): Uint8Array {
-  checkArgument("encodeConfigurationChange()", "change", change, aChange);
+  checkArgument("encodeConfigurationChange()", "change", change, anObject);
   const problem = validateConfigurationChange(change);
   if (problem !== null) throw new RangeError(problem.message);
   let length = headerBytes;
   for (const { context } of change.changes) length += stepBytes + (context?.length ?? 0);
-  const writer = new ByteWriter(length);
+  const bytes = new Uint8Array(length);
+  const writer = new ByteWriter(bytes);
   writer.u8(version);
-  writer.u8(transitionCodes[change.transition]);
+  writer.u8(transitions.indexOf(change.transition));
   writer.u16(change.changes.length);
   for (const { type, nodeId, context } of change.changes) {
     writer.u64(nodeId);
-    writer.u8(typeCodes[type]);
+    writer.u8(changeTypes.indexOf(type) + 1);
     writer.u8(context === undefined ? 0 : 1);
     writer.u16(context?.length ?? 0);
-    if (context !== undefined) writer.raw(context);
+    if (context !== undefined) writer.bytes(context);
   }
-  return writer.bytes;
+  return bytes;
 }
 
 /**
@@ -82,44 +67,24 @@ export function encodeConfigurationChange(change: ConfigurationChange): Uint8Arr
  */
 export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<ConfigurationChange> {
   checkArgument("decodeConfigurationChange()", "bytes", bytes, aUint8Array);
-  const reader = new ByteReader(bytes);
-  if (reader.remaining < 1) return malformed(recordName, "the record is empty");
-  const found = reader.u8();
-  if (found !== version) return unknownVersion(recordName, found);
-  if (bytes.length < headerBytes)
-    return malformed(recordName, `${bytes.length} bytes is shorter than the header`);
-  const transitionCode = reader.u8();
-  const transition = transitionsByCode[transitionCode];
-  if (transition === undefined)
-    return malformed(recordName, `unknown transition ${transitionCode}`);
-  const count = reader.u16();
-  if (count > maxConfigurationChanges)
-    return malformed(recordName, `${count} steps exceed the limit of ${maxConfigurationChanges}`);
-  const changes: MemberChange[] = [];
-  for (let read = 0; read < count; read++) {
-    const step = readStep(reader);
-    if (typeof step === "string")
-      return malformed(recordName, `step ${read + 1} of ${count} ${step}`);
-    changes.push(step);
-  }
-  return reader.remaining === 0
-    ? { accepted: true, value: { transition, changes } }
-    : malformed(recordName, `${reader.remaining} bytes follow the last step`);
+  return decodeRecord(bytes, "configuration change", version, (reader) => {
+    const transition = transitions[reader.u8()];
+    if (transition === undefined) throw new MalformedBytes("unknown transition");
+    const length = reader.u16();
+    if (length > maxConfigurationChanges)
+      throw new MalformedBytes(`${length} steps exceed the limit of ${maxConfigurationChanges}`);
+    return { transition, changes: Array.from({ length }, () => readStep(reader)) };
+  });
 }
 
-/** @returns the step, or a description of the problem. */
-function readStep(reader: ByteReader): MemberChange | string {
-  if (reader.remaining < stepBytes) return "is truncated";
+function readStep(reader: ByteReader): MemberChange {
   const nodeId = reader.u64();
-  if (!Number.isSafeInteger(nodeId)) return "has a node id that is not a safe integer";
-  const typeCode = reader.u8();
-  const type = typesByCode[typeCode];
-  if (type === undefined) return `has unknown type ${typeCode}`;
-  const hasContext = reader.u8();
+  const type = changeTypes[reader.u8() - 1];
+  if (type === undefined) throw new MalformedBytes("unknown change type");
+  const hasContext = reader.boolean();
   const length = reader.u16();
-  if (hasContext > 1 || (hasContext === 0 && length > 0)) return "has an invalid context flag";
-  if (length > maxChangeContextBytes)
-    return `has a context of ${length} bytes, more than ${maxChangeContextBytes}`;
-  if (length > reader.remaining) return "has a truncated context";
-  return hasContext === 0 ? { type, nodeId } : { type, nodeId, context: reader.raw(length) };
+  const maxLength = hasContext ? maxChangeContextBytes : 0;
+  if (length > maxLength)
+    throw new MalformedBytes(`a context has ${length} bytes, more than ${maxLength}`);
+  return hasContext ? { type, nodeId, context: reader.bytes(length) } : { type, nodeId };
 }

@@ -1,6 +1,4 @@
-import { anObject, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { aChange } from "./argument-rules.js";
 import { type ConfigChangeError, createChangeError } from "./change-error.js";
 import { isNodeId } from "./validate.js";
 
@@ -62,27 +60,26 @@ export type ChangeRoute =
 
 /** Classifies a change; see {@link Transition}. */
 export function getChangeRoute(change: ConfigurationChange): ChangeRoute {
-  checkArgument("getChangeRoute()", "change", change, aChange);
   if (change.transition !== "auto")
     return { kind: "enterJoint", autoLeave: change.transition === "implicit" };
   if (change.changes.length === 0) return { kind: "leaveJoint" };
   return change.changes.length === 1 ? { kind: "simple" } : { kind: "enterJoint", autoLeave: true };
 }
 
-const transitions: readonly string[] = ["auto", "implicit", "explicit"] satisfies Transition[];
-const changeTypes: readonly string[] = [
+/** The encoding depends on the order of these two lists, so only append to them. */
+export const transitions: readonly Transition[] = ["auto", "implicit", "explicit"];
+export const changeTypes: readonly MemberChangeType[] = [
   "addVoter",
   "addLearner",
   "removeNode",
   "updateNode",
-] satisfies MemberChangeType[];
+];
 
 /**
  * Checks a change's types, ids and limits, independently of the current membership.
  * @returns null if it can be encoded, otherwise the first problem.
  */
 export function validateConfigurationChange(change: ConfigurationChange): ConfigChangeError | null {
-  checkArgument("validateConfigurationChange()", "change", change, anObject);
   if (!transitions.includes(change.transition))
     return createChangeError(
       "unknownChange",

@@ -1,8 +1,6 @@
-import { aNumber, anArray, boolean, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { failInvariant } from "../assert.js";
 import type { Index } from "../types.js";
-import { aChange, aConfiguration, aMembership } from "./argument-rules.js";
 import {
   type ConfigurationChange,
   getChangeRoute,
@@ -30,8 +28,6 @@ export function restoreMembership(
   configuration: Configuration,
   lastIndex: Index,
 ): MembershipOutcome {
-  checkArgument("restoreMembership()", "configuration", configuration, aConfiguration);
-  checkArgument("restoreMembership()", "lastIndex", lastIndex, aNumber);
   const problem = validateConfiguration(configuration);
   if (problem !== null) return { accepted: false, rejection: problem };
   return finish(emptyMembership, new MembershipBuilder({ configuration, progress: [] }), lastIndex);
@@ -46,9 +42,6 @@ export function applyConfigurationChange(
   lastIndex: Index,
   change: ConfigurationChange,
 ): MembershipOutcome {
-  checkArgument("applyConfigurationChange()", "membership", membership, aMembership);
-  checkArgument("applyConfigurationChange()", "lastIndex", lastIndex, aNumber);
-  checkArgument("applyConfigurationChange()", "change", change, aChange);
   const problem = validateConfigurationChange(change);
   if (problem !== null) return { accepted: false, rejection: problem };
   const route = getChangeRoute(change);
@@ -67,9 +60,6 @@ export function simpleChange(
   lastIndex: Index,
   changes: readonly MemberChange[],
 ): MembershipOutcome {
-  checkArgument("simpleChange()", "membership", membership, aMembership);
-  checkArgument("simpleChange()", "lastIndex", lastIndex, aNumber);
-  checkArgument("simpleChange()", "changes", changes, anArray);
   const { configuration } = membership;
   const builder = createBuilder(membership, changes);
   if (!(builder instanceof MembershipBuilder)) return { accepted: false, rejection: builder };
@@ -102,10 +92,6 @@ export function enterJoint(
   changes: readonly MemberChange[],
   autoLeave: boolean,
 ): MembershipOutcome {
-  checkArgument("enterJoint()", "membership", membership, aMembership);
-  checkArgument("enterJoint()", "lastIndex", lastIndex, aNumber);
-  checkArgument("enterJoint()", "changes", changes, anArray);
-  checkArgument("enterJoint()", "autoLeave", autoLeave, boolean);
   const builder = createBuilder(membership, changes);
   if (!(builder instanceof MembershipBuilder)) return { accepted: false, rejection: builder };
   if (isJoint(membership.configuration))
@@ -125,8 +111,6 @@ export function enterJoint(
  * learners.
  */
 export function leaveJoint(membership: Membership, lastIndex: Index): MembershipOutcome {
-  checkArgument("leaveJoint()", "membership", membership, aMembership);
-  checkArgument("leaveJoint()", "lastIndex", lastIndex, aNumber);
   const builder = createBuilder(membership, []);
   if (!(builder instanceof MembershipBuilder)) return { accepted: false, rejection: builder };
   if (!isJoint(membership.configuration))

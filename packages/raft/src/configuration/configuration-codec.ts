@@ -1,8 +1,14 @@
 import { aUint8Array, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { aConfiguration } from "./argument-rules.js";
-import { ByteReader, ByteWriter, type DecodeOutcome, malformed, unknownVersion } from "./bytes.js";
-import { type Configuration, maxConfigurationMembers } from "./configuration.js";
+import { type ByteReader, MalformedBytes } from "../wire/byte-reader.js";
+import { ByteWriter } from "../wire/byte-writer.js";
+import { type DecodeOutcome, decodeRecord } from "./bytes.js";
+import {
+  aConfiguration,
+  type Configuration,
+  maxConfigurationMembers,
+  memberLists,
+} from "./configuration.js";
 import { validateConfiguration } from "./validate.js";
 
 /**
@@ -18,7 +24,6 @@ import { validateConfiguration } from "./validate.js";
 const version = 1;
 const headerBytes = 10;
 const autoLeaveFlag = 1;
-const recordName = "membership configuration";
 
 /**
  * Encodes a configuration for snapshots and storage.
@@ -28,56 +33,37 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   checkArgument("encodeConfiguration()", "configuration", configuration, aConfiguration);
   const problem = validateConfiguration(configuration);
   if (problem !== null) throw new RangeError(problem.message);
-  const lists = [
-    configuration.voters,
-    configuration.votersOutgoing,
-    configuration.learners,
-    configuration.learnersNext,
-  ];
+  const lists = memberLists.map((name) => configuration[name]);
   const ids = lists.flat();
-  const writer = new ByteWriter(headerBytes + 8 * ids.length);
+  const bytes = new Uint8Array(headerBytes + 8 * ids.length);
+  const writer = new ByteWriter(bytes);
   writer.u8(version);
   writer.u8(configuration.autoLeave ? autoLeaveFlag : 0);
   for (const list of lists) writer.u16(list.length);
   for (const id of ids) writer.u64(id);
-  return writer.bytes;
+  return bytes;
 }
 
 /** Decodes and validates a configuration. Never throws. The result does not reference `bytes`. */
 export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configuration> {
   checkArgument("decodeConfiguration()", "bytes", bytes, aUint8Array);
-  const reader = new ByteReader(bytes);
-  if (reader.remaining < 1) return malformed(recordName, "the record is empty");
-  const found = reader.u8();
-  if (found !== version) return unknownVersion(recordName, found);
-  if (bytes.length < headerBytes)
-    return malformed(recordName, `${bytes.length} bytes is shorter than the header`);
-  const flags = reader.u8();
-  if ((flags & ~autoLeaveFlag) !== 0) return malformed(recordName, `unknown flags ${flags}`);
-  const counts = [reader.u16(), reader.u16(), reader.u16(), reader.u16()] as const;
-  const total = counts[0] + counts[1] + counts[2] + counts[3];
-  if (Math.max(...counts) > maxConfigurationMembers)
-    return malformed(recordName, `a list is longer than ${maxConfigurationMembers} members`);
-  if (reader.remaining !== 8 * total)
-    return malformed(
-      recordName,
-      `expected ${8 * total} bytes for ${total} ids, found ${reader.remaining}`,
-    );
-  const configuration: Configuration = {
-    voters: readIds(reader, counts[0]),
-    votersOutgoing: readIds(reader, counts[1]),
-    learners: readIds(reader, counts[2]),
-    learnersNext: readIds(reader, counts[3]),
-    autoLeave: flags === autoLeaveFlag,
-  };
-  const problem = validateConfiguration(configuration);
-  return problem === null
-    ? { accepted: true, value: configuration }
-    : { accepted: false, rejection: problem };
+  const decoded = decodeRecord(bytes, "membership configuration", version, readConfiguration);
+  const problem = decoded.accepted ? validateConfiguration(decoded.value) : null;
+  return problem === null ? decoded : { accepted: false, rejection: problem };
 }
 
-function readIds(reader: ByteReader, count: number): NodeId[] {
-  const ids: NodeId[] = [];
-  for (let read = 0; read < count; read++) ids.push(reader.u64());
-  return ids;
+function readConfiguration(reader: ByteReader): Configuration {
+  const flags = reader.u8();
+  if ((flags & ~autoLeaveFlag) !== 0) throw new MalformedBytes(`unknown flags ${flags}`);
+  const counts = [reader.u16(), reader.u16(), reader.u16(), reader.u16()] as const;
+  if (Math.max(...counts) > maxConfigurationMembers)
+    throw new MalformedBytes(`a list is longer than ${maxConfigurationMembers} members`);
+  const readIds = (length: number): NodeId[] => Array.from({ length }, () => reader.u64());
+  return {
+    voters: readIds(counts[0]),
+    votersOutgoing: readIds(counts[1]),
+    learners: readIds(counts[2]),
+    learnersNext: readIds(counts[3]),
+    autoLeave: flags === autoLeaveFlag,
+  };
 }

@@ -1,6 +1,5 @@
-import { checkArgument } from "@octopii/common";
+import { checkArgument, type Rule, rule } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { aConfiguration } from "./argument-rules.js";
 
 /**
  * The members of a group and their roles, as stored in snapshots. Immutable. Each list is ascending
@@ -24,6 +23,17 @@ export interface Configuration {
   readonly autoLeave: boolean;
 }
 
+/** The lists of a {@link Configuration}, in the order in which they are encoded. */
+export const memberLists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
+
+/** Checks the shape of a configuration, but not the ids in it. */
+export const aConfiguration: Rule = rule(
+  "a configuration such as { ...emptyConfiguration, voters: [1, 2, 3] }",
+  (value) =>
+    memberLists.every((name) => Array.isArray(Object(value)[name])) &&
+    typeof Object(value).autoLeave === "boolean",
+);
+
 /** The configuration of a node that has neither bootstrapped nor joined a group. */
 export const emptyConfiguration: Configuration = {
   voters: [],
@@ -44,10 +54,7 @@ export function isJoint(configuration: Configuration): boolean {
   return configuration.votersOutgoing.length > 0;
 }
 
-/**
- * Returns all members, ascending and without duplicates.
- * @internal
- */
+/** Returns all members, ascending and without duplicates. */
 export function listMembers(configuration: Configuration): NodeId[] {
   checkArgument("listMembers()", "configuration", configuration, aConfiguration);
   const { voters, votersOutgoing, learners } = configuration;
@@ -62,7 +69,6 @@ export function ascending(a: NodeId, b: NodeId): number {
 
 /** Formats a configuration for logs and error messages. */
 export function describeConfiguration(configuration: Configuration): string {
-  checkArgument("describeConfiguration()", "configuration", configuration, aConfiguration);
   const { voters, votersOutgoing, learners, learnersNext } = configuration;
   const part = (name: string, ids: readonly NodeId[]): string[] =>
     ids.length === 0 ? [] : [`${name} ${ids.join(" ")}`];

@@ -20,12 +20,14 @@ export {
   simpleChange,
 } from "./changer.js";
 export {
+  aConfiguration,
   type Configuration,
   describeConfiguration,
   emptyConfiguration,
   isJoint,
   listMembers,
   maxConfigurationMembers,
+  memberLists,
 } from "./configuration.js";
 export { decodeConfiguration, encodeConfiguration } from "./configuration-codec.js";
 export type { MemberProgress, Membership, MembershipOutcome } from "./membership.js";

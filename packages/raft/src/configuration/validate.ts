@@ -1,11 +1,11 @@
-import { checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { aConfiguration } from "./argument-rules.js";
 import { type ConfigChangeError, createChangeError } from "./change-error.js";
-import { type Configuration, isJoint, maxConfigurationMembers } from "./configuration.js";
-
-const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
-type List = (typeof lists)[number];
+import {
+  type Configuration,
+  isJoint,
+  maxConfigurationMembers,
+  memberLists,
+} from "./configuration.js";
 
 /** Whether `id` is a valid node id: a safe integer above 0. */
 export function isNodeId(id: number): boolean {
@@ -17,8 +17,7 @@ export function isNodeId(id: number): boolean {
  * @returns null if it is valid, as {@link emptyConfiguration} is, otherwise the first problem.
  */
 export function validateConfiguration(configuration: Configuration): ConfigChangeError | null {
-  checkArgument("validateConfiguration()", "configuration", configuration, aConfiguration);
-  for (const name of lists) {
+  for (const name of memberLists) {
     const problem = checkList(configuration, name);
     if (problem !== null) return problem;
   }
@@ -39,7 +38,10 @@ function tooManyMembers(members: number): ConfigChangeError {
   );
 }
 
-function checkList(configuration: Configuration, name: List): ConfigChangeError | null {
+function checkList(
+  configuration: Configuration,
+  name: (typeof memberLists)[number],
+): ConfigChangeError | null {
   const ids = configuration[name];
   if (ids.length > maxConfigurationMembers) return tooManyMembers(ids.length);
   let previous = 0;

@@ -6,12 +6,8 @@
  */
 
 export type { ConformanceCase } from "./case.js";
-export type {
-  LogStorageFactory,
-  LogStorageFixture,
-  LogStorageSuiteOptions,
-} from "./log-storage/options.js";
-export { testLogStorage } from "./log-storage/suite.js";
+export type { LogStorageFactory, LogStorageFixture } from "./log-storage/harness.js";
+export { type LogStorageSuiteOptions, testLogStorage } from "./log-storage/suite.js";
 export {
   createMemoryLogStorage,
   type MemoryLogStorage,
@@ -26,9 +22,5 @@ export {
   createMemorySnapshotStorage,
   type MemorySnapshotStorage,
 } from "./memory/memory-snapshot-storage.js";
-export type {
-  SnapshotStorageFactory,
-  SnapshotStorageFixture,
-  SnapshotStorageSuiteOptions,
-} from "./snapshot-storage/options.js";
-export { testSnapshotStorage } from "./snapshot-storage/suite.js";
+export type { SnapshotStorageFactory, SnapshotStorageFixture } from "./snapshot-storage/harness.js";
+export { type SnapshotStorageSuiteOptions, testSnapshotStorage } from "./snapshot-storage/suite.js";

@@ -11,7 +11,7 @@ import {
   type MembershipOutcome,
   restoreMembership,
 } from "../configuration/index.js";
-import { majorityVoteResult } from "../quorum/index.js";
+import { majorityVoteResult } from "../quorum.js";
 import type { Entry, Index } from "../types.js";
 import type { ChangeRejection, ChangeRequest } from "./input-output.js";
 import type { RaftState } from "./raft-state.js";

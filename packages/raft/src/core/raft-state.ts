@@ -4,7 +4,7 @@ import { type Configuration, listMembers } from "../configuration/index.js";
 import type { RaftLog } from "../log/raft-log.js";
 import type { Message, PreVote } from "../messages.js";
 import type { RaftCoreConfig } from "../options.js";
-import { jointCommittedIndex, jointVoteResult, type VoteResult } from "../quorum/index.js";
+import { jointCommittedIndex, jointVoteResult, type VoteResult } from "../quorum.js";
 import type { DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
 import {
   divergedIndex,

@@ -1,4 +1,4 @@
-import { validateConfiguration } from "../configuration/index.js";
+import { memberLists, validateConfiguration } from "../configuration/index.js";
 import {
   type ApplyProgress,
   forwardRejections,
@@ -16,8 +16,6 @@ import type { Entry, EntryKind, Index, SnapshotMetadata, Term } from "../types.j
 
 /** No real group reaches this index or term. Accepting more could exhaust the safe integers. */
 const highest = 2 ** 52;
-
-const nodeLists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 /** A term or an index. */
@@ -159,7 +157,7 @@ function isSnapshot(snapshot: SnapshotMetadata): boolean {
   if (!isObject(snapshot) || !isObject(snapshot.configuration)) return false;
   const { index, term, configuration } = snapshot;
   if (
-    !nodeLists.every((name) => isNodeList(configuration[name])) ||
+    !memberLists.every((name) => isNodeList(configuration[name])) ||
     typeof configuration.autoLeave !== "boolean"
   )
     return false;

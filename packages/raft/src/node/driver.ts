@@ -1,4 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
+import { appendItem } from "../append-item.js";
 import type {
   ApplyRange,
   ChangeResult,
@@ -21,13 +22,12 @@ import type {
 import type { DropReason } from "../trace.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import type { Applier } from "./applier.js";
+import { maxHoldMs, yieldPeriodically } from "./async-iterables.js";
 import { CommitDelay } from "./commit-delay.js";
 import type { Inbox } from "./inbox.js";
 import type { ResolvedDependencies } from "./node-dependencies.js";
-import { Outbox } from "./outbox.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
 import { WriteQueue } from "./write-queue.js";
-import { maxHoldMs, yieldPeriodically } from "./yield-periodically.js";
 
 /** The maximum number of extra steps per turn for work that completed synchronously. */
 const maxStepsPerTurn = 16;
@@ -380,5 +380,44 @@ export class Driver<Result> {
       this.#compacted = this.#compacted.then(() => compacting);
     }
     this.#snapshots?.removeBelow(snapshotIndex).catch(failed);
+  }
+}
+
+interface PeerBatch {
+  readonly peer: NodeId;
+  messages: Message[];
+}
+
+/** The messages of a turn, by peer. */
+class Outbox {
+  /**
+   * One batch per peer ever addressed. Groups are small, so scanning a list is faster than a map.
+   */
+  readonly #batches: PeerBatch[] = [];
+  #isEmpty = true;
+
+  add(message: Message): void {
+    this.#isEmpty = false;
+    const { to } = message;
+    for (const batch of this.#batches) {
+      if (batch.peer !== to) continue;
+      batch.messages = appendItem(batch.messages, message);
+      return;
+    }
+    this.#batches.push({ peer: to, messages: [message] });
+  }
+
+  /**
+   * Passes each peer's messages to `send` in insertion order. `send` takes ownership of the arrays.
+   */
+  sendAll(send: (peer: NodeId, messages: readonly Message[]) => void): void {
+    if (this.#isEmpty) return;
+    this.#isEmpty = true;
+    for (const batch of this.#batches) {
+      const { messages } = batch;
+      if (messages.length === 0) continue;
+      batch.messages = [];
+      send(batch.peer, messages);
+    }
   }
 }

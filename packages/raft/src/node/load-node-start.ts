@@ -1,18 +1,25 @@
+import {
+  applyConfigurationChange,
+  type Configuration,
+  decodeConfiguration,
+  decodeConfigurationChange,
+  type MembershipOutcome,
+  restoreMembership,
+} from "../configuration/index.js";
 import { unknownIndex } from "../core/joining.js";
 import { RaftError } from "../errors.js";
 import type { ResumePoint, StateMachine, StoredLog } from "../interfaces.js";
 import type { LogStart } from "../log/raft-log.js";
 import {
+  type Entry,
   type GroupId,
   type HardState,
   recoveringIndex,
   type SnapshotMetadata,
   type TermRun,
 } from "../types.js";
+import { orAborted, untilAborted } from "./async-iterables.js";
 import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-dependencies.js";
-import { orAborted, untilAborted } from "./or-aborted.js";
-import { replayMembership } from "./replay-membership.js";
-import { validateArguments } from "./validate-arguments.js";
 
 /** A node's initial state, loaded from storage. */
 export interface NodeStart {
@@ -27,7 +34,6 @@ const initialHardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 
 
 /**
  * Loads the log and restores the state machine from the newest snapshot that matches it.
- * @throws TypeError or RangeError for invalid arguments.
  * @throws {RaftError} `STORAGE_INCONSISTENT` if acknowledged data is missing.
  */
 export async function loadNodeStart<Result>(
@@ -35,7 +41,6 @@ export async function loadNodeStart<Result>(
   dependencies: RaftNodeDependencies<Result>,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<NodeStart> {
-  validateArguments(identity, dependencies);
   const { group = 0 } = identity;
   const stored = await orAborted(dependencies.storage.load(group), signal);
   const snapshots =
@@ -146,4 +151,26 @@ export function inconsistent(
     details,
     cause,
   });
+}
+
+/** Returns the configuration after `entries`. Like a running node, it ignores invalid changes. */
+function replayMembership(initial: Configuration, entries: readonly Entry[]): Configuration {
+  return entries.reduce((configuration, entry) => {
+    const outcome = applyEntry(configuration, entry);
+    return outcome?.accepted === true ? outcome.membership.configuration : configuration;
+  }, initial);
+}
+
+function applyEntry(
+  configuration: Configuration,
+  { kind, index, data }: Entry,
+): MembershipOutcome | null {
+  if (kind === "bootstrap") {
+    const decoded = decodeConfiguration(data);
+    return decoded.accepted ? restoreMembership(decoded.value, index) : null;
+  }
+  const change = decodeConfigurationChange(data);
+  const current = restoreMembership(configuration, index);
+  if (!change.accepted || !current.accepted) return null;
+  return applyConfigurationChange(current.membership, index, change.value);
 }

@@ -9,7 +9,10 @@ import {
   nullable,
   withMethods,
 } from "@octopii/common";
+import { aConfiguration } from "../configuration/index.js";
+import { isNodeId } from "../configuration/validate.js";
 import { raftCoreDefaults } from "../options.js";
+import { notANodeId } from "./call-errors.js";
 import { loadNodeStart } from "./load-node-start.js";
 import {
   type RaftNodeDependencies,
@@ -42,26 +45,54 @@ export async function openRaftNode<Result>(
   options: RaftNodeOptions & { readonly signal?: AbortSignal } = {},
   onEvent: ((event: RaftNodeEvent) => void) | null = null,
 ): Promise<RaftNode<Result>> {
-  checkArgument("openRaftNode()", "identity", identity, anObject);
   checkArgument("openRaftNode()", "onEvent", onEvent, nullable(aFunction));
-  checkOptions(
-    "openRaftNode()",
-    identity,
-    { id: anything, group: anything, configuration: anything, recoverIfEmpty: anything },
-    "identity",
-  );
-  checkDependencies("openRaftNode()", dependencies, {
-    storage: anything,
-    snapshots: anything,
-    network: anything,
-    stateMachine: anything,
-    metrics: withMethods("a registry", "counter", "gauge", "histogram"),
-  });
+  validateIdentity(identity);
   checkOptions("openRaftNode()", options as object, optionRules);
+  validateDependencies(dependencies);
   const { signal } = options;
   signal?.throwIfAborted();
   const start = await loadNodeStart(identity, dependencies, signal);
   return new RaftNode(
     new RaftNodeContext(identity.id, start, resolveDependencies(dependencies), options, onEvent),
   );
+}
+
+function validateIdentity(identity: RaftNodeIdentity): void {
+  checkArgument("openRaftNode()", "identity", identity, anObject);
+  checkOptions(
+    "openRaftNode()",
+    identity,
+    { id: anything, group: anything, configuration: anything, recoverIfEmpty: anything },
+    "identity",
+  );
+  const { id, group = 0, configuration } = identity;
+  if (!isNodeId(id)) throw notANodeId(id);
+  if (!Number.isSafeInteger(group) || group < 0)
+    throw new RangeError(`Invalid group id ${String(group)}: ids are non-negative safe integers.`);
+  checkArgument("openRaftNode()", "identity.configuration", configuration, aConfiguration);
+}
+
+const dependencyRules = {
+  storage: withMethods("a log storage", "load", "append", "read", "compact", "install"),
+  snapshots: withMethods("a snapshot storage", "list", "create", "read", "removeBelow"),
+  network: withMethods("a network", "send", "sendSnapshot", "attach"),
+  stateMachine: withMethods("a state machine", "apply"),
+  metrics: withMethods("a registry", "counter", "gauge", "histogram"),
+};
+
+function validateDependencies<Result>(dependencies: RaftNodeDependencies<Result>): void {
+  checkDependencies("openRaftNode()", dependencies, dependencyRules);
+  for (const name of ["storage", "network", "stateMachine"] as const)
+    checkArgument(
+      "openRaftNode()",
+      `dependencies.${name}`,
+      dependencies?.[name],
+      dependencyRules[name],
+    );
+  const { snapshot, restore } = dependencies.stateMachine;
+  if (snapshot !== undefined && restore === undefined) {
+    throw new TypeError(
+      "The state machine has snapshot() but no restore(), so it could not restart after log compaction. Add restore().",
+    );
+  }
 }

@@ -1,4 +1,4 @@
-import { boolean, checkArgument, maxTimerMs } from "@octopii/common";
+import { boolean, checkArgument, maxTimerMs, settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import {
   type Configuration,
@@ -9,6 +9,7 @@ import { isNodeId } from "../configuration/validate.js";
 import type { ChangeRequest, RaftStatus } from "../core/input-output.js";
 import { RaftError } from "../errors.js";
 import type { Index, SnapshotMetadata } from "../types.js";
+import { orAborted } from "./async-iterables.js";
 import {
   busy,
   entryTooLarge,
@@ -30,7 +31,6 @@ import {
   type WaitOptions,
 } from "./calls/waiter.js";
 import type { RaftNodeContext } from "./raft-node-context.js";
-import { withTimeout } from "./with-timeout.js";
 
 /**
  * A running Raft node: a `RaftCore` connected to storage, a network and a state machine. Everything
@@ -376,16 +376,11 @@ export class RaftNode<Result> {
     if (invalid !== null) throw invalid;
     const { signal, timeoutMs = this.#context.config.requestTimeoutMs } = options;
     const { logger, scheduler } = this.#context.dependencies;
-    const late = (): void =>
-      logger?.warn(
-        { id: this.#context.id },
-        "Node closed while storage or the state machine was still busy",
-      );
-    await withTimeout(
-      this.#closing,
-      { timeoutMs: Math.min(timeoutMs, maxTimerMs), signal },
-      scheduler,
-      late,
+    const closing = signal === undefined ? this.#closing : orAborted(this.#closing, signal);
+    if (await settlesWithin(closing, Math.min(timeoutMs, maxTimerMs), scheduler)) return;
+    logger?.warn(
+      { id: this.#context.id },
+      "Node closed while storage or the state machine was still busy",
     );
   }
 

@@ -1,29 +1,29 @@
+import { writeU32, writeU64 } from "@octopii/common";
+
 /** Data of at least this size is referenced as a separate chunk instead of being copied. */
 const minChunkBytes = 16 * 1024;
-
-const twoTo32 = 2 ** 32;
 
 /**
  * The initial buffer of every frame. Most frames are a few dozen bytes, so copying them out is much
  * cheaper than allocating a buffer and a view.
  */
 const scratch = new Uint8Array(16 * 1024);
-const scratchView = new DataView(scratch.buffer);
 
 /**
  * Builds a frame as a few chunks. Fixed-width little-endian fields and small data are copied
- * together, and large data is referenced. Writers share their initial buffer, so finish one before
- * creating the next.
+ * together, and large data is referenced.
  */
 export class ByteWriter {
-  #buffer: Uint8Array = scratch;
-  #view: DataView = scratchView;
+  #buffer: Uint8Array;
   #position = 0;
   readonly #chunks: Uint8Array[] = [];
-  #chunkedBytes = 0;
 
-  get length(): number {
-    return this.#chunkedBytes + this.#position;
+  /**
+   * @param buffer - the initial buffer. Writers share the default one, so finish a writer that uses
+   *   it before creating the next.
+   */
+  constructor(buffer: Uint8Array = scratch) {
+    this.#buffer = buffer;
   }
 
   u8(value: number): void {
@@ -31,17 +31,21 @@ export class ByteWriter {
     this.#buffer[this.#position++] = value;
   }
 
+  u16(value: number): void {
+    this.u8(value & 0xff);
+    this.u8(value >>> 8);
+  }
+
   u32(value: number): void {
     this.#reserve(4);
-    this.#view.setUint32(this.#position, value, true);
+    writeU32(this.#buffer, this.#position, value);
     this.#position += 4;
   }
 
   /** @param value - a non-negative safe integer. */
   u64(value: number): void {
     this.#reserve(8);
-    this.#view.setUint32(this.#position, value >>> 0, true);
-    this.#view.setUint32(this.#position + 4, value / twoTo32, true);
+    writeU64(this.#buffer, this.#position, value);
     this.#position += 8;
   }
 
@@ -49,7 +53,6 @@ export class ByteWriter {
     if (data.length >= minChunkBytes) {
       this.#endChunk();
       this.#chunks.push(data);
-      this.#chunkedBytes += data.length;
       return;
     }
     this.#reserve(data.length);
@@ -70,9 +73,7 @@ export class ByteWriter {
         ? scratch.slice(0, this.#position)
         : this.#buffer.subarray(0, this.#position),
     );
-    this.#chunkedBytes += this.#position;
     this.#buffer = scratch;
-    this.#view = scratchView;
     this.#position = 0;
   }
 
@@ -81,6 +82,5 @@ export class ByteWriter {
     const grown = new Uint8Array(Math.max(this.#buffer.length * 2, this.#position + bytes));
     grown.set(this.#buffer.subarray(0, this.#position));
     this.#buffer = grown;
-    this.#view = new DataView(grown.buffer);
   }
 }

@@ -256,7 +256,7 @@ function readMessageBody(reader: ByteReader, type: MessageType | undefined): Mes
         from,
         to,
         term,
-        rejected: readBoolean(reader),
+        rejected: reader.boolean(),
         index: reader.u64(),
         hintIndex: reader.u64(),
         hintTerm: reader.u64(),
@@ -298,7 +298,7 @@ function readBallot(reader: ByteReader, type: Ballot["type"], envelope: Envelope
         ...envelope,
         lastLogIndex: reader.u64(),
         lastLogTerm: reader.u64(),
-        leadershipTransfer: readBoolean(reader),
+        leadershipTransfer: reader.boolean(),
         commitIndex: reader.u64(),
         commitTerm: reader.u64(),
       };
@@ -316,7 +316,7 @@ function readBallot(reader: ByteReader, type: Ballot["type"], envelope: Envelope
       return {
         type,
         ...envelope,
-        granted: readBoolean(reader),
+        granted: reader.boolean(),
         commitIndex: reader.u64(),
         commitTerm: reader.u64(),
       };
@@ -331,7 +331,7 @@ function readRequest(
 ): Message {
   switch (type) {
     case "ReadIndex":
-      return { type, group, from, to, term, requestId: reader.u64(), lease: readBoolean(reader) };
+      return { type, group, from, to, term, requestId: reader.u64(), lease: reader.boolean() };
     case "ReadIndexResponse":
       return {
         type,
@@ -470,10 +470,4 @@ function readHeartbeat(
 
 function readPrefix(reader: ByteReader): SnapshotPrefix {
   return { bytes: reader.u64(), sha256: reader.bytes(32) };
-}
-
-function readBoolean(reader: ByteReader): boolean {
-  const value = reader.u8();
-  if (value > 1) throw new MalformedBytes(`invalid boolean value ${value}`);
-  return value === 1;
 }

@@ -195,6 +195,9 @@ describe("decoding invalid bytes", () => {
       rejection: { code: "malformed" },
     });
     expect(decodeConfiguration(configuration.with(10 + 7, 0x20))).toMatchObject({
+      rejection: { code: "malformed" },
+    });
+    expect(decodeConfiguration(configuration.with(10, 0))).toMatchObject({
       rejection: { code: "invalidNodeId" },
     });
     expect(decodeConfiguration(configuration.with(10, 2))).toMatchObject({

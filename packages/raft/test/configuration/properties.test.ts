@@ -17,7 +17,7 @@ import {
   type Transition,
   validateConfiguration,
 } from "../../src/configuration/index.js";
-import { jointVoteResult } from "../../src/quorum/index.js";
+import { jointVoteResult } from "../../src/quorum.js";
 import { accepted, anySteps, buildMembership, stepsExceptNode1 } from "./generators.js";
 
 /** Like `toStrictEqual`, but much faster when the values are equal. */

@@ -43,18 +43,18 @@ describe("argument validation", () => {
       );
     for (const identity of [{}, { configuration: null }, { configuration: { voters: [1] } }]) {
       expect(String(await open({ id: 1, ...identity }, valid))).toMatch(
-        /^TypeError: The node's configuration .* emptyConfiguration/,
+        /^TypeError: .*identity.configuration must be .*emptyConfiguration/,
       );
     }
     for (const name of ["storage", "network", "stateMachine"]) {
       const dependencies = { ...valid, [name]: undefined };
       expect(String(await open({ id: 1, configuration }, dependencies))).toMatch(
-        `TypeError: The dependency ${name} is missing.`,
+        `TypeError: openRaftNode(): dependencies.${name} must be`,
       );
     }
     const halfDone = { ...valid, snapshots: { list: () => [] } };
     expect(String(await open({ id: 1, configuration }, halfDone))).toMatch(
-      "The dependency snapshots has no create, read, removeBelow.",
+      "dependencies.snapshots must be a snapshot storage with list(), create(), read(), removeBelow()",
     );
   });
 

@@ -8,7 +8,7 @@ import {
   type RaftCoreOptions,
   type TraceEvent,
 } from "../../src/index.js";
-import { jointVoteResult } from "../../src/quorum/joint.js";
+import { jointVoteResult } from "../../src/quorum.js";
 import type { StoredSnapshot } from "./disk.js";
 import { Oracle, type OracleLike } from "./oracle.js";
 import { type ReplicaHost, SimulatedReplica } from "./replica.js";

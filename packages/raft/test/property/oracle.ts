@@ -7,7 +7,7 @@ import {
   type RaftStatus,
   type SnapshotMetadata,
 } from "../../src/index.js";
-import { jointVoteResult } from "../../src/quorum/joint.js";
+import { jointVoteResult } from "../../src/quorum.js";
 import type { Disk } from "./disk.js";
 import type { LogImage } from "./log-image.js";
 import { checkInvariant } from "./violation.js";

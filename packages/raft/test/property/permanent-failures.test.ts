@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import type { Configuration, Entry } from "../../src/index.js";
-import { jointVoteResult } from "../../src/quorum/joint.js";
+import { jointVoteResult } from "../../src/quorum.js";
 import { SimulatedCluster } from "./cluster.js";
 import { createSchedule, effort } from "./explore.js";
 import { membershipProfile } from "./profiles.js";

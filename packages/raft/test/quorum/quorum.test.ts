@@ -5,7 +5,7 @@ import {
   majorityCommittedIndex,
   majorityVoteResult,
   unboundedIndex,
-} from "../../src/quorum/index.js";
+} from "../../src/quorum.js";
 import { SeededRandom } from "../property/seeded-random.js";
 import { slowCommittedIndex, slowVoteResult } from "./reference-quorum.js";
 

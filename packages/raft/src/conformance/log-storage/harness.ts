@@ -11,7 +11,29 @@ import {
   perform,
   toContents,
 } from "./model.js";
-import type { LogStorageFactory, LogStorageFixture } from "./options.js";
+
+/** An empty {@link LogStorage} with fault injection, created for each case. */
+export interface LogStorageFixture {
+  readonly storage: LogStorage;
+  /**
+   * Simulates a power failure and reopens the storage. Acknowledged writes must survive. Writes in
+   * flight may be lost, and their promises may reject or never settle. With real files, kill the
+   * process that holds them or drop the object without closing it.
+   * @returns the reopened storage. The previous one is not used again.
+   */
+  crash(): Promise<LogStorage>;
+  /** Advances pending work slightly. Cases crash after 0, 1, 2… steps. Default: one microtask. */
+  step?(): Promise<void>;
+  /** Makes the next write fail with a disk error. See {@link LogStorageSuiteOptions.faults}. */
+  failWrites?(): void;
+  /** Corrupts an acknowledged record of group 0 that is followed by other records. */
+  corrupt?(): Promise<void>;
+  /** Cleans up after the case, whether it passed or failed. */
+  dispose?(): Promise<void>;
+}
+
+/** Creates the fixture of one case. */
+export type LogStorageFactory = () => LogStorageFixture | Promise<LogStorageFixture>;
 
 /** The `maxBytes` of each read when reading a whole log. */
 const readBytes = 200;

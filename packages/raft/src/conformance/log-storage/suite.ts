@@ -1,10 +1,18 @@
 import { type ConformanceCase, createCases } from "../case.js";
 import { appendCases } from "./append-cases.js";
 import { corruptionCases, failWritesCases } from "./fault-cases.js";
+import type { LogStorageFactory } from "./harness.js";
 import { LogHarness } from "./harness.js";
 import { installCases } from "./install-cases.js";
-import type { LogStorageFactory, LogStorageSuiteOptions } from "./options.js";
 import { orderCases } from "./order-cases.js";
+
+/** Options of {@link testLogStorage}. */
+export interface LogStorageSuiteOptions {
+  /** The number of crash points in each crash case. Default 12. */
+  readonly crashPoints?: number;
+  /** The faults that the fixture can inject. Cases for other faults are skipped. Default: none. */
+  readonly faults?: readonly ("failWrites" | "corrupt")[];
+}
 
 /**
  * Returns the conformance cases for a `LogStorage`. Run them with `for (const { name, run } of

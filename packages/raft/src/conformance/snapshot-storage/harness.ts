@@ -2,7 +2,25 @@ import assert from "node:assert/strict";
 import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.js";
 import type { Disposable } from "../case.js";
 import { sampleBytes, sampleSnapshot } from "../samples.js";
-import type { SnapshotStorageFactory, SnapshotStorageFixture } from "./options.js";
+
+/** An empty {@link SnapshotStorage} with fault injection, created for each case. */
+export interface SnapshotStorageFixture {
+  readonly storage: SnapshotStorage;
+  /**
+   * Simulates a power failure and reopens the storage. Calls in flight may reject or never settle.
+   * @returns the reopened storage. The previous one is not used again.
+   */
+  crash(): Promise<SnapshotStorage>;
+  /** Advances pending work slightly. Cases crash after 0, 1, 2… steps. Default: one microtask. */
+  step?(): Promise<void>;
+  /** Corrupts the data of a complete snapshot. See {@link SnapshotStorageSuiteOptions.faults}. */
+  corrupt?(group: GroupId, index: Index): Promise<void>;
+  /** Cleans up after the case, whether it passed or failed. */
+  dispose?(): Promise<void>;
+}
+
+/** Creates the fixture of one case. */
+export type SnapshotStorageFactory = () => SnapshotStorageFixture | Promise<SnapshotStorageFixture>;
 
 /**
  * Returns data that is unique to `index` and `version`, with a length that is not a round chunk

@@ -1,8 +1,18 @@
 import { type ConformanceCase, createCases } from "../case.js";
+import type { SnapshotStorageFactory } from "./harness.js";
 import { SnapshotHarness } from "./harness.js";
-import type { SnapshotStorageFactory, SnapshotStorageSuiteOptions } from "./options.js";
 import { corruptionCases, retentionCases } from "./retention-cases.js";
 import { writingCases } from "./writing-cases.js";
+
+/** Options of {@link testSnapshotStorage}. */
+export interface SnapshotStorageSuiteOptions {
+  /** The number of crash points in each crash case. Default 12. */
+  readonly crashPoints?: number;
+  /** Size of the large snapshot. Default 1 MiB. */
+  readonly largeBytes?: number;
+  /** The faults that the fixture can inject. Cases for other faults are skipped. Default: none. */
+  readonly faults?: readonly "corrupt"[];
+}
 
 /**
  * Returns the conformance cases for a `SnapshotStorage`; see {@link testLogStorage} for usage.

@@ -6,9 +6,9 @@ import type {
   StateMachine,
 } from "../../interfaces.js";
 import type { GroupId, SnapshotMetadata } from "../../types.js";
+import { orAborted } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
-import { orAborted } from "../or-aborted.js";
 import { Throttle } from "./throttle.js";
 import { Watchdog } from "./watchdog.js";
 

@@ -1,5 +1,5 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { yieldPeriodically } from "../yield-periodically.js";
+import { yieldPeriodically } from "../async-iterables.js";
 
 /** The burst allowed after a pause, in milliseconds of the rate. */
 const burstMs = 100;

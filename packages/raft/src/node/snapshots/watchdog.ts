@@ -1,5 +1,5 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
-import { untilAborted } from "../or-aborted.js";
+import { untilAborted } from "../async-iterables.js";
 
 /** The timeouts of a {@link Watchdog}. */
 export interface WatchdogTimeouts {

@@ -1,6 +1,5 @@
-import { aFunction, anArray, checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { Index } from "../types.js";
+import type { Index } from "./types.js";
 
 /** The state of a vote. `won` and `lost` are final; `pending` needs more responses. */
 export type VoteResult = "won" | "lost" | "pending";
@@ -43,8 +42,6 @@ export function majorityCommittedIndex(
   voters: readonly NodeId[],
   getMatchIndex: GetMatchIndex,
 ): Index {
-  checkArgument("majorityCommittedIndex()", "voters", voters, anArray);
-  checkArgument("majorityCommittedIndex()", "getMatchIndex", getMatchIndex, aFunction);
   const count = voters.length;
   if (count === 0) return unboundedIndex;
   for (let held = 0; held < count; held++) {
@@ -63,8 +60,6 @@ export function majorityCommittedIndex(
  * @param voters - each id once, in any order.
  */
 export function majorityVoteResult(voters: readonly NodeId[], getVote: GetVote): VoteResult {
-  checkArgument("majorityVoteResult()", "voters", voters, anArray);
-  checkArgument("majorityVoteResult()", "getVote", getVote, aFunction);
   if (voters.length === 0) return "won";
   let granted = 0;
   let open = 0;
@@ -76,4 +71,34 @@ export function majorityVoteResult(voters: readonly NodeId[], getVote: GetVote):
   const needed = getMajoritySize(voters.length);
   if (granted >= needed) return "won";
   return granted + open >= needed ? "pending" : "lost";
+}
+
+/**
+ * The highest index stored by a majority of each half of a joint configuration. `votersOutgoing` is
+ * normally empty, and then only `voters` counts. Source: Raft §6, thesis §4.3.
+ */
+export function jointCommittedIndex(
+  voters: readonly NodeId[],
+  votersOutgoing: readonly NodeId[],
+  getMatchIndex: GetMatchIndex,
+): Index {
+  const incoming = majorityCommittedIndex(voters, getMatchIndex);
+  if (votersOutgoing.length === 0) return incoming;
+  const outgoing = majorityCommittedIndex(votersOutgoing, getMatchIndex);
+  return Math.min(incoming, outgoing);
+}
+
+/**
+ * The result of a vote that both halves must grant. Losing either half loses it. Source: Raft §6,
+ * thesis §4.3.
+ */
+export function jointVoteResult(
+  voters: readonly NodeId[],
+  votersOutgoing: readonly NodeId[],
+  getVote: GetVote,
+): VoteResult {
+  const incoming = majorityVoteResult(voters, getVote);
+  if (votersOutgoing.length === 0 || incoming === "lost") return incoming;
+  const outgoing = majorityVoteResult(votersOutgoing, getVote);
+  return incoming === "won" ? outgoing : outgoing === "lost" ? "lost" : "pending";
 }

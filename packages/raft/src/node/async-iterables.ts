@@ -1,0 +1,83 @@
+import type { Clock, Scheduler } from "@octopii/interfaces";
+
+/**
+ * Settles like `work`, or rejects with the signal's reason if it is aborted first. Does not cancel
+ * `work`.
+ */
+export function orAborted<Value>(work: Promise<Value>, signal: AbortSignal): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    const aborted = (): void => reject(signal.reason);
+    // Always attach a handler, because `work` may reject after the abort.
+    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", aborted));
+    if (signal.aborted) aborted();
+    else signal.addEventListener("abort", aborted, { once: true });
+  });
+}
+
+/** Yields the chunks of `source`. Throws the signal's reason on abort, even while waiting. */
+export async function* untilAborted(
+  source: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, void, void> {
+  const iterator = source[Symbol.asyncIterator]();
+  let isDone = false;
+  try {
+    for (;;) {
+      const next = await orAborted(iterator.next(), signal);
+      isDone = next.done === true;
+      if (isDone) return;
+      yield next.value as Uint8Array;
+    }
+  } finally {
+    // Not awaited, because a source that hangs in `next` would block here too.
+    if (!isDone) iterator.return?.().catch(() => undefined);
+  }
+}
+
+/**
+ * How long a node may block the event loop before yielding: a tenth of the default heartbeat
+ * interval.
+ */
+export const maxHoldMs = 10;
+
+/**
+ * Passes chunks through, yielding to the event loop periodically. If neither producer nor consumer
+ * does real I/O they would block it throughout, and a leader could lose leadership by taking a
+ * snapshot.
+ */
+export async function* yieldPeriodically(
+  chunks: AsyncIterable<Uint8Array>,
+  { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
+): AsyncGenerator<Uint8Array, void, void> {
+  let turnedAt = clock.now();
+  for await (const chunk of chunks) {
+    yield chunk;
+    if (clock.now() - turnedAt < maxHoldMs) continue;
+    await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
+    turnedAt = clock.now();
+  }
+}
+
+/**
+ * Starts `source` immediately, running it up to its first `await` or `yield`. An async generator
+ * would otherwise wait for the first read and see a later state.
+ */
+export function eagerIterator(
+  source: AsyncIterable<Uint8Array>,
+): AsyncIterableIterator<Uint8Array> & { return(): Promise<IteratorResult<Uint8Array>> } {
+  const iterator = source[Symbol.asyncIterator]();
+  let first: Promise<IteratorResult<Uint8Array>> | null = iterator.next();
+  // A reader still gets the rejection. This only prevents an unhandled one if there is no reader.
+  first.catch(() => undefined);
+  return {
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+    next() {
+      const next = first ?? iterator.next();
+      first = null;
+      return next;
+    },
+    return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
+  };
+}

@@ -1,9 +1,0 @@
-export { jointCommittedIndex, jointVoteResult } from "./joint.js";
-export {
-  type GetMatchIndex,
-  type GetVote,
-  majorityCommittedIndex,
-  majorityVoteResult,
-  unboundedIndex,
-  type VoteResult,
-} from "./majority.js";
