@@ -18,6 +18,8 @@ export {
   emptyConfiguration,
   encodeConfiguration,
   encodeConfigurationChange,
+  findChangeError,
+  findConfigurationError,
   isJoint,
   leaveJointChange,
   listMembers,
@@ -27,8 +29,6 @@ export {
   maxConfigurationChanges,
   maxConfigurationMembers,
   type Transition,
-  validateConfiguration,
-  validateConfigurationChange,
 } from "./configuration/index.js";
 export type {
   Applied,

@@ -101,8 +101,8 @@ export const raftMembershipMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/proposals.ts",
     patches: [
       {
-        find: "(pendingChange(raft) ?? validateChange(raft, request))",
-        replace: "validateChange(raft, request)",
+        find: "(pendingChange(raft) ?? findChangeRejection(raft, request))",
+        replace: "findChangeRejection(raft, request)",
       },
     ],
     tests: ["core", "property/membership"],

@@ -5,11 +5,11 @@ import { type DecodeOutcome, decodeRecord } from "./bytes.js";
 import {
   type ConfigurationChange,
   changeTypes,
+  findChangeError,
   type MemberChange,
   maxChangeContextBytes,
   maxConfigurationChanges,
   transitions,
-  validateConfigurationChange,
 } from "./change.js";
 
 /**
@@ -37,12 +37,11 @@ const stepBytes = 12;
 
 /**
  * Encodes a change as the data of a `configuration` entry.
- * @throws RangeError if it is malformed or exceeds a limit. Call
- *   {@link validateConfigurationChange} first.
+ * @throws RangeError if it is malformed or exceeds a limit.
  */
 export function encodeConfigurationChange(change: ConfigurationChange): Uint8Array {
   checkArgument("encodeConfigurationChange()", "change", change, anObject);
-  const problem = validateConfigurationChange(change);
+  const problem = findChangeError(change);
   if (problem !== null) throw new RangeError(problem.message);
   let length = headerBytes;
   for (const { context } of change.changes) length += stepBytes + (context?.length ?? 0);

@@ -3,7 +3,7 @@ import { type ConfigChangeError, createChangeError } from "./change-error.js";
 import { isNodeId } from "./validate.js";
 
 /**
- * What happens to one node. `addVoter` also promotes a learner, and `addLearner` also demotes a
+ * The kind of a step. `addVoter` also promotes a learner, and `addLearner` also demotes a
  * voter. `removeNode` removes a voter or a learner. `updateNode` changes no membership and only
  * delivers its context to the state machine.
  */
@@ -79,7 +79,7 @@ export const changeTypes: readonly MemberChangeType[] = [
  * Checks a change's types, ids and limits, independently of the current membership.
  * @returns null if it can be encoded, otherwise the first problem.
  */
-export function validateConfigurationChange(change: ConfigurationChange): ConfigChangeError | null {
+export function findChangeError(change: ConfigurationChange): ConfigChangeError | null {
   if (!transitions.includes(change.transition))
     return createChangeError(
       "unknownChange",
@@ -92,13 +92,13 @@ export function validateConfigurationChange(change: ConfigurationChange): Config
     );
   }
   for (const step of change.changes) {
-    const problem = validateStep(step);
+    const problem = findStepError(step);
     if (problem !== null) return problem;
   }
   return null;
 }
 
-function validateStep({ type, nodeId, context }: MemberChange): ConfigChangeError | null {
+function findStepError({ type, nodeId, context }: MemberChange): ConfigChangeError | null {
   if (!changeTypes.includes(type))
     return createChangeError(
       "unknownChange",

@@ -3,9 +3,9 @@ import { failInvariant } from "../assert.js";
 import type { Index } from "../types.js";
 import {
   type ConfigurationChange,
+  findChangeError,
   getChangeRoute,
   type MemberChange,
-  validateConfigurationChange,
 } from "./change.js";
 import {
   type ConfigChangeError,
@@ -15,7 +15,7 @@ import {
 import { type Configuration, emptyConfiguration, isJoint, listMembers } from "./configuration.js";
 import type { Membership, MembershipOutcome } from "./membership.js";
 import { MembershipBuilder } from "./membership-builder.js";
-import { checkSize, validateConfiguration } from "./validate.js";
+import { findConfigurationError, findSizeError } from "./validate.js";
 
 /** The membership of a node that has neither bootstrapped nor joined a group. */
 export const emptyMembership: Membership = { configuration: emptyConfiguration, progress: [] };
@@ -28,7 +28,7 @@ export function restoreMembership(
   configuration: Configuration,
   lastIndex: Index,
 ): MembershipOutcome {
-  const problem = validateConfiguration(configuration);
+  const problem = findConfigurationError(configuration);
   if (problem !== null) return { accepted: false, rejection: problem };
   return finish(emptyMembership, new MembershipBuilder({ configuration, progress: [] }), lastIndex);
 }
@@ -42,7 +42,7 @@ export function applyConfigurationChange(
   lastIndex: Index,
   change: ConfigurationChange,
 ): MembershipOutcome {
-  const problem = validateConfigurationChange(change);
+  const problem = findChangeError(change);
   if (problem !== null) return { accepted: false, rejection: problem };
   const route = getChangeRoute(change);
   if (route.kind === "leaveJoint") return leaveJoint(membership, lastIndex);
@@ -128,8 +128,8 @@ function createBuilder(
   changes: readonly MemberChange[],
 ): MembershipBuilder | ConfigChangeError {
   const problem =
-    validateConfiguration(membership.configuration) ??
-    validateConfigurationChange({ transition: "auto", changes });
+    findConfigurationError(membership.configuration) ??
+    findChangeError({ transition: "auto", changes });
   if (problem !== null) return problem;
   const { configuration, progress } = membership;
   const members = listMembers(configuration);
@@ -151,9 +151,9 @@ function finish(
   if (!(Number.isSafeInteger(lastIndex) && lastIndex >= 0))
     failInvariant(`invalid last index ${lastIndex}`);
   const membership = builder.toMembership(lastIndex);
-  const excess = checkSize(membership.configuration);
+  const excess = findSizeError(membership.configuration);
   if (excess !== null) return { accepted: false, rejection: excess };
-  const problem = validateConfiguration(membership.configuration);
+  const problem = findConfigurationError(membership.configuration);
   if (problem !== null)
     failInvariant(`a change produced an invalid configuration: ${problem?.message}`);
   const kept = builder.keptMembers();

@@ -9,7 +9,7 @@ import {
   maxConfigurationMembers,
   memberLists,
 } from "./configuration.js";
-import { validateConfiguration } from "./validate.js";
+import { findConfigurationError } from "./validate.js";
 
 /**
  * Format 1, numbers little-endian:
@@ -27,11 +27,11 @@ const autoLeaveFlag = 1;
 
 /**
  * Encodes a configuration for snapshots and storage.
- * @throws RangeError if it fails {@link validateConfiguration}.
+ * @throws RangeError if its lists are invalid or contradict each other.
  */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   checkArgument("encodeConfiguration()", "configuration", configuration, aConfiguration);
-  const problem = validateConfiguration(configuration);
+  const problem = findConfigurationError(configuration);
   if (problem !== null) throw new RangeError(problem.message);
   const lists = memberLists.map((name) => configuration[name]);
   const ids = lists.flat();
@@ -48,7 +48,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configuration> {
   checkArgument("decodeConfiguration()", "bytes", bytes, aUint8Array);
   const decoded = decodeRecord(bytes, "membership configuration", version, readConfiguration);
-  const problem = decoded.accepted ? validateConfiguration(decoded.value) : null;
+  const problem = decoded.accepted ? findConfigurationError(decoded.value) : null;
   return problem === null ? decoded : { accepted: false, rejection: problem };
 }
 

@@ -1,13 +1,13 @@
 export type { DecodeOutcome } from "./bytes.js";
 export {
   type ConfigurationChange,
+  findChangeError,
   leaveJointChange,
   type MemberChange,
   type MemberChangeType,
   maxChangeContextBytes,
   maxConfigurationChanges,
   type Transition,
-  validateConfigurationChange,
 } from "./change.js";
 export { decodeConfigurationChange, encodeConfigurationChange } from "./change-codec.js";
 export type { ConfigChangeError, ConfigChangeErrorCode } from "./change-error.js";
@@ -31,4 +31,4 @@ export {
 } from "./configuration.js";
 export { decodeConfiguration, encodeConfiguration } from "./configuration-codec.js";
 export type { MemberProgress, Membership, MembershipOutcome } from "./membership.js";
-export { validateConfiguration } from "./validate.js";
+export { findConfigurationError } from "./validate.js";

@@ -16,16 +16,18 @@ export function isNodeId(id: number): boolean {
  * Checks that the lists of a configuration are valid and consistent with each other.
  * @returns null if it is valid, as {@link emptyConfiguration} is, otherwise the first problem.
  */
-export function validateConfiguration(configuration: Configuration): ConfigChangeError | null {
+export function findConfigurationError(configuration: Configuration): ConfigChangeError | null {
   for (const name of memberLists) {
-    const problem = checkList(configuration, name);
+    const problem = findListError(configuration, name);
     if (problem !== null) return problem;
   }
-  return checkSize(configuration) ?? checkDisjoint(configuration) ?? checkPhase(configuration);
+  return (
+    findSizeError(configuration) ?? findOverlapError(configuration) ?? findPhaseError(configuration)
+  );
 }
 
 /** Rejects a configuration with more than {@link maxConfigurationMembers} members. */
-export function checkSize(configuration: Configuration): ConfigChangeError | null {
+export function findSizeError(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners } = configuration;
   const members = new Set([...voters, ...votersOutgoing, ...learners]).size;
   return members > maxConfigurationMembers ? tooManyMembers(members) : null;
@@ -38,7 +40,7 @@ function tooManyMembers(members: number): ConfigChangeError {
   );
 }
 
-function checkList(
+function findListError(
   configuration: Configuration,
   name: (typeof memberLists)[number],
 ): ConfigChangeError | null {
@@ -63,7 +65,7 @@ function checkList(
   return null;
 }
 
-function checkDisjoint(configuration: Configuration): ConfigChangeError | null {
+function findOverlapError(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, learnersNext } = configuration;
   return (
     rejectIfAny(intersect(learners, voters), "are both voters and learners") ??
@@ -76,7 +78,7 @@ function checkDisjoint(configuration: Configuration): ConfigChangeError | null {
   );
 }
 
-function checkPhase(configuration: Configuration): ConfigChangeError | null {
+function findPhaseError(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, autoLeave } = configuration;
   if (voters.length === 0 && votersOutgoing.length + learners.length > 0) {
     return createChangeError(

@@ -55,7 +55,7 @@ export function resolveChange(
 }
 
 /** Returns the reason to reject a change, or null. Has no side effects. */
-export function validateChange(
+export function findChangeRejection(
   raft: RaftState,
   request: ChangeRequest,
 ): { rejection: ChangeRejection; reason: string } | null {

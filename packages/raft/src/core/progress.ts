@@ -5,7 +5,7 @@ import { Inflights } from "./inflights.js";
 import type { PeerProgress, ReplicationState } from "./input-output.js";
 
 /**
- * What to send a follower at the end of the step. `entries`: any missing entries. `commit`: those,
+ * The message due to a follower when the step ends. `entries`: any missing entries. `commit`: those,
  * or else a new commit index, which may wait one step. `always`: a message even without entries.
  */
 export type SendDue = "nothing" | "entries" | "commit" | "always";

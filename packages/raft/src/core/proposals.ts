@@ -7,7 +7,7 @@ import type {
   ChangeResult,
   ProposalResult,
 } from "./input-output.js";
-import { resolveChange, validateChange } from "./membership.js";
+import { findChangeRejection, resolveChange } from "./membership.js";
 import type { RaftState } from "./raft-state.js";
 import { appendOwn } from "./replication.js";
 import { broadcastEntries } from "./send.js";
@@ -15,12 +15,12 @@ import { broadcastEntries } from "./send.js";
 /** Appends as many of the commands as the limits allow, in order. */
 export function propose(raft: RaftState, commands: readonly Uint8Array[]): ProposalResult {
   const firstIndex = raft.log.lastIndex + 1;
-  let rejection = validateLeadership(raft);
+  let rejection = findLeadershipRejection(raft);
   let count = 0;
   let bytes = 0;
   if (rejection === null) {
     for (const command of commands) {
-      rejection = validateSize(raft, command.length, bytes);
+      rejection = findSizeRejection(raft, command.length, bytes);
       if (rejection !== null) break;
       bytes += command.length + entryMemoryBytes;
       count++;
@@ -41,7 +41,7 @@ export function propose(raft: RaftState, commands: readonly Uint8Array[]): Propo
 }
 
 /** Returns the reason why no proposal can be accepted now, or null. */
-function validateLeadership(raft: RaftState): ProposalRejection | null {
+function findLeadershipRejection(raft: RaftState): ProposalRejection | null {
   if (raft.role !== "leader") return "notLeader";
   if (raft.isLeaving) return "transferring";
   if (raft.getProgress(raft.id) === undefined) return "removed";
@@ -49,7 +49,7 @@ function validateLeadership(raft: RaftState): ProposalRejection | null {
 }
 
 /** @param bytesBefore - the size of the commands already accepted in this step. */
-function validateSize(
+function findSizeRejection(
   raft: RaftState,
   bytes: number,
   bytesBefore: number,
@@ -66,7 +66,7 @@ function validateSize(
  * Appends a membership change if it is valid and no other is pending. Source: Raft §6, thesis §4.
  */
 export function proposeChange(raft: RaftState, wanted: ChangeRequest): ChangeResult {
-  const dropped = validateLeadership(raft);
+  const dropped = findLeadershipRejection(raft);
   if (dropped !== null) {
     raft.trace({ type: "proposalsDropped", rejection: dropped, count: 1, term: raft.currentTerm });
     return { accepted: false, rejection: dropped, reason: rejectionReasons[dropped] };
@@ -74,7 +74,7 @@ export function proposeChange(raft: RaftState, wanted: ChangeRequest): ChangeRes
   const change = resolveChange(raft, wanted);
   const request = { ...wanted, change };
   const invalid = raft.config.validateChanges
-    ? (pendingChange(raft) ?? validateChange(raft, request))
+    ? (pendingChange(raft) ?? findChangeRejection(raft, request))
     : null;
   if (invalid !== null) {
     raft.trace({ type: "changeRejected", change, ...invalid });

@@ -1,6 +1,6 @@
 import type { NodeId, Random } from "@octopii/interfaces";
 import { failInvariant } from "../assert.js";
-import { type Configuration, validateConfiguration } from "../configuration/index.js";
+import { type Configuration, findConfigurationError } from "../configuration/index.js";
 import { type LogStart, RaftLog } from "../log/raft-log.js";
 import type { Message } from "../messages.js";
 import { type RaftCoreOptions, resolveRaftCoreOptions } from "../options.js";
@@ -76,7 +76,7 @@ export class RaftCore {
     trace: TraceSink | null = null,
   ) {
     const config = resolveRaftCoreOptions(options);
-    const problem = validateConfiguration(start.configuration);
+    const problem = findConfigurationError(start.configuration);
     if (problem !== null) throw new RangeError(`Invalid Raft configuration. ${problem.message}.`);
     const log = new RaftLog(start.log, config.maxCacheBytes);
     this.#raft = new RaftState(

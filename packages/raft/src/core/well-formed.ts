@@ -1,4 +1,4 @@
-import { memberLists, validateConfiguration } from "../configuration/index.js";
+import { findConfigurationError, memberLists } from "../configuration/index.js";
 import {
   type ApplyProgress,
   forwardRejections,
@@ -166,7 +166,7 @@ function isSnapshot(snapshot: SnapshotMetadata): boolean {
     index >= 1 &&
     isPosition(term) &&
     term >= 1 &&
-    validateConfiguration(configuration) === null
+    findConfigurationError(configuration) === null
   );
 }
 

@@ -51,7 +51,7 @@ export function notANodeId(id: unknown): RangeError {
  * Returns an error for an invalid timeout, or null. An infinite timeout is invalid because every
  * call must end.
  */
-export function validateTimeout({
+export function findTimeoutError({
   timeoutMs = 0,
 }: {
   readonly timeoutMs?: number;

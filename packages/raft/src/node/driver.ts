@@ -36,7 +36,7 @@ const longApply = 256;
 const nothing: readonly never[] = [];
 
 /** The driver's callbacks into its node. */
-export interface DriverHost {
+export interface DriverCallbacks {
   /** Builds the input of the next turn. */
   takeInput(): RaftInput;
   proposed(result: ProposalResult): void;
@@ -64,7 +64,7 @@ export class Driver<Result> {
   readonly #id: NodeId;
   readonly #dependencies: ResolvedDependencies<Result>;
   readonly #inbox: Inbox;
-  readonly #host: DriverHost;
+  readonly #callbacks: DriverCallbacks;
   readonly #applier: Applier<Result>;
   readonly #snapshots: Snapshots | null;
   readonly #writes: WriteQueue;
@@ -92,7 +92,7 @@ export class Driver<Result> {
     group: GroupId;
     dependencies: ResolvedDependencies<Result>;
     inbox: Inbox;
-    host: DriverHost;
+    callbacks: DriverCallbacks;
     applier: Applier<Result>;
     snapshots: Snapshots | null;
   }) {
@@ -103,7 +103,7 @@ export class Driver<Result> {
     const { network } = parts.dependencies;
     this.#sendBatch = (peer, messages) => network.send(peer, messages);
     this.#inbox = parts.inbox;
-    this.#host = parts.host;
+    this.#callbacks = parts.callbacks;
     this.#applier = parts.applier;
     this.#snapshots = parts.snapshots;
     this.#commitDelay = new CommitDelay(parts.dependencies, () => this.wake());
@@ -113,7 +113,7 @@ export class Driver<Result> {
         this.completed(false);
       },
       installed: (snapshot) => this.#restore(snapshot),
-      failed: (error) => this.#host.failed(error),
+      failed: (error) => this.#callbacks.failed(error),
     });
   }
 
@@ -161,15 +161,15 @@ export class Driver<Result> {
       this.#commitDelay.suspend();
     switch (message.type) {
       case "ForwardProposals":
-        return this.#validate(message) ?? this.#host.takeForwarded(message);
+        return this.#findDropReason(message) ?? this.#callbacks.takeForwarded(message);
       case "ForwardProposalsResponse": {
-        const problem = this.#validate(message);
-        if (problem === null) this.#host.handleForwardResponse(message);
+        const problem = this.#findDropReason(message);
+        if (problem === null) this.#callbacks.handleForwardResponse(message);
         return problem;
       }
       case "SnapshotResumeOffset": {
         const problem =
-          this.#validate(message) ??
+          this.#findDropReason(message) ??
           (this.#core.isKnownMember(message.from) ? null : "unknownSender");
         if (problem === null) this.#snapshots?.handleResumeOffset(message);
         return problem;
@@ -188,7 +188,7 @@ export class Driver<Result> {
     if (report !== null) this.#outbox.add(report);
   }
 
-  #validate(message: Message): DropReason | null {
+  #findDropReason(message: Message): DropReason | null {
     if (message.group !== this.#group || message.to !== this.#id) return "wrongRecipient";
     return isWellFormed(message) ? null : "malformed";
   }
@@ -203,7 +203,7 @@ export class Driver<Result> {
     const isOurs =
       message.type === "InstallSnapshot" &&
       message.from === from &&
-      this.#validate(message) === null;
+      this.#findDropReason(message) === null;
     if (!isOurs || message.term < currentTerm || this.#stopped)
       throw new Error(
         "Snapshot rejected: it is invalid, stale or addressed to another node, or this node has stopped.",
@@ -255,7 +255,7 @@ export class Driver<Result> {
     this.#inTurn = true;
     try {
       this.#startDeferredApply();
-      if (!this.#stopped) this.#step(this.#host.takeInput());
+      if (!this.#stopped) this.#step(this.#callbacks.takeInput());
       // Lazy writes and synchronous state machines complete immediately, so continue in the same
       // turn.
       const { clock } = this.#dependencies;
@@ -266,9 +266,9 @@ export class Driver<Result> {
         if (clock.now() >= yieldAt) break;
       }
       this.#outbox.sendAll(this.#sendBatch);
-      this.#host.onTurnEnd();
+      this.#callbacks.onTurnEnd();
     } catch (error) {
-      this.#host.failed(error);
+      this.#callbacks.failed(error);
     }
     this.#inTurn = false;
     if (this.#needsStep) this.wake();
@@ -285,12 +285,12 @@ export class Driver<Result> {
     if (output.write !== null) this.#write(output.write);
     // These arrays are usually empty, and a length check is cheaper than an iterator.
     if (output.messages.length > 0) for (const message of output.messages) this.#enqueue(message);
-    if (output.proposed !== null) this.#host.proposed(output.proposed);
-    if (output.changed !== null) this.#host.changed(output.changed);
-    if (output.reads.length > 0) for (const ready of output.reads) this.#host.read(ready);
+    if (output.proposed !== null) this.#callbacks.proposed(output.proposed);
+    if (output.changed !== null) this.#callbacks.changed(output.changed);
+    if (output.reads.length > 0) for (const ready of output.reads) this.#callbacks.read(ready);
     if (output.fetch.length > 0) for (const request of output.fetch) this.#fetch(request);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
-    if (this.#applier.isIdle) this.#host.onApplierIdle();
+    if (this.#applier.isIdle) this.#callbacks.onApplierIdle();
     if (output.apply !== null) this.#apply(output.apply, output);
     if (output.write !== null) this.#completeWrite(output.write);
   }
@@ -351,7 +351,7 @@ export class Driver<Result> {
         this.#inbox.fetched.push({ peer, from, entries });
         this.wake();
       },
-      (error: unknown) => this.#host.failed(error),
+      (error: unknown) => this.#callbacks.failed(error),
     );
   }
 
@@ -368,7 +368,7 @@ export class Driver<Result> {
   }
 
   #compact(index: Index): void {
-    const failed = (error: unknown): void => this.#host.failed(error);
+    const failed = (error: unknown): void => this.#callbacks.failed(error);
     const { compactedIndex, snapshotIndex, appliedIndex } = this.#core.status();
     // A snapshot is being installed. A crash could revert to the old log, which needs the old
     // snapshots.

@@ -22,7 +22,7 @@ export interface RaftNodeDependencies<Result> {
   readonly random?: Random;
   /** Default: no logging. */
   readonly logger?: Logger;
-  /** Receives the node's metrics, labelled with `node` and `group`. Default: none. */
+  /** Receives the node's metrics, labeled with `node` and `group`. Default: none. */
   readonly metrics?: Metrics;
 }
 

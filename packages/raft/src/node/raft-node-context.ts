@@ -8,10 +8,10 @@ import type { TraceEvent, TraceSink } from "../trace.js";
 import type { GroupId, Index } from "../types.js";
 import { Applier } from "./applier.js";
 import { stoppedError } from "./call-errors.js";
-import { PendingCalls, type PendingCallsHost } from "./calls/pending-calls.js";
+import { PendingCalls, type PendingCallsDependencies } from "./calls/pending-calls.js";
 import { newProcessId } from "./calls/request-deduplicator.js";
-import { validateCallOptions, Waiter, type WaitOptions } from "./calls/waiter.js";
-import { Driver, type DriverHost } from "./driver.js";
+import { findCallOptionsError, Waiter, type WaitOptions } from "./calls/waiter.js";
+import { Driver, type DriverCallbacks } from "./driver.js";
 import { Inbox } from "./inbox.js";
 import type { NodeStart } from "./load-node-start.js";
 import { createEventLog } from "./log-event.js";
@@ -119,7 +119,7 @@ export class RaftNodeContext<Result> {
     resolve: (value: Value) => void,
     reject: (error: unknown) => void,
   ): Waiter<Value> | null {
-    const invalid = validateCallOptions(options);
+    const invalid = findCallOptionsError(options);
     if (invalid !== null) reject(invalid);
     else if (this.#stopped) reject(stoppedError(this.stoppedBy, "failed"));
     else if (options.signal?.aborted === true) reject(options.signal.reason);
@@ -140,7 +140,7 @@ export class RaftNodeContext<Result> {
   }
 
   #createCalls(group: GroupId, firstMembers: readonly NodeId[]): PendingCalls<Result> {
-    const host: PendingCallsHost = {
+    const host: PendingCallsDependencies = {
       id: this.id,
       group,
       startupMembers: firstMembers,
@@ -166,7 +166,7 @@ export class RaftNodeContext<Result> {
 
   #createDriver(group: GroupId): Driver<Result> {
     const calls = this.calls;
-    const host: DriverHost = {
+    const callbacks: DriverCallbacks = {
       takeInput: () => {
         this.#defaultDeadline = null;
         if (this.coreConfig.quiesceTicks > 0) this.inbox.wake = !calls.isIdle;
@@ -194,7 +194,7 @@ export class RaftNodeContext<Result> {
       group,
       dependencies: this.dependencies,
       inbox: this.inbox,
-      host,
+      callbacks,
       applier: this.#applier,
       snapshots: this.#snapshots,
     });

@@ -23,10 +23,10 @@ import {
 import { createChange } from "./calls/changes.js";
 import {
   type ChangeOptions,
+  findCallOptionsError,
   type LearnerOptions,
   type ReadOptions,
   timeLeft,
-  validateCallOptions,
   type Waiter,
   type WaitOptions,
 } from "./calls/waiter.js";
@@ -372,7 +372,7 @@ export class RaftNode<Result> {
    */
   async close(options: WaitOptions = {}): Promise<void> {
     this.#closing ??= this.#context.close();
-    const invalid = validateCallOptions(options);
+    const invalid = findCallOptionsError(options);
     if (invalid !== null) throw invalid;
     const { signal, timeoutMs = this.#context.config.requestTimeoutMs } = options;
     const { logger, scheduler } = this.#context.dependencies;

@@ -7,6 +7,7 @@ import {
   type Configuration,
   type ConfigurationChange,
   enterJoint,
+  findConfigurationError,
   isJoint,
   leaveJoint,
   listMembers,
@@ -15,7 +16,6 @@ import {
   restoreMembership,
   simpleChange,
   type Transition,
-  validateConfiguration,
 } from "../../src/configuration/index.js";
 import { jointVoteResult } from "../../src/quorum.js";
 import { accepted, anySteps, buildMembership, stepsExceptNode1 } from "./generators.js";
@@ -138,7 +138,7 @@ describe("random sequences of changes", () => {
     fc.assert(
       fc.property(histories, (history) => {
         play(history, (_, { configuration, progress }) => {
-          expectEqual(validateConfiguration(configuration), null);
+          expectEqual(findConfigurationError(configuration), null);
           expectEqual(
             progress.map(({ id }) => id),
             listMembers(configuration),

@@ -2,6 +2,8 @@ import { describe, expect, it } from "vitest";
 import {
   type Configuration,
   emptyConfiguration,
+  findChangeError,
+  findConfigurationError,
   isJoint,
   listMembers,
   type MemberChangeType,
@@ -9,8 +11,6 @@ import {
   maxConfigurationChanges,
   maxConfigurationMembers,
   type Transition,
-  validateConfiguration,
-  validateConfigurationChange,
 } from "../../src/configuration/index.js";
 import { createConfiguration, steps } from "./generators.js";
 
@@ -22,7 +22,7 @@ describe("a valid configuration", () => {
     { voters: [1], votersOutgoing: [1], autoLeave: true },
     { voters: [3], votersOutgoing: [1, 2], learnersNext: [1, 2], learners: [4] },
   ])("accepts %j", (parts) => {
-    expect(validateConfiguration(createConfiguration(parts))).toBeNull();
+    expect(findConfigurationError(createConfiguration(parts))).toBeNull();
   });
 
   it("lists each member once, in order", () => {
@@ -61,7 +61,7 @@ describe("an invalid configuration", () => {
     [{ learners: [1] }, "inconsistent", /must have at least one voter/],
     [{ voters: [1], autoLeave: true }, "inconsistent", /autoLeave requires a joint/],
   ])("rejects %j as %s", (parts, code, message) => {
-    expect(validateConfiguration(createConfiguration(parts))).toMatchObject({
+    expect(findConfigurationError(createConfiguration(parts))).toMatchObject({
       code,
       message: expect.stringMatching(message),
     });
@@ -72,10 +72,10 @@ describe("an invalid configuration", () => {
       Array.from({ length: count }, (_, at) => from + at);
     const half = maxConfigurationMembers / 2;
     expect(
-      validateConfiguration(createConfiguration({ voters: range(1, maxConfigurationMembers) })),
+      findConfigurationError(createConfiguration({ voters: range(1, maxConfigurationMembers) })),
     ).toBeNull();
     expect(
-      validateConfiguration(
+      findConfigurationError(
         createConfiguration({ voters: range(1, half), learners: range(half + 1, half) }),
       ),
     ).toBeNull();
@@ -83,26 +83,26 @@ describe("an invalid configuration", () => {
       { voters: range(1, maxConfigurationMembers + 1) },
       { voters: range(1, half), learners: range(half + 1, half + 1) },
     ]) {
-      expect(validateConfiguration(createConfiguration(parts))).toMatchObject({
+      expect(findConfigurationError(createConfiguration(parts))).toMatchObject({
         code: "tooManyMembers",
       });
     }
   });
 });
 
-describe("validateConfigurationChange", () => {
+describe("findChangeError", () => {
   it("accepts a change up to the limits", () => {
     const context = new Uint8Array(maxChangeContextBytes);
     expect(
-      validateConfigurationChange({
+      findChangeError({
         transition: "auto",
         changes: [{ type: "addVoter", nodeId: 1, context }],
       }),
     ).toBeNull();
     const changes = Array.from({ length: maxConfigurationChanges }, () => steps("v1")).flat();
-    expect(validateConfigurationChange({ transition: "explicit", changes })).toBeNull();
+    expect(findChangeError({ transition: "explicit", changes })).toBeNull();
     expect(
-      validateConfigurationChange({ transition: "explicit", changes: [...changes, ...changes] }),
+      findChangeError({ transition: "explicit", changes: [...changes, ...changes] }),
     ).toMatchObject({
       code: "tooManyChanges",
     });
@@ -116,7 +116,7 @@ describe("validateConfigurationChange", () => {
       transition = "auto",
       bytes?: Uint8Array,
     ): unknown =>
-      validateConfigurationChange({
+      findChangeError({
         transition: transition as Transition,
         changes: [
           {

@@ -32,8 +32,8 @@ import { idsPerProcess } from "./request-deduplicator.js";
 import { Transfers } from "./transfers.js";
 import type { Waiter } from "./waiter.js";
 
-/** What {@link PendingCalls} needs from its node. */
-export interface PendingCallsHost {
+/** The node's state, as {@link PendingCalls} reads it. */
+export interface PendingCallsDependencies {
   readonly id: NodeId;
   readonly group: GroupId;
   /** The members at startup. */
@@ -72,14 +72,18 @@ export class PendingCalls<Result> {
   readonly #maxInflightBytes: number;
   /** Limit on command bytes per forwarded message. A larger command is sent alone. */
   readonly #maxForwardBytes: number;
-  readonly #host: PendingCallsHost;
+  readonly #host: PendingCallsDependencies;
   /** Every node that has been a member since startup. */
   readonly #everMembers: Set<NodeId>;
   /** The first term that this process led. */
   #ledSince: Term = Number.POSITIVE_INFINITY;
 
   /** @param processId - differs between restarts of a node. */
-  constructor(host: PendingCallsHost, config: RaftNodeConfig & RaftCoreConfig, processId: number) {
+  constructor(
+    host: PendingCallsDependencies,
+    config: RaftNodeConfig & RaftCoreConfig,
+    processId: number,
+  ) {
     const electionTimeoutMs = config.electionTicks * config.tickMs;
     this.#host = host;
     this.#everMembers = new Set(host.startupMembers);

@@ -9,7 +9,7 @@ import {
 } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { Term } from "../../types.js";
-import { validateTimeout } from "../call-errors.js";
+import { findTimeoutError } from "../call-errors.js";
 
 const callRules: Rules<ReadOptions & LearnerOptions> = {
   signal: aSignal,
@@ -22,8 +22,8 @@ const callRules: Rules<ReadOptions & LearnerOptions> = {
 };
 
 /** Returns the error for invalid options of a call to a node, or null. */
-export function validateCallOptions(options: WaitOptions): Error | null {
-  return validateOptions("RaftNode", options, callRules) ?? validateTimeout(options);
+export function findCallOptionsError(options: WaitOptions): Error | null {
+  return validateOptions("RaftNode", options, callRules) ?? findTimeoutError(options);
 }
 
 /** Deadline and cancellation of one call. */
@@ -125,7 +125,7 @@ export function timeLeft<Options extends WaitOptions>(
   options: Options,
   clock: Clock,
 ): () => Options {
-  const problem = validateCallOptions(options);
+  const problem = findCallOptionsError(options);
   if (problem !== null) throw problem;
   const { timeoutMs } = options;
   if (timeoutMs === undefined) return () => options;
