@@ -1,15 +1,12 @@
 /**
- * Raft consensus for Node.js: a pure core that turns inputs into outputs, and a driver that
- * connects it to your storage, network and state machine.
+ * Raft consensus for Node.js: a node that runs with your storage, network and state machine. To
+ * write your own driver, use `@octopii/raft/core`.
  *
  * @packageDocumentation
  */
 
 export { InvariantError } from "./assert.js";
-// For implementing storage or a network, or for driving the core directly.
 export {
-  type ConfigChangeError,
-  type ConfigChangeErrorCode,
   type Configuration,
   type ConfigurationChange,
   type DecodeOutcome,
@@ -18,39 +15,14 @@ export {
   emptyConfiguration,
   encodeConfiguration,
   encodeConfigurationChange,
-  findChangeError,
-  findConfigurationError,
-  isJoint,
   leaveJointChange,
   listMembers,
   type MemberChange,
-  type MemberChangeType,
   maxChangeContextBytes,
-  maxConfigurationChanges,
   maxConfigurationMembers,
-  type Transition,
 } from "./configuration/index.js";
-export type {
-  Applied,
-  ApplyRange,
-  ChangeRejection,
-  ChangeRequest,
-  ChangeResult,
-  FetchedEntries,
-  FetchRequest,
-  LogWrite,
-  PeerProgress,
-  ProposalResult,
-  RaftInput,
-  RaftOutput,
-  RaftStatus,
-  ReadReady,
-  ReadRequest,
-  SnapshotReport,
-} from "./core/input-output.js";
-export { RaftCore, type RaftCoreStart } from "./core/raft-core.js";
-// For running a group.
-export { isRaftError, RaftError, type RaftErrorCode, type RaftErrorOptions } from "./errors.js";
+export type { ChangeRejection, PeerProgress, RaftStatus } from "./core/input-output.js";
+export { isRaftError, RaftError, type RaftErrorCode } from "./errors.js";
 export type {
   LogStorage,
   PeerNetwork,
@@ -61,35 +33,7 @@ export type {
   StateMachine,
   StoredLog,
 } from "./interfaces.js";
-export type { LogStart } from "./log/raft-log.js";
-export type {
-  AppendEntries,
-  AppendEntriesResponse,
-  ApplyProgress,
-  ForwardProposals,
-  ForwardProposalsResponse,
-  ForwardRejection,
-  Heartbeat,
-  HeartbeatResponse,
-  InstallSnapshot,
-  Message,
-  MessageType,
-  PreVote,
-  PreVoteResponse,
-  ProposalRejection,
-  Quiesce,
-  ReadIndexRequest,
-  ReadIndexResponse,
-  ReadRejection,
-  Recover,
-  RecoverResponse,
-  RequestVote,
-  RequestVoteResponse,
-  SnapshotPrefix,
-  SnapshotResumeOffset,
-  TimeoutNow,
-  Wake,
-} from "./messages.js";
+export type { AppendEntries, InstallSnapshot, Message, MessageType } from "./messages.js";
 export type {
   ChangeOptions,
   LearnerOptions,
@@ -122,7 +66,7 @@ export {
   raftCoreDefaults,
   resolveRaftCoreOptions,
 } from "./options.js";
-export type * from "./trace.js";
+export type { TraceEvent } from "./trace.js";
 export type {
   Entry,
   EntryKind,

@@ -64,7 +64,7 @@ export interface HardState {
 
 /**
  * The value of {@link HardState.nonVotingUntilIndex} while a node is recovering from data loss.
- * @internal
+ * A node that starts with it votes only after `bootstrap()` or a repair by the leader.
  */
 export const recoveringIndex: Index = Number.MAX_SAFE_INTEGER - 1;
 

@@ -9,10 +9,7 @@ import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
 import { Instruments } from "./instruments.js";
 import { messageTypes } from "./label-values.js";
 
-/**
- * Turns a node's events into metrics.
- * @internal
- */
+/** Turns a node's events into metrics. */
 export interface RaftMetrics {
   /**
    * Records one event. Pass it to `openRaftNode`, or to a `RaftCore` as its trace sink. Allocates
@@ -28,9 +25,9 @@ export interface RaftMetrics {
 
 /**
  * Creates the metrics of one node. Names start with `octopii_raft_`, and every label has a fixed
- * set of values regardless of what peers send.
+ * set of values regardless of what peers send. The `metrics` dependency of a node does this with
+ * the labels `node` and `group`; call this function to choose others.
  * @param labels - added to every metric, for example the node and the group.
- * @internal
  */
 export function createRaftMetrics(metrics: Metrics, labels: MetricLabels = {}): RaftMetrics {
   checkArgument(

@@ -1,12 +1,11 @@
+import type { ChangeResult, RaftInput } from "../../src/core/index.js";
 import type {
-  ChangeResult,
   Configuration,
   ConfigurationChange,
   HardState,
   MemberChange,
   Message,
   RaftCoreOptions,
-  RaftInput,
 } from "../../src/index.js";
 import { group, TestReplica } from "./replica.js";
 

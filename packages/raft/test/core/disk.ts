@@ -1,9 +1,8 @@
+import type { LogWrite, RaftCoreStart } from "../../src/core/index.js";
 import type {
   Configuration,
   Entry,
   HardState,
-  LogWrite,
-  RaftCoreStart,
   SnapshotMetadata,
   TermRun,
 } from "../../src/index.js";

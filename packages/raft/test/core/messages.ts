@@ -1,19 +1,21 @@
 import type {
   AppendEntries,
-  AppendEntriesResponse,
   Configuration,
   Entry,
-  Heartbeat,
-  HeartbeatResponse,
   InstallSnapshot,
   Message,
+  SnapshotMetadata,
+} from "../../src/index.js";
+import type {
+  AppendEntriesResponse,
+  Heartbeat,
+  HeartbeatResponse,
   PreVote,
   PreVoteResponse,
   RequestVote,
   RequestVoteResponse,
-  SnapshotMetadata,
   TimeoutNow,
-} from "../../src/index.js";
+} from "../../src/messages.js";
 import { bytes, group } from "./replica.js";
 
 /** The header fields of a test message. Other omitted fields default to 0, empty or false. */

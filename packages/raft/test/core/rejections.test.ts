@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
+import { maxConfigurationChanges } from "../../src/configuration/change.js";
 import {
   type ChangeRejection,
   leaveJointChange,
   type MemberChange,
-  maxConfigurationChanges,
   maxConfigurationMembers,
 } from "../../src/index.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";

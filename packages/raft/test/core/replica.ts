@@ -2,21 +2,23 @@ import type { Random } from "@octopii/interfaces";
 import {
   type ApplyRange,
   type ChangeResult,
-  type Configuration,
-  type Entry,
   type FetchRequest,
-  type HardState,
   type LogWrite,
-  type Message,
   type ProposalResult,
   RaftCore,
-  type RaftCoreOptions,
   type RaftInput,
   type RaftOutput,
-  type RaftStatus,
   type ReadReady,
-  type SnapshotMetadata,
-  type TraceEvent,
+} from "../../src/core/index.js";
+import type {
+  Configuration,
+  Entry,
+  HardState,
+  Message,
+  RaftCoreOptions,
+  RaftStatus,
+  SnapshotMetadata,
+  TraceEvent,
 } from "../../src/index.js";
 import { TestDisk } from "./disk.js";
 

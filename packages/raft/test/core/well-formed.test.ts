@@ -1,6 +1,7 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { type Message, RaftCore } from "../../src/index.js";
+import { RaftCore } from "../../src/core/index.js";
+import type { Message } from "../../src/index.js";
 import { bytes, group, TestReplica } from "./cluster.js";
 import { createLeader } from "./leader.js";
 import {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { ForwardProposals, Message, PeerNetwork } from "../../src/index.js";
+import type { Message, PeerNetwork } from "../../src/index.js";
+import type { ForwardProposals } from "../../src/messages.js";
 import { idsPerProcess, RequestDeduplicator } from "../../src/node/calls/request-deduplicator.js";
 import { catchError, FakePeer, Group, set } from "./group.js";
 

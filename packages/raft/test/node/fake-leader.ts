@@ -1,4 +1,5 @@
-import type { ForwardProposals, Message } from "../../src/index.js";
+import type { Message } from "../../src/index.js";
+import type { ForwardProposals } from "../../src/messages.js";
 import { FakePeer, Group } from "./group.js";
 
 /** Returns the forwarded proposals that `peer` has received. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { ForwardProposals, Message } from "../../src/index.js";
+import type { Message } from "../../src/index.js";
+import type { ForwardProposals } from "../../src/messages.js";
 import { createForwardResponse, getForwards, openWithFakeLeader } from "./fake-leader.js";
 import { catchError, FakePeer, Group, set } from "./group.js";
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { createMemoryLogStorage } from "../../src/conformance/index.js";
-import type { Entry, HardState, LogStorage, LogWrite, SnapshotMetadata } from "../../src/index.js";
+import type { LogWrite } from "../../src/core/index.js";
+import type { Entry, HardState, LogStorage, SnapshotMetadata } from "../../src/index.js";
 import { WriteQueue } from "../../src/node/write-queue.js";
 import { drain, withVoters } from "./group.js";
 

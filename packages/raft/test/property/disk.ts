@@ -1,4 +1,5 @@
-import type { HardState, LogWrite, SnapshotMetadata } from "../../src/index.js";
+import type { LogWrite } from "../../src/core/index.js";
+import type { HardState, SnapshotMetadata } from "../../src/index.js";
 import { LogImage } from "./log-image.js";
 
 /** A snapshot whose data is the hash of the state machine's history. */

@@ -1,11 +1,10 @@
 import { describe, expect, it } from "vitest";
+import { RaftCore, type RaftOutput } from "../../src/core/index.js";
 import {
   type Entry,
   encodeConfigurationChange,
   leaveJointChange,
   type Message,
-  RaftCore,
-  type RaftOutput,
 } from "../../src/index.js";
 import { SeededRandom } from "./seeded-random.js";
 

@@ -1,4 +1,5 @@
-import type { ApplyRange, SnapshotMetadata } from "../../src/index.js";
+import type { ApplyRange } from "../../src/core/index.js";
+import type { SnapshotMetadata } from "../../src/index.js";
 import type { Inbox } from "../../src/node/inbox.js";
 import type { Disk, StoredSnapshot } from "./disk.js";
 import { chain, hashEntry, type OracleLike } from "./oracle.js";

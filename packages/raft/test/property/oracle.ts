@@ -1,7 +1,7 @@
+import { isJoint } from "../../src/configuration/configuration.js";
 import {
   type Configuration,
   type Entry,
-  isJoint,
   listMembers,
   type Message,
   type RaftStatus,

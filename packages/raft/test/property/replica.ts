@@ -1,14 +1,16 @@
 import type { NodeId } from "@octopii/interfaces";
 import {
+  type FetchRequest,
+  RaftCore,
+  type RaftOutput,
+  type ReadRequest,
+} from "../../src/core/index.js";
+import {
   type Configuration,
   emptyConfiguration,
-  type FetchRequest,
   type Message,
-  RaftCore,
   type RaftCoreOptions,
-  type RaftOutput,
   type RaftStatus,
-  type ReadRequest,
   type TraceEvent,
 } from "../../src/index.js";
 import { Inbox } from "../../src/node/inbox.js";

@@ -1,9 +1,5 @@
-import type {
-  ConfigurationChange,
-  MemberChange,
-  RaftCoreOptions,
-  Transition,
-} from "../../src/index.js";
+import type { Transition } from "../../src/configuration/change.js";
+import type { ConfigurationChange, MemberChange, RaftCoreOptions } from "../../src/index.js";
 import { type ClusterSetup, SimulatedCluster } from "./cluster.js";
 import type { SimulatedReplica } from "./replica.js";
 import type { SeededRandom } from "./seeded-random.js";

@@ -1,11 +1,6 @@
 import fc from "fast-check";
-import type {
-  Configuration,
-  Entry,
-  EntryKind,
-  ForwardRejection,
-  Message,
-} from "../../src/index.js";
+import type { Configuration, Entry, EntryKind, Message } from "../../src/index.js";
+import type { ForwardRejection } from "../../src/messages.js";
 
 /** 2 ** 52 is the largest valid term or index. */
 const count = fc.nat({ max: 2 ** 52 });

@@ -109,7 +109,7 @@ describe("message codec", () => {
     expect(changed(10, 3)).toMatch(/ascending/);
     expect(changed(10, 0)).toMatch(/Invalid node id/);
     // A voter count that exceeds the remaining bytes.
-    expect(changed(2, 200)).toMatch(/bytes for \d+ ids/);
+    expect(changed(2, 200)).toMatch(/expected 8 bytes, but only \d remain/);
   });
 
   it("rejects values that no correct peer sends", () => {
