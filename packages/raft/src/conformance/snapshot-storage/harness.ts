@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.js";
+import type { GroupId, Index } from "../../types.js";
 import type { Disposable } from "../case.js";
 import { sampleBytes, sampleSnapshot } from "../samples.js";
 
