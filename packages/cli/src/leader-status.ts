@@ -36,7 +36,7 @@ export function fetchLeaderStatus(
 /**
  * Returns the status of the leader that `status` names. A removed member may name no leader, or an
  * old one.
- * @throws `OCTOPII_CORE_UNAVAILABLE` if it names no current leader.
+ * @throws `OCTOPII_UNAVAILABLE` if it names no current leader.
  */
 async function fetchKnownLeader(
   client: Client,
@@ -48,5 +48,5 @@ async function fetchKnownLeader(
   const address = members.find((member) => member.id === leaderId)?.address ?? null;
   const leader = address === null ? null : await client.status(address, { timeoutMs });
   if (leader !== null && leader.id === leader.leaderId) return leader;
-  throw new CoreError("OCTOPII_CORE_UNAVAILABLE", `Node ${id} does not know the current leader.`);
+  throw new CoreError("OCTOPII_UNAVAILABLE", `Node ${id} does not know the current leader.`);
 }

@@ -107,7 +107,7 @@ export async function runChange<Value>(
         ? new StoreError(error.code, message, options)
         : new CoreError(error.code, message, options);
     }
-    if (waitsForCatchUp && isCoreError(error, "OCTOPII_CORE_TIMEOUT")) {
+    if (waitsForCatchUp && isCoreError(error, "OCTOPII_TIMEOUT")) {
       const message = `${error.message} Use --timeout to wait longer than ${timeoutMs / 1_000} s, and "${check}" to check the current state.`;
       throw new CoreError(error.code, message, { outcome: error.outcome, cause: error });
     }
@@ -125,10 +125,10 @@ export async function runChange<Value>(
 /** Whether the error means that the cluster did not respond. */
 export function isTimeoutOrUnavailable(error: unknown): boolean {
   return (
-    isCoreError(error, "OCTOPII_CORE_TIMEOUT") ||
-    isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") ||
-    isStoreError(error, "OCTOPII_STORE_TIMEOUT") ||
-    isStoreError(error, "OCTOPII_STORE_UNAVAILABLE")
+    isCoreError(error, "OCTOPII_TIMEOUT") ||
+    isCoreError(error, "OCTOPII_UNAVAILABLE") ||
+    isStoreError(error, "OCTOPII_TIMEOUT") ||
+    isStoreError(error, "OCTOPII_UNAVAILABLE")
   );
 }
 

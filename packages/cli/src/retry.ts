@@ -26,11 +26,11 @@ export interface RetryOptions {
 }
 
 const retryableCodes = [
-  "OCTOPII_CORE_UNAVAILABLE",
-  "OCTOPII_CORE_TIMEOUT",
-  "OCTOPII_CORE_BUSY",
+  "OCTOPII_UNAVAILABLE",
+  "OCTOPII_TIMEOUT",
+  "OCTOPII_BUSY",
   // The member is shutting down or has failed, so another member can serve the call.
-  "OCTOPII_CORE_NOT_RUNNING",
+  "OCTOPII_CLOSED",
 ] as const;
 
 const retryDelayMs = 20;
@@ -79,8 +79,7 @@ export async function retry<Value>(
         performance.now() + retryDelayMs + minAttemptMs < deadline;
       // Members time out slightly early so that their response arrives. If this attempt had all the
       // remaining time, that time is used up.
-      const isOutOfTime =
-        isCoreError(error, "OCTOPII_CORE_TIMEOUT") && attemptTimeoutMs >= remainingMs;
+      const isOutOfTime = isCoreError(error, "OCTOPII_TIMEOUT") && attemptTimeoutMs >= remainingMs;
       if (!isRetryable || isOutOfTime || (ambiguousError !== null && effect === "once"))
         throw keepUnknownOutcome(error, ambiguousError);
     }

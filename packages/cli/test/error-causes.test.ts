@@ -4,7 +4,7 @@ import { describeError } from "../src/errors.js";
 import { jsonLine, textLine } from "../src/log.js";
 
 const cause = Object.assign(new Error("too many open files"), { code: "EMFILE" });
-const error = new CoreError("OCTOPII_CORE_UNAVAILABLE", "The call failed.", { cause });
+const error = new CoreError("OCTOPII_UNAVAILABLE", "The call failed.", { cause });
 
 test.each([
   ["an expected error", () => describeError(error)],

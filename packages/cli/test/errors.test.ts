@@ -7,10 +7,10 @@ describe("getExitCode", () => {
     ["OCTOPII_CORE_CONFIGURATION_INVALID", 2],
     ["OCTOPII_CORE_DATA_DIRECTORY_MISMATCH", 2],
     ["OCTOPII_CORE_LOG_MISSING", 2],
-    ["OCTOPII_CORE_IDENTITY_REJECTED", 2],
+    ["OCTOPII_IDENTITY_REJECTED", 2],
     ["OCTOPII_CORE_ADDRESS_IN_USE", 2],
-    ["OCTOPII_CORE_UNAVAILABLE", 1],
-    ["OCTOPII_CORE_TIMEOUT", 1],
+    ["OCTOPII_UNAVAILABLE", 1],
+    ["OCTOPII_TIMEOUT", 1],
   ])("maps %s to %i", (code, exitCode) => {
     expect(getExitCode(new CoreError(code, "A sentence."))).toBe(exitCode);
   });

@@ -5,7 +5,7 @@ import { fetchLeaderStatus } from "../src/leader-status.js";
 
 it("stops looking for the leader of an unavailable cluster at the timeout", async () => {
   const status = () =>
-    Promise.reject(new CoreError("OCTOPII_CORE_UNAVAILABLE", "No member is reachable."));
+    Promise.reject(new CoreError("OCTOPII_UNAVAILABLE", "No member is reachable."));
   const client = { status } as unknown as Client;
   const config = { addresses: ["127.0.0.1:7001"] } as unknown as ClientConfig;
   await expect(fetchLeaderStatus(client, config, 300)).rejects.toThrow(
@@ -28,7 +28,7 @@ describe("fetchLeaderStatus when members disagree", () => {
         await Promise.resolve();
       return (
         responses[address] ??
-        Promise.reject(new CoreError("OCTOPII_CORE_UNAVAILABLE", "No member is reachable."))
+        Promise.reject(new CoreError("OCTOPII_UNAVAILABLE", "No member is reachable."))
       );
     };
     const addresses = Object.keys(responses);

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { createLineLogger, jsonLine, textLine } from "../src/log.js";
 
 const time = "2026-01-02T03:04:05.678Z";
-const error = new CoreError("OCTOPII_CORE_TIMEOUT", "It took\ntoo long.", { outcome: "unknown" });
+const error = new CoreError("OCTOPII_TIMEOUT", "It took\ntoo long.", { outcome: "unknown" });
 
 describe("the node logger", () => {
   it("formats text lines with name=value fields", () => {
@@ -33,7 +33,7 @@ describe("the node logger", () => {
       message: "Peer unreachable",
       peer: 2,
       bytes: "1152921504606846976",
-      error: { code: "OCTOPII_CORE_TIMEOUT", message: "It took\ntoo long.", outcome: "unknown" },
+      error: { code: "OCTOPII_TIMEOUT", message: "It took\ntoo long.", outcome: "unknown" },
     });
   });
 

@@ -60,7 +60,7 @@ describe("octopii kv with a lost response", () => {
 });
 
 describe("octopii members with a lost response", () => {
-  const lost = new CoreError("OCTOPII_CORE_UNAVAILABLE", "Closed.", { outcome: "unknown" });
+  const lost = new CoreError("OCTOPII_UNAVAILABLE", "Closed.", { outcome: "unknown" });
   const rejected = new CoreError("OCTOPII_CORE_CHANGE_REJECTED", "Rejected.");
   const members = (...words: string[]) => octopii("members", ...words, "--config", node.config);
   const replace = () => members("replace", "3", "4", "127.0.0.1:1");

@@ -3,7 +3,7 @@ import { expect, it, vi } from "vitest";
 import { runChange } from "../src/requests.js";
 
 const late = new CoreError(
-  "OCTOPII_CORE_TIMEOUT",
+  "OCTOPII_TIMEOUT",
   "The learner had not caught up; it stays a learner.",
   { outcome: "failed" },
 );

@@ -9,8 +9,8 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 const options = { timeoutMs: 1_000, attemptTimeoutMs: 40 };
-const unknown = new CoreError("OCTOPII_CORE_TIMEOUT", "No response.", { outcome: "unknown" });
-const unavailable = new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader.");
+const unknown = new CoreError("OCTOPII_TIMEOUT", "No response.", { outcome: "unknown" });
+const unavailable = new CoreError("OCTOPII_UNAVAILABLE", "No leader.");
 
 const calls = () => vi.fn<(timeoutMs: number) => Promise<string>>();
 
@@ -71,7 +71,7 @@ describe("retry", () => {
   });
 
   it("stops at a permanent error", async () => {
-    const tooLarge = new CoreError("OCTOPII_CORE_TOO_LARGE", "Too large.");
+    const tooLarge = new CoreError("OCTOPII_TOO_LARGE", "Too large.");
     const call = calls().mockRejectedValue(tooLarge);
     await expect(retry(call, options)).rejects.toBe(tooLarge);
     expect(call).toHaveBeenCalledTimes(1);

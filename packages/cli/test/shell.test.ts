@@ -54,8 +54,8 @@ function open(columns: number, client: object = {}, more: object = {}) {
   return { terminal, view, shell, reports, rows };
 }
 
-const failed = new StoreError("OCTOPII_STORE_TIMEOUT", "No leader.");
-const unknown = new StoreError("OCTOPII_STORE_TIMEOUT", "No response.", { outcome: "unknown" });
+const failed = new StoreError("OCTOPII_TIMEOUT", "No leader.");
+const unknown = new StoreError("OCTOPII_TIMEOUT", "No response.", { outcome: "unknown" });
 
 describe("restart", () => {
   it("leaves reporting a failed start to the view", async () => {
@@ -116,8 +116,7 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
     [
       "get failing",
       {
-        kvGet: () =>
-          Promise.reject(new CoreError("OCTOPII_CORE_TOO_LARGE", "word ".repeat(40).trim())),
+        kvGet: () => Promise.reject(new CoreError("OCTOPII_TOO_LARGE", "word ".repeat(40).trim())),
       },
     ],
   ])("fits the output of %s", async (line, client) => {

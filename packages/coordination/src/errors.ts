@@ -5,13 +5,13 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * The codes of {@link CoordinationError}:
  * - `NOT_HELD`: a lease, lock or leadership was released or may be lost. `details.reason` is
  *   `released`, `expired`, `revoked` or `failed`, in which case `cause` is the store's error.
- * - `TIMEOUT`: a lock or a leadership was not acquired within `timeoutMs`.
- * - `CLOSED`: the coordinator is closed.
+ * - `OCTOPII_TIMEOUT`: a lock or a leadership was not acquired within `timeoutMs`.
+ * - `OCTOPII_CLOSED`: the coordinator is closed.
  */
 export type CoordinationErrorCode =
   | "OCTOPII_COORDINATION_NOT_HELD"
-  | "OCTOPII_COORDINATION_TIMEOUT"
-  | "OCTOPII_COORDINATION_CLOSED";
+  | "OCTOPII_TIMEOUT"
+  | "OCTOPII_CLOSED";
 
 /** An error from a coordinator. Errors of the underlying store are passed on unchanged. */
 export interface CoordinationError extends CodedError {

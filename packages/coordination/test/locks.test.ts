@@ -78,7 +78,7 @@ it("leaves no waiter after a timeout, an abort with unknown outcome, or close()"
   const options = { ttlMs: 600_000 };
   const held = await run(a.lock("x", options));
   await expect(run(b.lock("x", { ...options, timeoutMs: 300 }))).rejects.toMatchObject({
-    code: "OCTOPII_COORDINATION_TIMEOUT",
+    code: "OCTOPII_TIMEOUT",
   });
   // Aborts at each stage of the requests, with the responses cut off.
   for (let delayMs = 0; delayMs < 40; delayMs += 4) {
@@ -95,7 +95,7 @@ it("leaves no waiter after a timeout, an abort with unknown outcome, or close()"
   const closed = c.lock("x", options).catch((error) => error.code);
   await world.runFor(200);
   await run(c.close());
-  expect(await run(closed)).toBe("OCTOPII_COORDINATION_CLOSED");
+  expect(await run(closed)).toBe("OCTOPII_CLOSED");
   await run(held.release());
   await run(a.lock("x", { timeoutMs: 1_000 }));
 });

@@ -8,7 +8,7 @@ it("renews and expires leases at the quota, and the expiry makes room", async ()
   const { commands, queries } = cluster.connect("a").store;
   const lease = await run(commands.leaseGrant(2_000));
   await run(commands.kvPut({ key: "big", value: "x".repeat(5_000), lease }));
-  const noSpace = { code: "OCTOPII_STORE_NO_SPACE", outcome: "failed" };
+  const noSpace = { code: "OCTOPII_NO_SPACE", outcome: "failed" };
   await expect(run(commands.kvPut({ key: "a", value: "" }))).rejects.toMatchObject(noSpace);
   for (let i = 0; i < 30; i++) {
     await world.runFor(200);

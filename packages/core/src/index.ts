@@ -36,6 +36,7 @@ export {
   createTransport,
 } from "./network/transport/create-transport.js";
 export type { ClusterAdmin } from "./protocol/cluster-admin.js";
+export { isRetryable, toRpcError } from "./protocol/error-mapping.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntriesOptions, LogEntry } from "./replication/log-entries.js";
 export * from "./runtime/index.js";
@@ -73,6 +74,7 @@ export type {
 } from "./types/backup.js";
 export type { CallOptions, Consistency, QueryOptions } from "./types/call-options.js";
 export {
+  type CallErrorCode,
   CoreError,
   type CoreErrorCode,
   type CoreErrorOptions,

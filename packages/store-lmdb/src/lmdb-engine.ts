@@ -5,7 +5,7 @@ import { createWriteBuffer, overlay } from "./write-buffer.js";
 
 /**
  * Creates an engine that keeps its rows in LMDB, in the folder `state` of the node's data
- * directory. Each node needs its own. A storage error has the code `OCTOPII_STORE_ENGINE_FAILED`,
+ * directory. Each node needs its own. A storage error has the code `OCTOPII_INTERNAL`,
  * and fails the start or stops the node.
  */
 export function lmdbEngine(): Engine {
@@ -61,7 +61,7 @@ class LmdbEngine implements Engine {
   async #open(directory: string): Promise<Uint8Array | null> {
     if (this.#file !== null) {
       const message = `This engine is already open in ${this.#directory}. Call lmdbEngine() once for each node.`;
-      throw new StoreError("OCTOPII_STORE_ENGINE_FAILED", message);
+      throw new StoreError("OCTOPII_INTERNAL", message);
     }
     this.#directory = directory;
     try {
@@ -102,11 +102,11 @@ class LmdbEngine implements Engine {
   #getFile(): RowFile {
     if (this.#file !== null) return this.#file;
     const message = "The LMDB engine is not open. Use the store while its node is running.";
-    throw new StoreError("OCTOPII_STORE_ENGINE_FAILED", message);
+    throw new StoreError("OCTOPII_INTERNAL", message);
   }
 
   #wrapError(action: string, cause: unknown): StoreError {
     const message = `Cannot ${action} the LMDB database in ${this.#directory}: ${getErrorMessage(cause)}. Check the free space and permissions. If the files are damaged, delete that folder; the node rebuilds it at its next start.`;
-    return new StoreError("OCTOPII_STORE_ENGINE_FAILED", message, { cause });
+    return new StoreError("OCTOPII_INTERNAL", message, { cause });
   }
 }

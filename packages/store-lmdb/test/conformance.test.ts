@@ -13,7 +13,7 @@ for (const { name, run } of engineSuite({ createEngine: lmdbEngine, createDirect
   it(name, run);
 
 it("rejects an unusable directory and a second node", async () => {
-  const failed = { code: "OCTOPII_STORE_ENGINE_FAILED" };
+  const failed = { code: "OCTOPII_INTERNAL" };
   const engine = lmdbEngine();
   writeFileSync(join(root, "file"), "");
   await expect(engine.persistence?.open(join(root, "file", "state"))).rejects.toMatchObject(failed);

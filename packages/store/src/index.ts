@@ -6,9 +6,11 @@
 
 export {
   type BackupInfo,
+  type CallErrorCode,
   closeOnSignal,
   inspectNode,
   isCoreError,
+  isRetryable,
   type Member,
   type Node,
   type NodeEvents,

@@ -2,21 +2,22 @@ import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { defineModule, defineStore, type Table, table } from "../src/index.js";
 import { startCluster } from "./support/cluster.js";
+import { toErrorCode } from "./support/error-code.js";
 
 let leaked: Table<unknown> | undefined;
 
 const faults = {
-  UNENCODABLE: (rows) => rows.set("x", () => 1),
-  INVALID_KEY: (rows) => rows.set(null as never, 1),
+  "INVALID_VALUE function": (rows) => rows.set("x", () => 1),
+  "INVALID_VALUE key": (rows) => rows.set(null as never, 1),
   "TOO_LARGE key": (rows) => rows.set("k".repeat(1_024), 1),
   "TOO_LARGE value": (rows) => rows.set("x", new Uint8Array(70_000)),
   "TOO_LARGE transaction": (rows) =>
     [..."abcdefgh"].map((key) => rows.set(key, new Uint8Array(10_000))),
-  "UNENCODABLE result": () => Symbol("result"),
-  "UNENCODABLE undefined": (rows) => rows.set("x", undefined),
+  "INVALID_VALUE result": () => Symbol("result"),
+  "INVALID_VALUE undefined": (rows) => rows.set("x", undefined),
   HANDLER_FAILED: () => JSON.parse("{"),
-  ASYNC_HANDLER: (rows) => Promise.resolve().then(() => rows.set("late", 1)),
-  TRANSACTION_CLOSED: () => leaked?.set("late", 1),
+  "INVALID_DEFINITION async": (rows) => Promise.resolve().then(() => rows.set("late", 1)),
+  "HANDLER_FAILED closed context": () => leaked?.set("late", 1),
 } satisfies Record<string, (rows: Table<unknown>) => unknown>;
 
 const store = defineStore({
@@ -61,7 +62,7 @@ describe("bad input", () => {
       `${code} ${outcome}`;
     const results = await run(Promise.all(calls.map((call) => call.catch(describeError))));
     const codes = [...names, "INVALID_INPUT", "HANDLER_FAILED"].map(
-      (name) => `OCTOPII_STORE_${name.split(" ")[0]} failed`,
+      (name) => `${toErrorCode(name.split(" ")[0] as string)} failed`,
     );
     expect(results).toEqual([undefined, ...codes, undefined]);
     expect(await run(follower().queries.keys())).toEqual(["first", "last"]);

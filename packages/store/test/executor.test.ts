@@ -86,7 +86,7 @@ describe("Executor", () => {
       const result = log.executor.submit(work);
       log.turn();
       log.proposals.shift()?.reject(Object.assign(new Error("lost"), { outcome }));
-      await expect(result).rejects.toMatchObject({ code: "OCTOPII_STORE_UNAVAILABLE", outcome });
+      await expect(result).rejects.toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome });
       const next = log.executor.submit(increment);
       await log.drain();
       expect([await next, work.mock.calls.length]).toEqual([1, 1]);
@@ -108,7 +108,7 @@ describe("Executor", () => {
     const queued = log.executor.submit(increment);
     log.executor.stop();
     await expect(queued).rejects.toMatchObject({
-      code: "OCTOPII_STORE_NOT_LEADER",
+      code: "OCTOPII_UNAVAILABLE",
       outcome: "failed",
     });
     await log.drain();
@@ -130,7 +130,7 @@ describe("Executor", () => {
     const work = vi.fn(() => (log.time.now += 5));
     const reject = vi.fn();
     for (let i = 0; i <= 65_536; i++) log.executor.enqueue(work, reject, reject);
-    expect(reject.mock.calls).toMatchObject([[{ code: "OCTOPII_STORE_BUSY" }]]);
+    expect(reject.mock.calls).toMatchObject([[{ code: "OCTOPII_BUSY" }]]);
     log.turn();
     expect(work).toHaveBeenCalledTimes(2);
     for (let i = 0; i < 30; i++) log.turn();

@@ -56,7 +56,7 @@ describe("queries", () => {
     await run(node.close());
     expect(await run(Promise.all(pending))).toEqual([0, 0]);
     expect(await run(Promise.all(read()))).toMatchObject(
-      Array(2).fill({ code: "OCTOPII_STORE_CLOSED", outcome: "failed" }),
+      Array(2).fill({ code: "OCTOPII_CLOSED", outcome: "failed" }),
     );
   });
 

@@ -5,7 +5,7 @@ import { startCluster } from "./support/cluster.js";
 const text = "x".repeat(1_000);
 const step = "x".repeat(15);
 const logs = Array.from({ length: 400 }, (_, i) => `log${i}`);
-const noSpace = { code: "OCTOPII_STORE_NO_SPACE", outcome: "failed" };
+const noSpace = { code: "OCTOPII_NO_SPACE", outcome: "failed" };
 
 function createStore(onEffect: () => void = () => undefined) {
   return defineStore({

@@ -52,7 +52,7 @@ describe("keys", () => {
     "reject %o",
     (key) => {
       expect(() => encodeKey("t", key as never)).toThrow(
-        expect.objectContaining({ code: "OCTOPII_STORE_INVALID_KEY" }),
+        expect.objectContaining({ code: "OCTOPII_STORE_INVALID_VALUE" }),
       );
     },
   );

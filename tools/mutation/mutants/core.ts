@@ -229,7 +229,7 @@ export const coreMutants: readonly Mutant[] = [
       {
         find: "const invalid = validateCallOptions(options);",
         replace:
-          'const invalid = new CoreError("OCTOPII_CORE_UNAVAILABLE", "Mutant.", { outcome: "failed" });',
+          'const invalid = new CoreError("OCTOPII_UNAVAILABLE", "Mutant.", { outcome: "failed" });',
       },
     ],
     profile: "no-faults",

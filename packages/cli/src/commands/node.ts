@@ -155,7 +155,7 @@ async function closeOrKill(node: { close(): Promise<void> }, io: Io): Promise<vo
   try {
     await node.close();
   } catch (error) {
-    if (!isCoreError(error, "OCTOPII_CORE_CLOSE_TIMEOUT")) throw error;
+    if (!isCoreError(error, "OCTOPII_TIMEOUT")) throw error;
     io.stderr.write(`octopii: ${describeError(error)}\n`);
     killProcess("SIGKILL");
   }

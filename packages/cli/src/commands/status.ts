@@ -125,11 +125,11 @@ async function queryNode(client: Client, address: string): Promise<NodeResponse>
     return {
       address,
       status: null,
-      isFull: isCoreError(error, "OCTOPII_CORE_TOO_MANY_CLIENTS"),
+      isFull: isCoreError(error, "OCTOPII_TOO_MANY_CLIENTS"),
       error: getErrorMessage(error),
       authError:
-        isCoreError(error, "OCTOPII_CORE_IDENTITY_REJECTED") ||
-        isCoreError(error, "OCTOPII_CORE_PERMISSION_DENIED")
+        isCoreError(error, "OCTOPII_IDENTITY_REJECTED") ||
+        isCoreError(error, "OCTOPII_PERMISSION_DENIED")
           ? error
           : null,
     };

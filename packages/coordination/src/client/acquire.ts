@@ -32,7 +32,7 @@ export async function acquire(
   const unlink = linkSignals(controller, request.signal, host.closed);
   const timeOut = (): void => {
     const message = `${subject} was not acquired within ${timeoutMs} ms. It has another holder, or the cluster is unavailable.`;
-    controller.abort(new CoordinationError("OCTOPII_COORDINATION_TIMEOUT", message));
+    controller.abort(new CoordinationError("OCTOPII_TIMEOUT", message));
   };
   const timer = timeoutMs === undefined ? undefined : host.scheduler.setTimer(timeoutMs, timeOut);
   const grant = (): Promise<LeaseKeeper> => LeaseKeeper.grant(host, subject, ttlMs, { signal });

@@ -51,7 +51,7 @@ export function createCoordinator<D extends ModuleDefinition<CoordinationTypes>>
   };
   const close = async (): Promise<void> => {
     const message = "The coordinator is closed. Create a new one.";
-    closing.abort(new CoordinationError("OCTOPII_COORDINATION_CLOSED", message));
+    closing.abort(new CoordinationError("OCTOPII_CLOSED", message));
     await Promise.all(host.revocations);
   };
   return {

@@ -1,6 +1,6 @@
 import { getErrorCode, onAbort } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import type { ModuleDefinition, Store } from "@octopii/store";
+import { isRetryable, isStoreError, type ModuleDefinition, type Store } from "@octopii/store";
 import type { Claim, CoordinationTypes } from "../module/types.js";
 
 export type CoordinationStore = Store<ModuleDefinition<CoordinationTypes>>;
@@ -19,11 +19,11 @@ export interface Host {
 export const retryDelayMs = 100;
 
 /** Whether repeating an idempotent call can succeed. */
-export function isTransient(error: unknown): boolean {
-  const code = String(getErrorCode(error));
-  if (Object(error).outcome === "unknown") return true;
-  return /^OCTOPII_[A-Z]+_(UNAVAILABLE|TIMEOUT|BUSY|NOT_LEADER|TOO_MANY_CLIENTS)$/.test(code);
-}
+export const isTransient = (error: unknown): boolean =>
+  isRetryable(error, true) ||
+  Object(error).outcome === "unknown" ||
+  // A lease must outlast a time in which the nodes refuse new connections.
+  isStoreError(error, "OCTOPII_TOO_MANY_CLIENTS");
 
 export const isLeaseNotFound = (error: unknown): boolean =>
   getErrorCode(error) === "LEASE_NOT_FOUND";

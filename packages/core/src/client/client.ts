@@ -94,7 +94,7 @@ export interface ClientDependencies {
  * `call` and `stream` reach an application method (see `services`) on any member, preferably the
  * leader, and retry like a `Channel` of `@octopii/rpc`. They throw the handler's `RpcError`, or a
  * `CoreError`: `UNAVAILABLE` or `TIMEOUT`, also if the handler returned the equivalent status;
- * `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `NOT_RUNNING`.
+ * `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `CLOSED`.
  */
 export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions, ChannelStreamOptions> {
   /**

@@ -18,6 +18,7 @@ export {
   createTransport,
 } from "../network/transport/create-transport.js";
 export type { ClusterAdmin } from "../protocol/cluster-admin.js";
+export { isRetryable, toRpcError } from "../protocol/error-mapping.js";
 export type { Session, SessionCallOptions } from "../protocol/session.js";
 export type {
   Alarm,
@@ -28,6 +29,7 @@ export type {
 export type { BackupInfo, BackupOptions, BackupProgress, BackupTarget } from "../types/backup.js";
 export type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 export {
+  type CallErrorCode,
   CoreError,
   type CoreErrorCode,
   type CoreErrorOptions,

@@ -143,7 +143,7 @@ export class LeaderTracker {
     try {
       return await this.#channel.call(leaderMethod, afterTerm, { address, timeoutMs });
     } catch (error) {
-      return isCoreError(error, "OCTOPII_CORE_TIMEOUT") ? "silent" : "failed";
+      return isCoreError(error, "OCTOPII_TIMEOUT") ? "silent" : "failed";
     }
   }
 

@@ -1,79 +1,100 @@
-import { getMessageWithCause } from "@octopii/common";
+import { getErrorCode, getMessageWithCause } from "@octopii/common";
+import type { CodedError, Outcome } from "@octopii/interfaces";
 import { isRaftError, type RaftErrorCode } from "@octopii/raft";
 import { isRpcError, RpcError, type RpcStatus, rpcStreamCodes } from "@octopii/rpc";
-import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
+import { CoreError, type CoreErrorCode } from "../types/errors.js";
 import { isRejection, Rejection } from "../types/state-machine.js";
 
-/** The RPC status (as in gRPC) of each error code. */
-const statuses: Record<CoreErrorCode, RpcStatus> = {
-  OCTOPII_CORE_CONFIGURATION_INVALID: "INVALID_ARGUMENT",
-  OCTOPII_CORE_DATA_DIRECTORY_MISMATCH: "FAILED_PRECONDITION",
-  OCTOPII_CORE_DIRECTORY_UNUSABLE: "FAILED_PRECONDITION",
-  OCTOPII_CORE_LOG_MISSING: "FAILED_PRECONDITION",
-  OCTOPII_CORE_IDENTITY_REJECTED: "UNAUTHENTICATED",
-  OCTOPII_CORE_PERMISSION_DENIED: "PERMISSION_DENIED",
-  OCTOPII_CORE_ADDRESS_IN_USE: "FAILED_PRECONDITION",
-  OCTOPII_CORE_NOT_RUNNING: "UNAVAILABLE",
-  OCTOPII_CORE_NOT_MEMBER: "UNAVAILABLE",
-  OCTOPII_CORE_UNAVAILABLE: "UNAVAILABLE",
-  OCTOPII_CORE_BUSY: "RESOURCE_EXHAUSTED",
-  OCTOPII_CORE_NO_SPACE: "FAILED_PRECONDITION",
-  OCTOPII_CORE_TOO_MANY_CLIENTS: "RESOURCE_EXHAUSTED",
-  OCTOPII_CORE_TIMEOUT: "DEADLINE_EXCEEDED",
-  OCTOPII_CORE_TOO_LARGE: "INVALID_ARGUMENT",
-  OCTOPII_CORE_RESPONSE_TOO_LARGE: "FAILED_PRECONDITION",
-  OCTOPII_CORE_CHANGE_REJECTED: "FAILED_PRECONDITION",
-  OCTOPII_CORE_TRANSFER_FAILED: "ABORTED",
-  OCTOPII_CORE_SESSION_EXPIRED: "FAILED_PRECONDITION",
-  OCTOPII_CORE_SESSION_LIMIT_EXCEEDED: "RESOURCE_EXHAUSTED",
-  OCTOPII_CORE_RESULT_EVICTED: "FAILED_PRECONDITION",
-  OCTOPII_CORE_HALTED: "UNAVAILABLE",
-  OCTOPII_CORE_STATE_MACHINE_MISMATCH: "FAILED_PRECONDITION",
-  OCTOPII_CORE_SNAPSHOT_FAILED: "ABORTED",
-  OCTOPII_CORE_BACKUP_FAILED: "ABORTED",
-  OCTOPII_CORE_BACKUP_INVALID: "INVALID_ARGUMENT",
-  OCTOPII_CORE_CLOSE_TIMEOUT: "DEADLINE_EXCEEDED",
-  OCTOPII_CORE_INTERNAL: "INTERNAL",
+/**
+ * Says whether a call is retried:
+ * - `request`: no, because every member would return the same error.
+ * - `final`: no, but a client sends its later calls to another member.
+ * - `node`: not on this node. A remote caller receives `UNAVAILABLE` and tries another member.
+ * - `overload`: yes, if the call is idempotent. Other callers see the back-pressure.
+ * - `unavailable`: yes, if the call had no effect or is idempotent.
+ */
+type ErrorKind = "request" | "final" | "node" | "overload" | "unavailable";
+
+/** The kind and the RPC status (as in gRPC) of each code. Every retry loop follows this table. */
+const errorTable: Record<CoreErrorCode, readonly [ErrorKind, RpcStatus]> = {
+  OCTOPII_UNAVAILABLE: ["unavailable", "UNAVAILABLE"],
+  OCTOPII_TIMEOUT: ["overload", "DEADLINE_EXCEEDED"],
+  OCTOPII_BUSY: ["overload", "RESOURCE_EXHAUSTED"],
+  OCTOPII_CLOSED: ["node", "UNAVAILABLE"],
+  OCTOPII_NOT_MEMBER: ["node", "UNAVAILABLE"],
+  OCTOPII_HALTED: ["node", "UNAVAILABLE"],
+  OCTOPII_TOO_LARGE: ["request", "INVALID_ARGUMENT"],
+  OCTOPII_PERMISSION_DENIED: ["request", "PERMISSION_DENIED"],
+  OCTOPII_NO_SPACE: ["final", "FAILED_PRECONDITION"],
+  OCTOPII_IDENTITY_REJECTED: ["final", "UNAUTHENTICATED"],
+  OCTOPII_TOO_MANY_CLIENTS: ["final", "RESOURCE_EXHAUSTED"],
+  OCTOPII_STATE_MACHINE_MISMATCH: ["final", "FAILED_PRECONDITION"],
+  OCTOPII_INTERNAL: ["final", "INTERNAL"],
+  OCTOPII_CORE_CONFIGURATION_INVALID: ["final", "INVALID_ARGUMENT"],
+  OCTOPII_CORE_DATA_DIRECTORY_MISMATCH: ["final", "FAILED_PRECONDITION"],
+  OCTOPII_CORE_DIRECTORY_UNUSABLE: ["final", "FAILED_PRECONDITION"],
+  OCTOPII_CORE_LOG_MISSING: ["final", "FAILED_PRECONDITION"],
+  OCTOPII_CORE_ADDRESS_IN_USE: ["final", "FAILED_PRECONDITION"],
+  OCTOPII_CORE_CHANGE_REJECTED: ["final", "FAILED_PRECONDITION"],
+  OCTOPII_CORE_TRANSFER_FAILED: ["final", "ABORTED"],
+  OCTOPII_CORE_SESSION_EXPIRED: ["final", "FAILED_PRECONDITION"],
+  OCTOPII_CORE_SNAPSHOT_FAILED: ["final", "ABORTED"],
+  OCTOPII_CORE_BACKUP_FAILED: ["final", "ABORTED"],
+  OCTOPII_CORE_BACKUP_INVALID: ["final", "INVALID_ARGUMENT"],
 };
+
+/** Whether `code` is one of core's. The errors of a store share some of them. */
+export const isCoreErrorCode = (code: unknown): code is CoreErrorCode =>
+  typeof code === "string" && Object.hasOwn(errorTable, code);
+
+/** Returns null for an error without one of core's codes. */
+export function getErrorKind(error: unknown): ErrorKind | null {
+  const code = getErrorCode(error);
+  return isCoreErrorCode(code) ? errorTable[code][0] : null;
+}
+
+/** Returns `failed` only if the error says that the call had no effect. */
+export const getOutcome = (error: unknown): Outcome =>
+  (error as CodedError | null)?.outcome === "failed" ? "failed" : "unknown";
+
+/**
+ * Whether repeating a call to a cluster or a store is safe and may succeed.
+ * @param isIdempotent - Whether the call may run twice, or is deduplicated.
+ */
+export function isRetryable(error: unknown, isIdempotent: boolean): boolean {
+  const kind = getErrorKind(error);
+  if (kind === "overload") return isIdempotent;
+  return kind === "unavailable" && (isIdempotent || getOutcome(error) === "failed");
+}
 
 const rejectionCode = "OCTOPII_CORE_REJECTED";
 
 const raftCodes: Record<RaftErrorCode, CoreErrorCode> = {
-  OCTOPII_RAFT_NOT_LEADER: "OCTOPII_CORE_UNAVAILABLE",
-  OCTOPII_RAFT_NOT_MEMBER: "OCTOPII_CORE_NOT_MEMBER",
-  OCTOPII_RAFT_BUSY: "OCTOPII_CORE_BUSY",
-  OCTOPII_RAFT_TRANSFERRING: "OCTOPII_CORE_UNAVAILABLE",
-  OCTOPII_RAFT_ENTRY_TOO_LARGE: "OCTOPII_CORE_TOO_LARGE",
+  OCTOPII_RAFT_NOT_LEADER: "OCTOPII_UNAVAILABLE",
+  OCTOPII_RAFT_NOT_MEMBER: "OCTOPII_NOT_MEMBER",
+  OCTOPII_RAFT_BUSY: "OCTOPII_BUSY",
+  OCTOPII_RAFT_TRANSFERRING: "OCTOPII_UNAVAILABLE",
+  OCTOPII_RAFT_ENTRY_TOO_LARGE: "OCTOPII_TOO_LARGE",
   OCTOPII_RAFT_CHANGE_REJECTED: "OCTOPII_CORE_CHANGE_REJECTED",
   OCTOPII_RAFT_CATCH_UP_FAILED: "OCTOPII_CORE_CHANGE_REJECTED",
   OCTOPII_RAFT_TRANSFER_FAILED: "OCTOPII_CORE_TRANSFER_FAILED",
   OCTOPII_RAFT_SNAPSHOT_FAILED: "OCTOPII_CORE_SNAPSHOT_FAILED",
   OCTOPII_RAFT_STORAGE_INCONSISTENT: "OCTOPII_CORE_LOG_MISSING",
-  OCTOPII_RAFT_LEADERSHIP_LOST: "OCTOPII_CORE_UNAVAILABLE",
-  OCTOPII_RAFT_TIMEOUT: "OCTOPII_CORE_TIMEOUT",
-  OCTOPII_RAFT_STOPPED: "OCTOPII_CORE_NOT_RUNNING",
+  OCTOPII_RAFT_LEADERSHIP_LOST: "OCTOPII_UNAVAILABLE",
+  OCTOPII_RAFT_TIMEOUT: "OCTOPII_TIMEOUT",
+  OCTOPII_RAFT_STOPPED: "OCTOPII_CLOSED",
 };
-
-/**
- * Codes that describe one remote node. The caller sees them as `UNAVAILABLE`, because another
- * member may be able to serve the call.
- */
-const nodeLocalCodes: readonly CoreErrorCode[] = [
-  "OCTOPII_CORE_NOT_RUNNING",
-  "OCTOPII_CORE_HALTED",
-  "OCTOPII_CORE_NOT_MEMBER",
-];
 
 /**
  * Any other status is treated as transient. That includes an unknown method, on a member that has
  * just started listening.
  */
 const rpcCodes: Partial<Record<RpcStatus, CoreErrorCode>> = {
-  INTERNAL: "OCTOPII_CORE_INTERNAL",
-  INVALID_ARGUMENT: "OCTOPII_CORE_INTERNAL",
-  PERMISSION_DENIED: "OCTOPII_CORE_PERMISSION_DENIED",
-  DEADLINE_EXCEEDED: "OCTOPII_CORE_TIMEOUT",
-  RESOURCE_EXHAUSTED: "OCTOPII_CORE_BUSY",
+  INTERNAL: "OCTOPII_INTERNAL",
+  INVALID_ARGUMENT: "OCTOPII_INTERNAL",
+  PERMISSION_DENIED: "OCTOPII_PERMISSION_DENIED",
+  DEADLINE_EXCEEDED: "OCTOPII_TIMEOUT",
+  RESOURCE_EXHAUSTED: "OCTOPII_BUSY",
 };
 
 /**
@@ -93,7 +114,10 @@ export function toCallerError(error: unknown): unknown {
   return error;
 }
 
-/** Converts an error to an `RpcError` for a remote caller. */
+/**
+ * Converts a {@link Rejection}, or an error with one of core's codes, to the `RpcError` from which
+ * a client or another member restores it. Other errors pass through.
+ */
 export function toRpcError(error: unknown): unknown {
   const own = toCallerError(error);
   if (isRejection(own))
@@ -101,45 +125,33 @@ export function toRpcError(error: unknown): unknown {
       outcome: "failed",
       details: { code: rejectionCode },
     });
-  if (isCoreError(own))
-    return new RpcError(statuses[own.code], getMessageWithCause(own), {
-      outcome: own.outcome,
-      cause: own,
-      details: { code: own.code, ...getDenialDetails(own.details) },
-    });
-  return own;
+  const { code, details } = Object(own) as Partial<CoreError>;
+  if (!isCoreErrorCode(code)) return own;
+  return new RpcError(errorTable[code][1], getMessageWithCause(own), {
+    outcome: getOutcome(own),
+    cause: own,
+    details: { code, ...pickRemoteDetails(details) },
+  });
 }
 
 function fromRpcError(error: RpcError): Error {
   if (error.details?.streamCode === rpcStreamCodes.frameTooLarge && error.outcome === "unknown") {
     const message = `A request or response on this connection exceeded the receiver's size limit. Set the same maxEntryBytes on every node and client.`;
-    return new CoreError("OCTOPII_CORE_TOO_LARGE", message, { outcome: "unknown", cause: error });
+    return new CoreError("OCTOPII_TOO_LARGE", message, { outcome: "unknown", cause: error });
   }
   const code = error.details?.code;
   if (code === rejectionCode) return new Rejection(error.message);
-  const known = typeof code === "string" && code in statuses ? (code as CoreErrorCode) : undefined;
-  const fallback = rpcCodes[error.status] ?? "OCTOPII_CORE_UNAVAILABLE";
-  const reported =
-    known !== undefined && nodeLocalCodes.includes(known) ? "OCTOPII_CORE_UNAVAILABLE" : known;
-  return new CoreError(reported ?? fallback, error.message, {
+  const known = isCoreErrorCode(code) ? code : (rpcCodes[error.status] ?? "OCTOPII_UNAVAILABLE");
+  const reported = errorTable[known][0] === "node" ? "OCTOPII_UNAVAILABLE" : known;
+  return new CoreError(reported, error.message, {
     outcome: error.outcome,
     cause: error,
-    details: getDenialDetails(error.details),
+    details: pickRemoteDetails(error.details),
   });
 }
 
-/** The only details that are sent to a remote caller: the role and operation of a denial. */
-function getDenialDetails(details: CoreError["details"] | undefined): Record<string, string> {
-  const { role, operation } = details ?? {};
-  return typeof role === "string" && typeof operation === "string" ? { role, operation } : {};
-}
-
-/**
- * Whether the error is transient and a retry is safe, because the call had no effect or is
- * idempotent.
- */
-export function isRetryable(error: unknown, idempotent: boolean): boolean {
-  return (
-    isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && (idempotent || error.outcome === "failed")
-  );
+/** Returns the details that a remote caller receives: those of a denial, and the exceeded limit. */
+function pickRemoteDetails(details: CoreError["details"] | undefined): Record<string, unknown> {
+  const names = ["role", "operation", "limit"].filter((one) => typeof details?.[one] === "string");
+  return Object.fromEntries(names.map((name) => [name, details?.[name]]));
 }

@@ -60,7 +60,7 @@ export class MemberCalls {
     const connection = this.#connectionTo(member);
     if (connection !== null) return this.#clientFor(connection);
     const message = `Cannot reach node ${member}: it is not a member, or it is not connected.`;
-    throw new CoreError("OCTOPII_CORE_UNAVAILABLE", message);
+    throw new CoreError("OCTOPII_UNAVAILABLE", message);
   }
 
   #clientFor(connection: Connection): RpcClient {

@@ -47,7 +47,7 @@ export class PendingCommands {
 
   /**
    * Returns the sequence of the command that failed with `error`, for a retry.
-   * @throws {CoreError} `RESULT_EVICTED` if the command is no longer pending.
+   * @throws {CoreError} `SESSION_EXPIRED` if the command is no longer pending.
    * @throws {TypeError} if `command` differs from the original.
    */
   retry(command: Uint8Array, error: unknown): number {
@@ -98,5 +98,5 @@ const computeDigest = (command: Uint8Array): string =>
 function resultEvictedError(cause: unknown): CoreError {
   const message =
     "Cannot retry this command: it was abandoned, has completed, is already being retried, or belongs to another session.";
-  return new CoreError("OCTOPII_CORE_RESULT_EVICTED", message, { outcome: "unknown", cause });
+  return new CoreError("OCTOPII_CORE_SESSION_EXPIRED", message, { outcome: "unknown", cause });
 }

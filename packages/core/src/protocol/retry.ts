@@ -169,7 +169,7 @@ export class RetryContext {
     if (!networkCodes.includes(code) && !isRaftError(cause, "OCTOPII_RAFT_CATCH_UP_FAILED"))
       return error;
     const causes = (this.#describeCauses?.() ?? []).filter((one) => !message.includes(one));
-    if (code === "OCTOPII_CORE_TIMEOUT" && previous !== null)
+    if (code === "OCTOPII_TIMEOUT" && previous !== null)
       causes.unshift(`The previous attempt failed: ${previous.message}`);
     if (causes.length === 0) return error;
     return new CoreError(code, [message, ...causes].join(" "), { outcome, cause, details });
@@ -182,8 +182,8 @@ export class RetryContext {
 }
 
 const networkCodes: readonly CoreErrorCode[] = [
-  "OCTOPII_CORE_UNAVAILABLE",
-  "OCTOPII_CORE_TIMEOUT",
+  "OCTOPII_UNAVAILABLE",
+  "OCTOPII_TIMEOUT",
   "OCTOPII_CORE_TRANSFER_FAILED",
 ];
 
@@ -197,5 +197,5 @@ export function deadlineError(last: unknown, outcome: Outcome = "failed"): CoreE
   const why = isCoreError(last) ? last.message : String(last);
   // A remote member may have added the prefix already.
   const message = why.startsWith(deadlinePrefix) ? why : `${deadlinePrefix}${why}`;
-  return new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { outcome, cause: last });
+  return new CoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause: last });
 }

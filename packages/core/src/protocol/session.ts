@@ -16,18 +16,10 @@ const firstAttemptMs = 1_000;
  * that are retried too early delay each other.
  */
 const bytesPerMs = 1_000;
-const transientCodes = [
-  "OCTOPII_CORE_UNAVAILABLE",
-  "OCTOPII_CORE_TIMEOUT",
-  "OCTOPII_CORE_BUSY",
-  "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED",
-] as const;
-/** Retrying after one of these errors cannot produce a different result. */
-const final = [
-  "OCTOPII_CORE_RESPONSE_TOO_LARGE",
-  "OCTOPII_CORE_SESSION_EXPIRED",
-  "OCTOPII_CORE_RESULT_EVICTED",
-] as const;
+const transientCodes = ["OCTOPII_UNAVAILABLE", "OCTOPII_TIMEOUT", "OCTOPII_BUSY"] as const;
+/** Whether a retry cannot produce another result, although the outcome is unknown. */
+const isFinal = ({ code, details }: CoreError): boolean =>
+  code === "OCTOPII_CORE_SESSION_EXPIRED" || details.limit === "response";
 
 /** Options of a command in a session. */
 export interface SessionCallOptions extends CallOptions {
@@ -63,8 +55,8 @@ export interface Session extends Replicated<SessionCallOptions> {
    * and the error: `propose(command, { again: error })`. Without `again`, it is a new command and
    * may be applied in addition. A command can be retried until 128 later commands have finished, or
    * until the session runs out of space for results. Aborting the signal abandons it immediately.
-   * @throws {CoreError} also `SESSION_EXPIRED`, `SESSION_LIMIT_EXCEEDED` and, with `again`,
-   *   `RESULT_EVICTED`.
+   * @throws {CoreError} also `SESSION_EXPIRED`, or `BUSY` if the session has too many
+   *   unacknowledged results.
    */
   propose(command: Uint8Array, options?: SessionCallOptions): Promise<Uint8Array>;
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
@@ -125,10 +117,7 @@ class OpenSession implements Session {
       this.#commands.end(sequence);
       return result;
     } catch (error) {
-      const isUnknown =
-        isCoreError(error) &&
-        error.outcome === "unknown" &&
-        !final.some((code) => error.code === code);
+      const isUnknown = isCoreError(error) && error.outcome === "unknown" && !isFinal(error);
       // An aborted retry changes nothing: the earlier error can still be used to retry again.
       const isAbortedRetry = !isNew && !isCoreError(error) && !isRejection(error);
       if (isUnknown || isAbortedRetry) this.#commands.markUnknown(sequence, command);
@@ -160,7 +149,7 @@ class OpenSession implements Session {
         limits,
       );
     } catch (error) {
-      if (isCoreError(error, "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED"))
+      if (isCoreError(error) && error.details.limit === "session")
         this.#commands.abandon(lowestPendingSequence);
       throw error;
     }

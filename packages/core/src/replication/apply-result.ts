@@ -31,7 +31,7 @@ function toSessionError(rejection: SessionError): CoreError {
     case "evicted":
       // The client has already declared that it no longer waits for this response.
       return new CoreError(
-        "OCTOPII_CORE_RESULT_EVICTED",
+        "OCTOPII_CORE_SESSION_EXPIRED",
         "The result of this command has been evicted from its session.",
         {
           outcome: "unknown",
@@ -40,8 +40,9 @@ function toSessionError(rejection: SessionError): CoreError {
     case "limitExceeded": {
       const limits = `${maxResults} results or ${maxResultBytes} bytes`;
       return new CoreError(
-        "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED",
+        "OCTOPII_BUSY",
         `The session has more than ${limits} unacknowledged. Send fewer commands at once.`,
+        { details: { limit: "session" } },
       );
     }
   }

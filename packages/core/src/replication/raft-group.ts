@@ -176,7 +176,7 @@ export class RaftGroup {
   expectConsistentLog(): void {
     const alarm = this.alarms.get("logDiverged");
     if (alarm !== undefined)
-      throw new CoreError("OCTOPII_CORE_UNAVAILABLE", alarm.message, { outcome: "failed" });
+      throw new CoreError("OCTOPII_UNAVAILABLE", alarm.message, { outcome: "failed" });
   }
 
   /** Reads committed entries from this node's log; see `Node.logEntries`. */

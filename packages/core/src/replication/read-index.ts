@@ -20,7 +20,7 @@ export async function readIndexForClient(
 
 const unconfirmedError = (cause?: unknown): CoreError =>
   new CoreError(
-    "OCTOPII_CORE_UNAVAILABLE",
+    "OCTOPII_UNAVAILABLE",
     "No leader confirmed the read on this node. Try another member.",
     { cause },
   );

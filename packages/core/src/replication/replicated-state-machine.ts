@@ -151,7 +151,7 @@ export class ReplicatedStateMachine {
   query(request: Uint8Array): Uint8Array {
     if (this.#isRestoring)
       throw new CoreError(
-        "OCTOPII_CORE_UNAVAILABLE",
+        "OCTOPII_UNAVAILABLE",
         "This node is restoring its state. Retry shortly.",
       );
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");

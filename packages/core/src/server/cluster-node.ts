@@ -137,7 +137,7 @@ class ClusterNode extends AdminBase implements Node {
     if (this.#closing !== null)
       return Promise.reject(
         new CoreError(
-          "OCTOPII_CORE_NOT_RUNNING",
+          "OCTOPII_CLOSED",
           "The node is closed and cannot be restarted. Create a new one.",
         ),
       );
@@ -379,7 +379,7 @@ class ClusterNode extends AdminBase implements Node {
         diskMonitor.checkEntry(data);
         if (!isOpen(data)) return group.propose(data, attempt);
         if (this.clusterId === 0 && group.raft.leaderId === 0)
-          throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader is known to open a session.");
+          throw new CoreError("OCTOPII_UNAVAILABLE", "No leader is known to open a session.");
         return group.propose(encodeOpenInCluster(this.clusterId), attempt);
       },
       false,
@@ -413,7 +413,7 @@ class ClusterNode extends AdminBase implements Node {
     // Stops the timers. The files are closed later, if the disk recovers.
     void dependencies.closeTasks();
     const message = `Node ${config.id} did not close within ${config.closeTimeoutMs} ms: the disk or the state machine does not respond. ${config.directory} may still be locked. Check the disk and end the process; acknowledged writes are safe.`;
-    throw new CoreError("OCTOPII_CORE_CLOSE_TIMEOUT", message, { outcome: "unknown" });
+    throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
   }
 
   async #shutDown(): Promise<void> {
@@ -448,10 +448,7 @@ class ClusterNode extends AdminBase implements Node {
   #expectRunning(isAccepted = this.#isAccepting): RunningNode {
     if (this.#running !== null && isAccepted) return this.#running;
     throw this.#closing === null
-      ? new CoreError(
-          "OCTOPII_CORE_NOT_RUNNING",
-          "The node has not been started. Await start() first.",
-        )
+      ? new CoreError("OCTOPII_CLOSED", "The node has not been started. Await start() first.")
       : closed();
   }
 
@@ -473,13 +470,13 @@ class ClusterNode extends AdminBase implements Node {
 }
 
 const createWaitingError = (admission: Admission): CoreError =>
-  new CoreError("OCTOPII_CORE_UNAVAILABLE", admission.describeWait());
+  new CoreError("OCTOPII_UNAVAILABLE", admission.describeWait());
 
-const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node is closed.");
+const closed = (): CoreError => new CoreError("OCTOPII_CLOSED", "The node is closed.");
 
 const remoteProposalError = (): CoreError =>
   new CoreError(
-    "OCTOPII_CORE_PERMISSION_DENIED",
+    "OCTOPII_PERMISSION_DENIED",
     "Permission denied: this node accepts no proposals from clients. Use the client of the application that it runs.",
   );
 

@@ -36,7 +36,7 @@ export interface Node extends ClusterAdmin {
    * command may have been applied: retry only if it is idempotent, or use a session.
    * @param command - Ownership passes to the node. Do not modify it afterwards.
    * @throws {Rejection} if the state machine rejected the command.
-   * @throws {CoreError} `NOT_MEMBER`, `UNAVAILABLE`, `BUSY`, `TOO_LARGE`, `NOT_RUNNING` or
+   * @throws {CoreError} `NOT_MEMBER`, `UNAVAILABLE`, `BUSY`, `TOO_LARGE`, `CLOSED` or
    *   `TIMEOUT`.
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
@@ -60,7 +60,7 @@ export interface Node extends ClusterAdmin {
    * Writes a checksummed backup that contains every write acknowledged before the call. Any member
    * can take one while it serves requests. It needs a quorum, and disk space for a snapshot.
    * @throws {CoreError} `BACKUP_FAILED`, `SNAPSHOT_FAILED`, `UNAVAILABLE`, `TIMEOUT`, `HALTED` or
-   *   `NOT_RUNNING`.
+   *   `CLOSED`.
    */
   backup(target: BackupTarget, options?: BackupOptions): Promise<BackupInfo>;
   /**
@@ -87,14 +87,14 @@ export interface Node extends ClusterAdmin {
    * Not every command changed the state. The log also contains rejected commands, skipped commands,
    * commands of expired sessions, and retries within a session.
    * @returns An empty array if no entry from `from` on is committed on this node yet.
-   * @throws {CoreError} `NOT_RUNNING`; or the WAL's error if the log is corrupt.
+   * @throws {CoreError} `CLOSED`; or the WAL's error if the log is corrupt.
    */
   logEntries(from: number, options?: LogEntriesOptions): Promise<readonly LogEntry[]>;
   /**
    * Calls an application method (see `services`) on another member. Waits for a connection if
    * necessary, then sends the request once.
    * @throws {RpcError} from the member's handler, or as `RpcClient.call`.
-   * @throws {CoreError} `UNAVAILABLE` or `NOT_RUNNING`; the request was not sent.
+   * @throws {CoreError} `UNAVAILABLE` or `CLOSED`; the request was not sent.
    */
   call<Request, Response>(
     member: NodeId,
@@ -116,7 +116,7 @@ export interface Node extends ClusterAdmin {
    * Checks the role of `peer` and calls `authorize`, as the node does for its built-in methods. Use
    * it in a handler of `services`, with `context.peer`.
    * @param operation - `internal` permits only voters and learners, and skips `authorize`.
-   * @throws {CoreError} `PERMISSION_DENIED`, or `NOT_RUNNING` while the membership is unknown.
+   * @throws {CoreError} `PERMISSION_DENIED`, or `CLOSED` while the membership is unknown.
    */
   checkPermission(peer: PeerIdentity, operation: Operation | "internal"): void;
   /**
@@ -167,7 +167,7 @@ export interface Node extends ClusterAdmin {
    * leadership to the most up-to-date voter that responds. Pending proposals and queries then
    * finish, unless the leader is unreachable or three election timeouts pass. Repeated calls return
    * the same promise.
-   * @throws {CoreError} `CLOSE_TIMEOUT` after `closeTimeoutMs`.
+   * @throws {CoreError} `TIMEOUT` after `closeTimeoutMs`.
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

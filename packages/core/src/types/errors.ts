@@ -8,7 +8,47 @@ import type {
 } from "@octopii/interfaces";
 
 /**
- * The codes of {@link CoreError}:
+ * The codes that any call to a cluster can fail with. `@octopii/store` and its modules share them.
+ * - `UNAVAILABLE`: no leader or quorum could be reached. Check `outcome`.
+ * - `TIMEOUT`: the deadline passed. Check `outcome`. From `close()`, it usually means that the disk
+ *   does not respond; the data directory stays locked until it does, or until the process ends.
+ * - `BUSY`: a queue, a session or the node's memory budget is full. Retry later. If `outcome` is
+ *   `unknown`, the command may have been applied and its response discarded.
+ * - `TOO_LARGE`: a request, a value or a response exceeds its limit, usually `maxEntryBytes`.
+ * - `NO_SPACE`: the command may grow the data, but the data has reached `maxDataBytes` or a voter
+ *   is low on disk space. Retrying does not help until data is deleted or space is added.
+ * - `CLOSED`: the node or client is closed, is not started yet, or has stopped on the error in
+ *   `cause`.
+ * - `NOT_MEMBER`: this node was removed from the cluster. Use a member, or add the node again.
+ * - `HALTED`: the state machine halted at entry `details.index`. Every replica will halt there
+ *   until the state machine is fixed or the entry is skipped with `skipEntry`.
+ * - `IDENTITY_REJECTED`: authentication between the client and the members failed
+ *   (`details.rejections` lists each failure). Retrying does not help.
+ * - `PERMISSION_DENIED`: the caller's role (`details.role`) or the member's `authorize` does not
+ *   permit `details.operation`. Retrying does not help.
+ * - `TOO_MANY_CLIENTS`: the members have reached `maxClients` and refused the connection.
+ * - `STATE_MACHINE_MISMATCH`: the call, the data directory or the cluster is meant for a state
+ *   machine or store with another name than the node's. Nothing was changed.
+ * - `INTERNAL`: the member failed unexpectedly, for example in the state machine's `query` or in a
+ *   storage engine. See `cause` or its log. Retrying does not help.
+ */
+export type CallErrorCode =
+  | "OCTOPII_UNAVAILABLE"
+  | "OCTOPII_TIMEOUT"
+  | "OCTOPII_BUSY"
+  | "OCTOPII_TOO_LARGE"
+  | "OCTOPII_NO_SPACE"
+  | "OCTOPII_CLOSED"
+  | "OCTOPII_NOT_MEMBER"
+  | "OCTOPII_HALTED"
+  | "OCTOPII_IDENTITY_REJECTED"
+  | "OCTOPII_PERMISSION_DENIED"
+  | "OCTOPII_TOO_MANY_CLIENTS"
+  | "OCTOPII_STATE_MACHINE_MISMATCH"
+  | "OCTOPII_INTERNAL";
+
+/**
+ * The codes of {@link CoreError}: those of {@link CallErrorCode}, and
  * - `CONFIGURATION_INVALID`: an option or the credentials are invalid. `details.problems` lists
  *   every problem.
  * - `DATA_DIRECTORY_MISMATCH`: the data directory belongs to another node or cluster. It was not
@@ -17,73 +57,28 @@ import type {
  *   system error.
  * - `LOG_MISSING`: cluster recovery found that the node's log is missing, was replaced or is
  *   quarantined. The directory was not modified.
- * - `IDENTITY_REJECTED`: authentication between the client and the members failed
- *   (`details.rejections` lists each failure). Retrying does not help.
- * - `PERMISSION_DENIED`: the caller's role (`details.role`) or the member's `authorize` does not
- *   permit `details.operation`. Retrying does not help.
  * - `ADDRESS_IN_USE`: another program listens on the node's address.
- * - `NOT_RUNNING`: the node is not started, is closed, or has stopped on the error in `cause`.
- * - `NOT_MEMBER`: this node was removed from the cluster. Use a member, or add the node again.
- * - `UNAVAILABLE`: no leader or quorum could be reached before the deadline.
- * - `BUSY`: a queue or the node's memory budget is full. Retry later. If `outcome` is `unknown`,
- *   the command may have been applied and its response discarded.
- * - `NO_SPACE`: the command may grow the data, but the data has reached `maxDataBytes` or a voter
- *   is low on disk space. Retrying does not help until data is deleted or space is added.
- * - `TOO_MANY_CLIENTS`: the members have reached `maxClients` and refused the connection.
- * - `TIMEOUT`: the deadline passed before the outcome was known.
- * - `TOO_LARGE`: the command or query exceeds `maxEntryBytes`, or the client and the node have
- *   different limits and a message exceeded the lower one.
- * - `RESPONSE_TOO_LARGE`: the response is too large to send to a client. For a command, `outcome`
- *   is `unknown` although it was applied, and a retry fails the same way.
  * - `CHANGE_REJECTED`: the membership change is invalid or not possible now. Nothing was changed.
  * - `TRANSFER_FAILED`: the target did not become the leader.
- * - `SESSION_EXPIRED`: the cluster has evicted the session. Open a new one. If `outcome` is
- *   `unknown`, the command may have been applied before that.
- * - `SESSION_LIMIT_EXCEEDED`: the session has too many unacknowledged results. Wait for the
- *   commands in flight.
- * - `RESULT_EVICTED`: the command can no longer be retried in its session, so its outcome stays
- *   unknown.
- * - `HALTED`: the state machine halted at entry `details.index`. Every replica will halt there
- *   until the state machine is fixed or the entry is skipped with `skipEntry`.
- * - `STATE_MACHINE_MISMATCH`: the call, the data directory or the cluster is meant for a state
- *   machine with another name than the node's. Nothing was changed.
+ * - `SESSION_EXPIRED`: the cluster has evicted the session, or the result of the command that was
+ *   retried. Open a new session. If `outcome` is `unknown`, the command may have been applied.
  * - `SNAPSHOT_FAILED`: a snapshot could not be taken. No data is lost.
  * - `BACKUP_FAILED`: a backup could not be produced or written. `cause` has the reason.
  * - `BACKUP_INVALID`: the backup at `details.path` is unreadable, truncated or corrupt.
- * - `CLOSE_TIMEOUT`: `close()` did not finish within `closeTimeoutMs`, usually because the disk
- *   does not respond. The data directory stays locked until it does, or until the process ends.
- * - `INTERNAL`: the member failed unexpectedly, for example in the state machine's `query`. See its
- *   log. Retrying does not help.
  */
 export type CoreErrorCode =
+  | CallErrorCode
   | "OCTOPII_CORE_CONFIGURATION_INVALID"
   | "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH"
   | "OCTOPII_CORE_DIRECTORY_UNUSABLE"
   | "OCTOPII_CORE_LOG_MISSING"
-  | "OCTOPII_CORE_IDENTITY_REJECTED"
-  | "OCTOPII_CORE_PERMISSION_DENIED"
   | "OCTOPII_CORE_ADDRESS_IN_USE"
-  | "OCTOPII_CORE_NOT_RUNNING"
-  | "OCTOPII_CORE_NOT_MEMBER"
-  | "OCTOPII_CORE_UNAVAILABLE"
-  | "OCTOPII_CORE_BUSY"
-  | "OCTOPII_CORE_NO_SPACE"
-  | "OCTOPII_CORE_TOO_MANY_CLIENTS"
-  | "OCTOPII_CORE_TIMEOUT"
-  | "OCTOPII_CORE_TOO_LARGE"
-  | "OCTOPII_CORE_RESPONSE_TOO_LARGE"
   | "OCTOPII_CORE_CHANGE_REJECTED"
   | "OCTOPII_CORE_TRANSFER_FAILED"
   | "OCTOPII_CORE_SESSION_EXPIRED"
-  | "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED"
-  | "OCTOPII_CORE_RESULT_EVICTED"
-  | "OCTOPII_CORE_HALTED"
-  | "OCTOPII_CORE_STATE_MACHINE_MISMATCH"
   | "OCTOPII_CORE_SNAPSHOT_FAILED"
   | "OCTOPII_CORE_BACKUP_FAILED"
-  | "OCTOPII_CORE_BACKUP_INVALID"
-  | "OCTOPII_CORE_CLOSE_TIMEOUT"
-  | "OCTOPII_CORE_INTERNAL";
+  | "OCTOPII_CORE_BACKUP_INVALID";
 
 /** Constructor options of {@link CoreError}. `outcome` defaults to `failed`. */
 export type CoreErrorOptions = CodedErrorOptions;
@@ -138,5 +133,5 @@ export function validateCommand(
   const invalid = validateBytes(what, command);
   if (invalid !== null || command.length <= maxEntryBytes) return invalid;
   const message = `${what} is ${command.length} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Split it, or raise the limit on every node.`;
-  return new CoreError("OCTOPII_CORE_TOO_LARGE", message);
+  return new CoreError("OCTOPII_TOO_LARGE", message);
 }

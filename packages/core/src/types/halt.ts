@@ -25,5 +25,5 @@ export function haltedError(
   outcome: "failed" | "unknown",
 ): CoreError {
   const message = `This node's state machine halted at entry ${index} of term ${term}: ${reason}`;
-  return new CoreError("OCTOPII_CORE_HALTED", message, { outcome, details: { index, term } });
+  return new CoreError("OCTOPII_HALTED", message, { outcome, details: { index, term } });
 }

@@ -18,7 +18,7 @@ export function stateMachineMismatchError(
   remedy: string,
 ): CoreError {
   const message = `${subject} ${describeStateMachine(expected)}, but this node runs ${describeStateMachine(actual)}. ${remedy}.`;
-  return new CoreError("OCTOPII_CORE_STATE_MACHINE_MISMATCH", message);
+  return new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
 }
 
 /** Returns an error if a call names another state machine than `actual`, otherwise null. */

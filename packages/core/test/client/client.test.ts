@@ -6,7 +6,7 @@ import { type Client, type ClientOptions, createClient, keyValueClient } from ".
 import { bytes, members, startCluster, text } from "../support/cluster.js";
 
 const addresses = members.map(({ address }) => address);
-const identityRejectedCode = "OCTOPII_CORE_IDENTITY_REJECTED";
+const identityRejectedCode = "OCTOPII_IDENTITY_REJECTED";
 
 /** A client transport that can reject or delay the connection to each address. */
 class FaultyTransport implements Transport {
@@ -146,7 +146,7 @@ describe("a client whose identity is rejected", () => {
       new Promise((resolve) => scheduler.setTimer(delayMs, resolve));
     faultyTransport.slow.set("n2:7000", after(900));
     const shortCall = await outcome(client.query(bytes(""), { timeoutMs: 500 }));
-    expect(shortCall.error).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "failed" });
+    expect(shortCall.error).toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "failed" });
     expect(shortCall.tookMs).toBeLessThan(501);
     expect((await outcome(keyValueClient(client).put("k", bytes("v")))).error).toBeNull();
   });
@@ -173,7 +173,7 @@ describe("a client whose identity is rejected", () => {
     faultyTransport.rejectIdentity(["n3:7000"]);
     for (const address of ["n1:7000", "n2:7000"]) crash(address);
     const { error, tookMs } = await outcome(kv.get("k", { timeoutMs: 5_000 }));
-    expect(error).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE" });
+    expect(error).toMatchObject({ code: "OCTOPII_UNAVAILABLE" });
     expect(tookMs).toBeGreaterThan(4_000);
     faultyTransport.rejectIdentity(addresses);
     expect((await outcome(kv.get("k"))).error).toMatchObject({ code: identityRejectedCode });
@@ -208,11 +208,7 @@ describe("a client while some members are down", () => {
     const errors: unknown[] = [];
     for (let call = 0; call < 3; call++)
       errors.push((await outcome(kv.put("k", bytes("v")))).error);
-    expect(errors).toEqual([
-      expect.objectContaining({ code: "OCTOPII_CORE_UNAVAILABLE" }),
-      null,
-      null,
-    ]);
+    expect(errors).toEqual([expect.objectContaining({ code: "OCTOPII_UNAVAILABLE" }), null, null]);
   });
 
   it("dials only one member if that member responds", async () => {
@@ -232,7 +228,7 @@ describe("a client while some members are down", () => {
     ]) {
       const { error, tookMs } = await outcome(call());
       expect(error).toMatchObject({
-        code: "OCTOPII_CORE_UNAVAILABLE",
+        code: "OCTOPII_UNAVAILABLE",
         outcome: "failed",
         message: expect.stringContaining("n1:7000"),
       });
@@ -252,7 +248,7 @@ describe("a client while some members are down", () => {
     });
     const pending = outcome(Promise.all([client.query(bytes("")), client.query(bytes(""))]));
     const closed = client.close();
-    expect((await pending).error).toMatchObject({ code: "OCTOPII_CORE_NOT_RUNNING" });
+    expect((await pending).error).toMatchObject({ code: "OCTOPII_CLOSED" });
     await world.runUntilSettled(closed);
   });
 

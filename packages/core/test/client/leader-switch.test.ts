@@ -102,7 +102,7 @@ describe("a client whose leader stops responding", () => {
       world.runUntilSettled(client.propose(bytes("y"), { timeoutMs: 500 })),
     ).rejects.toThrow(Rejection);
     expect(await world.runUntilSettled(waiting)).toMatchObject({
-      code: "OCTOPII_CORE_UNAVAILABLE",
+      code: "OCTOPII_UNAVAILABLE",
       outcome: "unknown",
     });
   });

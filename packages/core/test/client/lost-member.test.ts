@@ -78,7 +78,7 @@ describe.each(["killed", "frozen", "partitioned"])("a client whose leader is %s"
   it("fails a plain command as unknown at the election, and completes the next", async () => {
     const { client, measure } = await setUpFault(2);
     const { result, lagMs } = await measure(put(client));
-    expect(result).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "unknown" });
+    expect(result).toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "unknown" });
     expect(lagMs).toBeLessThan(maxLagMs);
     expect((await measure(put(client))).result).toBe("ok");
   });

@@ -90,11 +90,11 @@ describe("a client that calls application methods", () => {
     expect((await world.runUntilSettled(stream.next())).value).toBe(first);
     world.process(first).crash();
     await expect(world.runUntilSettled(stream.next())).rejects.toMatchObject({
-      code: "OCTOPII_CORE_UNAVAILABLE",
+      code: "OCTOPII_UNAVAILABLE",
       outcome: "unknown",
     });
     expect((await world.runUntilSettled(open().next())).value).toMatch(/^n\d$/);
     await world.runUntilSettled(client.close());
-    await expect(open().next()).rejects.toMatchObject({ code: "OCTOPII_CORE_NOT_RUNNING" });
+    await expect(open().next()).rejects.toMatchObject({ code: "OCTOPII_CLOSED" });
   });
 });

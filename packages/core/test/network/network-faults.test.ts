@@ -35,7 +35,7 @@ describe("NetworkFaults", () => {
     await world.runUntilSettled(keyValueClient(other).put("k", bytes("v")));
     const called = lost.updateAddress(other.id, "n9:7000", { timeoutMs: 300 });
     expect(await world.runUntilSettled(getOutcome(called))).toMatchObject({
-      code: "OCTOPII_CORE_UNAVAILABLE",
+      code: "OCTOPII_UNAVAILABLE",
     });
     getFaults(lost).clear();
     expect(text(await world.runUntilSettled(keyValueClient(lost).get("k")))).toBe("v");

@@ -56,7 +56,7 @@ async function openTestSession(table: SessionTable) {
   const send = async (data: Uint8Array): Promise<Uint8Array> => {
     const envelope = decodeEnvelope(data);
     if (envelope.kind !== "command") return bytes("7");
-    const lost = new CoreError("OCTOPII_CORE_TIMEOUT", "Timed out.", { outcome: "unknown" });
+    const lost = new CoreError("OCTOPII_TIMEOUT", "Timed out.", { outcome: "unknown" });
     if (link.losesCommands) throw lost;
     const outcome = table.apply(envelope, () => ({
       result: new Uint8Array(link.resultBytes).fill(++link.applied),
@@ -89,7 +89,7 @@ async function openTestSession(table: SessionTable) {
   return { session, link, lose: proposeAndLoseResponse };
 }
 
-const resultEvicted = { code: "OCTOPII_CORE_RESULT_EVICTED", outcome: "unknown" };
+const resultEvicted = { code: "OCTOPII_CORE_SESSION_EXPIRED", outcome: "unknown" };
 
 describe("retrying with `again`", () => {
   it("applies the command if the first attempt never arrived", async () => {
@@ -137,7 +137,7 @@ describe("retrying with `again`", () => {
     expect(
       await expectError(one.session.propose(bytes("a"), { again: new Error("other") })),
     ).toMatchObject(resultEvicted);
-    const foreign = new CoreError("OCTOPII_CORE_TIMEOUT", "", {
+    const foreign = new CoreError("OCTOPII_TIMEOUT", "", {
       outcome: "unknown",
       details: { session: 8, sequence: 1 },
     });
@@ -156,7 +156,7 @@ describe("retrying with `again`", () => {
 
   it("sends a new command if the first attempt certainly failed", async () => {
     const { session, link } = await openTestSession(new SessionTable());
-    const again = new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader.");
+    const again = new CoreError("OCTOPII_UNAVAILABLE", "No leader.");
     expect(await session.propose(bytes("a"), { again })).toEqual(new Uint8Array([1]));
     expect(link.applied).toBe(1);
   });

@@ -43,7 +43,7 @@ describe("a command of exactly maxEntryBytes", () => {
       }
       const tooLarge = await settled(session.propose(new Uint8Array(maxEntryBytes + 1)));
       expect(tooLarge).toMatchObject({
-        code: "OCTOPII_CORE_TOO_LARGE",
+        code: "OCTOPII_TOO_LARGE",
         message: expect.stringContaining(`${maxEntryBytes + 1} bytes`),
       });
     }
@@ -57,7 +57,7 @@ describe("a response that is too large for a client", () => {
     const session = await world.runUntilSettled(client.openSession());
     const before = leader().status().lastIndex;
     const applied = {
-      code: "OCTOPII_CORE_RESPONSE_TOO_LARGE",
+      code: "OCTOPII_TOO_LARGE",
       outcome: "unknown",
       message: expect.stringMatching(/applied.*300000 bytes/),
     };
@@ -65,13 +65,13 @@ describe("a response that is too large for a client", () => {
     const error = await settled(session.propose(new Uint8Array(1)));
     expect(error).toMatchObject(applied);
     expect(await settled(session.propose(new Uint8Array(1), { again: error }))).toMatchObject({
-      code: "OCTOPII_CORE_RESULT_EVICTED",
+      code: "OCTOPII_CORE_SESSION_EXPIRED",
     });
     expect(leader().status().lastIndex).toBe(before + 2);
     for (const consistency of ["linearizable", "stale"] as const) {
       const queryError = await settled(client.query(new Uint8Array(1), { consistency }));
       expect(queryError).toMatchObject({
-        code: "OCTOPII_CORE_RESPONSE_TOO_LARGE",
+        code: "OCTOPII_TOO_LARGE",
         outcome: "failed",
       });
     }

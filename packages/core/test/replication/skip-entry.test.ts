@@ -59,7 +59,7 @@ async function haltCluster(cluster: TestCluster): Promise<number> {
   const { world, nodes, leader } = cluster;
   await write(cluster, "a", "b");
   const outcome = await world.runUntilSettled(getOutcome(leader().propose(bytes("poison"))));
-  expect(outcome).toMatchObject({ code: "OCTOPII_CORE_HALTED", outcome: "unknown" });
+  expect(outcome).toMatchObject({ code: "OCTOPII_HALTED", outcome: "unknown" });
   await world.runUntil(() => nodes.every((node) => node.status().halted !== null));
   return leader().status().halted?.index ?? 0;
 }
@@ -113,10 +113,10 @@ describe("a command that makes apply() throw an unexpected error", () => {
         const rejected = await world.runUntilSettled(
           getOutcome(node.query(bytes(""), { consistency })),
         );
-        expect(rejected).toMatchObject({ code: "OCTOPII_CORE_HALTED", details: { index } });
+        expect(rejected).toMatchObject({ code: "OCTOPII_HALTED", details: { index } });
       }
       const rejected = await world.runUntilSettled(getOutcome(node.propose(bytes("c"))));
-      expect(rejected).toMatchObject({ code: "OCTOPII_CORE_HALTED", outcome: "failed" });
+      expect(rejected).toMatchObject({ code: "OCTOPII_HALTED", outcome: "failed" });
     }
     expect(observed.sort()).toEqual(
       nodes.map(({ id }) => [id, index, "TypeError: cannot read properties of undefined"]),

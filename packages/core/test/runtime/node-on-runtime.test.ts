@@ -102,7 +102,7 @@ describe("a node on a supplied runtime", () => {
       expect(await world.runUntilSettled(pending)).toBeDefined();
       expect(events.map(({ type }) => type)).toEqual(["closing", "closed"]);
       await expect(one.propose(bytes("x"))).rejects.toMatchObject({
-        code: "OCTOPII_CORE_NOT_RUNNING",
+        code: "OCTOPII_CLOSED",
       });
     },
   );

@@ -248,7 +248,7 @@ describe("admin operations", () => {
         .promote(4, { timeoutMs: 2_000 })
         .catch((reason: unknown) => reason),
     );
-    expect(error).toMatchObject({ code: "OCTOPII_CORE_TIMEOUT", outcome: "failed" });
+    expect(error).toMatchObject({ code: "OCTOPII_TIMEOUT", outcome: "failed" });
     expect(listRoles(leader())).toContain("4 learner");
   });
 

@@ -95,7 +95,7 @@ describe("a cluster of three nodes", () => {
         .propose(new Uint8Array(17 * 1024 * 1024))
         .catch((error: unknown) => error);
       expect(await world.runUntilSettled(rejected)).toMatchObject({
-        code: "OCTOPII_CORE_TOO_LARGE",
+        code: "OCTOPII_TOO_LARGE",
         outcome: "failed",
       });
     }
@@ -134,7 +134,7 @@ describe("a cluster of three nodes", () => {
     });
     await world.runUntilSettled(client.close());
     await expect(client.status(address)).rejects.toMatchObject({
-      code: "OCTOPII_CORE_NOT_RUNNING",
+      code: "OCTOPII_CLOSED",
     });
   });
 
@@ -173,13 +173,13 @@ describe("a cluster of three nodes", () => {
     for (const { id } of members) if (id !== node.id) world.process(`n${id}`).crash();
     const timedOut = node.propose(bytes("x"), { timeoutMs: 300 }).catch((error: unknown) => error);
     expect(await world.runUntilSettled(timedOut)).toMatchObject({
-      code: "OCTOPII_CORE_TIMEOUT",
+      code: "OCTOPII_TIMEOUT",
       outcome: "unknown",
     });
     await world.runUntil(() => node.status().leaderId === 0);
     const rejected = node.propose(bytes("y"), { timeoutMs: 300 }).catch((error: unknown) => error);
     expect(await world.runUntilSettled(rejected)).toMatchObject({
-      code: "OCTOPII_CORE_UNAVAILABLE",
+      code: "OCTOPII_UNAVAILABLE",
       outcome: "failed",
     });
   });

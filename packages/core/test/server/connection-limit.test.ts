@@ -24,7 +24,7 @@ import { bytes, createRecordingLogger, members, startCluster } from "../support/
 beforeAll(() => prepareWalrus());
 
 const cluster = "test";
-const refused = { code: "OCTOPII_CORE_TOO_MANY_CLIENTS", outcome: "failed" };
+const refused = { code: "OCTOPII_TOO_MANY_CLIENTS", outcome: "failed" };
 
 describe("maxClients", () => {
   it.each([

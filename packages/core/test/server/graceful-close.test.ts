@@ -118,7 +118,7 @@ describe("close()", () => {
     const closed = leader.close();
     const after = kv.put("b", bytes("2")).catch((error: unknown) => error);
     await run(Promise.all([...before, closed]));
-    expect(await after).toMatchObject({ code: "OCTOPII_CORE_NOT_RUNNING", outcome: "failed" });
+    expect(await after).toMatchObject({ code: "OCTOPII_CLOSED", outcome: "failed" });
     expect(await run(keyValueClient(first).get("a"))).toEqual(bytes("1"));
   });
 
@@ -159,7 +159,7 @@ describe("close()", () => {
       .put("k", bytes("v"))
       .catch((error: unknown) => error);
     expect(await measure(() => leader.close())).toBeLessThan(30);
-    expect(await call).toMatchObject({ code: "OCTOPII_CORE_NOT_RUNNING" });
+    expect(await call).toMatchObject({ code: "OCTOPII_CLOSED" });
   });
 
   it("transfers leadership and rejects with CLOSE_TIMEOUT if the disk hangs", async () => {
@@ -175,7 +175,7 @@ describe("close()", () => {
     await run(keyValueClient(first).put("k", bytes("x")));
     expect(await measure(() => closed)).toBeLessThan(8_000);
     expect(await closed).toMatchObject({
-      code: "OCTOPII_CORE_CLOSE_TIMEOUT",
+      code: "OCTOPII_TIMEOUT",
       message: expect.stringContaining("Check the disk"),
     });
   });

@@ -56,7 +56,7 @@ describe("arguments and results of the wrong type", () => {
       query: () => bytes(""),
     }));
     expect(await world.runUntilSettled(getOutcome(leader().propose(bytes("x"))))).toMatchObject({
-      code: "OCTOPII_CORE_HALTED",
+      code: "OCTOPII_HALTED",
     });
     expect(leader().status().halted?.reason).toMatch(
       /^The return value of apply\(\) must be a Uint8Array, got /,

@@ -270,7 +270,7 @@ it("warns once if the seed has halted, and still joins", async () => {
   };
   const { world, nodes, leader } = await startCluster(103, () => ({ ...keyValueStore(), apply }));
   await expect(world.runUntilSettled(leader().propose(bytes("poison")))).rejects.toMatchObject({
-    code: "OCTOPII_CORE_HALTED",
+    code: "OCTOPII_HALTED",
   });
   await world.runUntil(() => nodes.every((member) => member.status().halted !== null));
   const { warnings, logger } = createRecordingLogger();

@@ -76,7 +76,7 @@ describe("membership", () => {
       await world.runFor(pauseMs);
       const late = keyValueClient(removed).put("late", bytes("1"), { timeoutMs: 3_000 });
       await expect(world.runUntilSettled(late)).rejects.toMatchObject({
-        code: "OCTOPII_CORE_NOT_MEMBER",
+        code: "OCTOPII_NOT_MEMBER",
         outcome: "failed",
       });
     }

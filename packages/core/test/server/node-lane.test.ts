@@ -225,7 +225,7 @@ describe("a node's shipping lane", () => {
       node(1).shippingLane.sendBytes(9, pattern(9), { name: "x", connectTimeoutMs: 300 }),
     );
     expect(await wait(unknownMember)).toMatchObject({
-      code: "OCTOPII_CORE_UNAVAILABLE",
+      code: "OCTOPII_UNAVAILABLE",
       outcome: "failed",
     });
     processes[2]?.kill();
@@ -276,7 +276,7 @@ describe("a node's shipping lane", () => {
     expect(
       await wait(captureError(node(2).shippingLane.sendBytes(1, pattern(1), { name: "x" }))),
     ).toMatchObject({
-      code: "OCTOPII_CORE_NOT_RUNNING",
+      code: "OCTOPII_CLOSED",
     });
     // A node that was never started also rejects transfers and closes cleanly.
     const { clock, scheduler, random, fileSystem } = world.process("n4");
@@ -292,7 +292,7 @@ describe("a node's shipping lane", () => {
     expect(
       await wait(captureError(idle.shippingLane.sendBytes(2, pattern(1), { name: "x" }))),
     ).toMatchObject({
-      code: "OCTOPII_CORE_NOT_RUNNING",
+      code: "OCTOPII_CLOSED",
     });
     await wait(idle.close());
   });

@@ -56,7 +56,7 @@ describe("query()", () => {
     const rejected = await world.runUntilSettled(
       getOutcome(keyValueClient(node).get("k", { timeoutMs: 200 })),
     );
-    expect(rejected).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE" });
+    expect(rejected).toMatchObject({ code: "OCTOPII_UNAVAILABLE" });
   });
 });
 
@@ -86,12 +86,12 @@ it("reports an unknown outcome to a client on losing the quorum, then a failed o
   const timedOut = await world.runUntilSettled(
     getOutcome(kv.put("k", bytes("2"), { timeoutMs: 100 })),
   );
-  expect(timedOut).toMatchObject({ code: "OCTOPII_CORE_TIMEOUT", outcome: "unknown" });
+  expect(timedOut).toMatchObject({ code: "OCTOPII_TIMEOUT", outcome: "unknown" });
   await world.runUntil(() => node.leader === null);
   const rejected = await world.runUntilSettled(
     getOutcome(kv.put("k", bytes("3"), { timeoutMs: 100 })),
   );
-  expect(rejected).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "failed" });
+  expect(rejected).toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "failed" });
 });
 
 describe("close()", () => {
@@ -181,8 +181,8 @@ describe("a client", () => {
     const authorize = (peer: PeerIdentity): boolean => peer.name !== "outsider";
     const { world } = await startCluster(116, faulty, {}, () => ({ authorize }));
     for (const [name, code] of [
-      ["client", "OCTOPII_CORE_INTERNAL"],
-      ["outsider", "OCTOPII_CORE_PERMISSION_DENIED"],
+      ["client", "OCTOPII_INTERNAL"],
+      ["outsider", "OCTOPII_PERMISSION_DENIED"],
     ] as const) {
       const { transport, clock, scheduler, random } = world.process(name);
       const client = createClient(

@@ -58,7 +58,7 @@ describe("maxRpcMemoryBytes", () => {
     const errors = findErrors(results);
     expect(errors.length).toBeGreaterThanOrEqual(64);
     for (const error of errors)
-      expect(error).toMatchObject({ code: "OCTOPII_CORE_BUSY", outcome: "failed" });
+      expect(error).toMatchObject({ code: "OCTOPII_BUSY", outcome: "failed" });
     expect(seen.queries).toBe(results.length - errors.length);
     expect(
       findErrors(await settle(clients.slice(0, 4).map((client) => client.query(request)))),
@@ -74,7 +74,7 @@ describe("maxRpcMemoryBytes", () => {
     expect(seen.commands).toBe(10);
     expect(errors.length).toBeGreaterThan(0);
     for (const error of errors)
-      expect(error).toMatchObject({ code: "OCTOPII_CORE_BUSY", outcome: "unknown" });
+      expect(error).toMatchObject({ code: "OCTOPII_BUSY", outcome: "unknown" });
   });
 
   it("applies no command that it reports as failed", async () => {
@@ -84,14 +84,14 @@ describe("maxRpcMemoryBytes", () => {
     const errors = findErrors(await settle(writes));
     expect(errors.length).toBeGreaterThan(0);
     for (const error of errors)
-      expect(error).toMatchObject({ code: "OCTOPII_CORE_BUSY", outcome: "failed" });
+      expect(error).toMatchObject({ code: "OCTOPII_BUSY", outcome: "failed" });
     expect(seen.commands).toBe(10 - errors.length);
   });
 });
 
 describe("a query that may be expensive", () => {
   it.each([
-    { hedge: false, runs: 1, result: { code: "OCTOPII_CORE_TIMEOUT" } },
+    { hedge: false, runs: 1, result: { code: "OCTOPII_TIMEOUT" } },
     { hedge: true, runs: 2, result: new Uint8Array(1) },
   ])(
     "runs $runs time(s) if its member goes silent and hedge is $hedge",
@@ -121,8 +121,8 @@ describe("a query that may be expensive", () => {
   });
 
   it.each([
-    ["the node's limit", { maxEntryBytes: 100_000 }, {}, "OCTOPII_CORE_RESPONSE_TOO_LARGE"],
-    ["the client's limit", {}, { maxEntryBytes: 100_000 }, "OCTOPII_CORE_TOO_LARGE"],
+    ["the node's limit", { maxEntryBytes: 100_000 }, {}, "OCTOPII_TOO_LARGE"],
+    ["the client's limit", {}, { maxEntryBytes: 100_000 }, "OCTOPII_TOO_LARGE"],
   ])("stays on one member if its response exceeds %s", async (_, node, own, code) => {
     const { seen, connect, settle } = await open(400_000, node);
     const servers: number[] = [];
@@ -138,7 +138,7 @@ describe("a query that may be expensive", () => {
     async (own) => {
       const { connect, settle } = await open(1, { maxEntryBytes: 100_000 });
       expect(await settle([connect(own).query(new Uint8Array(400_000))])).toMatchObject([
-        { code: "OCTOPII_CORE_TOO_LARGE" },
+        { code: "OCTOPII_TOO_LARGE" },
       ]);
     },
   );

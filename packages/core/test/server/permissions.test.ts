@@ -45,7 +45,7 @@ const asNode = (id: number): PeerIdentity => createIdentity(id).identity;
 const asClient = (role?: string): PeerIdentity =>
   ({ name: "ada", cluster: "test", nodeId: null, role }) as PeerIdentity;
 const denial = (role: string, operation: string) => ({
-  code: "OCTOPII_CORE_PERMISSION_DENIED",
+  code: "OCTOPII_PERMISSION_DENIED",
   outcome: "failed",
   details: { role, operation },
 });
@@ -210,7 +210,7 @@ it("denies the proposals of clients if remoteProposals is false", async () => {
   const client = connect(world, asClient("admin"));
   for (const call of [client.propose(bytes("x")), client.openSession()].map(getOutcome))
     expect(await world.runUntilSettled(call)).toMatchObject({
-      code: "OCTOPII_CORE_PERMISSION_DENIED",
+      code: "OCTOPII_PERMISSION_DENIED",
     });
   expect(await run(client.status(address(1)))).toMatchObject({ id: 1 });
   expect(leader().status().lastIndex).toBe(lastIndex);
@@ -366,7 +366,7 @@ describe("a removed node", () => {
     await world.runUntilSettled(leader().remove(removed.id));
     expect(await run(removed.remove(4))).toMatchObject({ outcome: "failed" });
     expect(await run(removed.propose(bytes("x")))).toMatchObject({
-      code: "OCTOPII_CORE_NOT_MEMBER",
+      code: "OCTOPII_NOT_MEMBER",
     });
     expect(removed.membership()).toEqual(
       leader()

@@ -21,7 +21,7 @@ const asClient = (name: string, role: string, serialNumber: string) =>
   ({ name, cluster: "test", nodeId: null, role, serialNumber }) as PeerIdentity;
 const admin = asClient("root", "admin", "AD");
 const ada = asClient("ada", "read-write", "0ADA");
-const rejected = { code: "OCTOPII_CORE_IDENTITY_REJECTED", outcome: "failed" };
+const rejected = { code: "OCTOPII_IDENTITY_REJECTED", outcome: "failed" };
 const changeRejected = (text: string) => ({
   code: "OCTOPII_CORE_CHANGE_REJECTED",
   message: expect.stringContaining(text),
@@ -179,7 +179,7 @@ describe("revokeCertificate", () => {
     await expect(
       run(member.call(adminMethod, { request, forwarded: true, caller: admin })),
     ).rejects.toMatchObject({
-      code: "OCTOPII_CORE_PERMISSION_DENIED",
+      code: "OCTOPII_PERMISSION_DENIED",
       details: { role: "revoked" },
     });
   });
@@ -188,7 +188,7 @@ describe("revokeCertificate", () => {
     const { run, connect } = await start();
     const client = connect(ada);
     await expect(run(client.revokeCertificate("AD"))).rejects.toMatchObject({
-      code: "OCTOPII_CORE_PERMISSION_DENIED",
+      code: "OCTOPII_PERMISSION_DENIED",
     });
     await expect(run(client.call(proposeMethod, encodeRevoke("AD")))).rejects.toMatchObject(
       changeRejected("cannot be proposed directly"),

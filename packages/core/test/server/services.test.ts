@@ -149,7 +149,7 @@ describe("application methods on a node's port", () => {
     });
     const unknownMember = getOutcome(one.call(9, greet, "x", { timeoutMs: 300 }));
     expect(await world.runUntilSettled(unknownMember)).toMatchObject({
-      code: "OCTOPII_CORE_UNAVAILABLE",
+      code: "OCTOPII_UNAVAILABLE",
       outcome: "failed",
     });
   });

@@ -8,7 +8,7 @@ beforeAll(() => prepareWalrus());
 
 const mib = 1024 * 1024;
 const value = new Uint8Array(100_000);
-const noSpace = { code: "OCTOPII_CORE_NO_SPACE", outcome: "failed" };
+const noSpace = { code: "OCTOPII_NO_SPACE", outcome: "failed" };
 const getAlarms = (node: Node): string[] => node.status().alarms.map(({ type }) => type);
 
 async function fill(world: World, node: Node, count: number): Promise<void> {

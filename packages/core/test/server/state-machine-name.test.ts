@@ -20,7 +20,7 @@ import { getOutcome } from "../support/promises.js";
 
 beforeAll(() => prepareWalrus());
 
-const mismatch = { code: "OCTOPII_CORE_STATE_MACHINE_MISMATCH", outcome: "failed" };
+const mismatch = { code: "OCTOPII_STATE_MACHINE_MISMATCH", outcome: "failed" };
 
 const createMachine = (name?: string): StateMachine => ({
   ...(name !== undefined && { name }),

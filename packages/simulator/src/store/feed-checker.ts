@@ -36,7 +36,7 @@ export class FeedChecker {
         (isPaused) => isPaused && open(),
         (error: unknown) => {
           watcher.lastError = String(error);
-          if (Object(error).code !== "OCTOPII_STORE_CLOSED") scheduler.setTimer(retryMs, open);
+          if (Object(error).code !== "OCTOPII_CLOSED") scheduler.setTimer(retryMs, open);
         },
       );
     open();

@@ -119,7 +119,7 @@ async function contend(
       await lock.release();
     } catch (error) {
       // The node may have no quorum, or may have been stopped or removed.
-      const isTimeout = isCoordinationError(error) && error.code === "OCTOPII_COORDINATION_TIMEOUT";
+      const isTimeout = isCoordinationError(error) && error.code === "OCTOPII_TIMEOUT";
       if (!isTimeout && !isCoreError(toCoreError(error))) throw error;
     }
   }

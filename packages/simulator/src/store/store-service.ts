@@ -163,5 +163,5 @@ export function toCoreError(error: unknown): unknown {
   if (bugCodes.test(error.code))
     return new OracleViolation("store error", `${error.code}: ${getStack(error.cause ?? error)}`);
   const message = `${error.code}: ${error.message}`;
-  return new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { outcome: error.outcome });
+  return new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: error.outcome });
 }

@@ -7,7 +7,7 @@ import { WriteLedger } from "../../src/oracles/write-ledger.js";
 import { createPlan } from "../../src/run/cluster-run.js";
 
 const nothing = new Uint8Array();
-const unavailable = new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader.", {
+const unavailable = new CoreError("OCTOPII_UNAVAILABLE", "No leader.", {
   outcome: "failed",
 });
 

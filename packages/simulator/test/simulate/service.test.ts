@@ -20,7 +20,7 @@ const failingWhen = (shouldReject: (input: BankInput) => boolean): typeof option
     ...bankWorkload,
     call: async (cluster, input, consistency) => {
       if (shouldReject(input))
-        throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Come back tomorrow.", {
+        throw new CoreError("OCTOPII_UNAVAILABLE", "Come back tomorrow.", {
           outcome: "failed",
         });
       return bankWorkload.call(cluster, input, consistency);

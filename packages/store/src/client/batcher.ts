@@ -104,7 +104,7 @@ export class Batcher {
     if (this.#isClosed) throw createClosedError("failed");
     if (this.#pendingCalls >= maxPendingCalls || this.#pendingBytes >= maxPendingBytes) {
       const message = `${this.#pendingCalls} calls with ${this.#pendingBytes} bytes are pending. Wait for some of them, then retry.`;
-      throw new StoreError("OCTOPII_STORE_BUSY", message);
+      throw new StoreError("OCTOPII_BUSY", message);
     }
     const bytes = getCallSize(call);
     const open = this.#open.get(timeoutMs);
@@ -171,7 +171,7 @@ export class Batcher {
       group.isSending = false;
       if (!this.#groups.has(group)) return;
       group.mayHaveRun ||= (error as CodedError | null)?.outcome !== "failed";
-      if (!group.mayHaveRun && isStoreError(error, "OCTOPII_STORE_TOO_LARGE"))
+      if (!group.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
         return this.#rejectFirst(group, error);
       if (!isTransient(error)) return this.#end(group, withOutcome(error, this.#getOutcome(group)));
       if (this.#clock.now() - startedAt >= 0.75 * timeoutMs) group.attemptTimeoutMs *= 2;
@@ -225,7 +225,7 @@ export class Batcher {
     const why = cause === undefined ? "" : ` The last attempt failed: ${getErrorMessage(cause)}`;
     const remedy = outcome === "failed" ? "Nothing was changed." : mayHaveRunRemedy;
     const message = `The call did not finish within ${timeoutMs} ms. ${remedy}${why}`;
-    this.#end(group, new StoreError("OCTOPII_STORE_TIMEOUT", message, { outcome, cause }));
+    this.#end(group, new StoreError("OCTOPII_TIMEOUT", message, { outcome, cause }));
   }
 
   #getOutcome({ isSending, mayHaveRun }: Group): Outcome {
@@ -265,7 +265,7 @@ function withOutcome(error: unknown, outcome: Outcome): unknown {
   if (isCoreError(error))
     return new CoreError(error.code, error.message, { ...options, details: error.details });
   const message = `The call failed with ${String(getErrorCode(error) ?? "an error")}: ${getErrorMessage(error)}`;
-  return new StoreError("OCTOPII_STORE_UNAVAILABLE", message, options);
+  return new StoreError("OCTOPII_UNAVAILABLE", message, options);
 }
 
 const mayHaveRunRemedy =
@@ -273,10 +273,10 @@ const mayHaveRunRemedy =
 
 const createExpiredError = (cause: unknown): StoreError =>
   new StoreError(
-    "OCTOPII_STORE_REQUEST_EXPIRED",
+    "OCTOPII_TIMEOUT",
     `The retry arrived after the record of the request may have expired. ${mayHaveRunRemedy}`,
     { outcome: "unknown", cause },
   );
 
 const createClosedError = (outcome: Outcome): StoreError =>
-  new StoreError("OCTOPII_STORE_CLOSED", "The node or client is closed.", { outcome });
+  new StoreError("OCTOPII_CLOSED", "The node or client is closed.", { outcome });

@@ -51,7 +51,7 @@ const commandRules: Rules<CommandOptions> = {
 
 export function createInputTooLargeError([name, input]: Call, maxBytes: number): StoreError {
   const message = `The input of ${name} is ${getSize(input)} bytes, which exceeds maxEntryBytes (${maxBytes}). Split it across several calls.`;
-  return new StoreError("OCTOPII_STORE_TOO_LARGE", message);
+  return new StoreError("OCTOPII_TOO_LARGE", message);
 }
 
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */

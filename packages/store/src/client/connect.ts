@@ -43,7 +43,7 @@ import { createRemoteFeed } from "./remote-feed.js";
  * transport is passed in.
  */
 export interface ConnectOptions extends ClientOptions, CertificateOptions {
-  /** The store's name. Nodes of another store then fail calls with `WRONG_STORE`. Default: any. */
+  /** The store's name. Nodes of another store then fail calls with `STATE_MACHINE_MISMATCH`. Default: any. */
   readonly name?: string;
   /** The client's certificate, its private key and the authorities that it trusts. */
   readonly credentials?: TlsCredentials;
@@ -164,7 +164,7 @@ function createSender(opening: Promise<Client>, store: string | undefined, clock
 function explainMissingMethod(cause: unknown): never {
   if (!isRpcError(cause, "OCTOPII_RPC_UNIMPLEMENTED")) throw cause;
   const message = "The node does not run a store. Check the addresses.";
-  throw new StoreError("OCTOPII_STORE_WRONG_STORE", message, { cause });
+  throw new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message, { cause });
 }
 
 /** The client does not know the names of the handlers, so every property is one. */

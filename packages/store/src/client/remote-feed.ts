@@ -30,6 +30,6 @@ export function createRemoteFeed(
       for await (const reply of replies) yield fromReply(reply);
     },
     isTransient,
-    close: () => closed.abort(new StoreError("OCTOPII_STORE_CLOSED", "The client is closed.")),
+    close: () => closed.abort(new StoreError("OCTOPII_CLOSED", "The client is closed.")),
   };
 }

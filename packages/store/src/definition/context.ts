@@ -52,14 +52,14 @@ export interface CommandContext<T = Tables, Commands = Inputs, Effects = Inputs>
   readonly random: () => number;
   /**
    * Stores a timer that runs a command once, and replaces any timer with the same key.
-   * @throws {StoreError} `UNKNOWN_COMMAND`, `INVALID_INPUT`, `UNENCODABLE` or `TOO_LARGE`.
+   * @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT`, `INVALID_VALUE` or `TOO_LARGE`.
    */
   schedule(timer: TimerOptions, ...command: NameAndInput<Commands>): void;
   /** Deletes a timer, and returns whether it existed. */
   readonly cancel: (key: string) => boolean;
   /**
    * Stores an effect, which runs at least once after this command commits. Returns its id.
-   * @throws {StoreError} `UNKNOWN_EFFECT`, `INVALID_INPUT`, `UNENCODABLE` or `TOO_LARGE`.
+   * @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT`, `INVALID_VALUE` or `TOO_LARGE`.
    */
   enqueue(...effect: NameAndInput<Effects>): string;
   readonly deadLetters: DeadLetters;

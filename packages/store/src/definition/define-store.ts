@@ -121,7 +121,7 @@ export interface MergedTypes<M, T, C, Q, EffectInputs> {
 
 /**
  * Defines a reusable part of a store, for `include`.
- * @throws {StoreError} `INVALID_DEFINITION`, or `ASYNC_HANDLER`.
+ * @throws {StoreError} `INVALID_DEFINITION`.
  */
 export function defineModule<
   const M extends readonly ModuleDefinition[] = [],
@@ -142,7 +142,7 @@ export function defineModule(options: object): ModuleDefinition {
 
 /**
  * Defines a store. Pass the result to `startNode`, and its type to `connect`.
- * @throws {StoreError} `INVALID_DEFINITION`, or `ASYNC_HANDLER`.
+ * @throws {StoreError} `INVALID_DEFINITION`.
  */
 export function defineStore<
   const M extends readonly ModuleDefinition[] = [],
@@ -253,7 +253,7 @@ function checkSynchronous(path: string, value: unknown): void {
 /** The error for a handler that is `async` or returned a promise. */
 export function createAsyncError(subject: string): StoreError {
   return new StoreError(
-    "OCTOPII_STORE_ASYNC_HANDLER",
+    "OCTOPII_STORE_INVALID_DEFINITION",
     `${subject} must be synchronous, but it returns a promise. Do asynchronous work before the call, or afterwards in an effect.`,
   );
 }

@@ -67,7 +67,7 @@ export interface Store<D extends ModuleDefinition = ModuleDefinition> {
   /**
    * Iterates over the committed changes of a table, in order, with no gap or duplicate. It starts
    * with the first call of `next()`, and continues across failover.
-   * @throws {StoreError} `REVISION_UNAVAILABLE`, `UNKNOWN_TABLE` or `CLOSED`; `UNAVAILABLE` after
+   * @throws {StoreError} `REVISION_UNAVAILABLE`, `UNKNOWN_NAME` or `CLOSED`; `UNAVAILABLE` after
    *   about `requestTimeoutMs` without contact to a quorum.
    */
   readonly watch: Watch<TypesOf<D>["tables"]>;

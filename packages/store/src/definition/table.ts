@@ -43,7 +43,7 @@ export interface ReadonlyTable<Value, K extends Key = string> {
 export interface Table<Value, K extends Key = string> extends ReadonlyTable<Value, K> {
   /**
    * Stores a copy of `value`, which must not be undefined.
-   * @throws {StoreError} `INVALID_KEY`, `UNENCODABLE` or `TOO_LARGE`.
+   * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
    */
   set(key: K, value: Value): void;
   /** Deletes a row, and returns whether it existed. */

@@ -19,7 +19,7 @@ const float = new DataView(new ArrayBuffer(8));
 
 /**
  * Returns the row key, a byte string that sorts like `key` within its table.
- * @throws {StoreError} `INVALID_KEY` or `TOO_LARGE`.
+ * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeKey(table: string, key: Key): string {
   let encoded = `${table}\0`;
@@ -64,7 +64,7 @@ function encodePart(table: string, part: unknown): string {
   if (typeof part === "string" && !/\p{Surrogate}/u.test(part))
     return `${stringTag}${encodeString(part)}\0`;
   throw new StoreError(
-    "OCTOPII_STORE_INVALID_KEY",
+    "OCTOPII_STORE_INVALID_VALUE",
     `A key of table ${table} contains ${formatValue(part)}. Use a well-formed string, a number other than NaN, or an array of those.`,
   );
 }
@@ -105,6 +105,6 @@ const getMask = (isNegative: boolean, byte: number): number =>
 
 const createTooLargeError = (table: string): StoreError =>
   new StoreError(
-    "OCTOPII_STORE_TOO_LARGE",
+    "OCTOPII_TOO_LARGE",
     `A key of table ${table} exceeds ${maxKeyBytes} bytes, including the table's name. Use a shorter key, such as a hash.`,
   );

@@ -7,14 +7,14 @@ const codec: Codec<unknown> = cborCodec();
 /**
  * Encodes a value as CBOR.
  * @param subject - Names the value in the error.
- * @throws {StoreError} `UNENCODABLE`.
+ * @throws {StoreError} `INVALID_VALUE`.
  */
 export function encodeValue(value: unknown, subject = "The value"): Uint8Array {
   try {
     return codec.encode(value);
   } catch (cause) {
     const message = `${subject} cannot be encoded: ${describeCause(cause)}.`;
-    throw new StoreError("OCTOPII_STORE_UNENCODABLE", message, { cause });
+    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message, { cause });
   }
 }
 

@@ -119,7 +119,7 @@ export class Executor implements Submitter {
   close(): void {
     this.#idPrefix = null;
     const createError = (outcome: Outcome): StoreError =>
-      new StoreError("OCTOPII_STORE_CLOSED", "The node is closed.", { outcome });
+      new StoreError("OCTOPII_CLOSED", "The node is closed.", { outcome });
     this.#failQueue(() => createError("failed"));
     for (const job of this.#drop(0)) job.reject(createError("unknown"));
   }
@@ -137,7 +137,7 @@ export class Executor implements Submitter {
     if (this.#idPrefix === null) reject(createNotLeaderError());
     else if (this.#queue.length >= maxQueuedJobs) {
       const message = `${maxQueuedJobs} commands are waiting on the leader. Retry later.`;
-      reject(new StoreError("OCTOPII_STORE_BUSY", message));
+      reject(new StoreError("OCTOPII_BUSY", message));
     } else {
       this.#queue.push({ work, resolve, reject, result: undefined, hasThrown: false });
       this.#schedule();
@@ -295,7 +295,7 @@ export class Executor implements Submitter {
     const advice = outcome === "failed" ? "Retry it." : "It may have been applied.";
     const message = `The leader could not commit the command: ${describeCause(cause)}. ${advice}`;
     for (const job of this.#drop(index))
-      job.reject(new StoreError("OCTOPII_STORE_UNAVAILABLE", message, { outcome, cause }));
+      job.reject(new StoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause }));
   }
 
   #failQueue(createError: () => StoreError): void {
@@ -306,6 +306,6 @@ export class Executor implements Submitter {
 /** The error for work that did not run, because this node does not execute commands. */
 export const createNotLeaderError = (): StoreError =>
   new StoreError(
-    "OCTOPII_STORE_NOT_LEADER",
+    "OCTOPII_UNAVAILABLE",
     "This node does not execute commands now. Retry on the leader.",
   );

@@ -3,7 +3,12 @@ import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext } from "../definition/context.js";
 import { createAsyncError } from "../definition/define-store.js";
 import type { Handler, ModuleDefinition } from "../definition/definition.js";
-import { isStoreError, StoreError, StoreRejection } from "../definition/errors.js";
+import {
+  isStoreError,
+  StoreError,
+  type StoreErrorCode,
+  StoreRejection,
+} from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
@@ -58,7 +63,7 @@ export class Handlers {
   /** Validates the input and runs a command. The caller rolls back if it throws. */
   runCommand(tx: Transaction, name: string, input: unknown): unknown {
     const handler = this.#definition.commands[name];
-    if (handler === undefined) throw createUnknownError("COMMAND", name);
+    if (handler === undefined) throw createUnknownError("command", name);
     return this.run(tx, `Command ${name}`, handler, input);
   }
 
@@ -82,7 +87,7 @@ export class Handlers {
 
   runQuery(tx: ReadTransaction, name: string, input: unknown): unknown {
     const handler = this.#definition.queries[name];
-    if (handler === undefined) throw createUnknownError("QUERY", name);
+    if (handler === undefined) throw createUnknownError("query", name);
     this.queryCount++;
     const context = Object.assign(this.#createContext(tx), this.#features.forQuery(tx));
     return call(`Query ${name}`, handler, context, input);
@@ -108,16 +113,22 @@ function call<Context>(
     if (isStoreRejection(result)) throw result;
     return expectSynchronous(subject, result);
   } catch (cause) {
-    if (isStoreRejection(cause) || (isStoreError(cause) && handlerCodes.test(cause.code)))
+    if (isStoreRejection(cause) || (isStoreError(cause) && contextCodes.has(cause.code)))
       throw cause;
     const message = `${subject} threw, and changed nothing: ${describeCause(cause)}.`;
     throw new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
   }
 }
 
-/** The errors that a context throws. Any other code, such as NOT_LEADER, would cause a retry. */
-const handlerCodes =
-  /_(INVALID_\w+|UNKNOWN_\w+|UNENCODABLE|TOO_LARGE|ASYNC_HANDLER|TRANSACTION_CLOSED)$/;
+/** The errors that a context throws. Any other code, such as UNAVAILABLE, would cause a retry. */
+const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
+  "OCTOPII_STORE_INVALID_DEFINITION",
+  "OCTOPII_STORE_INVALID_INPUT",
+  "OCTOPII_STORE_INVALID_VALUE",
+  "OCTOPII_STORE_UNKNOWN_NAME",
+  "OCTOPII_STORE_HANDLER_FAILED",
+  "OCTOPII_TOO_LARGE",
+]);
 
 function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
   if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return result as T;
@@ -143,8 +154,8 @@ export function validate(subject: string, schema: StandardSchema, input: unknown
 const shorten = (text: string): string =>
   sanitizeText(text, maxIssueChars).replace(/\p{Surrogate}/gu, "");
 
-const createUnknownError = (kind: "COMMAND" | "QUERY", name: string): StoreError =>
+const createUnknownError = (kind: "command" | "query", name: string): StoreError =>
   new StoreError(
-    `OCTOPII_STORE_UNKNOWN_${kind}`,
-    `This node has no ${kind.toLowerCase()} named "${shorten(String(name))}". Check the name, or finish deploying the code that defines it.`,
+    "OCTOPII_STORE_UNKNOWN_NAME",
+    `This node has no ${kind} named "${shorten(String(name))}". Check the name, or finish deploying the code that defines it.`,
   );

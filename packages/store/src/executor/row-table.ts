@@ -7,7 +7,7 @@ import type { EngineReader } from "../engine/engine.js";
 
 /** What a table needs from its transaction or query. */
 export interface RowAccess {
-  /** @throws {StoreError} `TRANSACTION_CLOSED`. */
+  /** @throws {StoreError} `HANDLER_FAILED`. */
   readonly reader: EngineReader;
   write(key: string, value: Uint8Array | undefined): void;
 }
@@ -45,7 +45,7 @@ export class RowTable<Value, K extends Key> implements Table<Value, K> {
   set(key: K, value: Value): void {
     if (value === undefined) {
       const message = `A value of table ${this.#name} is undefined. Store null, or call delete().`;
-      throw new StoreError("OCTOPII_STORE_UNENCODABLE", message);
+      throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
     }
     this.#access.write(
       encodeKey(this.#name, key),

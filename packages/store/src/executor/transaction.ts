@@ -14,7 +14,7 @@ export interface ReadTransaction {
   readonly revision: number;
   /** Returns any table. The names of system tables start with `$`. */
   table<Value, K extends Key = string>(name: string): ReadonlyTable<Value, K>;
-  /** @throws {StoreError} `TRANSACTION_CLOSED` if the work has returned. */
+  /** @throws {StoreError} `HANDLER_FAILED` if the work has returned. */
   checkOpen(): void;
 }
 
@@ -48,7 +48,7 @@ export interface Submitter {
   /**
    * Runs `work`, possibly more than once, and settles when its entry is applied. A throw rolls
    * back.
-   * @throws {StoreError} `NOT_LEADER` or `BUSY` with outcome `failed`; `UNAVAILABLE` or `CLOSED`.
+   * @throws {StoreError} `BUSY`, `UNAVAILABLE` or `CLOSED`.
    */
   submit<T>(work: (tx: Transaction) => T): Promise<T>;
 }
@@ -82,7 +82,7 @@ export class ReadView implements ReadTransaction, RowAccess {
   checkOpen(): void {
     if (this.#isOpen) return;
     throw new StoreError(
-      "OCTOPII_STORE_TRANSACTION_CLOSED",
+      "OCTOPII_STORE_HANDLER_FAILED",
       "A context or table was used after its handler returned. Use it only synchronously, and do not keep it.",
     );
   }
@@ -134,7 +134,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
     const bytes = this.bytes + measureRow(write);
     if (bytes > this.#maxBytes) {
       throw new StoreError(
-        "OCTOPII_STORE_TOO_LARGE",
+        "OCTOPII_TOO_LARGE",
         `The transaction writes at least ${bytes} bytes, but a log entry holds ${this.#maxBytes}. Write less in one command, or raise maxEntryBytes on every node.`,
       );
     }
@@ -163,7 +163,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
       const result = work();
       const stepBytes = this.growthBytes - before;
       const shortage = stepBytes > 0 ? getShortage(before, stepBytes) : null;
-      if (shortage !== null) throw new StoreError("OCTOPII_STORE_NO_SPACE", shortage);
+      if (shortage !== null) throw new StoreError("OCTOPII_NO_SPACE", shortage);
       return result;
     });
   }

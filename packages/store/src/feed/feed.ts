@@ -103,9 +103,9 @@ export class Feed {
     try {
       await this.#host.catchUp(catchUpTimeoutMs);
     } catch (cause) {
-      if (getErrorCode(cause) === "OCTOPII_CORE_NOT_RUNNING") throw cause;
+      if (getErrorCode(cause) === "OCTOPII_CLOSED") throw cause;
       const message = `The node cannot confirm that its change feed is current: ${getErrorMessage(cause)}`;
-      throw new StoreError("OCTOPII_STORE_UNAVAILABLE", message, { cause });
+      throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
     }
     this.#confirmedAt = this.#host.clock.now();
     this.#hasCaughtUp = true;

@@ -129,7 +129,7 @@ async function* readWithRetries(
       failingSince ??= clock.now();
       if (clock.now() - failingSince >= timeoutMs) {
         const message = `The watch of table ${request.table} failed for ${timeoutMs} ms. Check that a majority of the nodes is reachable, then resume after the last change. Cause: ${getErrorMessage(cause)}`;
-        throw new StoreError("OCTOPII_STORE_UNAVAILABLE", message, { cause });
+        throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
       }
     } finally {
       stopListening();
@@ -149,8 +149,7 @@ function nextPage(
   signal.throwIfAborted();
   let cleanUp: () => void;
   return new Promise<ChangePage>((resolve, reject) => {
-    const fail = (message: string): void =>
-      reject(new StoreError("OCTOPII_STORE_UNAVAILABLE", message));
+    const fail = (message: string): void => reject(new StoreError("OCTOPII_UNAVAILABLE", message));
     const timer = scheduler.setTimer(maxSilenceMs, () =>
       fail(`The node sent nothing for ${maxSilenceMs} ms.`),
     );

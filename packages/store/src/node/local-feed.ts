@@ -38,9 +38,9 @@ export function createLocalFeed(
       closed.signal.throwIfAborted();
       if (request.table in definition.tables) return feed.read(request, signal);
       const message = `This node has no table named "${request.table}". Check the name, or finish deploying the code that defines it.`;
-      throw new StoreError("OCTOPII_STORE_UNKNOWN_TABLE", message);
+      throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
     },
-    isTransient: (error) => isStoreError(error, "OCTOPII_STORE_UNAVAILABLE"),
-    close: () => closed.abort(new StoreError("OCTOPII_STORE_CLOSED", "The node is closed.")),
+    isTransient: (error) => isStoreError(error, "OCTOPII_UNAVAILABLE"),
+    close: () => closed.abort(new StoreError("OCTOPII_CLOSED", "The node is closed.")),
   };
 }

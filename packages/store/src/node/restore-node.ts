@@ -29,7 +29,7 @@ export async function restoreNode(
   const { stateMachine } = await verifyBackup(path, dependencies);
   if (stateMachine !== `store/${definition.name}`) {
     const message = `${path} is a backup of ${stateMachine ?? "an unnamed state machine"}, not of store/${definition.name}. Use a backup of this store.`;
-    throw new CoreError("OCTOPII_CORE_STATE_MACHINE_MISMATCH", message);
+    throw new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
   }
   const completed: StartOptions = completeOptions(definition.name, options, dependencies.logger);
   const { certificates, dev, engine, tasks, ...nodeOptions } = completed;

@@ -67,7 +67,7 @@ export class Shutdown {
       await closed.finally(() => executor.close());
     } catch (error) {
       // After a timeout, Raft may still be using the engine.
-      if (!isCoreError(error, "OCTOPII_CORE_CLOSE_TIMEOUT")) await this.#closeEngine(deadline);
+      if (!isCoreError(error, "OCTOPII_TIMEOUT")) await this.#closeEngine(deadline);
       throw error;
     }
     await this.#closeEngine(deadline);
@@ -78,6 +78,6 @@ export class Shutdown {
     const closed = Promise.resolve(machine.engine.close());
     if (await settlesWithin(closed, Math.max(0, deadline - clock.now()), scheduler)) return;
     const message = `The store's engine did not close within ${this.#timeoutMs} ms. Check the disk and end the process; acknowledged writes are safe.`;
-    throw new CoreError("OCTOPII_CORE_CLOSE_TIMEOUT", message, { outcome: "unknown" });
+    throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
   }
 }

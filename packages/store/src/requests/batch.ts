@@ -39,7 +39,7 @@ export const maxBatchBytes: number = 256 * 1024;
 export const safeBatchBytes: number = 32 * 1024;
 export const maxIdempotencyKeyChars = 256;
 
-/** @throws {StoreError} `UNENCODABLE`. */
+/** @throws {StoreError} `INVALID_VALUE`. */
 export function pack(value: unknown, subject: string): Packed {
   if (value === undefined || value === null || typeof value === "boolean") return value;
   return typeof value === "number" && !Object.is(value, -0) ? value : encodeValue(value, subject);

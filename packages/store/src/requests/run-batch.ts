@@ -90,7 +90,7 @@ function runCalls(
       result = runCall(tx, call, run);
     } catch (error) {
       // The earlier commands may have used the space. This one gets a batch of its own.
-      if (results.length > 0 && isStoreError(error, "OCTOPII_STORE_TOO_LARGE")) break;
+      if (results.length > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) break;
       result = [encodeError(error)];
     }
     tx.endRevision();

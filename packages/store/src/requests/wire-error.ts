@@ -26,7 +26,7 @@ const builtInErrors: Readonly<Record<string, ErrorConstructor>> = {
   ReferenceError,
 };
 
-/** Encodes any thrown value. A rejection with unencodable data becomes `UNENCODABLE`. */
+/** Encodes any thrown value. A rejection with unencodable data becomes `INVALID_VALUE`. */
 export function encodeError(error: unknown): Uint8Array {
   try {
     if (!isStoreRejection(error)) return encodeValue(toWireError(error, maxCauses));

@@ -57,7 +57,7 @@ export class Gateway {
     local.cluster.events.on("leader:changed", () => {
       const message = "The leader changed before it responded.";
       this.#forwarding.abort(
-        new StoreError("OCTOPII_STORE_UNAVAILABLE", message, { outcome: "unknown" }),
+        new StoreError("OCTOPII_UNAVAILABLE", message, { outcome: "unknown" }),
       );
       this.#forwarding = new AbortController();
       local.leaderWait.notify();
@@ -84,10 +84,7 @@ export class Gateway {
     } else if (cluster.isLeader) return this.#local.execute(request);
     const { leaderId, role } = cluster.status();
     if (role === "stopped")
-      throw new CoreError(
-        "OCTOPII_CORE_NOT_RUNNING",
-        "The node has not been started, or has stopped.",
-      );
+      throw new CoreError("OCTOPII_CLOSED", "The node has not been started, or has stopped.");
     if (leaderId === 0 || leaderId === cluster.id) throw this.#createNoLeaderError();
     const options = { timeoutMs, signal: this.#forwarding.signal };
     let reply: BatchReply;
@@ -96,7 +93,7 @@ export class Gateway {
     } catch (cause) {
       if (!isRpcError(cause, "OCTOPII_RPC_PERMISSION_DENIED")) throw cause;
       const message = `The leader does not accept node ${cluster.id} as a member. Use a member, or add the node again.`;
-      throw new CoreError("OCTOPII_CORE_NOT_MEMBER", message, { cause });
+      throw new CoreError("OCTOPII_NOT_MEMBER", message, { cause });
     }
     return fromReply(reply);
   }
@@ -110,7 +107,7 @@ export class Gateway {
     cluster.checkPermission(peer, operation);
     if (store === undefined || store === name) return;
     const message = `The call is meant for the store "${store}", but this node runs "${name}". Check the addresses.`;
-    throw new StoreError("OCTOPII_STORE_WRONG_STORE", message);
+    throw new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
   }
 
   async #serve(request: BatchRequest, context: RpcContext): Promise<BatchResponse> {
@@ -132,7 +129,7 @@ export class Gateway {
     try {
       this.#local.cluster.checkPermission(context.peer, "internal");
     } catch (cause) {
-      if (!isCoreError(cause, "OCTOPII_CORE_PERMISSION_DENIED")) throw cause;
+      if (!isCoreError(cause, "OCTOPII_PERMISSION_DENIED")) throw cause;
       throw new RpcError("PERMISSION_DENIED", cause.message, { outcome: "failed" });
     }
     // The sender's view of the membership may be older than the leader's.
@@ -174,7 +171,7 @@ export class Gateway {
       const result = pack(run(name, unpack(input)), "The result");
       if (getSize(result) <= maxEntryBytes) return result;
       const message = `The result of ${name} is ${getSize(result)} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Read it in pages.`;
-      throw new StoreError("OCTOPII_STORE_TOO_LARGE", message);
+      throw new StoreError("OCTOPII_TOO_LARGE", message);
     } catch (error) {
       return [encodeError(error)];
     }
@@ -188,7 +185,7 @@ export class Gateway {
         : ` Node ${id} cannot reach node ${member.id} at ${member.address}: ${member.connectionError}`,
     );
     const message = `Node ${id} knows no leader that can run the call. Check that a majority of the nodes is running.${causes.join("")}`;
-    return new StoreError("OCTOPII_STORE_NOT_LEADER", message);
+    return new StoreError("OCTOPII_UNAVAILABLE", message);
   }
 }
 

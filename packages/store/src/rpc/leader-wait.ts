@@ -11,8 +11,8 @@ const maxHoldMs = 200;
 
 /** The errors that another leader may not return. */
 const leaderCodes: ReadonlySet<unknown> = new Set([
-  "OCTOPII_STORE_NOT_LEADER",
-  "OCTOPII_STORE_UNAVAILABLE",
+  "OCTOPII_UNAVAILABLE",
+  "OCTOPII_UNAVAILABLE",
   "OCTOPII_RPC_UNAVAILABLE",
 ]);
 

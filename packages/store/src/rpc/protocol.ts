@@ -50,13 +50,9 @@ export const inputLimitMethod: Method<null, number> = defineMethod("octopii-stor
 });
 
 const transientCodes: ReadonlySet<unknown> = new Set([
-  "OCTOPII_STORE_NOT_LEADER",
-  "OCTOPII_STORE_UNAVAILABLE",
-  "OCTOPII_STORE_BUSY",
-  "OCTOPII_STORE_TIMEOUT",
-  "OCTOPII_CORE_UNAVAILABLE",
-  "OCTOPII_CORE_BUSY",
-  "OCTOPII_CORE_TIMEOUT",
+  "OCTOPII_UNAVAILABLE",
+  "OCTOPII_BUSY",
+  "OCTOPII_TIMEOUT",
   "OCTOPII_RPC_UNAVAILABLE",
   "OCTOPII_RPC_DEADLINE_EXCEEDED",
   "OCTOPII_RPC_RESOURCE_EXHAUSTED",
@@ -65,10 +61,10 @@ const transientCodes: ReadonlySet<unknown> = new Set([
 
 /** Errors that are final on one node, while a remote caller can use another. */
 const nodeLocalCodes: ReadonlySet<unknown> = new Set([
-  "OCTOPII_STORE_CLOSED",
-  "OCTOPII_CORE_NOT_RUNNING",
-  "OCTOPII_CORE_NOT_MEMBER",
-  "OCTOPII_CORE_HALTED",
+  "OCTOPII_CLOSED",
+  "OCTOPII_CLOSED",
+  "OCTOPII_NOT_MEMBER",
+  "OCTOPII_HALTED",
 ]);
 
 /** Whether a later attempt may succeed. */

@@ -71,12 +71,12 @@ export class SchemaKeeper {
 
   /**
    * Returns why this leader cannot serve, or null if the schema is not the reason. Callers retry
-   * `NOT_LEADER`; the other errors need an operator.
+   * `UNAVAILABLE`; the other errors need an operator.
    */
   explain(): StoreError | null {
     if (this.#problem !== null || this.isMatching) return this.#problem;
     const message = `The store is waiting for a migration, or for a leader whose code matches the stored schema. This node runs version ${this.#version}.`;
-    return new StoreError("OCTOPII_STORE_NOT_LEADER", message);
+    return new StoreError("OCTOPII_UNAVAILABLE", message);
   }
 
   /** Resolves when this new leader may run handlers, or when `signal` aborts. */

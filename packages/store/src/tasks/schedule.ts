@@ -79,7 +79,7 @@ export function enqueueEffect(
 
 /**
  * Validates the payload, and returns a function that runs the effect with it.
- * @throws {StoreError} `UNKNOWN_EFFECT` or `INVALID_INPUT`.
+ * @throws {StoreError} `UNKNOWN_NAME` or `INVALID_INPUT`.
  */
 export function bindEffect(
   definition: ModuleDefinition,
@@ -93,7 +93,7 @@ export function bindEffect(
     return (context) => effect.run(output as never, context);
   }
   throw new StoreError(
-    "OCTOPII_STORE_UNKNOWN_EFFECT",
+    "OCTOPII_STORE_UNKNOWN_NAME",
     `The leader's code has no effect named ${formatValue(name)}. Add it to the store's effects.`,
   );
 }

@@ -165,7 +165,7 @@ export class TaskRunner {
       });
       return undefined;
     } catch (error) {
-      if (!isStoreError(error, "OCTOPII_STORE_NO_SPACE"))
+      if (!isStoreError(error, "OCTOPII_NO_SPACE"))
         return this.#recordFailure(tx, key, task, error, isStoreRejection(error));
       // Not an attempt, because the command is not at fault.
       requeue(tx, [key[0], tx.now + noSpaceDelayMs, key[2]], task, dequeue(tx, key, task));
@@ -183,7 +183,7 @@ export class TaskRunner {
     const { signal } = controller;
     const timer = scheduler.setTimer(effectTimeoutMs, () => {
       const message = `Effect ${name} did not finish within ${effectTimeoutMs} ms. Raise tasks.effectTimeoutMs if it needs longer.`;
-      controller.abort(new StoreError("OCTOPII_STORE_TIMEOUT", message, { outcome: "unknown" }));
+      controller.abort(new StoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" }));
     });
     const removeListener = onAbort(this.#signal, (reason) => controller.abort(reason));
     try {

@@ -52,11 +52,11 @@ describe("a remote watch", () => {
       details: { currentRevision: 3 },
     });
     expect(await run(client.watch("nope" as never).next())).toMatchObject({
-      code: "OCTOPII_STORE_UNKNOWN_TABLE",
+      code: "OCTOPII_STORE_UNKNOWN_NAME",
     });
     expect(
       await run(connect([1], asClient("read-only", "eve")).watch("counts").next()),
-    ).toMatchObject({ code: "OCTOPII_CORE_PERMISSION_DENIED" });
+    ).toMatchObject({ code: "OCTOPII_PERMISSION_DENIED" });
     const closing = connect();
     const closed = closing
       .watch("counts")
@@ -68,8 +68,8 @@ describe("a remote watch", () => {
       .catch((error) => error);
     await world.runFor(500);
     await run(closing.close());
-    expect(await closed).toMatchObject({ code: "OCTOPII_STORE_CLOSED" });
+    expect(await closed).toMatchObject({ code: "OCTOPII_CLOSED" });
     for (const process of processes.slice(1)) process.crash();
-    expect(await run(stranded)).toMatchObject({ code: "OCTOPII_STORE_UNAVAILABLE" });
+    expect(await run(stranded)).toMatchObject({ code: "OCTOPII_UNAVAILABLE" });
   });
 });

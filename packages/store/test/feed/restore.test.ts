@@ -71,6 +71,6 @@ it("rejects the backup of another store", async () => {
   await expect(
     restore("/new", defineStore({ name: "other", tables: {} }) as never),
   ).rejects.toMatchObject({
-    code: "OCTOPII_CORE_STATE_MACHINE_MISMATCH",
+    code: "OCTOPII_STATE_MACHINE_MISMATCH",
   });
 });

@@ -132,7 +132,7 @@ describe("watch", () => {
     await world.runFor(20_000);
     expect(error).toBeUndefined();
     world.network.isolate(`n${node.cluster.id}`);
-    expect(await run(next)).toMatchObject({ code: "OCTOPII_STORE_UNAVAILABLE" });
+    expect(await run(next)).toMatchObject({ code: "OCTOPII_UNAVAILABLE" });
   });
 
   it("ends on return(), abort and close, also while it waits", async () => {
@@ -154,14 +154,14 @@ describe("watch", () => {
     controller.abort(new Error("stop"));
     await expect(aborted).rejects.toThrow("stop");
     await run(node.close());
-    expect(await closed).toMatchObject({ code: "OCTOPII_STORE_CLOSED" });
+    expect(await closed).toMatchObject({ code: "OCTOPII_CLOSED" });
   });
 
   it("rejects unknown tables, system tables and invalid options", async () => {
     const { run, leader } = await startCluster(board);
     const { watch } = leader();
     await expect(run(watch("nope" as never).next())).rejects.toMatchObject({
-      code: "OCTOPII_STORE_UNKNOWN_TABLE",
+      code: "OCTOPII_STORE_UNKNOWN_NAME",
     });
     expect(() => watch("$history" as never)).toThrow(/table/);
     expect(() => watch("notes", { afterRevision: -1 })).toThrow(/afterRevision/);

@@ -4,12 +4,13 @@ import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { connect, StoreError, StoreRejection } from "../../src/index.js";
 import { callMethod, forwardMethod, fromReply } from "../../src/rpc/protocol.js";
+import { toErrorCode } from "../support/error-code.js";
 import { asClient, asNode, getSystem, startCounter } from "./support.js";
 
 beforeAll(() => prepareWalrus());
 
-const denied = { code: "OCTOPII_CORE_PERMISSION_DENIED", outcome: "failed" };
-const failure = (code: string) => ({ code: `OCTOPII_STORE_${code}`, outcome: "failed" });
+const denied = { code: "OCTOPII_PERMISSION_DENIED", outcome: "failed" };
+const failure = (code: string) => ({ code: toErrorCode(code), outcome: "failed" });
 const settle = (calls: Promise<unknown>[]) =>
   Promise.all(calls.map((call) => call.catch((error: unknown) => error)));
 const range = (length: number) => Array.from({ length }, (_, index) => index + 1);
@@ -40,7 +41,7 @@ describe("calls", () => {
       message: expect.stringContaining("cannot reach node"),
     });
     expect(await run(commands.add({ by: 1 }, { timeoutMs: 500 }))).toMatchObject({
-      code: "OCTOPII_STORE_TIMEOUT",
+      code: "OCTOPII_TIMEOUT",
     });
   });
 
@@ -80,9 +81,9 @@ describe("calls", () => {
         ...failure("HANDLER_FAILED"),
         cause: { name: "RangeError", message: "boom", cause: { code: "EIO" } },
       },
-      failure("UNENCODABLE"),
-      failure("UNENCODABLE"),
-      failure("UNKNOWN_COMMAND"),
+      failure("INVALID_VALUE"),
+      failure("INVALID_VALUE"),
+      failure("UNKNOWN_NAME"),
       failure("TOO_LARGE"),
       failure("TOO_LARGE"),
       2,
@@ -101,7 +102,7 @@ describe("calls", () => {
     const byName = commands as unknown as Record<string, () => Promise<unknown>>;
     for (const name of ["\ud800", "x".repeat(200_000), "constructor"]) {
       const calls = [commands.add({ by: 0 }), byName[name]?.() as Promise<unknown>];
-      expect(await run(settle(calls))).toMatchObject([0, failure("UNKNOWN_COMMAND")]);
+      expect(await run(settle(calls))).toMatchObject([0, failure("UNKNOWN_NAME")]);
     }
     const calls = [0, 200_000, 0].map((size) => commands.add({ by: 0, note: "x".repeat(size) }));
     expect(await run(settle(calls))).toMatchObject([0, failure("TOO_LARGE"), 0]);
@@ -152,8 +153,8 @@ describe("calls", () => {
   it("refuses a client that names another store", async () => {
     const { connect, run } = await startCounter(7);
     const { commands, queries } = connect(undefined, undefined, { name: "shop" });
-    expect(await run(commands.add({ by: 1 }))).toMatchObject(failure("WRONG_STORE"));
-    expect(await run(queries.count())).toMatchObject(failure("WRONG_STORE"));
+    expect(await run(commands.add({ by: 1 }))).toMatchObject(failure("STATE_MACHINE_MISMATCH"));
+    expect(await run(queries.count())).toMatchObject(failure("STATE_MACHINE_MISMATCH"));
     expect(await run(connect(undefined, undefined, { name: "counter" }).queries.count())).toBe(0);
   });
 

@@ -90,7 +90,7 @@ describe("close()", () => {
     const closed = leader.node.close().catch((error: unknown) => error);
     await world.runFor(1_000 + goalMs);
     expect(nodes.some((node) => node !== leader.node && node.isExecuting)).toBe(true);
-    expect(await run(closed)).toMatchObject({ code: "OCTOPII_CORE_CLOSE_TIMEOUT" });
+    expect(await run(closed)).toMatchObject({ code: "OCTOPII_TIMEOUT" });
   });
 
   it("rejects with CLOSE_TIMEOUT if the engine does not close", async () => {
@@ -98,7 +98,7 @@ describe("close()", () => {
       engine: Object.assign(memoryEngine(), { close: () => new Promise<void>(() => undefined) }),
     }));
     expect(await run(leader.node.close())).toMatchObject({
-      code: "OCTOPII_CORE_CLOSE_TIMEOUT",
+      code: "OCTOPII_TIMEOUT",
       message: expect.stringContaining("engine"),
     });
   });

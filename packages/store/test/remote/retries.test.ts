@@ -70,7 +70,7 @@ describe("retries", () => {
     await run(leader.node.commands.add({ by: 10 }));
     world.network.heal();
     expect(await run(call)).toMatchObject({
-      code: "OCTOPII_STORE_REQUEST_EXPIRED",
+      code: "OCTOPII_TIMEOUT",
       outcome: "unknown",
     });
     expect(await run(nodes[0]?.queries.count() as Promise<number>)).toBe(11);
@@ -122,7 +122,7 @@ describe("retries", () => {
     const { commands, host } = cluster.connect();
     onNextAdd(cluster, () => cluster.world.network.isolate(host));
     expect(await cluster.run(commands.add({ by: 1 }))).toMatchObject({
-      code: "OCTOPII_STORE_TIMEOUT",
+      code: "OCTOPII_TIMEOUT",
       outcome: "unknown",
     });
   });

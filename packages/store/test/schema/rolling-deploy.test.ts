@@ -54,7 +54,7 @@ describe("a rolling deploy", () => {
     const { commands } = await restart(follower().cluster.id, code);
     const call = (commands as unknown as { extra: typeof commands.add }).extra("k10");
     await expect(run(call)).rejects.toMatchObject({
-      code: "OCTOPII_STORE_UNKNOWN_COMMAND",
+      code: "OCTOPII_STORE_UNKNOWN_NAME",
       outcome: "failed",
     });
     expect(await total(1)).toEqual({ version: 1, total: rows });

@@ -44,7 +44,7 @@ describe("outbox", () => {
     const { send, world, run, leader, calls, restart } = await start();
     await expect(run(leader().commands.sendAndReject())).rejects.toMatchObject({ code: "NO" });
     await expect(send("quick", "toString")).rejects.toMatchObject({
-      code: "OCTOPII_STORE_UNKNOWN_EFFECT",
+      code: "OCTOPII_STORE_UNKNOWN_NAME",
     });
     const [id] = await send("quick");
     await world.runFor(100);
@@ -89,7 +89,7 @@ describe("outbox", () => {
     expect(calls.map(({ payload }) => payload)).toEqual(["hang", "hang", "quick"]);
     await world.runFor(3_000);
     expect(calls.filter(({ signal }) => signal.aborted)).toHaveLength(5);
-    expect(await dead()).toMatchObject(Array(5).fill({ error: { code: "OCTOPII_STORE_TIMEOUT" } }));
+    expect(await dead()).toMatchObject(Array(5).fill({ error: { code: "OCTOPII_TIMEOUT" } }));
   });
 
   it("keeps the id and attempt count across failover and a dead letter's retry", async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { defineStore, type TaskOptions, type TimerOptions, table } from "../../src/index.js";
+import { toErrorCode } from "../support/error-code.js";
 import { startCluster } from "./cluster.js";
 
 const aName = {
@@ -95,7 +96,7 @@ describe("timers", () => {
   });
 
   it.each<[TimerOptions, string, unknown, string]>([
-    [{ key: "a", afterMs: 1 }, "toString", 1, "UNKNOWN_COMMAND"],
+    [{ key: "a", afterMs: 1 }, "toString", 1, "UNKNOWN_NAME"],
     [{ key: "a", afterMs: 1 }, "checked", 1, "INVALID_INPUT"],
     [{ key: "a".repeat(2_000), afterMs: 1 }, "note", 1, "TOO_LARGE"],
     [{ key: "a", afterMs: Number.NaN }, "note", 1, "HANDLER_FAILED"],
@@ -105,7 +106,7 @@ describe("timers", () => {
     const { set, world, names } = await start();
     await expect(
       set([{ key: "valid", afterMs: 1 }, "note"], [timer, name, input]),
-    ).rejects.toMatchObject({ code: `OCTOPII_STORE_${code}` });
+    ).rejects.toMatchObject({ code: toErrorCode(code) });
     await world.runFor(100);
     expect(await names()).toEqual([]);
   });
@@ -225,7 +226,7 @@ describe("timers", () => {
     const second = await run(leader().queries.dead({ limit: 1, cursor: first.cursor }));
     expect([...first.entries, ...second.entries].map(({ value }) => value)).toMatchObject([
       { key: "a", attempts: 1, error: { code: "NO" } },
-      { key: "b", attempts: 2, error: { code: "OCTOPII_STORE_TOO_LARGE" } },
+      { key: "b", attempts: 2, error: { code: "OCTOPII_TOO_LARGE" } },
     ]);
     const id = String(first.cursor);
     expect(await run(leader().commands.discard(id))).toBe(true);

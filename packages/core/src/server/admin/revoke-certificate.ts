@@ -38,7 +38,7 @@ export async function revokeOnLeader(
   const reject = (why: string): CoreError =>
     new CoreError("OCTOPII_CORE_CHANGE_REJECTED", `Cannot revoke ${serialNumber}: ${why}.`);
   if (raft.status().role !== "leader")
-    throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader is known to revoke a certificate.");
+    throw new CoreError("OCTOPII_UNAVAILABLE", "No leader is known to revoke a certificate.");
   if (caller?.nodeId === null && caller.serialNumber === serialNumber)
     throw reject("it is the caller's own certificate. Use another admin certificate");
   // Applies the revocations of earlier leaders.
@@ -70,7 +70,7 @@ export async function revokeOnLeader(
         `node ${holder} uses it, and the other reachable voters are not a quorum. Rotate the node's certificate first`,
       );
     const message = `Cannot revoke ${serialNumber}: fewer than a quorum of the voters responded with a valid certificate. Check the members and retry.`;
-    throw new CoreError("OCTOPII_CORE_UNAVAILABLE", message);
+    throw new CoreError("OCTOPII_UNAVAILABLE", message);
   }
   // Concurrent revocations must not each count on the node of the other.
   revoked.proposed.add(serialNumber);

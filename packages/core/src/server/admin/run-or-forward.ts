@@ -20,7 +20,7 @@ interface ForwardingContext {
   readonly node: NodeContext;
   /** Null until the node has started. */
   readonly running: RunningNode | null;
-  /** @throws {CoreError} `NOT_RUNNING` */
+  /** @throws {CoreError} `CLOSED` */
   expectRunning(): RunningNode;
   attempts(options: CallOptions): RetryContext;
 }
@@ -63,7 +63,7 @@ export async function runOrForward(
     const host = { context: node, running, signal };
     await withReadmission(host, caller, message.request, run);
   } catch (error) {
-    const isDenied = isCoreError(error, "OCTOPII_CORE_PERMISSION_DENIED");
+    const isDenied = isCoreError(error, "OCTOPII_PERMISSION_DENIED");
     audit(logger, isDenied ? "denied" : "failed", call, error);
     throw error;
   }
@@ -109,8 +109,7 @@ async function runChecked(
   try {
     await tries.run(attempt);
   } catch (error) {
-    const isResponseLost =
-      isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && error.outcome === "unknown";
+    const isResponseLost = isCoreError(error, "OCTOPII_UNAVAILABLE") && error.outcome === "unknown";
     if (!["updateAddress", "revoke"].includes(request.type) || !isResponseLost) throw error;
     // Changing the address of this node or the leader, or revoking a certificate of either, may
     // close their connection before the response arrives. The operation is idempotent, so retry it.

@@ -35,7 +35,7 @@ export async function skipOnLeader(
   const { id, role, configuration } = raft.status();
   if (role !== "leader")
     throw new CoreError(
-      "OCTOPII_CORE_UNAVAILABLE",
+      "OCTOPII_UNAVAILABLE",
       "Only the leader can skip an entry, and no leader is known.",
     );
   if (stateMachine.hasSkipped(index)) return;

@@ -22,7 +22,7 @@ import { takeBackup } from "./take-backup.js";
 
 /** What {@link NodeBackups} needs from its node. */
 interface BackupsHost {
-  /** @throws {CoreError} `NOT_RUNNING`, or `UNAVAILABLE` before the node has been admitted. */
+  /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` before the node has been admitted. */
   expectReady(): RunningNode;
   attempts(options: RetryOptions): RetryContext;
   /** Returns 0 until the node knows its cluster. */
@@ -47,7 +47,7 @@ function expectMajorityState({ alarms }: RunningNode["group"], id: number): void
   const alarm = alarms.get("stateDiverged");
   if (alarm?.type !== "stateDiverged" || !alarm.minorityNodes.includes(id)) return;
   const message = `Node ${id} takes no backup, because its state differs from that of a majority of the voters. Back up another node.`;
-  throw new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { outcome: "failed" });
+  throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
 }
 
 /** Takes a node's backups: on request, for remote clients, and on a schedule. */
@@ -149,7 +149,7 @@ export class NodeBackups {
     const path = `${directory}/${this.#prefix}${nameTime}-${this.#host.getClusterId()}.backup`;
     const { index, bytes } = await this.#writeOrPrune(directory, path, task);
     const isConfirmed = await this.#confirmState(index, task).catch(async (error: unknown) => {
-      if (isCoreError(error, "OCTOPII_CORE_UNAVAILABLE")) await fileSystem.remove(path);
+      if (isCoreError(error, "OCTOPII_UNAVAILABLE")) await fileSystem.remove(path);
       throw error;
     });
     this.lastScheduledAt = time;

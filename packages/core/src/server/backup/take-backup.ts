@@ -12,7 +12,7 @@ interface BackupHost {
   readonly context: NodeContext;
   /** Resolves when the node has applied every write that was acknowledged before the call. */
   catchUp(): Promise<unknown>;
-  /** @throws {CoreError} `NOT_RUNNING`. */
+  /** @throws {CoreError} `CLOSED`. */
   expectRunning(): RunningNode;
 }
 

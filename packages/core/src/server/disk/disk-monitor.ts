@@ -77,7 +77,7 @@ export class DiskMonitor {
     const envelope = decodeEnvelope(data);
     const { stateMachine } = this.#context.dependencies;
     if ("command" in envelope && stateMachine.mayGrow?.(envelope.command) !== false)
-      throw new CoreError("OCTOPII_CORE_NO_SPACE", shortage);
+      throw new CoreError("OCTOPII_NO_SPACE", shortage);
   }
 
   /** Raises the alarm at once, so that no command is rejected without it. Returns its message. */

@@ -102,7 +102,7 @@ export class Permissions {
    */
   validate(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
     if (this.group === null && peer.serialNumber !== undefined)
-      return new CoreError("OCTOPII_CORE_UNAVAILABLE", "The node is starting. Retry shortly.");
+      return new CoreError("OCTOPII_UNAVAILABLE", "The node is starting. Retry shortly.");
     const roles = permittedRoles[operation];
     const isOpenToLearner = targetsSelf || roles.includes("learner");
     const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);
@@ -139,7 +139,7 @@ export class Permissions {
       return caller;
     if (sender.nodeId === null) throw denial;
     const message = `Node ${sender.nodeId} is not a voter and cannot forward administrative requests. Use the address of a voter.`;
-    throw new CoreError("OCTOPII_CORE_NOT_MEMBER", message);
+    throw new CoreError("OCTOPII_NOT_MEMBER", message);
   }
 
   /** Wraps `handler` so that it sees only the offers of permitted peers. */
@@ -203,5 +203,5 @@ function createDeniedError(
   remedy: string,
 ): CoreError {
   const message = `Permission denied: ${name} (role ${role}) may not perform the operation "${operation}". ${remedy}`;
-  return new CoreError("OCTOPII_CORE_PERMISSION_DENIED", message, { details: { role, operation } });
+  return new CoreError("OCTOPII_PERMISSION_DENIED", message, { details: { role, operation } });
 }

@@ -32,7 +32,7 @@ export interface NodeLane {
    * Sends a file. Resolves once the member's `onOffer` has accepted it and it has been verified and
    * saved there.
    * @throws {LaneError} as `ShippingLane.sendFile`.
-   * @throws {CoreError} `UNAVAILABLE` or `NOT_RUNNING`; nothing was sent.
+   * @throws {CoreError} `UNAVAILABLE` or `CLOSED`; nothing was sent.
    */
   sendFile(member: NodeId, path: string, options?: NodeSendOptions): Promise<TransferResult>;
   /**
@@ -140,7 +140,7 @@ export class MemberLane implements NodeLane {
       const connection = peers.connectionTo(member);
       if (connection !== null) return connection;
       const message = `Cannot send to node ${member}: it is not another member of the cluster, or it is not connected.`;
-      throw new CoreError("OCTOPII_CORE_UNAVAILABLE", message);
+      throw new CoreError("OCTOPII_UNAVAILABLE", message);
     }, options);
   }
 }

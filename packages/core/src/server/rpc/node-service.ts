@@ -107,5 +107,5 @@ function shortenTimeout(timeoutMs: number): number {
 function responseTooLargeError(bytes: number, limit: number, outcome: Outcome): CoreError {
   const what = outcome === "failed" ? "The response" : "The command was applied, but its response";
   const message = `${what} is ${bytes} bytes, which exceeds maxEntryBytes (${limit}). Request less data, or raise the limit on every node and client.`;
-  return new CoreError("OCTOPII_CORE_RESPONSE_TOO_LARGE", message, { outcome });
+  return new CoreError("OCTOPII_TOO_LARGE", message, { outcome, details: { limit: "response" } });
 }

@@ -43,7 +43,7 @@ export class QueryRunner {
   #runNow(query: () => Uint8Array, context: RpcContext): Uint8Array {
     if (!context.hasMemory())
       throw new CoreError(
-        "OCTOPII_CORE_BUSY",
+        "OCTOPII_BUSY",
         "The query was not run: the node has used up maxRpcMemoryBytes, or this connection a quarter of it. Send fewer large requests at once, or retry later.",
       );
     const startedAt = this.#clock.now();

@@ -1,0 +1,5 @@
+const sharedNames = ["TIMEOUT", "TOO_LARGE", "CLOSED", "STATE_MACHINE_MISMATCH"];
+
+/** Returns the full code of a store's error. */
+export const toErrorCode = (name: string): string =>
+  `OCTOPII_${sharedNames.includes(name) ? "" : "STORE_"}${name}`;
