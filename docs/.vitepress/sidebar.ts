@@ -39,9 +39,6 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   {
     text: "Internals",
     collapsed: true,
-    items: [
-      ...linkTo("architecture", "reference/walrus-format", "reference/lane-format"),
-      ...linkTo("evidence", "dependencies"),
-    ],
+    items: linkTo("architecture", "evidence", "dependencies"),
   },
 ];
