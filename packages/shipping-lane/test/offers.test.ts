@@ -320,7 +320,9 @@ interface OfferFields {
   readonly chunkBytes?: number;
 }
 
-/** Encodes an offer independently of the implementation, following docs/reference/lane-format.md. */
+/**
+ * Encodes an offer independently of the implementation, following docs/reference/lane-format.md.
+ */
 function offerFrame({
   name = "x",
   size = 3n,
