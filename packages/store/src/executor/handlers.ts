@@ -70,7 +70,7 @@ export class Handlers {
   /** Throws as {@link runCommand} would for the name and the input, without running the command. */
   checkCommand(name: string, input: unknown): void {
     const handler = typeof name === "string" ? this.#definition.commands[name] : undefined;
-    if (handler === undefined) throw createUnknownError("COMMAND", name);
+    if (handler === undefined) throw createUnknownError("command", name);
     if (typeof handler !== "function") validate(`Command ${name}`, handler.input, input);
   }
 
