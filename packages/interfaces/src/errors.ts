@@ -43,10 +43,7 @@ export type CodedErrorGuard<Instance extends CodedError> = (
   code?: Instance["code"],
 ) => error is Instance;
 
-/**
- * An option that failed validation. Errors list these in `details.invalidOptions`.
- * @internal
- */
+/** An option that failed validation. Errors list these in `details.invalidOptions`. */
 export interface InvalidOption {
   /** The option's name, or its path if it is nested: `shippingLane.chunkBytes`. */
   readonly option: string;

@@ -119,7 +119,7 @@ describe("an interrupted stream", () => {
           wrote = index;
           if (index < cut) return data;
           if (index === cut)
-            harness.world.scheduler("a").nextTurn(() => connection.close(1, "cut"));
+            harness.world.process("a").scheduler.nextTurn(() => connection.close(1, "cut"));
           return index === cut && within ? data.slice(0, data.length >> 1) : new Uint8Array(0);
         };
         const cutting = tampered(connection, lose, () => wrote >= cut);
@@ -162,7 +162,7 @@ describe("an interrupted stream", () => {
       const harness = await LaneHarness.open(cut, { chunkBytes, noProgressTimeoutMs: 1_000 });
       harness.responseTamper = (data, index, stream) => {
         if (index !== cut) return data;
-        harness.world.scheduler("b").nextTurn(() => stream.reset(77));
+        harness.world.process("b").scheduler.nextTurn(() => stream.reset(77));
         return data.slice(0, 2);
       };
       const error = await captureError(

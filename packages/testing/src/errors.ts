@@ -1,11 +1,5 @@
 import { defineError, defineErrorGuard } from "@octopii/common";
-import type {
-  CodedError,
-  CodedErrorClass,
-  CodedErrorGuard,
-  CodedErrorOptions,
-  Outcome,
-} from "@octopii/interfaces";
+import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
 /** The error codes of the simulation and the in-memory transport. */
 export type TestingErrorCode =
@@ -40,9 +34,6 @@ export type TestingErrorCode =
   /** Too many streams are waiting for credit from the peer. */
   | "OCTOPII_TESTING_TOO_MANY_STREAMS";
 
-/** Constructor options of {@link TestingError}. */
-export type TestingErrorOptions = CodedErrorOptions;
-
 /** The error of this package. Recognise it with {@link isTestingError}. */
 export interface TestingError extends CodedError {
   readonly code: TestingErrorCode;
@@ -57,3 +48,11 @@ export const TestingError: CodedErrorClass<TestingError> = defineError("TestingE
 export const isTestingError: CodedErrorGuard<TestingError> = defineErrorGuard({
   codePrefix: "OCTOPII_TESTING_",
 });
+
+/** Creates the error that this package throws for invalid options. */
+export function createOptionsError(
+  message: string,
+  details: Readonly<Record<string, unknown>>,
+): TestingError {
+  return new TestingError("OCTOPII_TESTING_INVALID_OPTIONS", message, { details });
+}

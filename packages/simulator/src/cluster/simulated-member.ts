@@ -160,7 +160,7 @@ export class SimulatedMember {
    */
   readSnapshotFile(index: Index): Uint8Array | null {
     const { disk } = this.#process;
-    if (disk.silentFaults.triggerCounts.misdirect > 0) return null;
+    if (disk.silentFaults.triggerCounts.misdirect !== undefined) return null;
     const prefix = `0-${String(index).padStart(16, "0")}-`;
     const name = disk
       .listDirectory(snapshotDirectory)

@@ -43,7 +43,7 @@ export function isInjectedDiskError(
 export function isExpectedError(member: SimulatedMember, error: unknown): boolean {
   const codes = getCauseCodes(error);
   if (isInjectedDiskError(member, codes)) return true;
-  const { rotOnRead, misdirect } = member.process.disk.silentFaults.triggerCounts;
+  const { rotOnRead = 0, misdirect = 0 } = member.process.disk.silentFaults.triggerCounts;
   const maySeeCorruption = rotOnRead + misdirect > 0 || member.outOfService === "dataLost";
   if (!maySeeCorruption) return false;
   // A misdirected write leaves its file too short.

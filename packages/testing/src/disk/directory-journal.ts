@@ -1,5 +1,5 @@
 import type { SeededRandom } from "../random/seeded-random.js";
-import type { DirectoryNode, Entry } from "./nodes.js";
+import type { DirectoryNode, DiskNode } from "./nodes.js";
 import type { SurvivalMode } from "./survival.js";
 
 /** The creation, replacement or removal of one directory entry. */
@@ -7,16 +7,16 @@ export interface EntryChange {
   readonly directory: DirectoryNode;
   readonly name: string;
   /** Null removes the name. */
-  readonly entry: Entry | null;
+  readonly entry: DiskNode | null;
 }
 
 /** Entry changes that are applied atomically. For example, a rename consists of two. */
-type Operation = readonly EntryChange[];
+type DirectoryOperation = readonly EntryChange[];
 
 /** Above this count the oldest operations become durable, like a periodic journal commit. */
 const maxPending = 4096;
 
-function set(entries: Map<string, Entry>, change: EntryChange): void {
+function set(entries: Map<string, DiskNode>, change: EntryChange): void {
   if (change.entry === null) entries.delete(change.name);
   else entries.set(change.name, change.entry);
 }
@@ -27,15 +27,10 @@ function key(change: EntryChange): string {
 
 /** The ordered directory operations that are visible to processes but not yet durable. */
 export class DirectoryJournal {
-  #pending: Operation[] = [];
-
-  /** The number of operations that a power failure can undo. */
-  get pendingOperations(): number {
-    return this.#pending.length;
-  }
+  #pending: DirectoryOperation[] = [];
 
   /** Applies an operation to the page cache. */
-  perform(operation: Operation): void {
+  perform(operation: DirectoryOperation): void {
     for (const change of operation) set(change.directory.cached, change);
     this.#pending.push(operation);
     if (this.#pending.length > maxPending)
@@ -43,7 +38,7 @@ export class DirectoryJournal {
   }
 
   /** Returns the pending operations on `directory`. An fsync that starts now covers them. */
-  getPending(directory: DirectoryNode): ReadonlySet<Operation> {
+  getPending(directory: DirectoryNode): ReadonlySet<DirectoryOperation> {
     return new Set(
       this.#pending.filter((operation) =>
         operation.some((change) => change.directory === directory),
@@ -52,9 +47,9 @@ export class DirectoryJournal {
   }
 
   /** Makes `operations` durable, together with all earlier operations on the same names. */
-  sync(operations: ReadonlySet<Operation>): void {
+  sync(operations: ReadonlySet<DirectoryOperation>): void {
     const needed = new Set<string>();
-    const chosen = new Set<Operation>();
+    const chosen = new Set<DirectoryOperation>();
     for (const operation of this.#pending.toReversed()) {
       if (!operations.has(operation) && !operation.some((change) => needed.has(key(change))))
         continue;
@@ -68,7 +63,7 @@ export class DirectoryJournal {
    * Simulates a failed fsync: `operations` and all operations that depend on them are marked clean
    * without becoming durable.
    */
-  failSync(operations: ReadonlySet<Operation>): void {
+  failSync(operations: ReadonlySet<DirectoryOperation>): void {
     const dropped = new Set<string>();
     this.#pending = this.#pending.filter((operation) => {
       const drop =
@@ -89,7 +84,7 @@ export class DirectoryJournal {
       this.#commit(new Set(pending.slice(0, random.below(pending.length + 1))));
     else if (mode === "subset") {
       const lost = new Set<string>();
-      const kept = new Set<Operation>();
+      const kept = new Set<DirectoryOperation>();
       for (const operation of pending) {
         if (random.chance(1, 2) && !operation.some((change) => lost.has(key(change))))
           kept.add(operation);
@@ -100,7 +95,7 @@ export class DirectoryJournal {
     this.#pending = [];
   }
 
-  #commit(chosen: ReadonlySet<Operation>): void {
+  #commit(chosen: ReadonlySet<DirectoryOperation>): void {
     this.#pending = this.#pending.filter((operation) => {
       if (!chosen.has(operation)) return true;
       for (const change of operation) set(change.directory.durable, change);

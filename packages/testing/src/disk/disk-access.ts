@@ -1,9 +1,9 @@
 import type { DiskOperation } from "./faults.js";
-import type { SimulatedDisk } from "./simulated-disk.js";
+import type { DiskDevice } from "./simulated-disk.js";
 
 /** The part of the file system that an open file or lock uses. */
 export interface DiskAccess {
-  readonly disk: SimulatedDisk;
+  readonly disk: DiskDevice;
   /** Decrements the count of open handles. */
   closeHandle(): void;
   /**

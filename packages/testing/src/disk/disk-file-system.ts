@@ -1,19 +1,19 @@
 import type { File, FileLock, FileStats, FileSystem, OpenOptions } from "@octopii/interfaces";
-import type { Lifetime } from "../world/lifetime.js";
+import type { Lifetime } from "../world/simulated-event.js";
 import type { DiskAccess } from "./disk-access.js";
 import { DiskFile } from "./disk-file.js";
 import { DiskLock } from "./disk-lock.js";
 import type { DiskOperation } from "./faults.js";
 import { DirectoryNode, FileNode } from "./nodes.js";
-import type { SimulatedDisk } from "./simulated-disk.js";
+import type { DiskDevice } from "./simulated-disk.js";
 import { createSystemError } from "./system-error.js";
 
 /** The file system of one process incarnation, backed by a simulated disk. */
 export class DiskFileSystem implements FileSystem, DiskAccess {
-  readonly disk: SimulatedDisk;
+  readonly disk: DiskDevice;
   readonly #lifetime: Lifetime;
 
-  constructor(disk: SimulatedDisk, lifetime: Lifetime) {
+  constructor(disk: DiskDevice, lifetime: Lifetime) {
     this.disk = disk;
     this.#lifetime = lifetime;
   }

@@ -2,6 +2,7 @@ import type { File, FileAttributes, FileStats } from "@octopii/interfaces";
 import { Slab } from "../slab.js";
 import type { DiskAccess } from "./disk-access.js";
 import type { DiskOperation } from "./faults.js";
+import { firstSector, sectorBytes } from "./mutation.js";
 import type { FileNode } from "./nodes.js";
 import { createSystemError } from "./system-error.js";
 
@@ -49,11 +50,7 @@ export class DiskFile implements File {
     const execute = (): void => {
       if (bytes.length === 0) return;
       this.#reserve(position + bytes.length, "write");
-      const reached = this.#access.disk.silentFaults.resolvePosition(
-        this.#path,
-        position,
-        this.#node.cached.size,
-      );
+      const reached = this.#resolvePosition(position);
       if (this.#durableWrites && this.#access.disk.isSyncEffective)
         this.#node.writeThrough(reached, bytes);
       else this.#node.change({ kind: "write", position: reached, bytes });
@@ -74,7 +71,11 @@ export class DiskFile implements File {
   read(buffer: Uint8Array, position: number): Promise<number> {
     const execute = (): number => {
       const length = this.#node.cached.read(buffer, position);
-      this.#access.disk.silentFaults.afterRead(this.#path, buffer, length);
+      const { silentFaults, corruption } = this.#access.disk;
+      if (length > 0 && silentFaults.trigger("rotOnRead", this.#path) !== null) {
+        const at = corruption.below(length);
+        buffer[at] = (buffer[at] as number) ^ (1 << corruption.below(8));
+      }
       return length;
     };
     return this.#run("read", execute, { position });
@@ -135,6 +136,14 @@ export class DiskFile implements File {
     return this.#access.run(operation, this.#path, () => {
       throw createSystemError(code, operation, this.#path);
     });
+  }
+
+  /** Returns the offset at which a write lands. A misdirected one starts at a sector boundary. */
+  #resolvePosition(position: number): number {
+    const { silentFaults, corruption } = this.#access.disk;
+    if (silentFaults.trigger("misdirect", this.#path) === null) return position;
+    const elsewhere = corruption.below(firstSector(this.#node.cached.size) + 1) * sectorBytes;
+    return elsewhere === position ? position + sectorBytes : elsewhere;
   }
 
   /** The file grows in the page cache first, so a full disk is reported immediately. */

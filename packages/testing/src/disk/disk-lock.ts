@@ -1,5 +1,5 @@
 import type { FileLock } from "@octopii/interfaces";
-import type { Lifetime } from "../world/lifetime.js";
+import type { Lifetime } from "../world/simulated-event.js";
 import type { DiskAccess } from "./disk-access.js";
 import type { DirectoryNode, FileNode } from "./nodes.js";
 import { createSystemError } from "./system-error.js";

@@ -1,6 +1,6 @@
 import type { SeededRandom } from "../random/seeded-random.js";
 import { DirectoryJournal } from "./directory-journal.js";
-import { DirectoryNode, type Entry, FileNode } from "./nodes.js";
+import { DirectoryNode, type DiskNode, FileNode } from "./nodes.js";
 import type { SurvivalMode } from "./survival.js";
 import { createSystemError } from "./system-error.js";
 
@@ -35,7 +35,7 @@ export class Namespace {
   #nextId = 2;
 
   /** @throws a system error `ENOENT` or `ENOTDIR`. */
-  find(path: string, syscall: string): Entry {
+  find(path: string, syscall: string): DiskNode {
     const entry = this.walk(splitPath(path), "cached");
     if (entry !== null) return entry;
     this.#throwIfParentIsFile(path, syscall);
@@ -63,10 +63,10 @@ export class Namespace {
   }
 
   /** Returns the entry at `parts`, or null. */
-  walk(parts: readonly string[], view: View): Entry | null {
-    let entry: Entry = this.#root;
+  walk(parts: readonly string[], view: View): DiskNode | null {
+    let entry: DiskNode = this.#root;
     for (const part of parts) {
-      const next: Entry | undefined =
+      const next: DiskNode | undefined =
         entry instanceof DirectoryNode ? entry[view].get(part) : undefined;
       if (next === undefined) return null;
       entry = next;
@@ -116,13 +116,10 @@ export class Namespace {
     ]);
   }
 
-  /**
-   * Simulates a power failure. `directoryMode` applies to unsynced directory entries, and
-   * `fileMode` to unsynced file data.
-   */
-  losePower(directoryMode: SurvivalMode, fileMode: SurvivalMode, random: SeededRandom): void {
-    this.journal.losePower(directoryMode, random.fork("entries"));
-    this.#reset(this.#root, fileMode, random, new Set());
+  /** Simulates a power failure. `mode` applies to unsynced directory entries and file data. */
+  losePower(mode: SurvivalMode, random: SeededRandom): void {
+    this.journal.losePower(mode, random.fork("entries"));
+    this.#reset(this.#root, mode, random, new Set());
   }
 
   /** Returns all files in `view`, sorted by path. */
@@ -151,7 +148,7 @@ export class Namespace {
     directory: DirectoryNode,
     mode: SurvivalMode,
     random: SeededRandom,
-    seen: Set<Entry>,
+    seen: Set<DiskNode>,
   ): void {
     directory.cached = new Map(directory.durable);
     for (const name of [...directory.durable.keys()].sort()) {
@@ -163,7 +160,7 @@ export class Namespace {
     }
   }
 
-  #checkDirectoryRename(from: string, to: string, replaced: Entry | undefined): void {
+  #checkDirectoryRename(from: string, to: string, replaced: DiskNode | undefined): void {
     if (replaced instanceof FileNode) throw createSystemError("ENOTDIR", "rename", to);
     if (replaced !== undefined && replaced.cached.size > 0)
       throw createSystemError("ENOTEMPTY", "rename", to);

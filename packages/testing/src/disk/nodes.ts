@@ -32,11 +32,6 @@ export class FileNode {
     return this.#settled + this.#pending.length;
   }
 
-  /** The number of changes that a power failure can undo. */
-  get pendingChanges(): number {
-    return this.#pending.length;
-  }
-
   stat(): FileStats {
     const { id, revision, permissions, modifiedAtMs, cached } = this;
     return {
@@ -137,13 +132,13 @@ export class FileNode {
 }
 
 /** The target of a directory entry. */
-export type Entry = FileNode | DirectoryNode;
+export type DiskNode = FileNode | DirectoryNode;
 
 /** A directory: its cached entries and its durable entries. */
 export class DirectoryNode {
   readonly id: number;
-  cached: Map<string, Entry> = new Map<string, Entry>();
-  durable: Map<string, Entry> = new Map<string, Entry>();
+  cached: Map<string, DiskNode> = new Map<string, DiskNode>();
+  durable: Map<string, DiskNode> = new Map<string, DiskNode>();
 
   constructor(id: number) {
     this.id = id;

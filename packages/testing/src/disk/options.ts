@@ -1,5 +1,5 @@
 import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
-import { createOptionsError } from "../options.js";
+import { createOptionsError } from "../errors.js";
 
 /** The latency of an operation: `minMs` plus a roughly exponential delay with mean `meanMs`. */
 export interface Latency {

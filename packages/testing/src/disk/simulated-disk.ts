@@ -1,13 +1,13 @@
 import { TestingError } from "../errors.js";
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "../world/event-loop.js";
-import type { Lifetime } from "../world/lifetime.js";
+import type { Lifetime } from "../world/simulated-event.js";
 import { createEventKind, type EventKind } from "../world/simulated-event.js";
+import type { FaultTrigger, SilentFaultKind } from "./faults.js";
 import { DiskFaults, type DiskOperation, type PlannedFault } from "./faults.js";
 import { Namespace, splitPath } from "./namespace.js";
 import { DirectoryNode, FileNode } from "./nodes.js";
 import { type DiskConfig, type DiskOptions, type Latency, resolveDiskOptions } from "./options.js";
-import { type SilentFault, type SilentFaultKind, SilentFaults } from "./silent-faults.js";
 import type { PatternPrefix } from "./sparse-bytes.js";
 import type { SurvivalMode } from "./survival.js";
 import { createSystemError } from "./system-error.js";
@@ -36,94 +36,119 @@ interface InFlight {
   readonly execute: Execute;
 }
 
-const operations: readonly DiskOperation[] = [
-  "open",
-  "read",
-  "write",
-  "sync",
-  "truncate",
-  "size",
-  "stat",
-  "setAttributes",
-  "close",
-  "readDirectory",
-  "rename",
-  "remove",
-  "makeDirectory",
-  "syncDirectory",
-  "lock",
-];
-const kinds: ReadonlyMap<DiskOperation, EventKind> = new Map(
-  operations.map((name) => [name, createEventKind(`disk:${name}`)]),
-);
-const fallbackKind = createEventKind("disk");
-const syncing: ReadonlySet<DiskOperation> = new Set<DiskOperation>(["sync", "syncDirectory"]);
+const kinds: Partial<Record<DiskOperation, EventKind>> = {};
 
 /**
  * The disk of one machine. It outlives the processes that use it: a crash keeps all synced data and
  * a seed-dependent part of the unsynced data. Processes access it through their `fileSystem`; tests
- * and oracles use this class.
+ * and oracles use this interface.
  */
-export class SimulatedDisk {
+export interface SimulatedDisk {
+  readonly faults: DiskFaults;
+  /** See {@link SimulatedDisk.failSilently}. */
+  readonly silentFaults: DiskFaults<SilentFaultKind>;
+  /** The number of operations that failed because the disk was full or too many files were open. */
+  readonly resourceErrorCount: number;
+  /** The number of open file handles. */
+  readonly openFiles: number;
+  /** The number of files that are visible to processes. */
+  readonly fileCount: number;
+  /** Changes options for future operations. For example, lower `capacityBytes` to fill the disk. */
+  configure(options: DiskOptions): void;
+  /**
+   * Makes a future operation fail. A failed fsync may drop the unsynced changes that it covered,
+   * and the next fsync succeeds.
+   */
+  failNext(operation: DiskOperation, fault: PlannedFault): void;
+  /**
+   * Makes a future read return a flipped bit, or a future write go to the wrong offset of its file.
+   * The operation reports success.
+   */
+  failSilently(kind: SilentFaultKind, fault?: FaultTrigger): void;
+  /** Prevents all operations from completing for the next `durationMs`. */
+  stall(durationMs: number): void;
+  /**
+   * Permanently flips the bits of `mask` (default: all) in one byte of a file.
+   * @throws a system error if the file or the offset does not exist.
+   */
+  flipByte(path: string, offset: number, mask?: number): void;
+  /**
+   * Returns the content that `path` would have if all unsynced changes were lost now, or null if
+   * the file would not exist.
+   */
+  readDurable(path: string): Uint8Array | null;
+  /** Returns the content of `path` as processes see it, or null if there is no such file. */
+  readCached(path: string): Uint8Array | null;
+  /** Returns the sorted names in `directory` as processes see them. Empty if it does not exist. */
+  listDirectory(directory: string): string[];
+  /**
+   * Returns true if the durable content of a file directly in `directory` contains `bytes`.
+   * Intended for oracles.
+   * @param prefix - Other bytes that must precede the match.
+   */
+  containsDurable(directory: string, bytes: Uint8Array, prefix?: PatternPrefix): boolean;
+  /**
+   * Returns the files that would survive if all unsynced changes were lost now. Intended for
+   * oracles and simulated backups.
+   */
+  durableImage(): DiskImage;
+  /**
+   * Replaces the whole disk with `image`, to simulate a stale backup, a cloned disk or a wiped
+   * disk.
+   * @throws {TestingError} `OCTOPII_TESTING_STATE` if a process is using the disk.
+   */
+  restore(image: DiskImage): void;
+}
+
+/** A disk, with the methods that processes and their file systems use. */
+export class DiskDevice implements SimulatedDisk {
   readonly name: string;
   readonly faults: DiskFaults = new DiskFaults();
-  /** See {@link SimulatedDisk.failSilently}. */
-  readonly silentFaults: SilentFaults;
-  /**
-   * If true, fsync reports success but persists nothing. No storage engine survives this; use it to
-   * verify that an oracle detects data loss.
-   */
-  lieAboutSync = false;
-  /** The number of operations that failed because the disk was full or too many files were open. */
+  readonly silentFaults: DiskFaults<SilentFaultKind> = new DiskFaults();
   resourceErrorCount = 0;
+  config: DiskConfig;
+  namespace: Namespace = new Namespace();
+  /** False while an operation of a dead process takes effect, because its fsync does not. */
+  isSyncEffective = true;
+  /** The random streams that select the effects of failed operations and of silent faults. */
+  readonly failures: SeededRandom;
+  readonly corruption: SeededRandom;
+  /** The owner of each locked directory. */
+  readonly locks: Map<DirectoryNode, Lifetime> = new Map();
   readonly #loop: EventLoop;
   readonly #random: SeededRandom;
   readonly #latency: SeededRandom;
-  readonly #failures: SeededRandom;
-  readonly #locks = new Map<DirectoryNode, Lifetime>();
+
   readonly #inFlight = new Set<InFlight>();
   readonly #handles = new Map<Lifetime, number>();
-  #config: DiskConfig;
-  #namespace = new Namespace();
+
   #powerLosses = 0;
   #stalledUntilUs = 0;
   #usedBytesUpperBound = 0;
-  #interrupting = false;
 
-  /** Use `world.process(name).disk`. */
   constructor(name: string, loop: EventLoop, random: SeededRandom, options: DiskOptions) {
     this.name = name;
     this.#loop = loop;
     this.#random = random;
     this.#latency = random.fork("latency");
-    this.#failures = random.fork("failures");
-    this.silentFaults = new SilentFaults(random.fork("silent"));
-    this.#config = resolveDiskOptions(options);
+    this.failures = random.fork("failures");
+    this.corruption = random.fork("silent");
+    this.config = resolveDiskOptions(options);
   }
 
-  /** Changes options for future operations. For example, lower `capacityBytes` to fill the disk. */
   configure(options: DiskOptions): void {
-    this.#config = resolveDiskOptions(options, this.#config);
+    this.config = resolveDiskOptions(options, this.config);
   }
 
-  /**
-   * Makes a future operation fail. A failed fsync may drop the unsynced changes that it covered,
-   * and the next fsync succeeds.
-   */
   failNext(operation: DiskOperation, fault: PlannedFault): void {
     this.faults.plan(operation, fault);
   }
 
-  /**
-   * Makes a future read return a flipped bit, or a future write go to the wrong offset of its file.
-   * The operation reports success.
-   */
-  failSilently(kind: SilentFaultKind, fault: SilentFault = {}): void {
-    this.silentFaults.plan(kind, fault);
+  failSilently(kind: SilentFaultKind, fault: FaultTrigger = {}): void {
+    this.silentFaults.plan(kind, { ...fault, code: kind });
     this.note(kind, fault.path ?? "");
   }
 
-  /** Prevents all operations from completing for the next `durationMs`. */
   stall(durationMs: number): void {
     this.#stalledUntilUs = Math.max(
       this.#stalledUntilUs,
@@ -132,12 +157,8 @@ export class SimulatedDisk {
     this.note("stall", durationMs);
   }
 
-  /**
-   * Permanently flips the bits of `mask` in one byte of a file.
-   * @throws a system error if the file or the offset does not exist.
-   */
   flipByte(path: string, offset: number, mask = 0xff): void {
-    const entry = this.#namespace.find(path, "flip");
+    const entry = this.namespace.find(path, "flip");
     if (!(entry instanceof FileNode)) throw createSystemError("EISDIR", "flip", path);
     if (offset < 0 || offset >= Math.max(entry.durable.size, entry.cached.size))
       throw createSystemError("EINVAL", "flip", path);
@@ -145,34 +166,23 @@ export class SimulatedDisk {
     this.note("flip", `${path}@${offset}`);
   }
 
-  /**
-   * Returns the content that `path` would have if all unsynced changes were lost now, or null if
-   * the file would not exist.
-   */
   readDurable(path: string): Uint8Array | null {
-    const entry = this.#namespace.walk(splitPath(path), "durable");
+    const entry = this.namespace.walk(splitPath(path), "durable");
     return entry instanceof FileNode ? entry.durable.toBytes() : null;
   }
 
-  /** Returns the content of `path` as processes see it, or null if there is no such file. */
   readCached(path: string): Uint8Array | null {
-    const entry = this.#namespace.walk(splitPath(path), "cached");
+    const entry = this.namespace.walk(splitPath(path), "cached");
     return entry instanceof FileNode ? entry.cached.toBytes() : null;
   }
 
-  /** Returns the sorted names in `directory` as processes see them. Empty if it does not exist. */
   listDirectory(directory: string): string[] {
-    const entry = this.#namespace.walk(splitPath(directory), "cached");
+    const entry = this.namespace.walk(splitPath(directory), "cached");
     return entry instanceof DirectoryNode ? [...entry.cached.keys()].sort() : [];
   }
 
-  /**
-   * Returns true if the durable content of a file directly in `directory` contains `bytes`.
-   * Intended for oracles.
-   * @param prefix - Other bytes that must precede the match.
-   */
   containsDurable(directory: string, bytes: Uint8Array, prefix?: PatternPrefix): boolean {
-    const entry = this.#namespace.walk(splitPath(directory), "durable");
+    const entry = this.namespace.walk(splitPath(directory), "durable");
     if (!(entry instanceof DirectoryNode)) return false;
     // Entries are in creation order, and the newest file is the most likely match.
     return [...entry.durable.values()]
@@ -180,21 +190,12 @@ export class SimulatedDisk {
       .some((file) => file instanceof FileNode && file.durable.contains(bytes, prefix));
   }
 
-  /**
-   * Returns the files that would survive if all unsynced changes were lost now. Intended for
-   * oracles and simulated backups.
-   */
   durableImage(): DiskImage {
     return new Map(
-      [...this.#namespace.files("durable")].map(([path, file]) => [path, file.durable.toBytes()]),
+      [...this.namespace.files("durable")].map(([path, file]) => [path, file.durable.toBytes()]),
     );
   }
 
-  /**
-   * Replaces the whole disk with `image`, to simulate a stale backup, a cloned disk or a wiped
-   * disk.
-   * @throws {TestingError} `OCTOPII_TESTING_STATE` if a process is using the disk.
-   */
   restore(image: DiskImage): void {
     const user = [...this.#inFlight].find((operation) => operation.lifetime.alive);
     if (this.openFiles > 0 || user !== undefined) {
@@ -203,80 +204,43 @@ export class SimulatedDisk {
         `Cannot restore the disk of ${this.name} while it is in use. Crash its process first.`,
       );
     }
-    this.#namespace = new Namespace();
+    this.namespace = new Namespace();
     this.#usedBytesUpperBound = 0;
     for (const [path, bytes] of image) {
       this.#usedBytesUpperBound += bytes.length;
-      this.#namespace.makeDirectories(splitPath(path).slice(0, -1).join("/"));
-      const { directory, name } = this.#namespace.parent(path, "restore");
-      const file = this.#namespace.createFile(directory, name);
+      this.namespace.makeDirectories(splitPath(path).slice(0, -1).join("/"));
+      const { directory, name } = this.namespace.parent(path, "restore");
+      const file = this.namespace.createFile(directory, name);
       file.change({ kind: "write", position: 0, bytes });
       file.sync(file.version);
     }
-    this.#namespace.journal.losePower("keep", this.#random);
+    this.namespace.journal.losePower("keep", this.#random);
     this.note("restore", image.size);
   }
 
-  /** The number of changes and directory operations that a power failure could undo. */
-  get unsyncedChanges(): number {
-    let changes = this.#namespace.journal.pendingOperations;
-    for (const file of this.#namespace.files("cached").values()) changes += file.pendingChanges;
-    return changes;
-  }
-
-  /** The number of open file handles. */
   get openFiles(): number {
     let open = 0;
     for (const count of this.#handles.values()) open += count;
     return open;
   }
 
-  /** The number of files that are visible to processes. */
   get fileCount(): number {
-    return this.#namespace.files("cached").size;
+    return this.namespace.files("cached").size;
   }
 
-  /** @internal A process opened (1) or closed (-1) a handle. */
+  /** A process opened (1) or closed (-1) a handle. */
   countHandle(lifetime: Lifetime, change: 1 | -1): void {
     this.#handles.set(lifetime, (this.#handles.get(lifetime) ?? 0) + change);
   }
 
-  /** @internal */
-  get namespace(): Namespace {
-    return this.#namespace;
-  }
-
-  /** @internal */
-  get config(): DiskConfig {
-    return this.#config;
-  }
-
   /**
-   * @internal False if fsync has no effect: either `lieAboutSync` is set, or the process died
-   *   during the operation.
-   */
-  get isSyncEffective(): boolean {
-    return !this.lieAboutSync && !this.#interrupting;
-  }
-
-  /** @internal The random stream that selects the partial effects of failed operations. */
-  get failures(): SeededRandom {
-    return this.#failures;
-  }
-
-  /** @internal The owner of each locked directory. */
-  get locks(): Map<DirectoryNode, Lifetime> {
-    return this.#locks;
-  }
-
-  /**
-   * @internal Reserves `bytes` of space, or returns false if the disk is full. Computes the exact
-   *   usage only when a cheap upper bound exceeds the capacity.
+   * Reserves `bytes` of space, or returns false if the disk is full. Computes the exact
+   * usage only when a cheap upper bound exceeds the capacity.
    */
   reserve(bytes: number): boolean {
-    if (this.#usedBytesUpperBound + bytes > this.#config.capacityBytes) {
-      this.#usedBytesUpperBound = this.#namespace.usedBytes();
-      if (this.#usedBytesUpperBound + bytes > this.#config.capacityBytes) {
+    if (this.#usedBytesUpperBound + bytes > this.config.capacityBytes) {
+      this.#usedBytesUpperBound = this.namespace.usedBytes();
+      if (this.#usedBytesUpperBound + bytes > this.config.capacityBytes) {
         this.resourceErrorCount += 1;
         return false;
       }
@@ -285,7 +249,7 @@ export class SimulatedDisk {
     return true;
   }
 
-  /** @internal Runs `execute` after the operation's latency, as an event of `lifetime`. */
+  /** Runs `execute` after the operation's latency, as an event of `lifetime`. */
   submit(
     operation: DiskOperation,
     path: string,
@@ -295,17 +259,13 @@ export class SimulatedDisk {
   ): void {
     const entry: InFlight = { lifetime, execute };
     this.#inFlight.add(entry);
-    this.#complete(
-      entry,
-      this.#delayUs(operation, durable),
-      kinds.get(operation) ?? fallbackKind,
-      path,
-    );
+    kinds[operation] ??= createEventKind(`disk:${operation}`);
+    this.#complete(entry, this.#delayUs(operation, durable), kinds[operation], path);
   }
 
   /**
-   * @internal Handles the death of a process. The page cache survives, and each in-flight operation
-   *   takes effect with probability 1/2.
+   * Handles the death of a process. The page cache survives, and each in-flight operation
+   * takes effect with probability 1/2.
    */
   loseProcess(lifetime: Lifetime): void {
     const random = this.#random.fork(`lost/${this.#powerLosses}`);
@@ -313,22 +273,22 @@ export class SimulatedDisk {
     for (const entry of this.#inFlight) {
       if (entry.lifetime !== lifetime) continue;
       this.#inFlight.delete(entry);
-      this.#interrupting = true;
+      this.isSyncEffective = false;
       if (random.chance(1, 2)) entry.execute();
-      this.#interrupting = false;
+      this.isSyncEffective = true;
     }
-    for (const [directory, owner] of this.#locks)
-      if (owner === lifetime) this.#locks.delete(directory);
+    for (const [directory, owner] of this.locks)
+      if (owner === lifetime) this.locks.delete(directory);
     this.#handles.delete(lifetime);
   }
 
-  /** @internal Simulates a power failure. Call {@link loseProcess} first. */
+  /** Simulates a power failure. Call {@link loseProcess} first. */
   losePower(options: PowerLossOptions): void {
     const random = this.#random.fork(`power/${this.#powerLosses}`);
     const mode = options.unsynced ?? "seed";
     const drawn = mode === "seed" ? random.pick(["prefix", "subset"] as const) : mode;
     this.note("power", drawn);
-    this.#namespace.losePower(drawn, drawn, random);
+    this.namespace.losePower(drawn, random);
     this.#stalledUntilUs = 0;
   }
 
@@ -349,12 +309,12 @@ export class SimulatedDisk {
   }
 
   #getLatency(operation: DiskOperation, durable: boolean): Latency {
-    if (durable || syncing.has(operation)) return this.#config.syncLatency;
-    if (operation === "read") return this.#config.readLatency;
-    return operation === "write" ? this.#config.writeLatency : this.#config.metadataLatency;
+    if (durable || operation === "sync") return this.config.syncLatency;
+    if (operation === "read") return this.config.readLatency;
+    return operation === "write" ? this.config.writeLatency : this.config.metadataLatency;
   }
 
-  /** @internal Adds a record to the trace. */
+  /** Adds a record to the trace. */
   note(kind: string, detail: number | string): void {
     this.#loop.trace.note(this.#loop.now, this.name, `disk:${kind}`, detail);
   }

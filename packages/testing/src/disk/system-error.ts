@@ -12,20 +12,8 @@ const descriptions: Readonly<Record<string, string>> = {
   ENOTEMPTY: "directory not empty",
 };
 
-/** An error with the shape of a Node.js system error. */
-export interface SystemError extends Error {
-  readonly code: string;
-  readonly syscall: string;
-  readonly path: string;
-}
-
-/** Creates a {@link SystemError}. `note` is appended to the message. */
-export function createSystemError(
-  code: string,
-  syscall: string,
-  path: string,
-  note = "",
-): SystemError {
+/** Creates an error with the shape of a Node.js system error. `note` is appended to the message. */
+export function createSystemError(code: string, syscall: string, path: string, note = ""): Error {
   const message = `${code}: ${descriptions[code] ?? "simulated failure"}, ${syscall} '${path}'${note === "" ? "" : `: ${note}`}`;
   return Object.assign(new Error(message), { code, syscall, path });
 }

@@ -5,7 +5,7 @@ import { TestingError } from "../errors.js";
 /** More callbacks than this in one `advance()` are treated as an infinite loop. */
 const maxCallbacks = 1_000_000;
 
-interface Entry extends Timer {
+interface PendingTimer extends Timer {
   readonly due: number;
   callback: (() => void) | null;
 }
@@ -36,7 +36,7 @@ class ManualTimeSource implements ManualTime {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   #now = 0;
-  #timers: Entry[] = [];
+  #timers: PendingTimer[] = [];
   #turns: (() => void)[] = [];
   #advancing = false;
 
@@ -102,7 +102,7 @@ class ManualTimeSource implements ManualTime {
   #setTimer(delayMs: number, callback: () => void): Timer {
     if (!Number.isFinite(delayMs))
       throw new RangeError(`delayMs must be a finite number, but got ${delayMs}.`);
-    const entry: Entry = {
+    const entry: PendingTimer = {
       due: this.#now + Math.max(0, delayMs),
       callback,
       cancel: () => {
@@ -115,9 +115,9 @@ class ManualTimeSource implements ManualTime {
     return entry;
   }
 
-  #insert(entry: Entry): void {
+  #insert(entry: PendingTimer): void {
     let index = this.#timers.length;
-    while (index > 0 && (this.#timers[index - 1] as Entry).due > entry.due) index -= 1;
+    while (index > 0 && (this.#timers[index - 1] as PendingTimer).due > entry.due) index -= 1;
     this.#timers.splice(index, 0, entry);
   }
 }

@@ -1,20 +1,20 @@
+import { formatAddress, maxTimerMs } from "@octopii/common";
 import type { Connection, ConnectOptions, IdentityRejection, Timer } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
-import { formatAddress, parseAddress } from "./address.js";
-import {
-  type HandshakeRequest,
-  identifyPeer,
-  limitAttempts,
-  maxResponseAttempts,
-} from "./handshake.js";
+import { parseAddress } from "./address.js";
+import { limitAttempts } from "./endpoint.js";
+import { type HandshakeRequest, identifyPeer } from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryTransportConfig } from "./options.js";
 import type { TransportCore } from "./transport-core.js";
 
 /** The initial handshake retransmission delay. It doubles on each retry, as in RFC 9002 §6.2. */
 const firstRetryMs = 250;
-/** The longest delay that `setTimeout` supports. */
-const maxTimerDelayMs = 2 ** 31 - 1;
+
+interface Settle {
+  resolve(connection: Connection): void;
+  reject(error: unknown): void;
+}
 
 /** One connection attempt. */
 export class Dial {
@@ -25,8 +25,7 @@ export class Dial {
   readonly #request: HandshakeRequest;
   readonly #signal: AbortSignal | null;
   readonly #onFinished: (dial: Dial) => void;
-  #settle: { resolve: (connection: Connection) => void; reject: (error: unknown) => void } | null =
-    null;
+  #settle: Settle | null = null;
   #deadline: Timer | null = null;
   #retry: Timer | null = null;
   readonly #onAbort = (): void => this.fail(this.#signal?.reason);
@@ -41,7 +40,7 @@ export class Dial {
     const parsed = parseAddress(address, core.endpoint.host);
     this.#core = core;
     this.#peerHost = parsed.host;
-    this.#address = formatAddress(parsed);
+    this.#address = formatAddress(parsed.host, parsed.port);
     this.#signal = options.signal ?? null;
     this.#onFinished = onFinished;
     this.#request = {
@@ -72,15 +71,12 @@ export class Dial {
       return;
     }
     this.#signal?.addEventListener("abort", this.#onAbort);
-    this.#deadline = this.#core.endpoint.scheduler.setTimer(
-      Math.min(timeoutMs, maxTimerDelayMs),
-      () => {
-        const message = `Connection to ${this.#address} timed out after ${timeoutMs} ms. Check the address and that the peer is running.`;
-        this.fail(
-          new TestingError("OCTOPII_TESTING_CONNECT_TIMEOUT", message, { outcome: "failed" }),
-        );
-      },
-    );
+    this.#deadline = this.#core.endpoint.scheduler.setTimer(Math.min(timeoutMs, maxTimerMs), () => {
+      const message = `Connection to ${this.#address} timed out after ${timeoutMs} ms. Check the address and that the peer is running.`;
+      this.fail(
+        new TestingError("OCTOPII_TESTING_CONNECT_TIMEOUT", message, { outcome: "failed" }),
+      );
+    });
     this.#sendHandshake(firstRetryMs);
   }
 
@@ -139,7 +135,7 @@ export class Dial {
       server.endpoint.enter(() =>
         server.receive([{ kind: "close", code: 0, reason: "The connection attempt was aborted." }]),
       );
-    network.wire.send(endpoint, this.#peerHost, arrive, limitAttempts(maxResponseAttempts));
+    network.wire.send(endpoint, this.#peerHost, arrive, limitAttempts());
   }
 
   /** @param by - The side that rejected the other's identity, or null for any other cause. */
@@ -154,10 +150,7 @@ export class Dial {
     );
   }
 
-  #finish(): {
-    resolve: (connection: Connection) => void;
-    reject: (error: unknown) => void;
-  } | null {
+  #finish(): Settle | null {
     const settle = this.#settle;
     if (settle === null) return null;
     this.#settle = null;

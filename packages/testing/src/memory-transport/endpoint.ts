@@ -32,3 +32,12 @@ export interface Wire {
     bytes?: number,
   ): void;
 }
+
+/**
+ * Returns an `abandoned` callback for `Wire.send` that allows eight transmissions. If a rejection
+ * or a close frame is lost that often, the peer times out.
+ */
+export function limitAttempts(): () => boolean {
+  let left = 8;
+  return () => left-- <= 0;
+}

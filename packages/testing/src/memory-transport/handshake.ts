@@ -1,14 +1,8 @@
 import { getErrorMessage } from "@octopii/common";
-import type { ConnectionClose, Identification, Identify, Listener } from "@octopii/interfaces";
+import type { Identification, Identify, Listener } from "@octopii/interfaces";
 import type { Endpoint } from "./endpoint.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryTransportConfig } from "./options.js";
-
-/**
- * The maximum number of times that a handshake rejection or abort is sent. The dialer also
- * retransmits its request.
- */
-export const maxResponseAttempts = 8;
 
 /** The first message of a connection attempt. */
 export interface HandshakeRequest {
@@ -50,18 +44,3 @@ export function identifyPeer(identify: Identify, chain: readonly Uint8Array[]): 
     };
   }
 }
-
-/** Returns an `abandoned` callback for `Wire.send` that allows `attempts` transmissions. */
-export function limitAttempts(attempts: number): () => boolean {
-  let left = attempts;
-  return () => {
-    left -= 1;
-    return left < 0;
-  };
-}
-
-/** The close code and reason of a connection whose transport is closed. */
-export const transportClosed: Pick<ConnectionClose, "code" | "reason"> = {
-  code: 0,
-  reason: "The transport was closed.",
-};

@@ -9,6 +9,7 @@ import type {
 import { TestingError } from "../errors.js";
 import { checkCode, checkProtocol } from "./codes.js";
 import type { Endpoint, Wire } from "./endpoint.js";
+import { limitAttempts } from "./endpoint.js";
 import type { Frame } from "./frames.js";
 import { IdleMonitor } from "./idle-monitor.js";
 import type { MemoryStream } from "./memory-stream.js";
@@ -17,8 +18,6 @@ import { Outbox } from "./outbox.js";
 import { RoundTripEstimator } from "./round-trip-estimator.js";
 import { StreamTable } from "./stream-table.js";
 
-/** The maximum number of times that a close frame is sent. If all are lost, the peer times out. */
-const maxCloseAttempts = 8;
 /** Close reasons are truncated to this length, roughly what fits in a QUIC packet. */
 const maxReasonChars = 1024;
 const resetReason = "The connection was reset.";
@@ -175,11 +174,7 @@ export class MemoryConnection implements Connection {
 
   /** Sends a close frame immediately, bypassing the outbox. */
   sendClose(code: number, reason: string): void {
-    let attempts = 0;
-    this.#transmit([{ kind: "close", code, reason }], () => {
-      attempts += 1;
-      return attempts > maxCloseAttempts;
-    });
+    this.#transmit([{ kind: "close", code, reason }], limitAttempts());
   }
 
   /** If the peer's first frame is a close, the connection is never reported to the listener. */

@@ -1,12 +1,7 @@
 import type { Connection } from "@octopii/interfaces";
 import type { Endpoint } from "./endpoint.js";
-import {
-  type HandshakeListener,
-  type HandshakeRequest,
-  identifyPeer,
-  limitAttempts,
-  maxResponseAttempts,
-} from "./handshake.js";
+import { limitAttempts } from "./endpoint.js";
+import { type HandshakeListener, type HandshakeRequest, identifyPeer } from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { TransportCore } from "./transport-core.js";
 
@@ -70,7 +65,7 @@ export class MemoryListener implements HandshakeListener {
   #reject(request: HandshakeRequest, reason: string, isIdentity: boolean): void {
     const { endpoint, network } = this.#core;
     const arrive = (): void => request.endpoint.enter(() => request.onRejected(reason, isIdentity));
-    network.wire.send(endpoint, request.endpoint.host, arrive, limitAttempts(maxResponseAttempts));
+    network.wire.send(endpoint, request.endpoint.host, arrive, limitAttempts());
   }
 
   #confirm(connection: MemoryConnection): void {

@@ -8,46 +8,35 @@ const firstFreePort = 49_152;
 const lastPort = 65_535;
 
 /** Connects the in-memory transports of one process or one simulated world. */
-export class MemoryNetwork {
-  /** @internal */
-  readonly wire: Wire;
-  readonly #getEndpoint: (host: string) => Endpoint;
-  readonly #listeners = new Map<string, HandshakeListener>();
-  readonly #connections = new Set<MemoryConnection>();
-  #nextPort = firstFreePort;
-  #isCut = false;
-
-  /** Use {@link createMemoryNetwork}, or `world.process(name).transport`. */
-  constructor(wire: Wire, getEndpoint: (host: string) => Endpoint) {
-    this.wire = wire;
-    this.#getEndpoint = getEndpoint;
-  }
-
+export interface MemoryNetwork {
   /**
    * Silently and permanently drops all packets. In a simulation, use `world.network` instead, whose
    * faults can be healed.
    */
-  cut(): void {
-    this.#isCut = true;
+  cut(): void;
+}
+
+/** The listeners and connections of a {@link MemoryNetwork}. */
+export class NetworkRegistry {
+  readonly wire: Wire;
+  readonly endpoint: (host: string) => Endpoint;
+  readonly #listeners = new Map<string, HandshakeListener>();
+  /** The open connection ends of all transports. */
+  readonly connections: Set<MemoryConnection> = new Set();
+  #nextPort = firstFreePort;
+
+  constructor(wire: Wire, getEndpoint: (host: string) => Endpoint) {
+    this.wire = wire;
+    this.endpoint = getEndpoint;
   }
 
-  /** @internal */
-  get isCut(): boolean {
-    return this.#isCut;
-  }
-
-  /** @internal */
-  endpoint(host: string): Endpoint {
-    return this.#getEndpoint(host);
-  }
-
-  /** @internal Returns the live listener at `address`, or null. */
+  /** Returns the live listener at `address`, or null. */
   listenerAt(address: string): HandshakeListener | null {
     const listener = this.#listeners.get(address);
     return listener?.endpoint.alive() === true ? listener : null;
   }
 
-  /** @internal Returns an unused port of `host`, or 0 if there is none. */
+  /** Returns an unused port of `host`, or 0 if there is none. */
   freePort(host: string): number {
     for (let tried = firstFreePort; tried <= lastPort; tried += 1) {
       const port = this.#nextPort;
@@ -57,30 +46,18 @@ export class MemoryNetwork {
     return 0;
   }
 
-  /** @internal Registers one end of a new connection. */
-  track(connection: MemoryConnection): void {
-    this.#connections.add(connection);
-  }
-
-  /** @internal Unregisters a closed end. */
-  untrack(connection: MemoryConnection): void {
-    this.#connections.delete(connection);
-  }
-
-  /** @internal Returns the connection ends of the current process at `host`. */
+  /** Returns the connection ends of the current process at `host`. */
   connectionsAt(host: string): MemoryConnection[] {
     // A dead process never closes its connections, so remove them here.
-    for (const connection of this.#connections)
-      if (!connection.endpoint.alive()) this.#connections.delete(connection);
-    return [...this.#connections].filter(({ endpoint }) => endpoint.host === host);
+    for (const connection of this.connections)
+      if (!connection.endpoint.alive()) this.connections.delete(connection);
+    return [...this.connections].filter(({ endpoint }) => endpoint.host === host);
   }
 
-  /** @internal */
   register(listener: HandshakeListener): void {
     this.#listeners.set(listener.address, listener);
   }
 
-  /** @internal */
   unregister(listener: HandshakeListener): void {
     if (this.#listeners.get(listener.address) === listener)
       this.#listeners.delete(listener.address);
@@ -98,20 +75,25 @@ export function createMemoryNetwork(
 ): MemoryNetwork {
   checkArgument("createMemoryNetwork()", "scheduler", scheduler, systemRules.scheduler);
   checkArgument("createMemoryNetwork()", "clock", clock, nullable(aClock));
+  let isCut = false;
   const wire: Wire = {
     refuses: () => false,
     send: (_from, _toHost, arrive, abandoned) => {
       scheduler.nextTurn(() => {
-        if (!abandoned() && !network.isCut) arrive();
+        if (!abandoned() && !isCut) arrive();
       });
     },
   };
-  const network = new MemoryNetwork(wire, (host) => ({
+  const network = new NetworkRegistry(wire, (host) => ({
     host,
     scheduler,
     clock,
     enter: (callback) => callback(),
     alive: () => true,
   }));
-  return network;
+  return Object.assign(network, {
+    cut() {
+      isCut = true;
+    },
+  });
 }

@@ -1,18 +1,17 @@
-import { anObject, checkArgument, withMethods } from "@octopii/common";
+import { anObject, checkArgument, formatAddress, withMethods } from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
+  Identify,
   Listener,
   ListenOptions,
   Transport,
 } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
-import { formatAddress, parseAddress } from "./address.js";
+import { parseAddress } from "./address.js";
 import { Dial } from "./dial.js";
-import { encodeFakeCertificate, identifyFakeCertificate } from "./fake-certificate.js";
-import { transportClosed } from "./handshake.js";
 import { MemoryListener } from "./memory-listener.js";
-import type { MemoryNetwork } from "./memory-network.js";
+import type { MemoryNetwork, NetworkRegistry } from "./memory-network.js";
 import { type MemoryTransportOptions, resolveMemoryTransportOptions } from "./options.js";
 import { TransportCore } from "./transport-core.js";
 
@@ -38,7 +37,7 @@ class MemoryTransport implements Transport {
       );
     }
     const port = wanted.port === 0 ? network.freePort(endpoint.host) : wanted.port;
-    const address = formatAddress({ host: endpoint.host, port });
+    const address = formatAddress(endpoint.host, port);
     if (port === 0 || network.listenerAt(address) !== null) throw createAddressInUseError(address);
     const listener = new MemoryListener(this.#core, address, options.onConnection);
     network.register(listener);
@@ -77,7 +76,7 @@ class MemoryTransport implements Transport {
     for (const dial of this.#dials) dial.fail(error);
     for (const listener of listeners) await listener.close();
     const open = [...connections];
-    for (const connection of open) connection.close(transportClosed.code, transportClosed.reason);
+    for (const connection of open) connection.close(0, "The transport was closed.");
     await Promise.all(open.map((connection) => connection.closed));
   }
 
@@ -86,6 +85,11 @@ class MemoryTransport implements Transport {
     throw new TestingError("OCTOPII_TESTING_CLOSED", "This transport is closed. Create a new one.");
   }
 }
+
+const acceptAnyPeer: Identify = ([leaf]) => ({
+  accepted: true,
+  peer: JSON.parse(new TextDecoder().decode(leaf)),
+});
 
 function createAddressInUseError(address: string): TestingError {
   const cause = Object.assign(new Error(`listen EADDRINUSE: address already in use ${address}`), {
@@ -108,23 +112,21 @@ export function createMemoryTransport(
   network: MemoryNetwork,
   options: MemoryTransportOptions,
 ): Transport {
-  checkArgument(
-    "createMemoryTransport()",
-    "network",
-    network,
-    withMethods("a memory network", "endpoint"),
-  );
-  checkArgument("createMemoryTransport()", "options", options, anObject);
+  const call = "createMemoryTransport()";
+  checkArgument(call, "network", network, withMethods("a memory network", "endpoint"));
+  checkArgument(call, "options.identity", options?.identity, anObject);
+  return openTransport(network as MemoryNetwork & NetworkRegistry, options);
+}
+
+/** Like {@link createMemoryTransport}, for the network of a simulated world. */
+export function openTransport(
+  network: NetworkRegistry,
+  options: MemoryTransportOptions,
+): Transport {
   const config = resolveMemoryTransportOptions(options);
-  const chain = options.certificateChain ?? [encodeFakeCertificate(options.identity)];
+  const chain = [new TextEncoder().encode(JSON.stringify(options.identity))];
   const endpoint = network.endpoint(options.host ?? "localhost");
   return new MemoryTransport(
-    new TransportCore(
-      network,
-      endpoint,
-      config,
-      chain,
-      options.identify ?? identifyFakeCertificate,
-    ),
+    new TransportCore(network, endpoint, config, chain, options.identify ?? acceptAnyPeer),
   );
 }

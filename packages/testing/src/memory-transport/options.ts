@@ -1,6 +1,6 @@
 import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
 import type { Identify, PeerIdentity } from "@octopii/interfaces";
-import { createOptionsError } from "../options.js";
+import { createOptionsError } from "../errors.js";
 
 /** The limits of the in-memory transport. */
 export interface MemoryTransportLimits {
@@ -34,9 +34,7 @@ export interface MemoryTransportOptions extends MemoryTransportLimits {
   readonly identity: PeerIdentity;
   /** The host name in this transport's addresses. Default: `localhost`. */
   readonly host?: string;
-  /** The certificate chain to present. Default: one fake certificate that encodes `identity`. */
-  readonly certificateChain?: readonly Uint8Array[];
-  /** Accepts or rejects a peer's chain. Default: accepts any well-formed fake certificate. */
+  /** Accepts or rejects a peer. Its chain is its identity as JSON. Default: accepts every peer. */
   readonly identify?: Identify;
 }
 

@@ -1,23 +1,19 @@
-import type { Identify, PeerIdentity } from "@octopii/interfaces";
+import type { Identify } from "@octopii/interfaces";
 import type { Endpoint } from "./endpoint.js";
 import type { HandshakeListener } from "./handshake.js";
+import type { ConnectionOptions } from "./memory-connection.js";
 import { MemoryConnection } from "./memory-connection.js";
-import type { MemoryNetwork } from "./memory-network.js";
+import type { NetworkRegistry } from "./memory-network.js";
 import type { MemoryTransportConfig } from "./options.js";
 
-/** The per-connection arguments of {@link TransportCore.createConnection}. */
-export interface NewConnection {
-  readonly peer: PeerIdentity;
-  readonly peerHost: string;
-  readonly remoteAddress: string;
+/** The arguments of {@link TransportCore.createConnection}. */
+type NewConnection = Omit<ConnectionOptions, "endpoint" | "wire" | "limits" | "onClosed"> & {
   readonly peerConfig: MemoryTransportConfig;
-  readonly initiator: boolean;
-  readonly onConfirmed: (connection: MemoryConnection) => void;
-}
+};
 
 /** The state shared by a transport, its listeners and its connection attempts. */
 export class TransportCore {
-  readonly network: MemoryNetwork;
+  readonly network: NetworkRegistry;
   readonly endpoint: Endpoint;
   readonly config: MemoryTransportConfig;
   readonly chain: readonly Uint8Array[];
@@ -26,7 +22,7 @@ export class TransportCore {
   readonly listeners: Set<HandshakeListener> = new Set<HandshakeListener>();
 
   constructor(
-    network: MemoryNetwork,
+    network: NetworkRegistry,
     endpoint: Endpoint,
     config: MemoryTransportConfig,
     chain: readonly Uint8Array[],
@@ -40,23 +36,18 @@ export class TransportCore {
   }
 
   /** Creates and registers the local end of a connection. */
-  createConnection(connection: NewConnection): MemoryConnection {
-    const { peer, peerHost, remoteAddress, peerConfig, initiator, onConfirmed } = connection;
+  createConnection({ peerConfig, ...options }: NewConnection): MemoryConnection {
     const made = new MemoryConnection({
+      ...options,
       endpoint: this.endpoint,
       wire: this.network.wire,
-      peer,
-      peerHost,
-      remoteAddress,
       limits: { own: this.config, peer: peerConfig },
-      initiator,
-      onConfirmed,
       onClosed: (closed) => {
         this.connections.delete(closed);
-        this.network.untrack(closed);
+        this.network.connections.delete(closed);
       },
     });
-    this.network.track(made);
+    this.network.connections.add(made);
     this.connections.add(made);
     return made;
   }

@@ -1,6 +1,5 @@
-import { enterLifetime } from "../world/enter-lifetime.js";
 import type { EventLoop } from "../world/event-loop.js";
-import type { Lifetime } from "../world/lifetime.js";
+import type { Lifetime } from "../world/simulated-event.js";
 import type { SimulatedNetwork } from "./simulated-network.js";
 
 /** The maximum datagram payload, as for UDP over IPv4. */
@@ -46,12 +45,10 @@ export class DatagramSocket {
     }
     if (!this.#lifetime.alive) return;
     const copy = new Uint8Array(bytes);
-    const arrive = (): void => this.#lookup(to)?.deliver(copy.slice(), this.host);
+    const arrive = (): void => {
+      const peer = this.#lookup(to);
+      if (peer) this.#loop.enter(peer.#lifetime, () => peer.onDatagram?.(copy.slice(), this.host));
+    };
     this.#network.transmit(this.#network.link(this.host, to), arrive, null, bytes.length);
-  }
-
-  /** @internal */
-  deliver(bytes: Uint8Array, from: string): void {
-    enterLifetime(this.#loop, this.#lifetime, () => this.onDatagram?.(bytes, from));
   }
 }

@@ -1,5 +1,5 @@
 import type { SeededRandom } from "../random/seeded-random.js";
-import { Lifetime } from "../world/lifetime.js";
+import { Lifetime } from "../world/simulated-event.js";
 import type { LinkConfig } from "./options.js";
 
 const million = 1_000_000;

@@ -1,5 +1,5 @@
 import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
-import { createOptionsError } from "../options.js";
+import { createOptionsError } from "../errors.js";
 
 /** The behaviour of a link, which is one direction between two hosts. */
 export interface LinkOptions {

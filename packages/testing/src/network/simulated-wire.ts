@@ -1,6 +1,6 @@
 import type { Endpoint, Wire } from "../memory-transport/endpoint.js";
 import type { EventLoop } from "../world/event-loop.js";
-import type { Lifetime } from "../world/lifetime.js";
+import type { Lifetime } from "../world/simulated-event.js";
 import { createEventKind } from "../world/simulated-event.js";
 import type { Link } from "./link.js";
 import type { SimulatedNetwork } from "./simulated-network.js";
@@ -13,6 +13,11 @@ const minRetryMs = 10;
 const maxRetryMs = 2_000;
 
 const retransmit = createEventKind("net:retransmit");
+
+/** The transport endpoint of one process incarnation. */
+export interface SimulatedEndpoint extends Endpoint {
+  readonly lifetime: Lifetime;
+}
 
 interface Packet {
   readonly link: Link;
@@ -32,16 +37,10 @@ interface Packet {
 export class SimulatedWire implements Wire {
   readonly #network: SimulatedNetwork;
   readonly #loop: EventLoop;
-  readonly #getLifetime: (endpoint: Endpoint) => Lifetime;
 
-  constructor(
-    network: SimulatedNetwork,
-    loop: EventLoop,
-    getLifetime: (endpoint: Endpoint) => Lifetime,
-  ) {
+  constructor(network: SimulatedNetwork, loop: EventLoop) {
     this.#network = network;
     this.#loop = loop;
-    this.#getLifetime = getLifetime;
   }
 
   refuses(from: Endpoint, toHost: string): boolean {
@@ -61,7 +60,7 @@ export class SimulatedWire implements Wire {
     const retryMs = Math.min(maxRetryMs, Math.max(minRetryMs, 4 * (minDelayMs + meanDelayMs)));
     this.#attempt({
       link,
-      sender: this.#getLifetime(from),
+      sender: (from as SimulatedEndpoint).lifetime,
       arrive,
       abandoned,
       bytes,

@@ -1,6 +1,6 @@
 import { integer, OptionValidator, withDefaults } from "@octopii/common";
-import { createOptionsError } from "../options.js";
-import type { Seed } from "../random/seed.js";
+import { createOptionsError } from "../errors.js";
+import type { Seed } from "../random/seeded-random.js";
 
 /** The faults that the proxy applies to each datagram independently. All default to 0. */
 export interface UdpFaults {

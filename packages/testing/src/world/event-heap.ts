@@ -1,5 +1,4 @@
-import type { Lifetime } from "./lifetime.js";
-import type { SimulatedEvent } from "./simulated-event.js";
+import type { Lifetime, SimulatedEvent } from "./simulated-event.js";
 
 const initialCapacity = 256;
 const compactionMinimum = 1024;

@@ -1,10 +1,11 @@
 import type { SeededRandom } from "../random/seeded-random.js";
 import { EventHeap } from "./event-heap.js";
-import type { Lifetime } from "./lifetime.js";
-import { type EventKind, SimulatedEvent } from "./simulated-event.js";
+import type { Lifetime } from "./simulated-event.js";
+import { createEventKind, type EventKind, SimulatedEvent } from "./simulated-event.js";
 import type { Trace } from "./trace.js";
 
 const ranksPerPhase = 2 ** 32;
+const delivery = createEventKind("delivery");
 
 /** Describes the event that permanently stopped the loop. */
 export interface EventFailure {
@@ -74,6 +75,15 @@ export class EventLoop {
     return event;
   }
 
+  /**
+   * Runs `callback` in a process: immediately if it is running, on resume if it is paused, and
+   * never if it is dead. Must be called from within an event.
+   */
+  enter(lifetime: Lifetime, callback: () => void): void {
+    if (lifetime.state === "running") callback();
+    else if (lifetime.state === "paused") this.post(0, lifetime, delivery, 0, callback);
+  }
+
   /** Requeues events that were held during a pause, to run now. */
   repost(events: readonly SimulatedEvent[]): void {
     for (const event of events) if (event.callback !== null) this.#insert(0, event);
@@ -107,7 +117,7 @@ export class EventLoop {
         event.lifetime.held.push(event);
         continue;
       }
-      this.#enter(time, rank, event);
+      this.#begin(time, rank, event);
       if (this.failure === null) this.#execute(event, event.callback);
       return true;
     }
@@ -138,7 +148,7 @@ export class EventLoop {
     );
   }
 
-  #enter(time: number, rank: number, event: SimulatedEvent): void {
+  #begin(time: number, rank: number, event: SimulatedEvent): void {
     this.advanceTo(time);
     this.#phase = Math.floor(rank / ranksPerPhase);
     this.#eventsAtInstant += 1;
@@ -151,14 +161,7 @@ export class EventLoop {
     const { lifetime, kind } = event;
     event.callback = null;
     this.executed += 1;
-    this.trace.event(
-      this.now,
-      lifetime.name,
-      lifetime.nameHash,
-      kind.name,
-      kind.hash,
-      event.detail,
-    );
+    this.trace.note(this.now, lifetime.name, kind.name, event.detail, lifetime.nameHash, kind.hash);
     try {
       callback();
     } catch (error) {

@@ -1,23 +1,21 @@
 import type { Identify, PeerIdentity } from "@octopii/interfaces";
 import type { DiskOptions } from "../disk/options.js";
-import type { SimulatedDisk } from "../disk/simulated-disk.js";
-import type { MemoryNetwork } from "../memory-transport/memory-network.js";
+import type { DiskDevice } from "../disk/simulated-disk.js";
+import type { NetworkRegistry } from "../memory-transport/memory-network.js";
 import type { MemoryTransportLimits } from "../memory-transport/options.js";
 import type { DatagramSocket } from "../network/datagram-socket.js";
 import type { SimulatedNetwork } from "../network/simulated-network.js";
+import type { SimulatedEndpoint } from "../network/simulated-wire.js";
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "./event-loop.js";
 import type { MachineClock } from "./machine-clock.js";
-import type { SimulatedEndpoint } from "./simulated-endpoint.js";
 
 /** Options of a machine and of all processes that run on it. */
 export interface ProcessOptions {
   /** The identity that peers see. Default: the machine name, with no cluster and no node ID. */
   readonly identity?: PeerIdentity;
-  /** Accepts or rejects a peer's chain. Default: accepts any well-formed fake certificate. */
+  /** Accepts or rejects a peer. Default: accepts every peer. */
   readonly identify?: Identify;
-  /** The certificate chain to present. Default: one fake certificate that encodes `identity`. */
-  readonly certificateChain?: readonly Uint8Array[];
   readonly transport?: MemoryTransportLimits;
   readonly disk?: DiskOptions;
 }
@@ -27,7 +25,7 @@ export interface WorldContext {
   readonly loop: EventLoop;
   readonly random: SeededRandom;
   readonly network: SimulatedNetwork;
-  readonly memoryNetwork: MemoryNetwork;
+  readonly memoryNetwork: NetworkRegistry;
   /** Returns a process ID that is unique within the world. */
   readonly nextPid: () => number;
   readonly socketAt: (host: string) => DatagramSocket | null;
@@ -38,7 +36,7 @@ export interface Machine<Process> {
   readonly name: string;
   readonly options: ProcessOptions;
   readonly clock: MachineClock;
-  readonly disk: SimulatedDisk;
+  readonly disk: DiskDevice;
   readonly context: WorldContext;
   /** The number of processes started on this machine. */
   starts: number;

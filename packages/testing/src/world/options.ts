@@ -8,14 +8,14 @@ import {
   withDefaults,
 } from "@octopii/common";
 import { type DiskOptions, resolveDiskOptions } from "../disk/options.js";
+import { createOptionsError } from "../errors.js";
 import {
   type MemoryTransportLimits,
   memoryTransportDefaults,
   resolveMemoryTransportOptions,
 } from "../memory-transport/options.js";
 import { type LinkOptions, resolveLinkOptions } from "../network/options.js";
-import { createOptionsError } from "../options.js";
-import type { Seed } from "../random/seed.js";
+import type { Seed } from "../random/seeded-random.js";
 import type { MicrotaskMode } from "./runner.js";
 import type { TraceRecord } from "./trace.js";
 

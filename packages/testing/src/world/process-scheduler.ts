@@ -1,7 +1,7 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { EventLoop } from "./event-loop.js";
-import type { Lifetime } from "./lifetime.js";
 import type { MachineClock } from "./machine-clock.js";
+import type { Lifetime } from "./simulated-event.js";
 import { createEventKind } from "./simulated-event.js";
 
 const timerKind = createEventKind("timer");

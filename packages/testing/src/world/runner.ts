@@ -1,5 +1,4 @@
-import { runInMacrotask } from "../adapters/macrotask.js";
-import { getMicrotaskDrain } from "../adapters/microtask-drain.js";
+import { getMicrotaskDrain, runInMacrotask } from "../adapters/microtask-drain.js";
 import { TestingError } from "../errors.js";
 import type { EventLoop } from "./event-loop.js";
 

@@ -1,5 +1,5 @@
 import type { Timer } from "@octopii/interfaces";
-import { hashText } from "../random/seed.js";
+import { hashText } from "../random/seeded-random.js";
 
 /**
  * The type of an event in the trace. Created once per type, so that its name is hashed only once.
@@ -17,41 +17,50 @@ export function createEventKind(name: string): EventKind {
 /** The state of a simulated process. */
 export type LifetimeState = "running" | "paused" | "dead";
 
-/** The process that an event belongs to, as the event loop sees it. */
-export interface EventOwner {
-  /** The node name in the trace. */
+/**
+ * The owner of events: one incarnation of a simulated process, or the world itself. Its events are
+ * held while it is paused, and discarded when it dies.
+ */
+export class Lifetime {
   readonly name: string;
   readonly nameHash: number;
-  readonly state: LifetimeState;
+  /** The process ID shown in messages, or 0 for the world. */
+  readonly pid: number;
+  state: LifetimeState = "running";
   /** The events that became due while the process was paused, in order. */
-  readonly held: SimulatedEvent[];
+  held: SimulatedEvent[] = [];
   /** While the machine is suspended, its events with their remaining delays. Otherwise null. */
-  readonly frozen: [delayUs: number, event: SimulatedEvent][] | null;
-}
+  frozen: [delayUs: number, event: SimulatedEvent][] | null = null;
 
-/** The part of the heap that its events use. */
-export interface CancellationCounter {
-  noteCancelled(): void;
+  constructor(name: string, pid: number) {
+    this.name = name;
+    this.pid = pid;
+    this.nameHash = hashText(name);
+  }
+
+  get alive(): boolean {
+    return this.state !== "dead";
+  }
 }
 
 /** A scheduled callback. It also serves as the `Timer` that its owner can cancel. */
 export class SimulatedEvent implements Timer {
-  readonly lifetime: EventOwner;
+  readonly lifetime: Lifetime;
   readonly kind: EventKind;
   readonly detail: number | string;
   /** True for a `nextTurn` callback, which runs after all events due at the same instant. */
   readonly isTurn: boolean;
   /** Null once the event has run or been cancelled. */
   callback: (() => void) | null;
-  readonly #counter: CancellationCounter;
+  readonly #counter: { noteCancelled(): void };
 
   constructor(
-    lifetime: EventOwner,
+    lifetime: Lifetime,
     kind: EventKind,
     detail: number | string,
     isTurn: boolean,
     callback: () => void,
-    counter: CancellationCounter,
+    counter: { noteCancelled(): void },
   ) {
     this.lifetime = lifetime;
     this.kind = kind;

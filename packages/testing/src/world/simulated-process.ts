@@ -1,21 +1,19 @@
 import { boolean, checkOptions, OptionValidator, oneOf } from "@octopii/common";
 import type { Clock, FileSystem, Scheduler, Transport } from "@octopii/interfaces";
 import { DiskFileSystem } from "../disk/disk-file-system.js";
-import type { PowerLossOptions, SimulatedDisk } from "../disk/simulated-disk.js";
-import { TestingError } from "../errors.js";
+import type { DiskDevice, PowerLossOptions, SimulatedDisk } from "../disk/simulated-disk.js";
+import { createOptionsError, TestingError } from "../errors.js";
 import type { MemoryConnection } from "../memory-transport/memory-connection.js";
-import { createMemoryTransport } from "../memory-transport/memory-transport.js";
+import { openTransport } from "../memory-transport/memory-transport.js";
 import type { MemoryTransportLimits } from "../memory-transport/options.js";
 import { DatagramSocket } from "../network/datagram-socket.js";
 import type { NetworkFault } from "../network/simulated-network.js";
-import { createOptionsError } from "../options.js";
 import type { SeededRandom } from "../random/seeded-random.js";
-import { Lifetime } from "./lifetime.js";
 import type { Machine } from "./machine.js";
 import { ProcessClock } from "./machine-clock.js";
 import { ProcessScheduler } from "./process-scheduler.js";
-import { SimulatedEndpoint } from "./simulated-endpoint.js";
 import type { LifetimeState } from "./simulated-event.js";
+import { Lifetime } from "./simulated-event.js";
 
 /**
  * One incarnation of a process, with all the dependencies that its code needs. The machine (name,
@@ -37,7 +35,7 @@ export class SimulatedProcess {
   readonly datagrams: DatagramSocket;
   readonly #machine: Machine<SimulatedProcess>;
   readonly #lifetime: Lifetime;
-  readonly #mounted: SimulatedDisk[] = [];
+  readonly #disks: DiskDevice[];
   #transport: Transport | null = null;
   #refusal: NetworkFault | null = null;
 
@@ -53,6 +51,7 @@ export class SimulatedProcess {
     this.scheduler = new ProcessScheduler(context.loop, this.#lifetime, machine.clock);
     this.random = context.random.fork(`process/${machine.name}/${this.incarnation}`);
     this.disk = machine.disk;
+    this.#disks = [machine.disk];
     this.fileSystem = new DiskFileSystem(machine.disk, this.#lifetime);
     this.datagrams = new DatagramSocket(
       machine.name,
@@ -61,13 +60,15 @@ export class SimulatedProcess {
       this.#lifetime,
       context.socketAt,
     );
-    machine.endpoint = new SimulatedEndpoint(
-      machine.name,
-      this.scheduler,
-      this.clock,
-      context.loop,
-      this.#lifetime,
-    );
+    const lifetime = this.#lifetime;
+    machine.endpoint = {
+      host: machine.name,
+      scheduler: this.scheduler,
+      clock: this.clock,
+      lifetime,
+      enter: (callback) => context.loop.enter(lifetime, callback),
+      alive: () => lifetime.alive,
+    };
     machine.current = this;
     this.#note("start", this.incarnation);
   }
@@ -90,21 +91,20 @@ export class SimulatedProcess {
         `This incarnation of ${this.name} has been replaced. Use the process that restart() returned.`,
       );
     }
-    const { identity, identify, certificateChain, transport } = this.#machine.options;
-    return createMemoryTransport(this.#machine.context.memoryNetwork, {
+    const { identity, identify, transport } = this.#machine.options;
+    return openTransport(this.#machine.context.memoryNetwork, {
       ...transport,
       ...limits,
       host: this.name,
       identity: identity ?? { name: this.name, cluster: null, nodeId: null },
       ...(identify === undefined ? {} : { identify }),
-      ...(certificateChain === undefined ? {} : { certificateChain }),
     });
   }
 
   /** Returns a file system on another machine's disk, to simulate accidentally shared storage. */
   mount(disk: SimulatedDisk): FileSystem {
-    this.#mounted.push(disk);
-    return new DiskFileSystem(disk, this.#lifetime);
+    this.#disks.push(disk as DiskDevice);
+    return new DiskFileSystem(disk as DiskDevice, this.#lifetime);
   }
 
   /**
@@ -163,7 +163,7 @@ export class SimulatedProcess {
   crash(options: PowerLossOptions = {}): void {
     checkPowerLoss(options);
     this.#end("crash");
-    if (this.#machine.current === this) this.disk.losePower(options);
+    if (this.#machine.current === this) this.#machine.disk.losePower(options);
   }
 
   /**
@@ -230,7 +230,7 @@ export class SimulatedProcess {
     this.#lifetime.frozen = null;
     this.#machine.clock.start();
     this.#note(how, this.incarnation);
-    for (const disk of [this.disk, ...this.#mounted]) disk.loseProcess(this.#lifetime);
+    for (const disk of this.#disks) disk.loseProcess(this.#lifetime);
   }
 
   #note(kind: string, detail: number): void {

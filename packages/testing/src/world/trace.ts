@@ -1,4 +1,4 @@
-import { hashText } from "../random/seed.js";
+import { hashText } from "../random/seeded-random.js";
 
 /** One trace record. It can be serialised as a line of NDJSON. */
 export interface TraceRecord {
@@ -35,28 +35,17 @@ export class Trace {
   }
 
   /**
-   * Adds a record that is not a loop event, such as a fault, a crash or a vote.
+   * Adds a record. The event loop passes the hashes of the names, which it has precomputed.
    * @param timeUs - The virtual time in microseconds.
    */
-  note(timeUs: number, node: string, kind: string, detail: number | string): void {
-    this.#feed(timeUs, this.#hashName(node), this.#hashName(kind), detail);
-    this.#sink?.({ time: timeUs / 1000, node, kind, detail });
-  }
-
-  /** Adds an event whose node and kind hashes are precomputed. */
-  event(
+  note(
     timeUs: number,
     node: string,
-    nodeHash: number,
     kind: string,
-    kindHash: number,
     detail: number | string,
+    nodeHash: number = this.#hashName(node),
+    kindHash: number = this.#hashName(kind),
   ): void {
-    this.#feed(timeUs, nodeHash, kindHash, detail);
-    if (this.#sink !== null) this.#sink({ time: timeUs / 1000, node, kind, detail });
-  }
-
-  #feed(timeUs: number, nodeHash: number, kindHash: number, detail: number | string): void {
     this.#word(timeUs);
     this.#word(Math.floor(timeUs / wordRange));
     this.#word(nodeHash);
@@ -66,6 +55,7 @@ export class Trace {
       if (detail >= wordRange) this.#word(Math.floor(detail / wordRange));
       if (!Number.isInteger(detail)) this.#word((detail % 1) * wordRange);
     } else this.#word(hashText(detail));
+    this.#sink?.({ time: timeUs / 1000, node, kind, detail });
   }
 
   #word(word: number): void {

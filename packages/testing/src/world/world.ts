@@ -9,21 +9,20 @@ import {
   withMethods,
 } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { SimulatedDisk } from "../disk/simulated-disk.js";
+import { DiskDevice } from "../disk/simulated-disk.js";
 import { TestingError } from "../errors.js";
 import type { Endpoint } from "../memory-transport/endpoint.js";
-import { MemoryNetwork } from "../memory-transport/memory-network.js";
+import { NetworkRegistry } from "../memory-transport/memory-network.js";
 import { SimulatedNetwork } from "../network/simulated-network.js";
 import { SimulatedWire } from "../network/simulated-wire.js";
 import { createRandom, type SeededRandom } from "../random/seeded-random.js";
 import { EventLoop } from "./event-loop.js";
-import { Lifetime } from "./lifetime.js";
 import type { Machine, ProcessOptions, WorldContext } from "./machine.js";
 import { MachineClock, ProcessClock } from "./machine-clock.js";
 import { resolveSimulationOptions, type SimulationOptions } from "./options.js";
 import { ProcessScheduler } from "./process-scheduler.js";
 import { Runner } from "./runner.js";
-import { SimulatedEndpoint } from "./simulated-endpoint.js";
+import { Lifetime } from "./simulated-event.js";
 import { SimulatedProcess } from "./simulated-process.js";
 import { Trace } from "./trace.js";
 
@@ -53,7 +52,7 @@ export class World {
   readonly seed: string;
   readonly random: SeededRandom;
   readonly network: SimulatedNetwork;
-  readonly trace: Trace;
+
   readonly #options: SimulationOptions;
   readonly #startWallTime: number;
   readonly #loop: EventLoop;
@@ -72,8 +71,8 @@ export class World {
     this.#options = options;
     this.#startWallTime = config.startWallTime;
     this.random = createRandom(options.seed);
-    this.trace = new Trace(options.traceSink ?? null);
-    this.#loop = new EventLoop(this.random.fork("order"), this.trace, config.maxEventsPerInstant);
+    const trace = new Trace(options.traceSink ?? null);
+    this.#loop = new EventLoop(this.random.fork("order"), trace, config.maxEventsPerInstant);
     this.#runner = new Runner(this.#loop, config.microtasks, this.seed);
     this.network = new SimulatedNetwork(
       this.#loop,
@@ -83,14 +82,13 @@ export class World {
     const machineClock = new MachineClock(this.#loop, config.startWallTime);
     this.#ownClock = new ProcessClock(machineClock);
     this.#ownScheduler = new ProcessScheduler(this.#loop, lifetime, machineClock);
-    const getLifetime = (endpoint: Endpoint): Lifetime =>
-      endpoint instanceof SimulatedEndpoint ? endpoint.lifetime : lifetime;
-    const wire = new SimulatedWire(this.network, this.#loop, getLifetime);
+
+    const wire = new SimulatedWire(this.network, this.#loop);
     this.#context = {
       loop: this.#loop,
       random: this.random,
       network: this.network,
-      memoryNetwork: new MemoryNetwork(wire, (host) => this.#getEndpoint(host)),
+      memoryNetwork: new NetworkRegistry(wire, (host) => this.#getEndpoint(host)),
       nextPid: () => {
         this.#pids += 1;
         return this.#pids;
@@ -118,20 +116,14 @@ export class World {
     return this.#loop.pendingByProcess();
   }
 
-  /**
-   * Returns the clock of a process or, without `name`, the world's clock, which faults never
-   * affect.
-   */
-  clock(name?: string): Clock {
-    return name === undefined ? this.#ownClock : this.process(name).clock;
+  /** Returns the world's own clock, which faults never affect. */
+  clock(): Clock {
+    return this.#ownClock;
   }
 
-  /**
-   * Returns the scheduler of a process or, without `name`, the world's scheduler. The world's
-   * callbacks survive all crashes, so use it for fault injection and checks.
-   */
-  scheduler(name?: string): Scheduler {
-    return name === undefined ? this.#ownScheduler : this.process(name).scheduler;
+  /** Returns the world's own scheduler, for faults and checks. Its callbacks survive crashes. */
+  scheduler(): Scheduler {
+    return this.#ownScheduler;
   }
 
   /**
@@ -160,12 +152,12 @@ export class World {
 
   /** Adds a custom record to the trace and its hash, for example from an oracle or a workload. */
   note(node: string, kind: string, detail: number | string = 0): void {
-    this.trace.note(this.#loop.now, node, kind, detail);
+    this.#loop.trace.note(this.#loop.now, node, kind, detail);
   }
 
   /** Returns the hash of the trace so far, as 16 hexadecimal digits. */
   traceHash(): string {
-    return this.trace.hash();
+    return this.#loop.trace.hash();
   }
 
   /** Runs for `milliseconds` of virtual time. Throws like {@link World.runUntil}. */
@@ -189,12 +181,7 @@ export class World {
     checkArgument("runUntil()", "goal", goal, aGoal);
     checkOptions("runUntil()", options, runRules);
     if (typeof goal === "number") return this.#runToTime(goal, options);
-    const { maxEvents = defaultMaxEvents, withinMs = defaultWithinMs } = options;
-    const limitUs = this.#loop.now + Math.ceil(withinMs * 1000);
-    const end = await this.#runner.run({ reached: goal, limitUs, maxEvents });
-    if (end === "reached") return;
-    if (end === "events") throw this.#limitError(`maxEvents (${maxEvents})`);
-    if (!this.#loop.idle) throw this.#limitError(`withinMs (${withinMs})`);
+    if (await this.#runWithin(goal, options)) return;
     const message = `seed ${this.seed}: no events remain at ${this.now()} ms, and the run has not reached its goal.`;
     throw new TestingError("OCTOPII_TESTING_IDLE", message);
   }
@@ -216,11 +203,17 @@ export class World {
    * {@link World.runUntil}.
    */
   async runUntilIdle(options: RunOptions = {}): Promise<void> {
+    await this.#runWithin(() => false, options);
+  }
+
+  /** Returns true when `reached` does, or false if no events remain. */
+  async #runWithin(reached: () => boolean, options: RunOptions): Promise<boolean> {
     const { maxEvents = defaultMaxEvents, withinMs = defaultWithinMs } = options;
     const limitUs = this.#loop.now + Math.ceil(withinMs * 1000);
-    const end = await this.#runner.run({ reached: () => false, limitUs, maxEvents });
+    const end = await this.#runner.run({ reached, limitUs, maxEvents });
     if (end === "events") throw this.#limitError(`maxEvents (${maxEvents})`);
-    if (!this.#loop.idle) throw this.#limitError(`withinMs (${withinMs})`);
+    if (end === "idle" && !this.#loop.idle) throw this.#limitError(`withinMs (${withinMs})`);
+    return end === "reached";
   }
 
   async #runToTime(timeMs: number, options: RunOptions): Promise<void> {
@@ -251,7 +244,7 @@ export class World {
       name,
       options: { ...options, transport },
       clock: new MachineClock(this.#loop, this.#startWallTime),
-      disk: new SimulatedDisk(name, this.#loop, this.random.fork(`disk/${name}`), disk),
+      disk: new DiskDevice(name, this.#loop, this.random.fork(`disk/${name}`), disk),
       context: this.#context,
       starts: 0,
       current: null,

@@ -123,16 +123,6 @@ describe("disk faults", () => {
     expect(() => harness.disk.flipByte("/nothing", 0)).toThrow(/ENOENT/);
   });
 
-  test("loses synced data when lieAboutSync is set", async () => {
-    const harness = new DiskHarness(5);
-    const file = await harness.durableFile("/f", "old");
-    harness.disk.lieAboutSync = true;
-    await harness.write(file, "new");
-    await harness.wait(file.sync());
-    harness.crash({ unsynced: "lose" });
-    expect(harness.text("/f")).toBe("old");
-  });
-
   test("restores a disk image on the same or another machine", async () => {
     const harness = new DiskHarness(6);
     await harness.wait(harness.fs.makeDirectory("/d"));
@@ -157,8 +147,8 @@ describe("disk faults", () => {
     const harness = new DiskHarness(7, { writeLatency: { minMs: 0, meanMs: 0 } });
     const file = await harness.durableFile("/f", "");
     for (let count = 0; count < 5_000; count += 1) await harness.write(file, "x", count);
-    expect(harness.disk.unsyncedChanges).toBeLessThan(4_200);
-    expect(harness.durableText("/f")?.length).toBeGreaterThan(0);
+
+    expect(harness.durableText("/f")?.length).toBeGreaterThan(800);
   });
 });
 

@@ -157,10 +157,10 @@ describe("file data after a power failure", () => {
     const harness = new DiskHarness(1);
     const file = await harness.durableFile("/f", "old");
     await harness.write(file, "new");
-    expect(harness.disk.unsyncedChanges).toBe(1);
+    expect(harness.durableText("/f")).toBe("old");
     harness.crash({ unsynced: "keep" });
     expect(harness.text("/f")).toBe("new");
-    expect(harness.disk.unsyncedChanges).toBe(0);
+    expect(harness.durableText("/f")).toBe("new");
   });
 });
 

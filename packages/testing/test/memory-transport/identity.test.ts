@@ -1,12 +1,6 @@
 import type { Connection, Identification, PeerIdentity } from "@octopii/interfaces";
 import { describe, expect, test } from "vitest";
-import {
-  createManualTime,
-  createMemoryNetwork,
-  createMemoryTransport,
-  encodeFakeCertificate,
-  identifyFakeCertificate,
-} from "../../src/index.js";
+import { createManualTime, createMemoryNetwork, createMemoryTransport } from "../../src/index.js";
 
 const alice: PeerIdentity = { name: "alice", cluster: "c", nodeId: 1 };
 const bob: PeerIdentity = { name: "bob", cluster: "c", nodeId: 2 };
@@ -78,23 +72,6 @@ describe("identities", () => {
       code: "OCTOPII_TESTING_PEER_REJECTED",
       message: expect.stringContaining("a bug in the hook"),
     });
-  });
-
-  test("accepts only well-formed fake certificates", () => {
-    expect(identifyFakeCertificate([encodeFakeCertificate(alice)])).toEqual({
-      accepted: true,
-      peer: alice,
-    });
-    const text = (value: string) => new TextEncoder().encode(value);
-    for (const chain of [
-      [],
-      [text("-----BEGIN")],
-      [text("octopii fake certificate 1\n{")],
-      [text('octopii fake certificate 1\n{"name":1}')],
-      [text('octopii fake certificate 1\n{"name":"x","cluster":null,"nodeId":0}')],
-    ]) {
-      expect(identifyFakeCertificate(chain).accepted).toBe(false);
-    }
   });
 
   test("leaves no timers after the transports close", async () => {

@@ -1,8 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { EventHeap } from "../../src/world/event-heap.js";
-import { Lifetime } from "../../src/world/lifetime.js";
-import { createEventKind, SimulatedEvent } from "../../src/world/simulated-event.js";
+import { createEventKind, Lifetime, SimulatedEvent } from "../../src/world/simulated-event.js";
 
 const lifetime = new Lifetime("test", 0);
 const kind = createEventKind("test");
