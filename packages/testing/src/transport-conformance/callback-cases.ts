@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
-import type { CaseTable } from "./case-table.js";
-import type { Harness } from "./harness.js";
+import type { CaseTable } from "./harness.js";
 import type { StreamProbe } from "./stream-probe.js";
 
 /** Detects callbacks that run inside a call by the owner or inside another callback. */
@@ -79,120 +78,101 @@ class Countdown {
   }
 }
 
-async function neverReentrant(harness: Harness): Promise<void> {
-  const guard = new ReentrancyGuard();
-  const { client, server } = await harness.pair();
-  // Six opened ends and two accepted echo ends must close. The transport need not deliver the other
-  // streams to the peer.
-  const closes = new Countdown(8);
-  const echoes = new Countdown(2);
-  const onStream = guard.callback("onStream", (stream: Stream) => {
-    const isEcho = stream.protocol === "echo";
-    guardStream(guard, stream, isEcho, () => closes.decrement());
-    if (isEcho) echoes.decrement();
-  });
-  for (const connection of [client, server]) connection.onStream = onStream;
-  for (const connection of [client, server]) {
-    const echo = guard.call("openStream", () => connection.openStream("echo"));
-    guardStream(guard, echo, false, () => closes.decrement());
-    guard.call("write", () => echo.write(new Uint8Array(100_000)));
-    guard.call("end", () => echo.end());
-    const dropped = guard.call("openStream", () => connection.openStream("dropped"));
-    guardStream(guard, dropped, false, () => closes.decrement());
-    guard.call("reset", () => dropped.reset(1));
-    guard.call("stop", () => dropped.stop(1));
-    const lost = guard.call("openStream", () => connection.openStream("lost"));
-    guardStream(guard, lost, false, () => closes.decrement());
-    guard.call("write", () => lost.write(new Uint8Array(10)));
-  }
-  await harness.withTimeout(echoes.done, "both echo streams to be accepted");
-  await harness.sleep();
-  guard.call("close", () => client.close(1, "done"));
-  await harness.withTimeout(closes.done, "all streams to close");
-  await harness.sleep();
-  assert.deepEqual(guard.violations, []);
-}
-
-async function closeFromCallback(harness: Harness): Promise<void> {
-  const pair = await harness.pair();
-  const { opener, acceptor } = await harness.open(pair);
-  let depth = 0;
-  let nested = 0;
-  acceptor.stream.onReadable = () => {
-    depth += 1;
-    pair.server.close(8, "from a callback");
-    depth -= 1;
-  };
-  const onClose = acceptor.stream.onClose;
-  acceptor.stream.onClose = (close) => {
-    nested = Math.max(nested, depth);
-    onClose?.(close);
-  };
-  opener.writeText("close, please");
-  assert.deepEqual(await harness.withTimeout(acceptor.closed, "onClose at the closing end"), {
-    error: { by: "connection", code: 8 },
-  });
-  assert.deepEqual(await harness.withTimeout(opener.closed, "onClose at the peer"), {
-    error: { by: "connection", code: 8 },
-  });
-  assert.equal(nested, 0, "onClose was called from inside close");
-}
-
-async function closeOnceAndLast(harness: Harness): Promise<void> {
-  const pair = await harness.pair();
-  const endings = ["end", "reset", "connection"] as const;
-  const probes: StreamProbe[] = [];
-  for (const ending of endings) {
-    const { opener, acceptor } = await harness.open(pair);
-    probes.push(opener, acceptor);
-    opener.writeText("x");
-    if (ending === "end") for (const probe of [opener, acceptor]) probe.stream.end();
-    if (ending === "reset") for (const probe of [opener, acceptor]) probe.stream.reset(2);
-  }
-  await harness.sleep();
-  pair.client.close(0, "");
-  await harness.withTimeout(
-    Promise.all(probes.map((probe) => probe.closed)),
-    "onClose of every stream",
-  );
-  await harness.sleep();
-  for (const probe of probes)
-    assert.deepEqual(
-      [probe.closes, probe.late],
-      [1, 0],
-      "onClose must be called exactly once, and last",
-    );
-}
-
-/** Closed peers and failed attempts must cause no unhandled rejection. The harness checks this. */
-async function noUnhandledRejections(harness: Harness): Promise<void> {
-  const listener = await harness.listen();
-  const pair = await harness.pairAt(listener.address);
-  const abandoned = pair.client.openStream("abandoned");
-  abandoned.write(new Uint8Array(1_000_000));
-  const controller = new AbortController();
-  const attempts = [
-    harness.fixture.client.connect(harness.fixture.unreachableAddress, {
-      signal: controller.signal,
-    }),
-    harness.fixture.client.connect(harness.fixture.unreachableAddress, { timeoutMs: 20 }),
-  ];
-  const outcomes = Promise.allSettled(attempts);
-  await harness.sleep(5);
-  controller.abort(new Error("aborted by the test"));
-  await harness.withTimeout(harness.fixture.server.close(), "close() of the server");
-  const settled = await harness.withTimeout(outcomes, "both attempts");
-  assert.deepEqual(
-    settled.map((outcome) => outcome.status),
-    ["rejected", "rejected"],
-  );
-  await harness.withTimeout(pair.client.closed, "closed at the client");
-}
-
 /** Cases for the timing of callbacks. */
 export const callbackCases: CaseTable = {
-  "never runs a callback inside a call or another callback": neverReentrant,
-  "defers onClose when close() is called from a callback": closeFromCallback,
-  "calls onClose exactly once, and last": closeOnceAndLast,
-  "leaves no rejection unhandled": noUnhandledRejections,
+  async "never runs a callback inside a call or another callback"(harness) {
+    const guard = new ReentrancyGuard();
+    const { client, server } = await harness.pair();
+    // Six opened ends and two accepted echo ends must close. The transport need not deliver the other
+    // streams to the peer.
+    const closes = new Countdown(8);
+    const echoes = new Countdown(2);
+    const onStream = guard.callback("onStream", (stream: Stream) => {
+      const isEcho = stream.protocol === "echo";
+      guardStream(guard, stream, isEcho, () => closes.decrement());
+      if (isEcho) echoes.decrement();
+    });
+    for (const connection of [client, server]) connection.onStream = onStream;
+    for (const connection of [client, server]) {
+      const echo = guard.call("openStream", () => connection.openStream("echo"));
+      guardStream(guard, echo, false, () => closes.decrement());
+      guard.call("write", () => echo.write(new Uint8Array(100_000)));
+      guard.call("end", () => echo.end());
+      const dropped = guard.call("openStream", () => connection.openStream("dropped"));
+      guardStream(guard, dropped, false, () => closes.decrement());
+      guard.call("reset", () => dropped.reset(1));
+      guard.call("stop", () => dropped.stop(1));
+      const lost = guard.call("openStream", () => connection.openStream("lost"));
+      guardStream(guard, lost, false, () => closes.decrement());
+      guard.call("write", () => lost.write(new Uint8Array(10)));
+    }
+    await harness.withTimeout(echoes.done, "both echo streams to be accepted");
+    await harness.sleep();
+    guard.call("close", () => client.close(1, "done"));
+    await harness.withTimeout(closes.done, "all streams to close");
+    await harness.sleep();
+    assert.deepEqual(guard.violations, []);
+  },
+
+  async "defers onClose when close() is called from a callback"(harness) {
+    const pair = await harness.pair();
+    const { opener, acceptor } = await harness.open(pair);
+    let depth = 0;
+    let nested = 0;
+    acceptor.stream.onReadable = () => {
+      depth += 1;
+      pair.server.close(8, "from a callback");
+      depth -= 1;
+    };
+    const onClose = acceptor.stream.onClose;
+    acceptor.stream.onClose = (close) => {
+      nested = Math.max(nested, depth);
+      onClose?.(close);
+    };
+    opener.writeText("close, please");
+    await harness.expectClose(acceptor, { by: "connection", code: 8 });
+    await harness.expectClose(opener, { by: "connection", code: 8 });
+    assert.equal(nested, 0, "onClose was called from inside close");
+  },
+
+  async "calls onClose exactly once, and last"(harness) {
+    const pair = await harness.pair();
+    const endings = ["end", "reset", "connection"] as const;
+    const probes: StreamProbe[] = [];
+    for (const ending of endings) {
+      const { opener, acceptor } = await harness.open(pair);
+      probes.push(opener, acceptor);
+      opener.writeText("x");
+      if (ending === "end") for (const probe of [opener, acceptor]) probe.stream.end();
+      if (ending === "reset") for (const probe of [opener, acceptor]) probe.stream.reset(2);
+    }
+    await harness.sleep();
+    pair.client.close(0, "");
+    await harness.expectFinalClose(probes);
+  },
+
+  /** Closed peers and failed attempts must cause no unhandled rejection. The harness checks this. */
+  async "leaves no rejection unhandled"(harness) {
+    const listener = await harness.listen();
+    const pair = await harness.pairAt(listener.address);
+    const abandoned = pair.client.openStream("abandoned");
+    abandoned.write(new Uint8Array(1_000_000));
+    const controller = new AbortController();
+    const attempts = [
+      harness.connectToUnreachable({
+        signal: controller.signal,
+      }),
+      harness.connectToUnreachable({ timeoutMs: 20 }),
+    ];
+    const outcomes = Promise.allSettled(attempts);
+    await harness.sleep(5);
+    controller.abort(new Error("aborted by the test"));
+    await harness.withTimeout(harness.fixture.server.close(), "close() of the server");
+    const settled = await harness.withTimeout(outcomes, "both attempts");
+    assert.deepEqual(
+      settled.map((outcome) => outcome.status),
+      ["rejected", "rejected"],
+    );
+    await harness.withTimeout(pair.client.closed, "closed at the client");
+  },
 };

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
-import type { CaseTable } from "./case-table.js";
-import type { Harness, Pair } from "./harness.js";
+import type { CaseTable, Harness, Pair } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
 const piece = 16 * 1024;
@@ -39,24 +38,6 @@ function drainAllStreams(pair: Pair): void {
   };
 }
 
-async function streamCreditIsReplenished(harness: Harness): Promise<void> {
-  const pair = await harness.pair();
-  drainAllStreams(pair);
-  const batchSize = 250;
-  for (const unidirectional of [false, true]) {
-    for (let opened = 0; opened < harness.config.streamTotal; opened += batchSize) {
-      const probes = Array.from({ length: batchSize }, (_, index) => {
-        const stream = pair.client.openStream("one-of-many", { unidirectional });
-        const probe = new StreamProbe(stream);
-        endings[index % endings.length]?.(stream, index);
-        return probe;
-      });
-      const what = `streams ${opened} to ${opened + batchSize} to close (do closed streams return their credit?)`;
-      await harness.withTimeout(Promise.all(probes.map(({ closed }) => closed)), what);
-    }
-  }
-}
-
 /**
  * Sends `connectionBytes` over many streams, to exceed every window. `reader` handles each accepted
  * stream.
@@ -85,71 +66,84 @@ async function sendBeyondWindows(
   }
 }
 
-async function windowIsReplenished(harness: Harness): Promise<void> {
-  await sendBeyondWindows(harness, await harness.pair(), "read", (acceptor) =>
-    acceptor.startReading(),
-  );
-}
-
-async function discardedBytesReturnCredit(harness: Harness): Promise<void> {
-  const pair = await harness.pair();
-  await sendBeyondWindows(harness, pair, "discarded in flight", (acceptor) =>
-    acceptor.stream.stop(1),
-  );
-  const room = 4 * piece;
-  for (let sent = 0; sent < harness.config.connectionBytes; sent += room) {
-    const opener = new StreamProbe(pair.client.openStream("left", { unidirectional: true }));
-    const acceptor = await harness.withTimeout(
-      pair.serverStreams.next(),
-      `onStream after ${sent} unread bytes`,
-    );
-    const readable = new Promise<void>((resolve) => {
-      acceptor.stream.onReadable = resolve;
-    });
-    opener.stream.write(new Uint8Array(room));
-    await harness.withTimeout(readable, `data after ${sent} unread bytes`);
-    // Abort from alternating sides while the stream has unread data.
-    if ((sent / room) % 2 === 0) acceptor.stream.stop(1);
-    else opener.stream.reset(1);
-    await harness.withTimeout(
-      Promise.all([opener.closed, acceptor.closed]),
-      "an aborted stream to close",
-    );
-  }
-}
-
-async function tooManyWaitingStreams(harness: Harness): Promise<void> {
-  const pair = await harness.pair();
-  const probes: StreamProbe[] = [];
-  const { maxOpenStreams } = harness.config;
-  assert.throws(
-    () => {
-      while (probes.length <= maxOpenStreams)
-        probes.push(new StreamProbe(pair.client.openStream("waits")));
-    },
-    (error) => !(error instanceof assert.AssertionError),
-    `opened ${maxOpenStreams} streams without an error, although the peer closes none`,
-  );
-  assert.ok(
-    probes.length >= harness.config.streamCount,
-    `only ${probes.length} streams may be open at once`,
-  );
-  for (const { stream } of probes) {
-    stream.reset(1);
-    stream.stop(1);
-  }
-  await harness.withTimeout(
-    Promise.all(probes.map(({ closed }) => closed)),
-    "all streams to close",
-  );
-  await harness.sleep();
-  new StreamProbe(pair.client.openStream("has room again")).stream.end();
-}
-
 /** Cases for flow control credit, and for the limit on streams waiting for credit. */
 export const creditCases: CaseTable = {
-  "replenishes stream credit indefinitely": streamCreditIsReplenished,
-  "replenishes the connection window indefinitely": windowIsReplenished,
-  "returns the credit of unread bytes when a stream is aborted": discardedBytesReturnCredit,
-  "throws when too many streams wait for credit": tooManyWaitingStreams,
+  async "replenishes stream credit indefinitely"(harness) {
+    const pair = await harness.pair();
+    drainAllStreams(pair);
+    const batchSize = 250;
+    for (const unidirectional of [false, true]) {
+      for (let opened = 0; opened < harness.config.streamTotal; opened += batchSize) {
+        const probes = Array.from({ length: batchSize }, (_, index) => {
+          const stream = pair.client.openStream("one-of-many", { unidirectional });
+          const probe = new StreamProbe(stream);
+          endings[index % endings.length]?.(stream, index);
+          return probe;
+        });
+        const what = `streams ${opened} to ${opened + batchSize} to close (do closed streams return their credit?)`;
+        await harness.withTimeout(Promise.all(probes.map(({ closed }) => closed)), what);
+      }
+    }
+  },
+
+  async "replenishes the connection window indefinitely"(harness) {
+    await sendBeyondWindows(harness, await harness.pair(), "read", (acceptor) =>
+      acceptor.startReading(),
+    );
+  },
+
+  async "returns the credit of unread bytes when a stream is aborted"(harness) {
+    const pair = await harness.pair();
+    await sendBeyondWindows(harness, pair, "discarded in flight", (acceptor) =>
+      acceptor.stream.stop(1),
+    );
+    const room = 4 * piece;
+    for (let sent = 0; sent < harness.config.connectionBytes; sent += room) {
+      const opener = new StreamProbe(pair.client.openStream("left", { unidirectional: true }));
+      const acceptor = await harness.withTimeout(
+        pair.serverStreams.next(),
+        `onStream after ${sent} unread bytes`,
+      );
+      const readable = new Promise<void>((resolve) => {
+        acceptor.stream.onReadable = resolve;
+      });
+      opener.stream.write(new Uint8Array(room));
+      await harness.withTimeout(readable, `data after ${sent} unread bytes`);
+      // Abort from alternating sides while the stream has unread data.
+      if ((sent / room) % 2 === 0) acceptor.stream.stop(1);
+      else opener.stream.reset(1);
+      await harness.withTimeout(
+        Promise.all([opener.closed, acceptor.closed]),
+        "an aborted stream to close",
+      );
+    }
+  },
+
+  async "throws when too many streams wait for credit"(harness) {
+    const pair = await harness.pair();
+    const probes: StreamProbe[] = [];
+    const { maxOpenStreams } = harness.config;
+    assert.throws(
+      () => {
+        while (probes.length <= maxOpenStreams)
+          probes.push(new StreamProbe(pair.client.openStream("waits")));
+      },
+      (error) => !(error instanceof assert.AssertionError),
+      `opened ${maxOpenStreams} streams without an error, although the peer closes none`,
+    );
+    assert.ok(
+      probes.length >= harness.config.streamCount,
+      `only ${probes.length} streams may be open at once`,
+    );
+    for (const { stream } of probes) {
+      stream.reset(1);
+      stream.stop(1);
+    }
+    await harness.withTimeout(
+      Promise.all(probes.map(({ closed }) => closed)),
+      "all streams to close",
+    );
+    await harness.sleep();
+    new StreamProbe(pair.client.openStream("has room again")).stream.end();
+  },
 };

@@ -1,9 +1,38 @@
 import assert from "node:assert/strict";
-import type { Connection, Listener, OpenStreamOptions } from "@octopii/interfaces";
+import type {
+  Connection,
+  ConnectionClose,
+  ConnectOptions,
+  Listener,
+  OpenStreamOptions,
+  StreamClose,
+} from "@octopii/interfaces";
 import { watchUnhandledRejections } from "../adapters/unhandled-rejections.js";
-import { Inbox } from "./inbox.js";
 import type { TransportFixture, TransportSuiteConfig } from "./options.js";
 import { StreamProbe } from "./stream-probe.js";
+
+/** A queue that a callback fills and a test awaits, one item at a time. */
+export class Inbox<T> {
+  readonly #items: T[] = [];
+  readonly #waiting: ((item: T) => void)[] = [];
+
+  /** The number of items that have not been taken yet. */
+  get size(): number {
+    return this.#items.length;
+  }
+
+  readonly put = (item: T): void => {
+    const waiting = this.#waiting.shift();
+    if (waiting === undefined) this.#items.push(item);
+    else waiting(item);
+  };
+
+  next(): Promise<T> {
+    const item = this.#items.shift();
+    if (item !== undefined) return Promise.resolve(item);
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+}
 
 /**
  * Both ends of a connection, with the incoming streams of each. The streams are not read until
@@ -26,6 +55,9 @@ export interface StreamPair {
   readonly opener: StreamProbe;
   readonly acceptor: StreamProbe;
 }
+
+/** Conformance cases by title. */
+export type CaseTable = Readonly<Record<string, (harness: Harness) => Promise<void>>>;
 
 /** The fixture and helpers of one case. Every wait has a timeout. */
 export class Harness {
@@ -67,6 +99,36 @@ export class Harness {
     });
   }
 
+  /** Waits for the `onClose` of a stream, and checks its error. */
+  async expectClose(probe: StreamProbe, error: StreamClose["error"]): Promise<void> {
+    const what = `onClose with the error ${JSON.stringify(error)}`;
+    assert.deepEqual(await this.withTimeout(probe.closed, what), { error });
+  }
+
+  /** Waits for one end of a connection to close, and checks how. */
+  async expectClosed(
+    end: Connection,
+    by: ConnectionClose["by"],
+    code: number,
+    reason: string,
+  ): Promise<void> {
+    assert.deepEqual(await this.withTimeout(end.closed, `a ${by} close`), { by, code, reason });
+  }
+
+  /** Waits for all streams to close, and checks that no callback follows within `quietMs`. */
+  async expectFinalClose(probes: readonly StreamProbe[], quietMs?: number): Promise<void> {
+    await this.withTimeout(Promise.all(probes.map(({ closed }) => closed)), "all streams to close");
+    await this.sleep(quietMs);
+    for (const { closes, late } of probes)
+      assert.deepEqual([closes, late], [1, 0], "onClose must be called exactly once, and last");
+  }
+
+  /** Ends the direction from `writer` to `reader`, and waits until `reader` has read all of it. */
+  end(writer: StreamProbe, reader: StreamProbe): Promise<void> {
+    writer.stream.end();
+    return this.withTimeout(reader.finished, "the end of the stream");
+  }
+
   /** Waits for `milliseconds`. */
   sleep(milliseconds: number = this.config.quietMs): Promise<void> {
     return new Promise((resolve) => {
@@ -74,12 +136,14 @@ export class Harness {
     });
   }
 
-  listen(): Promise<Listener> {
+  listen(onConnection: (connection: Connection) => void = this.accepted.put): Promise<Listener> {
     const { server, listenAddress } = this.fixture;
-    return this.withTimeout(
-      server.listen({ address: listenAddress, onConnection: this.accepted.put }),
-      "listen",
-    );
+    return this.withTimeout(server.listen({ address: listenAddress, onConnection }), "listen");
+  }
+
+  /** Dials the address that never responds. */
+  connectToUnreachable(options?: ConnectOptions): Promise<Connection> {
+    return this.fixture.client.connect(this.fixture.unreachableAddress, options);
   }
 
   /** Connects the two transports. */

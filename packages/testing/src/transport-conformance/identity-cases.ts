@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { IdentityRejection } from "@octopii/interfaces";
-import type { CaseTable } from "./case-table.js";
-import type { Harness } from "./harness.js";
+import type { CaseTable, Harness } from "./harness.js";
 import { rejectionReason } from "./options.js";
 
 /** Returns the error of a connection attempt. Fails the case if the attempt succeeds. */
@@ -20,54 +19,53 @@ async function captureError(harness: Harness, dial: Promise<unknown>): Promise<u
 const getRejection = (error: unknown): IdentityRejection | undefined =>
   (error as { details?: { rejection?: IdentityRejection } }).details?.rejection;
 
-async function rejectedByDialer(harness: Harness): Promise<void> {
-  const listener = await harness.listen();
-  const rejection = getRejection(
-    await captureError(harness, harness.fixture.rejectingPeer.transport.connect(listener.address)),
-  );
-  assert.equal(rejection?.by, "local");
-  assert.ok(rejection.reason.includes(rejectionReason), `the reason is "${rejection.reason}"`);
-  await harness.sleep();
-  assert.equal(
-    harness.accepted.size,
-    0,
-    "onConnection was called although the dialer rejected the listener",
-  );
-}
-
-async function rejectedByListener(harness: Harness): Promise<void> {
-  const { transport, listenAddress } = harness.fixture.rejectingPeer;
-  const listening = transport.listen({
-    address: listenAddress,
-    onConnection: harness.accepted.put,
-  });
-  const listener = await harness.withTimeout(listening, "listen");
-  const rejection = getRejection(
-    await captureError(harness, harness.fixture.client.connect(listener.address)),
-  );
-  assert.equal(rejection?.by, "remote");
-  assert.ok(rejection.reason.includes(rejectionReason), `the reason is "${rejection.reason}"`);
-  assert.equal(harness.accepted.size, 0, "onConnection was called for a rejected peer");
-}
-
-async function unreachableIsNotRejection(harness: Harness): Promise<void> {
-  const { connectTimeoutMs } = harness.config;
-  const error = await captureError(
-    harness,
-    harness.fixture.client.connect(harness.fixture.unreachableAddress, {
-      timeoutMs: connectTimeoutMs,
-    }),
-  );
-  assert.equal(
-    getRejection(error),
-    undefined,
-    "an unreachable peer must not set details.rejection",
-  );
-}
-
 /** Cases for identity rejection. */
 export const identityCases: CaseTable = {
-  "sets details.rejection when the dialer rejects the listener": rejectedByDialer,
-  "sets details.rejection when the listener rejects the dialer": rejectedByListener,
-  "does not set details.rejection for an unreachable peer": unreachableIsNotRejection,
+  async "sets details.rejection when the dialer rejects the listener"(harness) {
+    const listener = await harness.listen();
+    const rejection = getRejection(
+      await captureError(
+        harness,
+        harness.fixture.rejectingPeer.transport.connect(listener.address),
+      ),
+    );
+    assert.equal(rejection?.by, "local");
+    assert.ok(rejection.reason.includes(rejectionReason), `the reason is "${rejection.reason}"`);
+    await harness.sleep();
+    assert.equal(
+      harness.accepted.size,
+      0,
+      "onConnection was called although the dialer rejected the listener",
+    );
+  },
+
+  async "sets details.rejection when the listener rejects the dialer"(harness) {
+    const { transport, listenAddress } = harness.fixture.rejectingPeer;
+    const listening = transport.listen({
+      address: listenAddress,
+      onConnection: harness.accepted.put,
+    });
+    const listener = await harness.withTimeout(listening, "listen");
+    const rejection = getRejection(
+      await captureError(harness, harness.fixture.client.connect(listener.address)),
+    );
+    assert.equal(rejection?.by, "remote");
+    assert.ok(rejection.reason.includes(rejectionReason), `the reason is "${rejection.reason}"`);
+    assert.equal(harness.accepted.size, 0, "onConnection was called for a rejected peer");
+  },
+
+  async "does not set details.rejection for an unreachable peer"(harness) {
+    const { connectTimeoutMs } = harness.config;
+    const error = await captureError(
+      harness,
+      harness.connectToUnreachable({
+        timeoutMs: connectTimeoutMs,
+      }),
+    );
+    assert.equal(
+      getRejection(error),
+      undefined,
+      "an unreachable peer must not set details.rejection",
+    );
+  },
 };

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+import { withDefaults } from "@octopii/common";
 import { type CreateTransport, expectRejection, wrongCalls } from "./argument-cases.js";
 import { callbackCases } from "./callback-cases.js";
 import { connectionCases } from "./connection-cases.js";
@@ -14,11 +15,7 @@ import { identityCases } from "./identity-cases.js";
 import { idleTimeoutCases, idleTimeoutMs } from "./idle-timeout-cases.js";
 import { interruptionCases } from "./interruption-cases.js";
 import { lateCallbackCases } from "./late-callback-cases.js";
-import {
-  resolveTransportSuiteOptions,
-  type TransportFactory,
-  type TransportSuiteOptions,
-} from "./options.js";
+import { suiteDefaults, type TransportFactory, type TransportSuiteOptions } from "./options.js";
 import { randomOperationCases } from "./random-operation-cases.js";
 import { streamCases } from "./stream-cases.js";
 
@@ -52,7 +49,7 @@ export function testTransport(
   factory: TransportFactory,
   options: TransportSuiteOptions,
 ): readonly TransportCase[] {
-  const config = resolveTransportSuiteOptions(options);
+  const config = { ...withDefaults(suiteDefaults, options), scheduler: options.scheduler };
   const tables = [
     connectionCases,
     streamCases,

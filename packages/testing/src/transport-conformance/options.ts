@@ -82,19 +82,16 @@ export interface TransportSuiteOptions {
 /** {@link TransportSuiteOptions} with all defaults applied. */
 export type TransportSuiteConfig = Required<TransportSuiteOptions>;
 
-/** Applies the defaults. */
-export function resolveTransportSuiteOptions(options: TransportSuiteOptions): TransportSuiteConfig {
-  return {
-    scheduler: options.scheduler,
-    waitMs: options.waitMs ?? 10_000,
-    quietMs: options.quietMs ?? 50,
-    connectTimeoutMs: options.connectTimeoutMs ?? 300,
-    maxBufferedBytes: options.maxBufferedBytes ?? 16 * 1024 * 1024,
-    maxOverrunBytes: options.maxOverrunBytes ?? 64 * 1024 * 1024,
-    largeBytes: options.largeBytes ?? 8 * 1024 * 1024,
-    streamCount: options.streamCount ?? 1_200,
-    streamTotal: options.streamTotal ?? 5_000,
-    connectionBytes: options.connectionBytes ?? 80 * 1024 * 1024,
-    maxOpenStreams: options.maxOpenStreams ?? 20_000,
-  };
-}
+/** The defaults of {@link TransportSuiteOptions}. */
+export const suiteDefaults: Omit<TransportSuiteConfig, "scheduler"> = {
+  waitMs: 10_000,
+  quietMs: 50,
+  connectTimeoutMs: 300,
+  maxBufferedBytes: 16 * 1024 * 1024,
+  maxOverrunBytes: 64 * 1024 * 1024,
+  largeBytes: 8 * 1024 * 1024,
+  streamCount: 1_200,
+  streamTotal: 5_000,
+  connectionBytes: 80 * 1024 * 1024,
+  maxOpenStreams: 20_000,
+};

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { Connection, Stream } from "@octopii/interfaces";
-import type { CaseTable } from "./case-table.js";
-import type { Harness } from "./harness.js";
+import type { CaseTable } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
 const rounds = 12;
@@ -36,56 +35,44 @@ function performRandomOperation(stream: Stream, draw: (bound: number) => number)
   else stream.stop(draw(100));
 }
 
-async function anyOrder(harness: Harness): Promise<void> {
-  const listener = await harness.listen();
-  for (let round = 0; round < rounds; round += 1) {
-    const draw = createGenerator(round);
-    const pair = await harness.pairAt(listener.address);
-    const ends: readonly Connection[] = [pair.client, pair.server];
-    const all: StreamProbe[] = [];
-    const current: StreamProbe[] = [];
-    const take = (stream: Stream): void => {
-      const probe = new StreamProbe(stream, draw(3) > 0);
-      all.push(probe);
-      current.push(probe);
-    };
-    for (const end of ends) end.onStream = take;
-    const closeReasons: string[] = [];
-    for (const end of ends)
-      void end.closed.then(({ by, reason }) => closeReasons.push(`${by}: ${reason}`));
-    for (let step = 0; step < stepsPerRound; step += 1) {
-      const choice = draw(8);
-      const probe = current[draw(Math.max(1, current.length))];
-      if (choice === 0)
-        take((ends[draw(2)] as Connection).openStream("any", { unidirectional: draw(2) === 0 }));
-      else if (choice === 1) await harness.sleep(draw(3) / 2);
-      else if (probe !== undefined) performRandomOperation(probe.stream, draw);
-      for (const { stream } of current.splice(0, Math.max(0, current.length - maxStreams))) {
-        stream.reset(1);
-        stream.stop(1);
-      }
-      assert.deepEqual(
-        closeReasons,
-        [],
-        `round ${round}, step ${step}: valid stream operations closed the connection`,
-      );
-    }
-    pair.client.close(0, "");
-    await harness.withTimeout(
-      Promise.all(all.map(({ closed }) => closed)),
-      `all streams of round ${round} to close`,
-    );
-    await harness.sleep(1);
-    for (const probe of all)
-      assert.deepEqual(
-        [probe.closes, probe.late],
-        [1, 0],
-        "onClose must be called exactly once, and last",
-      );
-  }
-}
-
 /** Cases that run random sequences of stream operations. */
 export const randomOperationCases: CaseTable = {
-  "survives stream operations in any order": anyOrder,
+  async "survives stream operations in any order"(harness) {
+    const listener = await harness.listen();
+    for (let round = 0; round < rounds; round += 1) {
+      const draw = createGenerator(round);
+      const pair = await harness.pairAt(listener.address);
+      const ends: readonly Connection[] = [pair.client, pair.server];
+      const all: StreamProbe[] = [];
+      const current: StreamProbe[] = [];
+      const take = (stream: Stream): void => {
+        const probe = new StreamProbe(stream, draw(3) > 0);
+        all.push(probe);
+        current.push(probe);
+      };
+      for (const end of ends) end.onStream = take;
+      const closeReasons: string[] = [];
+      for (const end of ends)
+        void end.closed.then(({ by, reason }) => closeReasons.push(`${by}: ${reason}`));
+      for (let step = 0; step < stepsPerRound; step += 1) {
+        const choice = draw(8);
+        const probe = current[draw(Math.max(1, current.length))];
+        if (choice === 0)
+          take((ends[draw(2)] as Connection).openStream("any", { unidirectional: draw(2) === 0 }));
+        else if (choice === 1) await harness.sleep(draw(3) / 2);
+        else if (probe !== undefined) performRandomOperation(probe.stream, draw);
+        for (const { stream } of current.splice(0, Math.max(0, current.length - maxStreams))) {
+          stream.reset(1);
+          stream.stop(1);
+        }
+        assert.deepEqual(
+          closeReasons,
+          [],
+          `round ${round}, step ${step}: valid stream operations closed the connection`,
+        );
+      }
+      pair.client.close(0, "");
+      await harness.expectFinalClose(all, 1);
+    }
+  },
 };
