@@ -5,7 +5,7 @@ import {
   linkProtocol,
   sendHandshake,
 } from "../../../packages/core/src/network/peers/handshake.js";
-import { snapshotProtocol } from "../../../packages/core/src/network/raft/snapshot-frames.js";
+import { snapshotProtocol } from "../../../packages/core/src/network/raft/snapshot-transfers.js";
 import { raftProtocol } from "../../../packages/core/src/network/raft/transport-peer-network.js";
 import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
 import {

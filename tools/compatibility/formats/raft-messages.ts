@@ -1,10 +1,8 @@
-/** Raft messages, and the stream that carries a snapshot. */
+/** Raft messages, and the call that carries a snapshot. */
 import {
-  decodeResponse,
-  encodeResponse,
-  SnapshotDecoder,
-  SnapshotEncoder,
-} from "../../../packages/core/src/network/raft/snapshot-frames.js";
+  encodeSnapshot,
+  installSnapshotMethod,
+} from "../../../packages/core/src/network/raft/snapshot-transfers.js";
 import {
   decodeMessages,
   encodeMessages,
@@ -76,43 +74,16 @@ const messages = Object.entries(bodies).map(([type, body]) => [
 ]);
 
 const message: InstallSnapshot = { type: "InstallSnapshot", ...envelope, snapshot };
-const snapshotStream = createSample(
-  { message, data: encodeText("state"), end: null },
-  {
-    encode(value) {
-      const encoder = new SnapshotEncoder();
-      return join([
-        ...encoder.message(value.message),
-        ...encoder.data(value.data),
-        ...encoder.end(),
-      ]);
-    },
-    decode(bytes) {
-      let end = 0;
-      const next = (): Uint8Array => {
-        const start = end + 4;
-        end = start + Buffer.from(bytes).readUInt32LE(end);
-        return bytes.slice(start, end);
-      };
-      const decoder = new SnapshotDecoder();
-      return {
-        message: decoder.message(next(), envelope.from),
-        data: decoder.data(next()),
-        end: decoder.data(next()),
-      };
-    },
-  },
-);
-const responseCodec = {
-  encode: (rejection: string | null) => join(encodeResponse(rejection)),
-  decode: (bytes: Uint8Array) => decodeResponse(bytes.subarray(4)),
-};
+async function* readState(): AsyncGenerator<Uint8Array> {
+  yield encodeText("state");
+}
+const snapshotRequests: string[] = [];
+for await (const request of encodeSnapshot(message, readState()))
+  snapshotRequests.push(Buffer.from(request).toString("hex"));
 
 export const raftMessages: Format = defineSamples({
   ...Object.fromEntries(messages),
   "forward rejections": createConstants(Object.fromEntries(forwardRejections.entries())),
   "read rejections": createConstants(Object.fromEntries(readRejections.entries())),
-  "snapshot stream": snapshotStream,
-  "snapshot accepted": createSample(null, responseCodec),
-  "snapshot rejected": createSample("no space", responseCodec),
+  [installSnapshotMethod.name]: createConstants({ requests: snapshotRequests }),
 });

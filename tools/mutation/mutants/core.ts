@@ -72,10 +72,15 @@ export const coreMutants: readonly Mutant[] = [
     profile: "swarm",
   },
   {
-    name: "never release a peer's snapshot slot",
-    file: "packages/core/src/network/raft/snapshot-streams.ts",
-    patches: [{ find: "this.#forget(nodeId);", replace: "" }],
-    profile: "swarm",
+    name: "accept a snapshot with a wrong checksum",
+    file: "packages/core/src/network/raft/snapshot-transfers.ts",
+    patches: [
+      {
+        find: "!hash.digest().equals(await readChunk(requests))",
+        replace: "!(await readChunk(requests))",
+      },
+    ],
+    tests: ["network/snapshot-transfers"],
   },
   {
     name: "restore a snapshot over the old state",

@@ -19,10 +19,7 @@ import {
   type NodeDependencies,
   recoverCluster,
 } from "../../src/index.js";
-import {
-  SnapshotStreams,
-  snapshotStreamDefaults,
-} from "../../src/network/raft/snapshot-streams.js";
+import { SnapshotTransfers } from "../../src/network/raft/snapshot-transfers.js";
 import { raftProtocol } from "../../src/network/raft/transport-peer-network.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
@@ -63,7 +60,13 @@ async function dial(world: World, identity: PeerIdentity, id: number) {
   const { transport, clock, scheduler, random, fileSystem } = createHost(world, identity);
   const connection = await world.runUntilSettled(transport.connect(address(id)));
   const rpc = createRpc({ clock, scheduler }).client(connection);
-  return { connection, rpc, lane: createShippingLane({ clock, scheduler, random, fileSystem }) };
+  return {
+    connection,
+    clock,
+    scheduler,
+    rpc,
+    lane: createShippingLane({ clock, scheduler, random, fileSystem }),
+  };
 }
 
 /** Starts a cluster in which node 4 is a learner, and node 5 was one. Neither is running. */
@@ -379,17 +382,15 @@ describe("a removed node", () => {
 describe("Raft traffic", () => {
   /** Sends `target` a heartbeat and a snapshot of a later term. Returns the snapshot's outcome. */
   async function claimLeadership(world: World, peer: PeerIdentity, target: Node) {
-    const { connection } = await dial(world, peer, target.id);
+    const { connection, clock, scheduler } = await dial(world, peer, target.id);
+    const { logger } = createRecordingLogger();
     const envelope = { group: 0, from: peer.nodeId ?? 4, to: target.id, term: 100 };
     const heartbeat = { ...envelope, type: "Heartbeat", commitIndex: 0, readRound: 0 } as const;
     const stream = connection.openStream(raftProtocol, { unidirectional: true });
     for (const chunk of addLengthPrefix(encodeMessages([heartbeat]))) stream.write(chunk);
     const configuration = { ...emptyConfiguration, voters: [envelope.from, target.id].sort() };
     const snapshot = { index: 1, term: 1, configuration };
-    const sent = new SnapshotStreams(
-      snapshotStreamDefaults,
-      createRecordingLogger().logger,
-    ).sendSnapshot(
+    const sent = new SnapshotTransfers({ clock, scheduler, logger }, async () => undefined).send(
       connection,
       { ...envelope, type: "InstallSnapshot", snapshot },
       Readable.from([]),

@@ -79,7 +79,7 @@ export class TestPeer {
     this.#network = new TransportPeerNetwork(
       (peer) => this.#peers.connectionTo(peer),
       limits,
-      noopLogger,
+      linkDependencies,
     );
     this.#network.attach(0, {
       receive: (from, messages) => {

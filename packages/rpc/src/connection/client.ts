@@ -15,7 +15,6 @@ import {
   frameTypes,
   headerBytes,
   noBytes,
-  rpcProtocol,
   timeoutFieldBytes,
 } from "../frames/frame-format.js";
 import { encodeMetadata, type RpcMetadata } from "../frames/metadata.js";
@@ -365,7 +364,7 @@ export class ConnectionClient implements RpcClient {
     try {
       this.#stream = new ClientStream(
         this.#endpoint,
-        this.connection.openStream(rpcProtocol),
+        this.connection.openStream(this.#endpoint.protocol),
         this.peer.name,
         this,
       );

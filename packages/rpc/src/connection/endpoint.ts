@@ -12,4 +12,5 @@ export interface Endpoint {
   readonly counters: RpcCounters;
   readonly deadlines: DeadlineQueue;
   readonly priorityMethods: readonly string[];
+  readonly protocol: string;
 }

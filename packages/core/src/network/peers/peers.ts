@@ -1,8 +1,7 @@
 import type { Connection, NodeId, Stream, Timer } from "@octopii/interfaces";
 import type { Rpc } from "@octopii/rpc";
 import type { Member } from "../../types/node-options.js";
-import { snapshotProtocol } from "../raft/snapshot-streams.js";
-import { raftProtocol, type TransportPeerNetwork } from "../raft/transport-peer-network.js";
+import type { TransportPeerNetwork } from "../raft/transport-peer-network.js";
 import type { BackoffOptions } from "./backoff.js";
 import { acceptHandshake, type Handshake, linkProtocol } from "./handshake.js";
 import type { HandshakeError, KnownPeers } from "./known-peers.js";
@@ -142,11 +141,7 @@ export class Peers {
   }
 
   #routeStream(stream: Stream, connection: Connection): void {
-    if (this.#network !== null && !this.#isForeign(connection)) {
-      if (stream.protocol === raftProtocol) return this.#network.accept(stream, connection);
-      if (stream.protocol === snapshotProtocol)
-        return this.#network.acceptSnapshot(stream, connection);
-    }
+    if (!this.#isForeign(connection) && this.#network?.acceptStream(stream, connection)) return;
     if (this.#rpc.acceptStream(stream, connection)) return;
     this.#dependencies.logger.warn(
       { peer: connection.peer.name, protocol: stream.protocol },

@@ -9,8 +9,8 @@ import {
   type PeerNetwork,
   type PeerReceiver,
 } from "@octopii/raft";
-import { FrameWriter } from "../framing/frame-writer.js";
-import { SnapshotStreams, snapshotStreamDefaults } from "./snapshot-streams.js";
+import { FrameWriter } from "./frame-writer.js";
+import { type SnapshotTransferDependencies, SnapshotTransfers } from "./snapshot-transfers.js";
 
 /** The protocol name and version of streams that carry Raft messages. */
 export const raftProtocol = "octopii/raft/1";
@@ -60,7 +60,7 @@ class PeerStreams {
 /**
  * Carries Raft messages over transport connections, on two streams per peer. One is for messages
  * with entries, which must stay in order. The other is for the rest, so that a heartbeat never
- * waits behind a large append. Each snapshot uses its own stream.
+ * waits behind a large append. Snapshots use a third stream.
  */
 export class TransportPeerNetwork implements PeerNetwork {
   readonly #connectionTo: (peer: NodeId) => Connection | null;
@@ -68,18 +68,23 @@ export class TransportPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #receivers = new Map<GroupId, PeerReceiver>();
   readonly #streams = new Map<NodeId, PeerStreams>();
-  readonly #snapshots: SnapshotStreams;
+  readonly #snapshots: SnapshotTransfers;
 
   /** @param connectionTo - Returns the connection to a peer, or starts dialing and returns null. */
   constructor(
     connectionTo: (peer: NodeId) => Connection | null,
     limits: PeerNetworkLimits,
-    logger: Logger,
+    dependencies: SnapshotTransferDependencies,
   ) {
     this.#connectionTo = connectionTo;
     this.#limits = limits;
-    this.#logger = logger;
-    this.#snapshots = new SnapshotStreams(snapshotStreamDefaults, logger);
+    this.#logger = dependencies.logger;
+    this.#snapshots = new SnapshotTransfers(dependencies, async (from, message, chunks) => {
+      const receiver = this.#receivers.get(message.group);
+      if (receiver === undefined)
+        throw new Error(`This node is not a member of group ${message.group}.`);
+      await receiver.receiveSnapshot(from, message, chunks);
+    });
   }
 
   attach(group: GroupId, receiver: PeerReceiver): () => void {
@@ -119,17 +124,7 @@ export class TransportPeerNetwork implements PeerNetwork {
     const connection = this.#connectionTo(to);
     if (connection === null)
       throw new Error(`Cannot send a snapshot: node ${to} is not connected.`);
-    await this.#snapshots.sendSnapshot(connection, message, chunks, signal);
-  }
-
-  /** Handles an incoming `snapshotProtocol` stream. */
-  acceptSnapshot(stream: Stream, connection: Connection): void {
-    this.#snapshots.acceptSnapshot(stream, connection, async (from, message, chunks) => {
-      const receiver = this.#receivers.get(message.group);
-      if (receiver === undefined)
-        throw new Error(`This node is not a member of group ${message.group}.`);
-      await receiver.receiveSnapshot(from, message, chunks);
-    });
+    await this.#snapshots.send(connection, message, chunks, signal);
   }
 
   /**
@@ -141,8 +136,14 @@ export class TransportPeerNetwork implements PeerNetwork {
     this.#reportUnreachable(peer, isRefused);
   }
 
-  /** Handles an incoming {@link raftProtocol} stream. */
-  accept(stream: Stream, connection: Connection): void {
+  /** Takes over a stream that carries Raft messages or snapshots. Returns false for any other. */
+  acceptStream(stream: Stream, connection: Connection): boolean {
+    if (stream.protocol !== raftProtocol) return this.#snapshots.acceptStream(stream, connection);
+    this.#readMessages(stream, connection);
+    return true;
+  }
+
+  #readMessages(stream: Stream, connection: Connection): void {
     const { nodeId, name } = connection.peer;
     if (nodeId === null) return stream.stop(notAMember);
     const reader = new FrameReader(this.#limits.maxFrameBytes);

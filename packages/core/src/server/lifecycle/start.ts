@@ -274,7 +274,7 @@ function openPeers(
     scheduler,
     random: random.fork("reconnect"),
     logger,
-    // Members never start, restart or close at the same moment.
+    // Wait before warning, because members start and close at slightly different times.
     warnAfterMs: 3_000,
   };
   const served: Pick<Rpc, "acceptStream"> = {
@@ -290,7 +290,11 @@ function openPeers(
     maxFrameBytes: maxEntryBytes + maxAppendBytes + envelopeBytes,
     maxQueuedBytes: 2 * maxInflightBytes,
   };
-  const network = new TransportPeerNetwork((peer) => peers.connectionTo(peer), limits, logger);
+  const network = new TransportPeerNetwork(
+    (peer) => peers.connectionTo(peer),
+    limits,
+    dependencies,
+  );
   peers.network = network;
   peers.admit = (connection) => permissions.gate.admit(connection);
   const faulty =

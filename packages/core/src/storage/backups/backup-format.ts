@@ -11,7 +11,7 @@ import type { File } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "@octopii/raft";
 import type { BackupInfo } from "../../types/backup.js";
 import { CoreError } from "../../types/errors.js";
-import type { SnapshotError } from "../../types/snapshot-error.js";
+import type { SnapshotError } from "../snapshots/snapshot-error.js";
 import {
   checksumBytes,
   chunkLengthBytes,

@@ -7,8 +7,8 @@ import type {
   SnapshotStorage,
   SnapshotWriter,
 } from "@octopii/raft";
-import { SnapshotError } from "../../types/snapshot-error.js";
 import { SnapshotDirectory, type SnapshotEntry } from "./snapshot-directory.js";
+import { SnapshotError } from "./snapshot-error.js";
 import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.js";
 import { createSnapshotWriter } from "./snapshot-writer.js";
 

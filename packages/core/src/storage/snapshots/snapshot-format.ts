@@ -7,7 +7,7 @@ import {
   maxConfigurationMembers,
   type SnapshotMetadata,
 } from "@octopii/raft";
-import { corruptionError, unknownVersionError } from "../../types/snapshot-error.js";
+import { corruptionError, unknownVersionError } from "./snapshot-error.js";
 
 /**
  * The snapshot file format, version 1: a header, chunks and a footer. Numbers are little-endian.

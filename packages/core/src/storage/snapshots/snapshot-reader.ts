@@ -1,6 +1,6 @@
 import type { File } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "@octopii/raft";
-import { corruptionError } from "../../types/snapshot-error.js";
+import { corruptionError } from "./snapshot-error.js";
 import {
   bytesEqual,
   checksumBytes,

@@ -7,17 +7,13 @@ import type { CodedError, CodedErrorClass } from "@octopii/interfaces";
  *   modified.
  * - `SNAPSHOT_VERSION_UNKNOWN`: the file at `details.path` was written by another release.
  * - `SNAPSHOT_MISSING`: the snapshot does not exist.
- * - `SNAPSHOT_REJECTED`: the peer rejected the snapshot. The message includes its reason.
- * - `SNAPSHOT_INTERRUPTED`: the stream failed, or the peer sent invalid data.
  */
 export type SnapshotErrorCode =
   | "OCTOPII_CORE_SNAPSHOT_CORRUPT"
   | "OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN"
-  | "OCTOPII_CORE_SNAPSHOT_MISSING"
-  | "OCTOPII_CORE_SNAPSHOT_REJECTED"
-  | "OCTOPII_CORE_SNAPSHOT_INTERRUPTED";
+  | "OCTOPII_CORE_SNAPSHOT_MISSING";
 
-/** A failure to read a snapshot or to transfer it to a peer. */
+/** A failure to read a snapshot. */
 export interface SnapshotError extends CodedError {
   readonly code: SnapshotErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
@@ -43,8 +39,4 @@ export function unknownVersionError(path: string, found: number, known: number):
       version: found,
     },
   });
-}
-
-export function interrupted(message: string): SnapshotError {
-  return new SnapshotError("OCTOPII_CORE_SNAPSHOT_INTERRUPTED", message);
 }

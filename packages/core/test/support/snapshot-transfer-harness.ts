@@ -1,21 +1,16 @@
-import type { Connection, Stream, Transport } from "@octopii/interfaces";
-import type { InstallSnapshot } from "@octopii/raft";
+import type { Connection, Transport } from "@octopii/interfaces";
+import type { InstallSnapshot, PeerReceiver } from "@octopii/raft";
 import {
   createManualTime,
   createMemoryNetwork,
   createMemoryTransport,
   type ManualTime,
 } from "@octopii/testing";
-import {
-  type ReceiveSnapshot,
-  SnapshotStreams,
-  snapshotStreamDefaults,
-} from "../../src/network/raft/snapshot-streams.js";
+import { SnapshotTransfers } from "../../src/network/raft/snapshot-transfers.js";
 import { createMetadata, createWarningLogger } from "./snapshot-harness.js";
 
-/** A stream buffers up to `windowBytes` of unread data and `sendBufferBytes` of unsent data. */
-export const windowBytes: number = 128 * 1024;
-export const sendBufferBytes: number = 96 * 1024;
+/** The flow-control window of a streaming call. */
+export const windowBytes: number = 256 * 1024;
 
 export function createInstallSnapshot(from: number, index = 100): InstallSnapshot {
   return {
@@ -60,6 +55,24 @@ export class Source implements AsyncIterable<Uint8Array> {
   }
 }
 
+/** A source that hangs after its first chunk, until `resume()` is called. */
+export class HangingSource extends Source {
+  readonly resume: () => void;
+
+  constructor() {
+    let resume = (): void => undefined;
+    const resumed = new Promise<void>((resolve) => {
+      resume = resolve;
+    });
+    super(async function* () {
+      yield new Uint8Array(1_000);
+      await resumed;
+      yield new Uint8Array(1_000);
+    });
+    this.resume = resume;
+  }
+}
+
 /** `count` chunks of `bytes` each. */
 export function createSource(count: number, bytes: number): Source {
   const chunk = new Uint8Array(bytes).fill(7);
@@ -69,32 +82,33 @@ export function createSource(count: number, bytes: number): Source {
 }
 
 /** Node 2, which receives snapshots, and its senders, on an in-memory network with manual time. */
-export class SnapshotStreamHarness {
+export class SnapshotTransferHarness {
   readonly time: ManualTime = createManualTime();
   readonly warnings: string[] = [];
-  readonly streams: SnapshotStreams = new SnapshotStreams(
-    snapshotStreamDefaults,
-    createWarningLogger(this.warnings),
+  readonly transfers: SnapshotTransfers = new SnapshotTransfers(
+    {
+      clock: this.time.clock,
+      scheduler: this.time.scheduler,
+      logger: createWarningLogger(this.warnings),
+    },
+    (...snapshot) => this.receive(...snapshot),
   );
   /** Node 2's ends of the connections, in the order in which they were accepted. */
   readonly accepted: Connection[] = [];
-  receive: ReceiveSnapshot = async () => undefined;
-  /** If set, handles incoming streams instead of {@link SnapshotStreams.acceptSnapshot}. */
-  onStream: ((stream: Stream) => void) | null = null;
+  receive: PeerReceiver["receiveSnapshot"] = async () => undefined;
   readonly #network = createMemoryNetwork(this.time.scheduler, this.time.clock);
   #address = "";
 
-  static async open(): Promise<SnapshotStreamHarness> {
-    const harness = new SnapshotStreamHarness();
+  static async open(): Promise<SnapshotTransferHarness> {
+    const harness = new SnapshotTransferHarness();
     const listener = await harness.#transport(2).listen({
       address: "localhost:0",
       onConnection: (connection) => {
         harness.accepted.push(connection);
         connection.onStream = (stream) => {
-          if (harness.onStream !== null) return harness.onStream(stream);
-          harness.streams.acceptSnapshot(stream, connection, (...snapshot) =>
-            harness.receive(...snapshot),
-          );
+          if (harness.transfers.acceptStream(stream, connection)) return;
+          stream.reset(0);
+          stream.stop(0);
         };
       },
     });
@@ -119,7 +133,8 @@ export class SnapshotStreamHarness {
       await this.step();
       // Connection timers are always pending, so detect a hang by their count not changing.
       quiet = this.time.pending === before ? quiet + 1 : 0;
-      if (quiet > 2_000) throw new Error("The promise did not settle: no progress in 2000 steps.");
+      if (quiet > 20_000)
+        throw new Error("The promise did not settle: no progress in 20,000 steps.");
     }
     return work;
   }
@@ -136,10 +151,6 @@ export class SnapshotStreamHarness {
 
   #transport(nodeId: number | null): Transport {
     const identity = { name: `node-${nodeId ?? "client"}`, cluster: "test", nodeId };
-    return createMemoryTransport(this.#network, {
-      identity,
-      streamWindowBytes: windowBytes,
-      sendBufferBytes,
-    });
+    return createMemoryTransport(this.#network, { identity });
   }
 }

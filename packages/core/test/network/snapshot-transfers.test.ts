@@ -1,3 +1,4 @@
+import type { Connection } from "@octopii/interfaces";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { captureError } from "../support/promises.js";
@@ -5,14 +6,14 @@ import { createContent, digest, digestChunks } from "../support/snapshot-harness
 import {
   createInstallSnapshot,
   createSource,
-  SnapshotStreamHarness,
+  HangingSource,
+  SnapshotTransferHarness,
   Source,
-  sendBufferBytes,
   windowBytes,
-} from "../support/snapshot-stream-harness.js";
+} from "../support/snapshot-transfer-harness.js";
 
 const neverAborted = new AbortController().signal;
-const interrupted = { code: "OCTOPII_CORE_SNAPSHOT_INTERRUPTED" };
+const cancelled = { status: "CANCELLED" };
 const frameBytes = 64 * 1024;
 
 /** Creates a promise that resolves when `open()` is called. */
@@ -24,12 +25,24 @@ function createGate(): { readonly opened: Promise<void>; open: () => void } {
   return { opened, open: () => open() };
 }
 
+/** Checks that the next snapshot is accepted, and that no transfer has left a stream behind. */
+async function expectReusable(harness: SnapshotTransferHarness, connection: Connection) {
+  harness.receive = async (_from, _message, incoming) => void (await digestChunks(incoming));
+  const source = createSource(2, 1_000);
+  await harness.settle(
+    harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted),
+  );
+  expect([connection.stats().openStreams, harness.accepted[0]?.stats().openStreams]).toEqual([
+    1, 1,
+  ]);
+}
+
 describe("a snapshot transfer", () => {
   it("delivers the message and the data for any chunk sizes", async () => {
     const property = fc.asyncProperty(
       fc.array(fc.integer({ min: 0, max: 200_000 }), { maxLength: 5 }),
       async (lengths) => {
-        const harness = await SnapshotStreamHarness.open();
+        const harness = await SnapshotTransferHarness.open();
         const connection = await harness.connect();
         const chunks = lengths.map((length, at) => createContent(length, at));
         const taken: unknown[] = [];
@@ -40,14 +53,12 @@ describe("a snapshot transfer", () => {
           yield* chunks;
         });
         await harness.settle(
-          harness.streams.sendSnapshot(connection, createInstallSnapshot(1), source, neverAborted),
+          harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted),
         );
         expect(taken).toEqual([1, createInstallSnapshot(1), digest(Buffer.concat(chunks))]);
         expect([source.finished, source.returned]).toEqual([true, 0]);
         await harness.runPending();
-        expect([connection.stats().openStreams, harness.accepted[0]?.stats().openStreams]).toEqual([
-          0, 0,
-        ]);
+        await expectReusable(harness, connection);
         expect(harness.warnings).toEqual([]);
       },
     );
@@ -55,20 +66,15 @@ describe("a snapshot transfer", () => {
   });
 
   it("resolves only after the receiver has stored the snapshot", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     const stored = createGate();
     harness.receive = async (_from, _message, incoming) => {
       await digestChunks(incoming);
       await stored.opened;
     };
     let isAcknowledged = false;
-    const sent = harness.streams
-      .sendSnapshot(
-        await harness.connect(),
-        createInstallSnapshot(1),
-        createSource(2, 1_000),
-        neverAborted,
-      )
+    const sent = harness.transfers
+      .send(await harness.connect(), createInstallSnapshot(1), createSource(2, 1_000), neverAborted)
       .then(() => {
         isAcknowledged = true;
       });
@@ -79,7 +85,7 @@ describe("a snapshot transfer", () => {
   });
 
   it("applies back-pressure, so that the data in flight is bounded", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     const source = createSource(400, 50_000);
     let receivedBytes = 0;
     let maxInFlightBytes = 0;
@@ -93,12 +99,7 @@ describe("a snapshot transfer", () => {
       }
     };
     const connection = await harness.connect();
-    const sent = harness.streams.sendSnapshot(
-      connection,
-      createInstallSnapshot(1),
-      source,
-      neverAborted,
-    );
+    const sent = harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted);
     await harness.runPending();
     expect(receivedBytes).toBe(50_000);
     const stalled = source.pulledBytes;
@@ -112,15 +113,13 @@ describe("a snapshot transfer", () => {
     resumeCallbacks.shift()?.();
     expect(await harness.settle(isDone)).toBe(true);
     expect(receivedBytes).toBe(20_000_000);
-    // The flow-control window, the send buffer, one frame on each side, and the last chunk pulled.
-    expect(maxInFlightBytes).toBeLessThanOrEqual(
-      windowBytes + sendBufferBytes + 2 * frameBytes + 50_000,
-    );
-    expect(connection.stats().openStreams).toBe(0);
+    // The flow-control window, one frame on each side, and the last chunk pulled.
+    expect(maxInFlightBytes).toBeLessThanOrEqual(windowBytes + 2 * frameBytes + 50_000);
+    await expectReusable(harness, connection);
   });
 
   it("sends 128 MiB with bounded memory", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     const source = createSource(512, 256 * 1024);
     let receivedBytes = 0;
     let maxInFlightBytes = 0;
@@ -131,7 +130,7 @@ describe("a snapshot transfer", () => {
       }
     };
     await harness.settle(
-      harness.streams.sendSnapshot(
+      harness.transfers.send(
         await harness.connect(),
         createInstallSnapshot(1),
         source,
@@ -139,30 +138,26 @@ describe("a snapshot transfer", () => {
       ),
     );
     expect(receivedBytes).toBe(128 * 1024 * 1024);
-    expect(maxInFlightBytes).toBeLessThanOrEqual(
-      windowBytes + sendBufferBytes + 2 * frameBytes + 256 * 1024,
-    );
+    expect(maxInFlightBytes).toBeLessThanOrEqual(windowBytes + 2 * frameBytes + 256 * 1024);
   });
 
   it("succeeds early if the receiver does not need the data", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     const source = createSource(1_000, 100_000);
     const connection = await harness.connect();
     await harness.settle(
-      harness.streams.sendSnapshot(connection, createInstallSnapshot(1), source, neverAborted),
+      harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted),
     );
     expect(source.pulledBytes).toBeLessThan(1_000_000);
     expect(source.returned).toBe(1);
     await harness.runPending();
-    expect([connection.stats().openStreams, harness.accepted[0]?.stats().openStreams]).toEqual([
-      0, 0,
-    ]);
+    await expectReusable(harness, connection);
   });
 });
 
 describe("a rejected snapshot transfer", () => {
-  it.each([0, 3])("reports the reason and closes after %i chunks", async (takes) => {
-    const harness = await SnapshotStreamHarness.open();
+  it.each([0, 3])("reports the reason after %i chunks", async (takes) => {
+    const harness = await SnapshotTransferHarness.open();
     harness.receive = async (_from, _message, incoming) => {
       let taken = 0;
       for await (const _ of incoming) if (++taken > takes) break;
@@ -172,32 +167,26 @@ describe("a rejected snapshot transfer", () => {
     const connection = await harness.connect();
     const error = await harness.settle(
       captureError(
-        harness.streams.sendSnapshot(connection, createInstallSnapshot(1), source, neverAborted),
+        harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted),
       ),
     );
     expect(error).toMatchObject({
-      code: "OCTOPII_CORE_SNAPSHOT_REJECTED",
-      message: "node-2 rejected the snapshot: the disk is full",
+      message: "node-2 did not accept the snapshot: the disk is full",
     });
     expect(source.returned).toBe(1);
     expect(source.pulledBytes).toBeLessThan(1_500_000);
     await harness.runPending();
-    expect([connection.stats().openStreams, harness.accepted[0]?.stats().openStreams]).toEqual([
-      0, 0,
-    ]);
+    await expectReusable(harness, connection);
     expect(harness.warnings).toHaveLength(1);
   });
 
   it("fails immediately even if the source hangs", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     harness.receive = () => Promise.reject(new Error("not now"));
-    const source = new Source(async function* () {
-      await new Promise(() => undefined);
-      yield new Uint8Array(0);
-    });
+    const source = new HangingSource();
     const error = await harness.settle(
       captureError(
-        harness.streams.sendSnapshot(
+        harness.transfers.send(
           await harness.connect(),
           createInstallSnapshot(1),
           source,
@@ -205,17 +194,19 @@ describe("a rejected snapshot transfer", () => {
         ),
       ),
     );
-    expect(error).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_REJECTED" });
+    expect(error).toMatchObject({ message: "node-2 did not accept the snapshot: not now" });
+    source.resume();
+    await harness.runPending();
     expect(source.returned).toBe(1);
   });
 
   it("strips control characters from the reason and truncates it", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     harness.receive = () =>
       Promise.reject(new Error(`x\r\n2030-01-01 info \u001b[2J\u2028${"y".repeat(100_000)}`));
     const error = (await harness.settle(
       captureError(
-        harness.streams.sendSnapshot(
+        harness.transfers.send(
           await harness.connect(),
           createInstallSnapshot(1),
           createSource(1, 1),
@@ -227,8 +218,8 @@ describe("a rejected snapshot transfer", () => {
     expect(error.message.length).toBeLessThan(1_000);
   });
 
-  it("rejects a second concurrent snapshot from the same peer only", async () => {
-    const harness = await SnapshotStreamHarness.open();
+  it("limits the concurrent snapshots of each peer", async () => {
+    const harness = await SnapshotTransferHarness.open();
     const rest = createGate();
     harness.receive = async (_from, _message, incoming) => {
       await digestChunks(incoming);
@@ -237,33 +228,33 @@ describe("a rejected snapshot transfer", () => {
     const [one, three] = [await harness.connect(1), await harness.connect(3)];
     const send = (connection: typeof one, from: number): Promise<unknown> =>
       captureError(
-        harness.streams.sendSnapshot(
+        harness.transfers.send(
           connection,
           createInstallSnapshot(from),
           createSource(3, 1_000),
           neverAborted,
         ),
       );
-    const first = send(one, 1);
+    const running = [send(one, 1), send(one, 1)];
     await harness.runPending();
     expect(await harness.settle(send(one, 1))).toMatchObject({
-      code: "OCTOPII_CORE_SNAPSHOT_REJECTED",
+      message: expect.stringContaining("overloaded"),
     });
     const other = send(three, 3);
     await harness.runPending();
     rest.open();
     expect([
-      await harness.settle(first),
+      ...(await harness.settle(Promise.all(running))),
       await harness.settle(other),
       await harness.settle(send(one, 1)),
-    ]).toEqual([null, null, null]);
+    ]).toEqual([null, null, null, null]);
   });
 
-  it("rejects a sender that is not a member", async () => {
-    const harness = await SnapshotStreamHarness.open();
+  it("rejects a sender that is not a node", async () => {
+    const harness = await SnapshotTransferHarness.open();
     const error = await harness.settle(
       captureError(
-        harness.streams.sendSnapshot(
+        harness.transfers.send(
           await harness.connect(null),
           createInstallSnapshot(1),
           createSource(1, 1),
@@ -272,7 +263,7 @@ describe("a rejected snapshot transfer", () => {
       ),
     );
     expect(error).toMatchObject({
-      message: "node-2 rejected the snapshot: only members may send snapshots.",
+      message: expect.stringMatching(/^node-2 did not accept the snapshot/),
     });
   });
 });
@@ -281,7 +272,7 @@ describe("an interrupted snapshot transfer", () => {
   it.each(["sender", "receiver"] as const)(
     "fails on both sides when the %s closes the connection",
     async (closer) => {
-      const harness = await SnapshotStreamHarness.open();
+      const harness = await SnapshotTransferHarness.open();
       const connection = await harness.connect();
       let received: unknown = null;
       let receivedBytes = 0;
@@ -301,23 +292,20 @@ describe("an interrupted snapshot transfer", () => {
       expect(
         await harness.settle(
           captureError(
-            harness.streams.sendSnapshot(
-              connection,
-              createInstallSnapshot(1),
-              source,
-              neverAborted,
-            ),
+            harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted),
           ),
         ),
-      ).toMatchObject(interrupted);
+      ).toMatchObject({
+        message: expect.stringMatching(/^node-2 did not accept the snapshot: .*closed/),
+      });
       await harness.runPending();
-      expect(received).toMatchObject(interrupted);
+      expect(received).toMatchObject(cancelled);
       expect(source.returned).toBe(1);
       expect(receivedBytes).toBeLessThan(2_000_000);
       // The peer can try again.
       harness.receive = async (_from, _message, incoming) => void (await digestChunks(incoming));
       await harness.settle(
-        harness.streams.sendSnapshot(
+        harness.transfers.send(
           await harness.connect(),
           createInstallSnapshot(1),
           createSource(3, 100_000),
@@ -328,7 +316,7 @@ describe("an interrupted snapshot transfer", () => {
   );
 
   it("fails on both sides when the source throws", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     let received: unknown = null;
     harness.receive = async (_from, _message, incoming) => {
       received = await captureError(digestChunks(incoming));
@@ -341,28 +329,26 @@ describe("an interrupted snapshot transfer", () => {
     const connection = await harness.connect();
     const error = await harness.settle(
       captureError(
-        harness.streams.sendSnapshot(connection, createInstallSnapshot(1), source, neverAborted),
+        harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted),
       ),
     );
     expect(error).toMatchObject({ message: "the file is corrupt" });
     await harness.runPending();
-    expect(received).toMatchObject(interrupted);
-    expect([connection.stats().openStreams, harness.accepted[0]?.stats().openStreams]).toEqual([
-      0, 0,
-    ]);
+    expect(received).toMatchObject(cancelled);
+    await expectReusable(harness, connection);
   });
 
   it("fails without reading the source if the connection is closed", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     const connection = await harness.connect();
     connection.close(0, "bye");
     const source = createSource(1, 1);
     expect(
       await captureError(
-        harness.streams.sendSnapshot(connection, createInstallSnapshot(1), source, neverAborted),
+        harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted),
       ),
     ).toMatchObject({
-      code: "OCTOPII_TESTING_CLOSED",
+      message: expect.stringContaining("closed"),
     });
     expect(source.pulledBytes).toBe(0);
   });
@@ -377,11 +363,7 @@ describe("an aborted snapshot transfer", () => {
   ): Promise<void> => {
     for await (const _ of incoming) await new Promise(() => undefined);
   };
-  const hanging = (): Source =>
-    new Source(async function* () {
-      yield createContent(1_000);
-      await new Promise(() => undefined);
-    });
+  const hanging = (): HangingSource => new HangingSource();
   const hangingAtTheEnd = async (
     _from: unknown,
     _message: unknown,
@@ -403,37 +385,31 @@ describe("an aborted snapshot transfer", () => {
     ["waits for its source", draining, hanging, 1],
     ["waits for the response", hangingAtTheEnd, () => createSource(2, 1_000), 0],
   ] as const)(
-    "rejects with the abort reason and closes the stream while it %s",
+    "rejects with the abort reason while it %s",
     async (_what, receive, source, returned) => {
-      const harness = await SnapshotStreamHarness.open();
+      const harness = await SnapshotTransferHarness.open();
       harness.receive = receive;
       const connection = await harness.connect();
       const controller = new AbortController();
       const chunks = source();
       const sent = captureError(
-        harness.streams.sendSnapshot(
-          connection,
-          createInstallSnapshot(1),
-          chunks,
-          controller.signal,
-        ),
+        harness.transfers.send(connection, createInstallSnapshot(1), chunks, controller.signal),
       );
       await harness.runPending();
       controller.abort(reason);
       expect(await harness.settle(sent)).toBe(reason);
-      expect(chunks.returned).toBe(returned);
+      if (chunks instanceof HangingSource) chunks.resume();
       await harness.runPending();
-      expect([connection.stats().openStreams, harness.accepted[0]?.stats().openStreams]).toEqual([
-        0, 0,
-      ]);
+      expect(chunks.returned).toBe(returned);
+      await expectReusable(harness, connection);
     },
   );
 
   it("opens no stream if the signal is already aborted", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     const connection = await harness.connect();
     const source = createSource(1, 1);
-    const sent = harness.streams.sendSnapshot(
+    const sent = harness.transfers.send(
       connection,
       createInstallSnapshot(1),
       source,
@@ -444,7 +420,7 @@ describe("an aborted snapshot transfer", () => {
   });
 
   it("makes the receiver's iterator throw", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     let received: unknown = null;
     harness.receive = async (_from, _message, incoming) => {
       received = await captureError(digestChunks(incoming));
@@ -452,7 +428,7 @@ describe("an aborted snapshot transfer", () => {
     };
     const controller = new AbortController();
     const sent = captureError(
-      harness.streams.sendSnapshot(
+      harness.transfers.send(
         await harness.connect(),
         createInstallSnapshot(1),
         hanging(),
@@ -464,11 +440,11 @@ describe("an aborted snapshot transfer", () => {
     controller.abort(reason);
     await harness.settle(sent);
     await harness.runPending();
-    expect(received).toMatchObject(interrupted);
+    expect(received).toMatchObject(cancelled);
   });
 
   it("rejects the sender and the pending read when the receiver times out", async () => {
-    const harness = await SnapshotStreamHarness.open();
+    const harness = await SnapshotTransferHarness.open();
     const timeout = createGate();
     let pending: Promise<unknown> = Promise.resolve();
     harness.receive = async (_from, _message, incoming) => {
@@ -481,7 +457,7 @@ describe("an aborted snapshot transfer", () => {
     };
     const source = hanging();
     const sent = captureError(
-      harness.streams.sendSnapshot(
+      harness.transfers.send(
         await harness.connect(),
         createInstallSnapshot(1),
         source,
@@ -491,9 +467,11 @@ describe("an aborted snapshot transfer", () => {
     await harness.runPending();
     timeout.open();
     expect(await harness.settle(sent)).toMatchObject({
-      message: "node-2 rejected the snapshot: No progress for 30000 ms.",
+      message: "node-2 did not accept the snapshot: No progress for 30000 ms.",
     });
-    expect(await harness.settle(pending)).toMatchObject(interrupted);
+    expect(await harness.settle(pending)).toMatchObject(cancelled);
+    source.resume();
+    await harness.runPending();
     expect(source.returned).toBe(1);
   });
 });
