@@ -3,6 +3,7 @@
  * and accepts any identity that a peer claims. Use it to learn the transport contract, or on a
  * network that is secured by other means.
  */
+
 import {
   type AddressInfo,
   createServer,
@@ -11,7 +12,15 @@ import {
   type Socket,
 } from "node:net";
 import type * as octopii from "@octopii/interfaces";
-import { checkCode, headerBytes, kinds, later, maxFrameBytes, uint32 } from "./protocol.js";
+import {
+  checkCode,
+  createError,
+  headerBytes,
+  kinds,
+  later,
+  maxFrameBytes,
+  uint32,
+} from "./protocol.js";
 import { LinkStream } from "./stream.js";
 
 export interface InsecureTransportOptions {
@@ -62,7 +71,8 @@ class InsecureTransport implements octopii.Transport {
   }
 
   async listen({ address, onConnection }: octopii.ListenOptions): Promise<octopii.Listener> {
-    if (this.#closing !== null) throw new Error("The transport is closed. Create a new one.");
+    if (this.#closing !== null)
+      throw createError("OCTOPII_TRANSPORT_CLOSED", "The transport is closed. Create a new one.");
     const server = createServer({ noDelay: true }, (socket) => {
       const link = this.#link(socket, false);
       // The listener sees a connection only after a successful handshake.
@@ -71,7 +81,13 @@ class InsecureTransport implements octopii.Transport {
     server.maxConnections = 1_024;
     const { host, port } = parseAddress(address);
     await new Promise<void>((resolve, reject) => {
-      server.on("error", (cause) => reject(new Error(`Cannot listen on ${address}.`, { cause })));
+      server.on("error", (cause) => {
+        const isInUse = (cause as NodeJS.ErrnoException).code === "EADDRINUSE";
+        const code = isInUse
+          ? "OCTOPII_TRANSPORT_ADDRESS_IN_USE"
+          : "OCTOPII_TRANSPORT_INVALID_CONFIGURATION";
+        reject(createError(code, `Cannot listen on ${address}.`, { cause }));
+      });
       server.listen(port, host, resolve);
     });
     this.#servers.add(server);
@@ -85,14 +101,21 @@ class InsecureTransport implements octopii.Transport {
     address: string,
     { signal, timeoutMs = this.#settings.idleTimeoutMs }: octopii.ConnectOptions = {},
   ): Promise<octopii.Connection> {
-    if (this.#closing !== null) throw new Error("The transport is closed. Create a new one.");
+    if (this.#closing !== null)
+      throw createError("OCTOPII_TRANSPORT_CLOSED", "The transport is closed. Create a new one.");
     signal?.throwIfAborted();
     const link = this.#link(netConnect({ ...parseAddress(address), noDelay: true }), true);
     const onAbort = (): void => link.fail(signal?.reason);
     // `setTimeout` fires immediately for delays that overflow 32 bits.
     const waitMs = Math.min(timeoutMs, 2 ** 31 - 1);
     const timer = setTimeout(
-      () => link.fail(new Error(`${address} did not respond within ${waitMs} ms.`)),
+      () =>
+        link.fail(
+          createError(
+            "OCTOPII_TRANSPORT_UNREACHABLE",
+            `${address} did not respond within ${waitMs} ms.`,
+          ),
+        ),
       waitMs,
     );
     signal?.addEventListener("abort", onAbort, { once: true });
@@ -156,10 +179,10 @@ class Link implements octopii.Connection {
     this.ready.catch(() => undefined);
     this.socketClosed = new Promise((resolve) => socket.once("close", resolve));
     socket.on("data", (chunk: Buffer) => this.#handleChunk(chunk));
-    socket.on("error", (error) => this.#handleSocketError(error.message));
+    socket.on("error", (error) => this.#handleSocketError(error.message, error));
     socket.on("close", () => this.#handleSocketError("the peer closed the socket"));
     this.#handshakeTimer = setTimeout(
-      () => this.fail(new Error("The handshake timed out.")),
+      () => this.fail(createError("OCTOPII_TRANSPORT_UNREACHABLE", "The handshake timed out.")),
       settings.idleTimeoutMs,
     );
     this.#keepAliveTimer = setInterval(
@@ -175,9 +198,13 @@ class Link implements octopii.Connection {
   ): octopii.Stream {
     if (!/^[\x20-\x7e]{1,64}$/.test(protocol))
       throw new RangeError("The protocol name must be 1 to 64 printable ASCII characters.");
-    if (this.#state !== "open") throw new Error("The connection is closed.");
+    if (this.#state !== "open")
+      throw createError("OCTOPII_TRANSPORT_CLOSED", "The connection is closed.");
     if (this.streams.size >= maxStreams)
-      throw new Error(`The limit of ${maxStreams} open streams is reached.`);
+      throw createError(
+        "OCTOPII_TRANSPORT_LIMIT_EXCEEDED",
+        `The limit of ${maxStreams} open streams is reached.`,
+      );
     const stream = new LinkStream(this, this.#nextId, protocol, {
       writes: true,
       reads: !unidirectional,
@@ -201,7 +228,9 @@ class Link implements octopii.Connection {
         0,
         Buffer.concat([uint32(code), Buffer.from(reason).subarray(0, 512)]),
       );
-    this.#ready.reject(new Error(`The connection was closed: ${reason}.`));
+    this.#ready.reject(
+      createError("OCTOPII_TRANSPORT_CLOSED", `The connection was closed: ${reason}.`),
+    );
     this.#end({ by: "local", code, reason });
   }
 
@@ -271,7 +300,12 @@ class Link implements octopii.Connection {
       return this.#opened();
     const claimed = kind === kinds.hello && theirVersion === version ? decode(payload) : null;
     if (claimed === null)
-      return this.fail(new Error(`The peer does not support protocol version ${version}.`));
+      return this.fail(
+        createError(
+          "OCTOPII_TRANSPORT_HANDSHAKE_FAILED",
+          `The peer does not support protocol version ${version}.`,
+        ),
+      );
     const verdict = this.#settings.insecureIdentify(claimed);
     if (!verdict.accepted) {
       this.send(kinds.reject, 0, Buffer.from(verdict.reason).subarray(0, 512));
@@ -323,9 +357,9 @@ class Link implements octopii.Connection {
     );
   }
 
-  #handleSocketError(reason: string): void {
-    if (this.#state === "handshake") this.fail(new Error(`The connection broke: ${reason}.`));
-    else this.#end({ by: "error", code: errorCode, reason });
+  #handleSocketError(reason: string, cause?: NodeJS.ErrnoException): void {
+    if (this.#state !== "handshake") return this.#end({ by: "error", code: errorCode, reason });
+    this.fail(createError(toDialCode(cause), `The connection failed: ${reason}.`, { cause }));
   }
 
   #end(close: octopii.ConnectionClose): void {
@@ -341,6 +375,12 @@ class Link implements octopii.Connection {
     if (close.by !== "local") this.#socket.destroySoon();
     later(() => this.#closed.resolve(close));
   }
+}
+
+function toDialCode(cause: NodeJS.ErrnoException | undefined): octopii.TransportErrorCode {
+  if (cause?.syscall === "connect") return "OCTOPII_TRANSPORT_CONNECT_REFUSED";
+  if (cause?.syscall === "getaddrinfo") return "OCTOPII_TRANSPORT_UNREACHABLE";
+  return "OCTOPII_TRANSPORT_HANDSHAKE_FAILED";
 }
 
 function sameCluster(
@@ -360,7 +400,9 @@ function sameCluster(
 function createRejectionError(rejection: octopii.IdentityRejection): Error {
   const summary =
     rejection.by === "local" ? "This side rejected the peer" : "The peer rejected this side";
-  return Object.assign(new Error(`${summary}: ${rejection.reason}.`), { details: { rejection } });
+  return createError("OCTOPII_TRANSPORT_PEER_REJECTED", `${summary}: ${rejection.reason}.`, {
+    details: { rejection },
+  });
 }
 
 const encode = (identity: octopii.PeerIdentity): Buffer => Buffer.from(JSON.stringify(identity));
@@ -380,6 +422,11 @@ function decode(payload: Buffer): octopii.PeerIdentity | null {
 }
 
 function parseAddress(address: string): { host: string; port: number } {
+  if (!URL.canParse(`tcp://${address}`))
+    throw createError(
+      "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
+      `Invalid address "${address}". Use host:port.`,
+    );
   const { hostname, port } = new URL(`tcp://${address}`);
   return { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port) };
 }

@@ -1,3 +1,5 @@
+import type { CodedErrorOptions, TransportError, TransportErrorCode } from "@octopii/interfaces";
+
 /** The wire format, and helpers that connections and streams share. */
 
 /**
@@ -30,4 +32,13 @@ export const later = (callback: () => void): void => void setImmediate(callback)
 export function checkCode(code: number): void {
   if (!Number.isInteger(code) || code < 0 || code > 0xffff_ffff)
     throw new RangeError(`The code must be an integer from 0 to 2^32 - 1, but it is ${code}.`);
+}
+
+/** Creates an error with one of the codes that all transports share. */
+export function createError(
+  code: TransportErrorCode,
+  message: string,
+  options: Pick<CodedErrorOptions, "cause" | "details"> = {},
+): TransportError {
+  return Object.assign(new Error(message), { code }, options);
 }

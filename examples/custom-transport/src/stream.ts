@@ -1,5 +1,5 @@
 import type * as octopii from "@octopii/interfaces";
-import { checkCode, kinds, later, maxFrameBytes, uint32 } from "./protocol.js";
+import { checkCode, createError, kinds, later, maxFrameBytes, uint32 } from "./protocol.js";
 
 /**
  * The flow control window of each stream direction. Also the send buffer size at which `write`
@@ -62,7 +62,7 @@ export class LinkStream implements octopii.Stream {
     if (!(bytes instanceof Uint8Array))
       throw new TypeError("write() requires a Uint8Array. Encode text with TextEncoder.");
     if (!this.#writes || this.#ending) {
-      throw Object.assign(new Error("The stream is closed for writing."), {
+      throw createError("OCTOPII_TRANSPORT_CLOSED", "The stream is closed for writing.", {
         details: { error: this.#writeError },
       });
     }
@@ -70,7 +70,10 @@ export class LinkStream implements octopii.Stream {
       this.#waitingBytes + bytes.length > maxSendBufferBytes &&
       this.#waitingBytes > windowBytes
     ) {
-      throw new Error("The send buffer is full. Wait for onDrain after write() returns false.");
+      throw createError(
+        "OCTOPII_TRANSPORT_LIMIT_EXCEEDED",
+        "The send buffer is full. Wait for onDrain after write() returns false.",
+      );
     }
     if (bytes.length > 0) this.#outbox.push(bytes);
     this.#waitingBytes += bytes.length;

@@ -37,7 +37,6 @@ export {
   getMessageWithCause,
 } from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
-export { getIdentityRejection } from "./identity-rejection.js";
 export { adaptLogger, createDefaultLogger, formatLogLine, noopLogger } from "./logger.js";
 export { mergeOptions } from "./merge-options.js";
 export {
@@ -64,3 +63,4 @@ export { PendingWork } from "./pending-work.js";
 export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
 export { getParentDirectory, sanitizeText } from "./text.js";
+export { getIdentityRejection, hasTransportCode, TransportError } from "./transport-error.js";

@@ -41,6 +41,8 @@ export type {
   StreamClose,
   TlsCredentials,
   Transport,
+  TransportError,
+  TransportErrorCode,
 } from "./transport.js";
 export type {
   ResolvedHost,

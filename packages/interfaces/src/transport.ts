@@ -1,3 +1,4 @@
+import type { CodedError } from "./errors.js";
 import type { NodeId } from "./node-id.js";
 
 /** The role in a client's certificate. Each role has the rights of the roles after it. */
@@ -63,12 +64,40 @@ export interface TlsCredentials {
   readonly authorities: string;
 }
 
-/** Provides authenticated connections, each of which multiplexes independent byte streams. */
+/**
+ * The error codes of every {@link Transport}, each prefixed with `OCTOPII_TRANSPORT_`:
+ * - `INVALID_CONFIGURATION`: the address or the credentials are unusable, or the transport does not
+ *   run on this platform. Retrying does not help.
+ * - `ADDRESS_IN_USE`: another socket is bound to the address. `cause.code` is `EADDRINUSE`.
+ * - `CONNECT_REFUSED`: the network reported that the port is closed or the host has no route.
+ *   `cause.code` is `ECONNREFUSED` for a closed port.
+ * - `UNREACHABLE`: the host name did not resolve, or the peer did not respond in time.
+ * - `HANDSHAKE_FAILED`: the peer responded, but is incompatible or closed the connection.
+ * - `PEER_REJECTED`: one side rejected the other's identity. See `details.rejection`.
+ * - `CLOSED`: the transport, the connection or the stream's sending side is closed.
+ * - `LIMIT_EXCEEDED`: there are too many connections, waiting streams or unsent bytes.
+ */
+export type TransportErrorCode =
+  | "OCTOPII_TRANSPORT_INVALID_CONFIGURATION"
+  | "OCTOPII_TRANSPORT_ADDRESS_IN_USE"
+  | "OCTOPII_TRANSPORT_CONNECT_REFUSED"
+  | "OCTOPII_TRANSPORT_UNREACHABLE"
+  | "OCTOPII_TRANSPORT_HANDSHAKE_FAILED"
+  | "OCTOPII_TRANSPORT_PEER_REJECTED"
+  | "OCTOPII_TRANSPORT_CLOSED"
+  | "OCTOPII_TRANSPORT_LIMIT_EXCEEDED";
+
+/** An expected failure of a {@link Transport}, or of one of its connections or streams. */
+export interface TransportError extends CodedError {
+  readonly code: TransportErrorCode;
+}
+
+/**
+ * Provides authenticated connections, each of which multiplexes independent byte streams. Expected
+ * failures are {@link TransportError}s.
+ */
 export interface Transport {
-  /**
-   * Starts accepting connections. If the address is in use, rejects with an error whose `cause` has
-   * code `EADDRINUSE`.
-   */
+  /** Starts accepting connections. */
   listen(options: ListenOptions): Promise<Listener>;
   /**
    * Opens a connection. Rejects if the peer is unreachable, authentication fails, the timeout

@@ -1,7 +1,7 @@
 import { defineError, defineErrorGuard } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
-/** The error codes of the simulation and the in-memory transport. */
+/** The error codes of the simulation. */
 export type TestingErrorCode =
   /** Options are invalid. The message lists all problems. */
   | "OCTOPII_TESTING_INVALID_OPTIONS"
@@ -14,25 +14,7 @@ export type TestingErrorCode =
   /** No events remain, and the run has not reached its goal. */
   | "OCTOPII_TESTING_IDLE"
   /** The call is invalid in the current state, for example a second concurrent run. */
-  | "OCTOPII_TESTING_STATE"
-  /** The address is in use. `cause` has the code `EADDRINUSE`. */
-  | "OCTOPII_TESTING_ADDRESS_IN_USE"
-  /** The address is malformed, or does not belong to this host. */
-  | "OCTOPII_TESTING_ADDRESS_INVALID"
-  /** A connection attempt timed out. */
-  | "OCTOPII_TESTING_CONNECT_TIMEOUT"
-  /** A connection attempt was refused. `cause` has the code `ECONNREFUSED`. */
-  | "OCTOPII_TESTING_CONNECT_REFUSED"
-  /** One side rejected the other's identity, or has reached its connection limit. */
-  | "OCTOPII_TESTING_PEER_REJECTED"
-  /** The transport or connection is closed. */
-  | "OCTOPII_TESTING_CLOSED"
-  /** The sending side of the stream has been ended, reset or stopped. */
-  | "OCTOPII_TESTING_STREAM_ENDED"
-  /** The caller kept writing after `write()` returned false. */
-  | "OCTOPII_TESTING_STREAM_OVERRUN"
-  /** Too many streams are waiting for credit from the peer. */
-  | "OCTOPII_TESTING_TOO_MANY_STREAMS";
+  | "OCTOPII_TESTING_STATE";
 
 /** The error of this package. Recognise it with {@link isTestingError}. */
 export interface TestingError extends CodedError {

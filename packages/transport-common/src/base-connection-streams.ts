@@ -1,8 +1,9 @@
+import { TransportError } from "@octopii/common";
 import type { Stream } from "@octopii/interfaces";
 import type { BaseStream } from "./base-stream.js";
 import type { BaseStreamTable } from "./base-stream-table.js";
-import { sharedCodes } from "./close.js";
-import type { CreateError, SharedConfig, TransportContext } from "./context.js";
+import { transportCodes } from "./close.js";
+import type { SharedConfig, TransportContext } from "./context.js";
 
 /** What the streams of a connection need from it. */
 export interface StreamsHost<Config extends SharedConfig = SharedConfig> {
@@ -26,7 +27,6 @@ export abstract class BaseConnectionStreams<
   openCount = 0;
   readonly sendBufferBytes: number;
   readonly maxSendBufferBytes: number;
-  readonly createError: CreateError;
   protected readonly host: Host;
   protected readonly table: Table;
 
@@ -35,7 +35,6 @@ export abstract class BaseConnectionStreams<
     this.table = table;
     this.sendBufferBytes = host.context.config.sendBufferBytes;
     this.maxSendBufferBytes = host.context.config.maxSendBufferBytes;
-    this.createError = host.context.createError;
   }
 
   call(callback: () => void): void {
@@ -49,8 +48,8 @@ export abstract class BaseConnectionStreams<
       this.host.call(() => onStream(stream));
       return;
     }
-    stream.abortSend(sharedCodes.streamRejected);
-    stream.abortReceive(sharedCodes.streamRejected);
+    stream.abortSend(transportCodes.streamRejected);
+    stream.abortReceive(transportCodes.streamRejected);
   }
 
   /** Closes every stream because the connection is closing. Callbacks run later. */
@@ -58,11 +57,11 @@ export abstract class BaseConnectionStreams<
     for (const stream of this.table.all()) stream.closeWithConnection(code);
   }
 
-  /** @throws `STREAM_LIMIT` if `maxWaitingStreams` streams of this kind already wait for credit. */
+  /** @throws `LIMIT_EXCEEDED` if `maxWaitingStreams` streams of this kind already wait for credit. */
   protected checkWaitingLimit(unidirectional: boolean): void {
     const { maxWaitingStreams } = this.host.context.config;
     if (this.table.countBeyondCredit(unidirectional) < maxWaitingStreams) return;
     const message = `Cannot open a stream to ${this.host.remoteAddress}: ${maxWaitingStreams} streams (maxWaitingStreams) are already waiting for credit. Wait for open streams to finish.`;
-    throw this.createError("STREAM_LIMIT", message);
+    throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
   }
 }

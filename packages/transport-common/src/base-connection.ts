@@ -1,4 +1,4 @@
-import { aString, boolean, checkArgument, checkOptions } from "@octopii/common";
+import { aString, boolean, checkArgument, checkOptions, TransportError } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -9,7 +9,7 @@ import type {
   Stream,
 } from "@octopii/interfaces";
 import { findPeerProblem } from "./certificate-policy.js";
-import { sharedCodes, truncateReason, validateApplicationCode } from "./close.js";
+import { transportCodes, truncateReason, validateApplicationCode } from "./close.js";
 import type { SharedConfig, TransportContext } from "./context.js";
 import type { RejectionLog } from "./rejection-log.js";
 
@@ -75,7 +75,7 @@ export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
     checkOptions("openStream()", options, { unidirectional: boolean });
     if (this.state !== "open") {
       const message = `The connection to ${this.remoteAddress} is closed. Reconnect to open a stream.`;
-      throw this.context.createError("CONNECTION_CLOSED", message);
+      throw new TransportError("OCTOPII_TRANSPORT_CLOSED", message);
     }
     return this.createStream(protocol, options.unidirectional ?? false);
   }
@@ -94,7 +94,7 @@ export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
     );
     this.closeWith({
       by: "error",
-      code: sharedCodes.protocolViolation,
+      code: transportCodes.protocolViolation,
       reason: truncateReason(problem),
     });
   }
@@ -129,7 +129,7 @@ export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
     this.logRejection(result.reason);
     this.closeWith({
       by: "local",
-      code: sharedCodes.identityRejected,
+      code: transportCodes.identityRejected,
       reason: truncateReason(result.reason),
     });
     return false;

@@ -1,14 +1,13 @@
 import { types } from "node:util";
+import { TransportError } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { validateApplicationCode } from "./close.js";
-import type { CreateError } from "./context.js";
 import { SendQueue } from "./send-queue.js";
 
 /** What a stream needs from its connection. Only `call` runs application code synchronously. */
 export interface StreamHost {
   readonly sendBufferBytes: number;
   readonly maxSendBufferBytes: number;
-  readonly createError: CreateError;
   /** The stream has data or its end to send. */
   markSendable(stream: BaseStream): void;
   /** The stream has pending events for the application. */
@@ -104,7 +103,7 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
     const { queue, host } = this;
     if (queue.bytes > host.maxSendBufferBytes) {
       const message = `The stream has ${queue.bytes} unsent bytes, more than maxSendBufferBytes. When write() returns false, wait for onDrain.`;
-      throw host.createError("BUFFER_FULL", message);
+      throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
     }
     if (bytes.length > 0) {
       queue.push(bytes);
@@ -202,7 +201,7 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
     if (error?.by === "stopped") cause = "the peer stopped reading";
     else if (error?.by === "connection") cause = "its connection is closed";
     const message = `Cannot write to stream '${this.protocol}': ${cause}.`;
-    return this.host.createError("STREAM_CLOSED", message, { details: { error } });
+    return new TransportError("OCTOPII_TRANSPORT_CLOSED", message, { details: { error } });
   }
 }
 

@@ -8,9 +8,10 @@ import {
   checkOptions,
   describeCause,
   formatAddress,
-  getErrorCode,
+  hasTransportCode,
   isLoopback,
   noopLogger,
+  TransportError,
   validateOptions,
 } from "@octopii/common";
 import type {
@@ -39,7 +40,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
   #closing: Promise<void> | null = null;
 
   constructor(
-    settings: Pick<TransportContext<Config>, "network" | "createError" | "config">,
+    settings: Pick<TransportContext<Config>, "network" | "config">,
     dependencies: TransportDependencies,
   ) {
     this.#resolveHost = dependencies.resolveHost ?? systemResolveHost;
@@ -79,7 +80,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
 
   async #dial(dial: Dial<C>): Promise<void> {
     checkArgument("connect()", "address", dial.address, aString);
-    const { host, port } = parseSocketAddress(dial.address, 1, this.context.createError);
+    const { host, port } = parseSocketAddress(dial.address, 1);
     await this.prepare();
     dial.isResolving = true;
     const remotes = await this.#resolve(host);
@@ -100,7 +101,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
     open: (local: ResolvedHost, port: number) => Promise<T>,
   ): Promise<T> {
     this.checkOpen();
-    const { host, port } = parseSocketAddress(address, 0, this.context.createError);
+    const { host, port } = parseSocketAddress(address, 0);
     await this.prepare();
     const rank = (one: ResolvedHost): number => Number(isLoopback(one.host));
     let failure: unknown;
@@ -109,7 +110,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
       try {
         return await open(local, port);
       } catch (error) {
-        if (!String(getErrorCode(error)).endsWith("_ADDRESS_UNUSABLE")) throw error;
+        if (!hasTransportCode(error, "OCTOPII_TRANSPORT_INVALID_CONFIGURATION")) throw error;
         failure ??= error;
       }
     }
@@ -123,7 +124,10 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
       return await lookup;
     } catch (cause) {
       const message = `Cannot resolve the host name '${host}': ${describeCause(cause)}. Check its spelling and the DNS configuration.`;
-      throw this.context.createError("UNRESOLVED_ADDRESS", message, { cause, details: { host } });
+      throw new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message, {
+        cause,
+        details: { host },
+      });
     } finally {
       this.#lookups.delete(host);
     }
@@ -144,47 +148,46 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
     return this.#closing !== null;
   }
 
-  /** @throws `TRANSPORT_CLOSED` after {@link close}. */
   protected checkListenOptions(options: ListenOptions): void {
     checkOptions("listen()", options, { address: anything, onConnection: anything });
     checkArgument("listen()", "options.address", options?.address, aString);
     checkArgument("listen()", "options.onConnection", options.onConnection, aFunction);
   }
 
+  /** @throws `CLOSED` after {@link close}. */
   protected checkOpen(): void {
     if (this.isClosed) throw this.createClosedError();
   }
 
-  /** @throws `INVALID_ADDRESS` if `host`, the host of `address`, is a wildcard. */
+  /** @throws `INVALID_CONFIGURATION` if `host`, the host of `address`, is a wildcard. */
   #checkDialable(address: string, host: string): void {
     if (!isWildcard(host)) return;
     const message = `Cannot connect to the wildcard address '${address}'. Use the address of a specific interface.`;
-    throw this.context.createError("INVALID_ADDRESS", message);
+    throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message);
   }
 
   /**
    * Validates `credentials`, then calls `create` to load them into the TLS library.
-   * @throws `INVALID_CREDENTIALS`, or the system error if the key log file cannot be opened.
+   * @throws `INVALID_CONFIGURATION`, or the system error if the key log file cannot be opened.
    */
   protected loadCredentials<T>(
     credentials: TlsCredentials,
     create: (normalized: TlsCredentials) => T,
   ): T {
-    const { createError } = this.context;
-    const normalized = validateCredentials(credentials, createError);
+    const normalized = validateCredentials(credentials);
     try {
       return create(normalized);
     } catch (cause) {
       // The key log is the only file that is opened here.
       if ((cause as NodeJS.ErrnoException).syscall === "open") throw cause;
       const message = `The TLS library rejected the credentials (${describeCause(cause)}). Issue them with @octopii/certificates.`;
-      throw createError("INVALID_CREDENTIALS", message, { cause });
+      throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message, { cause });
     }
   }
 
   protected createClosedError(): Error {
-    return this.context.createError(
-      "TRANSPORT_CLOSED",
+    return new TransportError(
+      "OCTOPII_TRANSPORT_CLOSED",
       "The transport is closed. Create a new one.",
     );
   }
@@ -196,9 +199,9 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
     const options = { cause, details: { address } };
     if (code === "EADDRINUSE") {
       const message = `${address} is in use by another socket. Stop the process that owns it, or listen on another port (0 picks a free one).`;
-      return this.context.createError("ADDRESS_IN_USE", message, options);
+      return new TransportError("OCTOPII_TRANSPORT_ADDRESS_IN_USE", message, options);
     }
     const message = `Cannot bind to ${address}: ${String(code)}. Check that the address belongs to this machine and that the process has permission to use it.`;
-    return this.context.createError("ADDRESS_UNUSABLE", message, options);
+    return new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message, options);
   }
 }

@@ -1,20 +1,24 @@
 import type { ConnectionClose } from "@octopii/interfaces";
 
 /**
- * The close and stream codes that both transports use. `quicCodes` and `tcpCodes` document them.
+ * The transports' own close and stream codes. They lie above the application range of 0 to 2^32-1.
+ * In QUIC, all codes are application error codes on the wire (RFC 9000 §20.2).
  */
-export const sharedCodes: Readonly<
-  Record<
-    "identityRejected" | "protocolViolation" | "streamRejected" | "transportClosed" | "idleTimeout",
-    number
-  >
-> = {
-  identityRejected: 2 ** 32 + 1,
-  protocolViolation: 2 ** 32 + 2,
-  streamRejected: 2 ** 32 + 3,
-  transportClosed: 2 ** 32 + 4,
-  idleTimeout: 2 ** 32 + 6,
-};
+export const transportCodes = {
+  /** The closing side rejected the other's identity, in `identify` or with a TLS alert. */
+  identityRejected: 0x1_0000_0001,
+  protocolViolation: 0x1_0000_0002,
+  /** The stream was rejected because `onStream` is not set. */
+  streamRejected: 0x1_0000_0003,
+  /** The closing side closed its transport or listener. */
+  transportClosed: 0x1_0000_0004,
+  /** Local only: the socket failed, or the peer sent a stateless reset. */
+  connectionLost: 0x1_0000_0005,
+  /** The idle timeout or the handshake timeout expired. */
+  idleTimeout: 0x1_0000_0006,
+  /** Local only: an internal error of the transport. */
+  failure: 0x1_0000_0007,
+} as const;
 
 /** The largest code available to applications. */
 export const maxApplicationCode: number = 2 ** 32 - 1;
@@ -26,10 +30,18 @@ export const maxReasonBytes = 512;
 export const closes: Readonly<
   Record<"transportClosed" | "dialAborted" | "idleTimeout" | "handshakeTimeout", ConnectionClose>
 > = {
-  transportClosed: { by: "local", code: sharedCodes.transportClosed, reason: "transport closed" },
-  dialAborted: { by: "local", code: sharedCodes.transportClosed, reason: "dial aborted" },
-  idleTimeout: { by: "timeout", code: sharedCodes.idleTimeout, reason: "idle timeout" },
-  handshakeTimeout: { by: "timeout", code: sharedCodes.idleTimeout, reason: "handshake timeout" },
+  transportClosed: {
+    by: "local",
+    code: transportCodes.transportClosed,
+    reason: "transport closed",
+  },
+  dialAborted: { by: "local", code: transportCodes.transportClosed, reason: "dial aborted" },
+  idleTimeout: { by: "timeout", code: transportCodes.idleTimeout, reason: "idle timeout" },
+  handshakeTimeout: {
+    by: "timeout",
+    code: transportCodes.idleTimeout,
+    reason: "handshake timeout",
+  },
 };
 
 /** @throws RangeError if `code` is outside the range available to applications. */
@@ -42,7 +54,7 @@ export function validateApplicationCode(code: number): void {
 
 /** Classifies a close received from the peer as deliberate (`remote`) or as an `error`. */
 export function toRemoteClose(code: number, reason: string): ConnectionClose {
-  const isDeliberate = code <= maxApplicationCode || code === sharedCodes.transportClosed;
+  const isDeliberate = code <= maxApplicationCode || code === transportCodes.transportClosed;
   return { by: isDeliberate ? "remote" : "error", code, reason };
 }
 

@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { findPemCertificates, findPemPrivateKey } from "@octopii/common";
+import { findPemCertificates, findPemPrivateKey, TransportError } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
 import {
   findAlgorithmProblem,
@@ -8,21 +8,21 @@ import {
   isSelfSigned,
   quoteSubject,
 } from "./certificate-policy.js";
-import type { CreateError } from "./context.js";
 
 /**
  * Checks that the credentials parse, that the key matches the certificate, and that peers can
  * accept them. TLS would detect these mistakes only during a handshake, where they look like the
  * peer's fault.
  * @returns the credentials as strict PEM, which both TLS libraries read in the same way.
- * @throws `INVALID_CREDENTIALS`.
+ * @throws `INVALID_CONFIGURATION`.
  */
-export function validateCredentials(
-  credentials: TlsCredentials,
-  createError: CreateError,
-): TlsCredentials {
+export function validateCredentials(credentials: TlsCredentials): TlsCredentials {
   const invalid = (problem: string, options?: { cause: unknown }): Error =>
-    createError("INVALID_CREDENTIALS", `credentials.${problem}.`, options);
+    new TransportError(
+      "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
+      `credentials.${problem}.`,
+      options,
+    );
   const parse = <T>(name: keyof TlsCredentials, problem: string, read: (pem: string) => T): T => {
     const pem = credentials[name];
     if (typeof pem !== "string")

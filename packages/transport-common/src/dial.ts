@@ -1,3 +1,4 @@
+import { TransportError } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -6,8 +7,8 @@ import type {
   Timer,
 } from "@octopii/interfaces";
 import type { BaseConnection } from "./base-connection.js";
-import { closes, sharedCodes } from "./close.js";
-import type { CreateError, ErrorDetails, TransportContext } from "./context.js";
+import { closes, transportCodes } from "./close.js";
+import type { TransportContext } from "./context.js";
 
 /** How long to wait for a connection before also trying a host's next address (RFC 8305 §5). */
 const connectionAttemptDelayMs = 250;
@@ -76,14 +77,10 @@ export class Dial<C extends BaseConnection> {
   }
 
   /** Handles the close of an attempt, which is also reported after {@link onOpened}. */
-  onClosed(
-    close: ConnectionClose,
-    toError: (address: string, close: ConnectionClose) => Error,
-  ): void {
+  onClosed(close: ConnectionClose, error: Error = createDialError(this.address, close)): void {
     if (this.isSettled) return;
-    const error = toError(this.address, close);
     // Waiting for a silent address would hide the rejection behind a timeout.
-    if (close.code === sharedCodes.identityRejected) this.fail(error);
+    if (close.code === transportCodes.identityRejected) this.fail(error);
     else this.#onAttemptFailed(error);
   }
 
@@ -113,11 +110,11 @@ export class Dial<C extends BaseConnection> {
 
   #onTimeout(timeoutMs: number): void {
     const { address } = this;
-    const { createError, network } = this.#context;
+    const { network } = this.#context;
     const options = { details: { address, timeoutMs } };
     if (this.isResolving) {
       const message = `Cannot resolve the host name in '${address}': the lookup timed out after ${timeoutMs} ms. Check the DNS configuration.`;
-      return this.fail(createError("UNRESOLVED_ADDRESS", message, options));
+      return this.fail(new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message, options));
     }
     // Sorted, so that the message does not change when DNS rotates the addresses.
     const hosts = this.#remotes
@@ -126,7 +123,7 @@ export class Dial<C extends BaseConnection> {
       .join(", ");
     const target = address.includes(hosts) ? address : `${address} (${hosts})`;
     const message = `Connecting to ${target} timed out after ${timeoutMs} ms. Check that an Octopii node or server is listening there and that ${network} traffic can reach it.`;
-    this.fail(createError("CONNECT_TIMEOUT", message, options));
+    this.fail(new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message, options));
   }
 
   readonly #onAbort = (): void => {
@@ -146,27 +143,28 @@ export class Dial<C extends BaseConnection> {
 
 /**
  * Creates the error for a dial whose connection closed before it opened.
- * @param toSpecificError - handles causes that only one transport has, and returns null for others.
+ * @param cause - the error of the socket, if it failed.
  */
 export function createDialError(
-  createError: CreateError,
   address: string,
   { by, code, reason }: ConnectionClose,
-  toSpecificError: (details: ErrorDetails) => Error | null,
+  cause?: unknown,
 ): Error {
   const details = { address, closeCode: code, reason };
-  if (code === sharedCodes.identityRejected) {
+  if (code === transportCodes.identityRejected) {
     const rejection: IdentityRejection = { by: by === "local" ? "local" : "remote", reason };
     const message =
       by === "local"
         ? `Rejected the identity of ${address}: ${reason}.`
         : `${address} rejected our identity: ${reason}.`;
-    return createError("PEER_REJECTED", message, { details: { ...details, rejection } });
+    return new TransportError("OCTOPII_TRANSPORT_PEER_REJECTED", message, {
+      details: { ...details, rejection },
+    });
   }
   if (by === "timeout") {
     const message = `The handshake with ${address} timed out. Check that an Octopii node or server is listening there.`;
-    return createError("CONNECT_TIMEOUT", message, { details });
+    return new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message, { details });
   }
-  const message = `The connection to ${address} closed during the handshake: ${reason === "" ? `code ${code}` : reason}.`;
-  return toSpecificError(details) ?? createError("CONNECTION_CLOSED", message, { details });
+  const message = `The handshake with ${address} failed: ${reason === "" ? `closed with code ${code}` : reason}.`;
+  return new TransportError("OCTOPII_TRANSPORT_HANDSHAKE_FAILED", message, { cause, details });
 }

@@ -18,11 +18,11 @@ export {
   closes,
   maxApplicationCode,
   maxReasonBytes,
-  sharedCodes,
   toRemoteClose,
+  transportCodes,
   truncateReason,
 } from "./close.js";
-export type { CreateError, ErrorDetails, TransportContext } from "./context.js";
+export type { TransportContext } from "./context.js";
 export { validateCredentials } from "./credentials.js";
 export { createDialError, Dial } from "./dial.js";
 export { resolveTransportOptions, sharedDefaults } from "./options.js";

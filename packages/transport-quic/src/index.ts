@@ -4,7 +4,6 @@
  * @packageDocumentation
  */
 export { loadNativeEngine } from "./adapters/engine.js";
-export { quicCodes } from "./codes.js";
 // For custom sockets or engines, for example in a simulation.
 export type {
   EngineConnection,
@@ -17,12 +16,6 @@ export type {
   UdpSocketOptions,
   UdpSockets,
 } from "./dependencies.js";
-export {
-  isQuicTransportError,
-  QuicTransportError,
-  type QuicTransportErrorCode,
-  type QuicTransportErrorOptions,
-} from "./errors.js";
 export {
   type QuicTransportConfig,
   type QuicTransportOptions,

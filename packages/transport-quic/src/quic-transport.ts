@@ -1,4 +1,4 @@
-import { anything, checkDependencies } from "@octopii/common";
+import { anything, checkDependencies, TransportError } from "@octopii/common";
 import type {
   Listener,
   ListenOptions,
@@ -12,13 +12,11 @@ import { BaseTransport, type Dial, validateCredentials } from "@octopii/transpor
 import { loadNativeEngine } from "./adapters/engine.js";
 import { nodeUdpSockets } from "./adapters/udp-socket.js";
 import type { EngineContext, QuicEngine, UdpSockets } from "./dependencies.js";
-import { QuicTransportError } from "./errors.js";
 import {
   type QuicTransportConfig,
   type QuicTransportOptions,
   resolveQuicTransportOptions,
 } from "./options.js";
-import { createError } from "./session/create-error.js";
 import { Endpoint, type EndpointHost } from "./session/endpoint.js";
 import type { QuicConnection } from "./session/quic-connection.js";
 
@@ -79,7 +77,7 @@ class QuicTransport
   #replacing: Promise<void> = Promise.resolve();
 
   constructor(config: QuicTransportConfig, dependencies: QuicTransportDependencies) {
-    super({ network: "UDP", createError, config }, dependencies);
+    super({ network: "UDP", config }, dependencies);
     this.#credentials = config.credentials;
     this.#sockets = dependencies.sockets ?? nodeUdpSockets;
     this.#importEngine = dependencies.loadEngine ?? loadNativeEngine;
@@ -115,7 +113,7 @@ class QuicTransport
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     this.checkOpen();
     const copy = { ...credentials };
-    validateCredentials(copy, createError);
+    validateCredentials(copy);
     // Calls are serialized so that the last call wins, not the one whose engine loads last.
     const replaced = this.#replacing.then(() => this.#replace(copy));
     this.#replacing = replaced.catch(noop);
@@ -157,7 +155,7 @@ class QuicTransport
     if (endpoint.dial(remote.host, port, dial)) return;
     const { maxConnections } = this.context.config;
     const message = `Cannot connect: ${endpoint.address} already has ${maxConnections} outgoing connections. Close some or raise maxConnections.`;
-    throw new QuicTransportError("OCTOPII_QUIC_CONNECTION_LIMIT", message);
+    throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
   }
 
   protected prepare(): Promise<EngineContext> {

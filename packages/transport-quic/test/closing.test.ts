@@ -54,7 +54,7 @@ describe("closing a QUIC transport while a socket is being opened", () => {
       });
       await closed;
       expect(closedSockets).toBe(1);
-      expect(await outcome).toMatchObject({ code: "OCTOPII_QUIC_TRANSPORT_CLOSED" });
+      expect(await outcome).toMatchObject({ code: "OCTOPII_TRANSPORT_CLOSED" });
     },
   );
 });

@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import type { ResolveHost } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
+import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { UdpSockets } from "../src/dependencies.js";
-import { quicCodes } from "../src/index.js";
 import { getPort, plainSocket } from "./plain-socket.js";
 import { connectPair, createNodes, repeatIfStalled, text, toText, until } from "./support.js";
 
@@ -39,11 +39,11 @@ describe("closing a connection", () => {
     await pair.transports[0].close();
     expect(await pair.acceptor.closed).toMatchObject({
       by: "local",
-      code: quicCodes.transportClosed,
+      code: transportCodes.transportClosed,
     });
     expect(await pair.dialer.closed).toMatchObject({
       by: "remote",
-      code: quicCodes.transportClosed,
+      code: transportCodes.transportClosed,
     });
     expect(pair.transports[0].close()).toBe(pair.transports[0].close());
   });
@@ -96,7 +96,7 @@ describe("closing a connection", () => {
       silent.value = true;
       expect(await dialer.closed).toEqual({
         by: "timeout",
-        code: quicCodes.idleTimeout,
+        code: transportCodes.idleTimeout,
         reason: "idle timeout",
       });
     }));
@@ -125,7 +125,7 @@ describe("connecting", () => {
     const named = await nodes.listening({}, "localhost:0");
     await (await nodes.node(3)).connect(`localhost:${getPort(named.listener.address)}`);
     await expect((await nodes.node(4)).connect("no-such-host.invalid:5")).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_UNRESOLVED_ADDRESS",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
   });
 
@@ -164,7 +164,7 @@ describe("connecting", () => {
     await expect(
       transport.connect(`both:${blackhole.address().port}`, { timeoutMs: 400 }),
     ).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
     blackhole.close();
   });
@@ -174,7 +174,7 @@ describe("connecting", () => {
     const { port } = blackhole.address();
     const transport = await nodes.node(2, { connectTimeoutMs: 150 });
     await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
     await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 60 })).rejects.toThrow(
       /60 ms/,
@@ -182,7 +182,7 @@ describe("connecting", () => {
     blackhole.close();
     await once(blackhole, "close");
     await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
     await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 0 })).rejects.toBeInstanceOf(
       RangeError,
@@ -206,7 +206,7 @@ describe("connecting", () => {
     const transport = await nodes.node(2);
     for (const address of ["nowhere", "127.0.0.1:0", "0.0.0.0:5", "[::]:5"]) {
       await expect(transport.connect(address)).rejects.toMatchObject({
-        code: "OCTOPII_QUIC_INVALID_ADDRESS",
+        code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
       });
     }
   });
@@ -254,7 +254,7 @@ describe("connecting", () => {
       transport.connect(listener.address),
     ]);
     await expect(transport.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
     first?.close(0, "");
     await until(() => accepted.length === 2);
@@ -267,15 +267,15 @@ describe("connecting", () => {
     const { listener } = await nodes.listening();
     const dial = transport.connect(listener.address);
     const closing = transport.close();
-    await expect(dial).rejects.toMatchObject({ code: "OCTOPII_QUIC_TRANSPORT_CLOSED" });
+    await expect(dial).rejects.toMatchObject({ code: "OCTOPII_TRANSPORT_CLOSED" });
     await closing;
     await expect(transport.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_TRANSPORT_CLOSED",
+      code: "OCTOPII_TRANSPORT_CLOSED",
     });
     await expect(
       transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined }),
     ).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_TRANSPORT_CLOSED",
+      code: "OCTOPII_TRANSPORT_CLOSED",
     });
   });
 
@@ -290,7 +290,7 @@ describe("connecting", () => {
       transport.connect("127.0.0.1:5"),
     ]) {
       await expect(attempt).rejects.toMatchObject({
-        code: "OCTOPII_QUIC_UNAVAILABLE",
+        code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
         message: expect.stringContaining("@octopii/transport-tcp"),
       });
     }

@@ -208,7 +208,7 @@ describe("a dialer", () => {
     const error = await getFailure(
       dialer.connect(`127.0.0.1:${noise.address().port}`, { timeoutMs: 300 }),
     );
-    expect(error).toMatchObject({ code: "OCTOPII_QUIC_CONNECT_TIMEOUT" });
+    expect(error).toMatchObject({ code: "OCTOPII_TRANSPORT_UNREACHABLE" });
     await dialer.close();
     noise.close();
   });

@@ -8,9 +8,10 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import type { Connection } from "@octopii/interfaces";
+import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
-import { createQuicTransport, quicCodes } from "../src/index.js";
+import { createQuicTransport } from "../src/index.js";
 import {
   collectingLogger,
   createCluster,
@@ -37,7 +38,7 @@ describe("authentication", () => {
       identify: identifyForCluster({ cluster: "reef" }),
     });
     await expect(intruder.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       message: expect.stringMatching(
         /rejected our identity: 'node-7' belongs to cluster 'lagoon', not 'reef'/,
       ),
@@ -67,7 +68,7 @@ describe("authentication", () => {
       credentials: { ...own.credentials, authorities: both },
     });
     await expect(caller.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       message: expect.stringMatching(/Rejected the identity of .* belongs to cluster 'lagoon'/),
       details: {
         rejection: { by: "local", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" },
@@ -90,10 +91,10 @@ describe("authentication", () => {
       credentials: { ...own.credentials, authorities: nodes.cluster.authority.certificate },
     });
     await expect(untrusted.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       message: expect.stringMatching(new RegExp(`^${listener.address} rejected our identity: `)),
       details: {
-        closeCode: quicCodes.identityRejected,
+        closeCode: transportCodes.identityRejected,
         rejection: { by: "remote", reason: expect.stringMatching(alert) },
       },
     });
@@ -103,10 +104,10 @@ describe("authentication", () => {
       credentials: { ...credentials, authorities: otherCluster.authority.certificate },
     });
     await expect(untrusting.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       message: expect.stringMatching(new RegExp(`^Rejected the identity of ${listener.address}: `)),
       details: {
-        closeCode: quicCodes.identityRejected,
+        closeCode: transportCodes.identityRejected,
         rejection: { by: "local", reason: expect.stringMatching(alert) },
       },
     });
@@ -114,7 +115,7 @@ describe("authentication", () => {
     await expect(
       nodes.createTransport({ ...own, identify }).connect(listener.address),
     ).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       details: { rejection: { by: "local" } },
     });
     expect(accepted).toEqual([]);
@@ -132,7 +133,7 @@ describe("authentication", () => {
         expect(outcome.reason.details).not.toHaveProperty("rejection");
     }
     await expect(dialer.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
       details: expect.not.objectContaining({ rejection: expect.anything() }),
     });
   });
@@ -159,7 +160,7 @@ describe("authentication", () => {
     });
     const posing = await client.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
     await expect((await nodes.node(2)).connect(posing.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       details: { rejection: { by: "local" } },
     });
   });
@@ -186,7 +187,7 @@ describe("authentication", () => {
       identify: identifyForCluster({ cluster: "reef" }),
     });
     await expect(expired.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       message: expect.stringMatching(/expired/),
       details: { rejection: { by: "remote" } },
     });
@@ -207,7 +208,7 @@ describe("authentication", () => {
     nodes.closeAfterwards(server);
     const listener = await server.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
     await expect((await nodes.node(2)).connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
     });
     expect(errors.errors).toHaveLength(1);
   });
@@ -226,7 +227,7 @@ describe("authentication", () => {
     expect(before.peer.nodeId).toBe(1);
     const mixed = { ...credentials, privateKey: (await nodes.cluster.node(2)).privateKey };
     await expect(transport.replaceCredentials(mixed)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_INVALID_CREDENTIALS",
+      code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
     });
     expect((await dialer.connect(listener.address)).peer.nodeId).toBe(5);
   });
@@ -266,14 +267,14 @@ describe("authentication", () => {
     await expect(
       mixed.listen({ address: "127.0.0.1:0", onConnection: () => undefined }),
     ).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_INVALID_CREDENTIALS",
+      code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
     });
     const nonsense = nodes.createTransport({
       credentials: { ...credentials, certificate: "nonsense" },
       identify,
     });
     await expect(nonsense.connect("127.0.0.1:9")).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_INVALID_CREDENTIALS",
+      code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
     });
   });
 });

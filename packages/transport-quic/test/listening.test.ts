@@ -1,7 +1,7 @@
 import { once } from "node:events";
+import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
-import { quicCodes } from "../src/index.js";
 import { faultySockets } from "./faulty-sockets.js";
 import { getPort, plainSocket } from "./plain-socket.js";
 import {
@@ -25,7 +25,7 @@ describe("listening", () => {
       onConnection: () => undefined,
     });
     await expect(late).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_ADDRESS_IN_USE",
+      code: "OCTOPII_TRANSPORT_ADDRESS_IN_USE",
       cause: { code: "EADDRINUSE" },
       message: expect.stringMatching(new RegExp(`^${listener.address} is in use .* port`)),
     });
@@ -34,7 +34,7 @@ describe("listening", () => {
       onConnection: () => undefined,
     });
     await expect(unusable).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_ADDRESS_UNUSABLE",
+      code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
       cause: { code: "EADDRNOTAVAIL" },
     });
   });
@@ -49,7 +49,7 @@ describe("listening", () => {
     await listener.close();
     await listener.close();
     await expect(dialer.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
     const stream = connection.openStream("p");
     stream.write(text("still here"));
@@ -76,7 +76,7 @@ describe("listening", () => {
       .listen({ address: listener.address, onConnection: () => undefined })
       .catch((error: unknown) => error);
     await transport.close();
-    expect(await outcome).toMatchObject({ code: "OCTOPII_QUIC_TRANSPORT_CLOSED" });
+    expect(await outcome).toMatchObject({ code: "OCTOPII_TRANSPORT_CLOSED" });
   });
 
   it("settles every concurrent dial when the listener closes", async () => {
@@ -157,7 +157,7 @@ describe("listening", () => {
     state.drop = true;
     const dial = half.connect(listener.address);
     const late = await nodes.node(3, { connectTimeoutMs: 10_000 });
-    const caught = expect(dial).rejects.toMatchObject({ code: "OCTOPII_QUIC_CONNECT_TIMEOUT" });
+    const caught = expect(dial).rejects.toMatchObject({ code: "OCTOPII_TRANSPORT_UNREACHABLE" });
     await late.connect(listener.address);
     await caught;
     expect(accepted).toHaveLength(1);
@@ -176,7 +176,7 @@ describe("listening", () => {
     await crashing.close();
     await (await nodes.node(1)).listen({ address, onConnection: () => undefined });
     dialer.openStream("p").write(text("hello?"));
-    expect(await dialer.closed).toMatchObject({ by: "error", code: quicCodes.statelessReset });
+    expect(await dialer.closed).toMatchObject({ by: "error", code: transportCodes.connectionLost });
   });
 });
 
@@ -212,7 +212,7 @@ it("sends a stateless reset after a credential rotation and a restart", async ()
   await crashing.close();
   await (await nodes.node(1)).listen({ address, onConnection: () => undefined });
   dialer.openStream("p").write(text("hello?"));
-  expect(await dialer.closed).toMatchObject({ by: "error", code: quicCodes.statelessReset });
+  expect(await dialer.closed).toMatchObject({ by: "error", code: transportCodes.connectionLost });
 });
 
 describe("closing the transport", () => {
@@ -249,5 +249,5 @@ it("accepts a stateless reset from the source address of a wildcard listener", a
   await crashing.close();
   await (await nodes.node(1)).listen({ address, onConnection: () => undefined });
   dialer.openStream("p").write(text("hello?"));
-  expect(await dialer.closed).toMatchObject({ by: "error", code: quicCodes.statelessReset });
+  expect(await dialer.closed).toMatchObject({ by: "error", code: transportCodes.connectionLost });
 });

@@ -1,12 +1,8 @@
 import type { Connection, Listener, Stream, Transport } from "@octopii/interfaces";
+import { transportCodes } from "@octopii/transport-common";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
-import {
-  createQuicTransport,
-  quicCodes,
-  type UdpSocket,
-  type UdpSocketOptions,
-} from "../src/index.js";
+import { createQuicTransport, type UdpSocket, type UdpSocketOptions } from "../src/index.js";
 import { RawClient } from "./raw-client.js";
 import {
   type Cluster,
@@ -103,7 +99,7 @@ describe("an authenticated peer that violates the protocol", () => {
       client.send(id, bytes, fin);
       expect(await client.closed()).toEqual({
         application: true,
-        code: quicCodes.protocolViolation,
+        code: transportCodes.protocolViolation,
         reason: expect.stringMatching(problem),
       });
       // Without a valid first control message, the connection never opens.
@@ -111,7 +107,7 @@ describe("an authenticated peer that violates the protocol", () => {
       else
         expect(await accepted[0]?.closed).toMatchObject({
           by: "error",
-          code: quicCodes.protocolViolation,
+          code: transportCodes.protocolViolation,
         });
       expect(streams).toEqual([]);
       expect(accepted.filter((connection) => connection.stats().openStreams > 0)).toEqual([]);
@@ -215,7 +211,7 @@ describe("an authenticated peer that violates the protocol", () => {
     };
     const flooding = createQuicTransport(await getNodeOptions(cluster, 2), { logger, sockets });
     await expect(flooding.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_HANDSHAKE_FAILED",
+      code: "OCTOPII_TRANSPORT_HANDSHAKE_FAILED",
     });
     expect(accepted).toEqual([]);
     await flooding.close();

@@ -6,7 +6,6 @@ import { parseSocketAddress } from "@octopii/transport-common";
 import { loadNativeEngine } from "../src/adapters/engine.js";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { EngineConnection, EngineError, UdpSocket } from "../src/index.js";
-import { createError } from "../src/session/create-error.js";
 import { until } from "./support.js";
 
 export interface RawClientOptions {
@@ -66,7 +65,7 @@ export class RawClient {
     options: RawClientOptions = {},
   ): Promise<RawClient> {
     const { applicationProtocol = "octopii/1", withoutCertificate = false, onNative } = options;
-    const { host, port } = parseSocketAddress(address, 1, createError);
+    const { host, port } = parseSocketAddress(address, 1);
     const binding = withoutCertificate ? bareBinding : onNative && (() => watchedBinding(onNative));
     const context = (await loadNativeEngine(binding)).createContext({
       ...credentials,

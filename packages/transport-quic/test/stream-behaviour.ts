@@ -120,7 +120,7 @@ export function testStreams(
       peer.end();
       expect(toText(await readAll(stream))).toBe("still here");
       expect(() => stream.write(text("x"))).toThrow(
-        expect.objectContaining({ code: expect.stringMatching(/STREAM_CLOSED/) }),
+        expect.objectContaining({ code: "OCTOPII_TRANSPORT_CLOSED" }),
       );
       stream.end();
     });
@@ -391,7 +391,7 @@ export function testStreams(
         expect(each.read()).toBeNull();
       }
       expect(() => dialer.openStream("p")).toThrow(
-        expect.objectContaining({ code: expect.stringMatching(/CONNECTION_CLOSED/) }),
+        expect.objectContaining({ code: "OCTOPII_TRANSPORT_CLOSED" }),
       );
     });
 

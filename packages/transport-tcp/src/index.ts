@@ -3,7 +3,6 @@
  *
  * @packageDocumentation
  */
-export { tcpCodes } from "./codes.js";
 // For custom sockets, for example in a simulation.
 export type {
   TcpTransportDependencies,
@@ -16,12 +15,6 @@ export type {
   TlsSocket,
   TlsSockets,
 } from "./dependencies.js";
-export {
-  isTcpTransportError,
-  TcpTransportError,
-  type TcpTransportErrorCode,
-  type TcpTransportErrorOptions,
-} from "./errors.js";
 export {
   type TcpTransportConfig,
   type TcpTransportOptions,

@@ -1,4 +1,4 @@
-import { anything, checkDependencies, formatAddress } from "@octopii/common";
+import { anything, checkDependencies, formatAddress, TransportError } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -8,9 +8,14 @@ import type {
   RotatingTransport,
   TlsCredentials,
 } from "@octopii/interfaces";
-import { BaseTransport, closes, Dial, RejectionLog } from "@octopii/transport-common";
+import {
+  BaseTransport,
+  closes,
+  Dial,
+  RejectionLog,
+  transportCodes,
+} from "@octopii/transport-common";
 import { createNodeTlsSockets } from "./adapters/tls-sockets.js";
-import { tcpCodes } from "./codes.js";
 import type {
   TcpTransportDependencies,
   TlsContext,
@@ -19,14 +24,12 @@ import type {
   TlsSocket,
   TlsSockets,
 } from "./dependencies.js";
-import { TcpTransportError } from "./errors.js";
 import {
   resolveTcpTransportOptions,
   type TcpTransportConfig,
   type TcpTransportOptions,
 } from "./options.js";
 import { toDialError } from "./session/close.js";
-import { createError } from "./session/create-error.js";
 import { type ConnectionHost, TcpConnection } from "./session/tcp-connection.js";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
@@ -34,7 +37,7 @@ export const applicationProtocol: string = "octopii-tcp/1";
 
 const listenerClosed: ConnectionClose = {
   by: "local",
-  code: tcpCodes.transportClosed,
+  code: transportCodes.transportClosed,
   reason: "listener closed",
 };
 
@@ -77,7 +80,7 @@ class TcpTransport
   #onIdle: (() => void) | null = null;
 
   constructor(config: TcpTransportConfig, dependencies: TcpTransportDependencies) {
-    super({ network: "TCP", createError, config }, dependencies);
+    super({ network: "TCP", config }, dependencies);
     this.rejections = new RejectionLog(this.context.clock, this.context.logger);
     this.#sockets = dependencies.sockets ?? createNodeTlsSockets();
   }
@@ -149,7 +152,7 @@ class TcpTransport
     const { maxConnections } = this.context.config;
     if (this.#outgoingCount >= maxConnections) {
       const message = `Cannot connect: the transport already has ${maxConnections} outgoing connections. Close some or raise maxConnections.`;
-      throw new TcpTransportError("OCTOPII_TCP_CONNECTION_LIMIT", message);
+      throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
     }
     const socket = this.#sockets.connect({ host, port, context: this.#getTlsContext() });
     const connection = new TcpConnection(socket, false, this);
@@ -217,8 +220,7 @@ class TcpTransport
 
   onClosed(connection: TcpConnection, close: ConnectionClose, failure: TlsFailure | null): void {
     const origin = this.#connections.get(connection);
-    if (origin instanceof Dial)
-      origin.onClosed(close, (address) => toDialError(address, close, failure));
+    if (origin instanceof Dial) origin.onClosed(close, toDialError(origin.address, close, failure));
   }
 
   onSocketClosed(connection: TcpConnection): void {

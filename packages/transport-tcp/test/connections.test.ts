@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { tcpCodes } from "../src/index.js";
 import { RawPeer } from "./raw-peer.js";
 import {
   connectPair,
@@ -51,7 +51,7 @@ describe("a TCP connection", () => {
     await pair.transports[0].close();
     expect(await pair.dialer.closed).toMatchObject({
       by: "remote",
-      code: tcpCodes.transportClosed,
+      code: transportCodes.transportClosed,
     });
     await pair.close();
   });
@@ -138,7 +138,7 @@ describe("connecting", () => {
     await expect(
       (await nodes.node(4)).connect(`no-such-host.invalid:${port}`),
     ).rejects.toMatchObject({
-      code: "OCTOPII_TCP_UNRESOLVED_ADDRESS",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
   });
 
@@ -148,14 +148,14 @@ describe("connecting", () => {
     const { port } = mute.address() as { port: number };
     const transport = await nodes.node(2);
     await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 100 })).rejects.toMatchObject({
-      code: "OCTOPII_TCP_CONNECT_TIMEOUT",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
     await new Promise((resolve) => mute.close(resolve));
     await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({
-      code: "OCTOPII_TCP_CONNECT_REFUSED",
+      code: "OCTOPII_TRANSPORT_CONNECT_REFUSED",
     });
     await expect(transport.connect("0.0.0.0:5")).rejects.toMatchObject({
-      code: "OCTOPII_TCP_INVALID_ADDRESS",
+      code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
     });
   });
 
@@ -184,7 +184,7 @@ describe("connecting", () => {
       dialer.connect(listener.address),
     ]);
     await expect(dialer.connect(listener.address)).rejects.toMatchObject({
-      name: "TcpTransportError",
+      name: "TransportError",
     });
     first?.close(0, "");
     await first?.closed;
@@ -199,7 +199,7 @@ describe("listening", () => {
     await expect(
       (await nodes.node(2)).listen({ address: listener.address, onConnection: () => undefined }),
     ).rejects.toMatchObject({
-      code: "OCTOPII_TCP_ADDRESS_IN_USE",
+      code: "OCTOPII_TRANSPORT_ADDRESS_IN_USE",
       cause: { code: "EADDRINUSE" },
     });
   });
@@ -235,7 +235,7 @@ describe("credentials", () => {
     await expect(
       transport.replaceCredentials({ ...credentials, privateKey: "nonsense" }),
     ).rejects.toMatchObject({
-      code: "OCTOPII_TCP_INVALID_CREDENTIALS",
+      code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
     });
     expect((await dialer.connect(listener.address)).peer.nodeId).toBe(5);
   });

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { createManualTime, createRandom } from "@octopii/testing";
+import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { tcpCodes } from "../src/codes.js";
 import type { TlsServer, TlsSocket, TlsSockets } from "../src/dependencies.js";
 import { createTcpTransport } from "../src/tcp-transport.js";
 import { encodeHello } from "../src/wire/frame.js";
@@ -70,7 +70,7 @@ describe("an internal error", () => {
     connection.openStream("p").write(new Uint8Array(10));
     expect(() => time.advance(1)).not.toThrow();
     socket.onClose?.(null);
-    expect(await connection.closed).toMatchObject({ by: "error", code: tcpCodes.failure });
+    expect(await connection.closed).toMatchObject({ by: "error", code: transportCodes.failure });
     expect(logger.errors).toHaveLength(1);
   });
 });
@@ -111,6 +111,6 @@ describe("closing a transport while a listener is being opened", () => {
     });
     await closed;
     expect(closedServers).toBe(1);
-    expect(await listening).toMatchObject({ code: "OCTOPII_TCP_TRANSPORT_CLOSED" });
+    expect(await listening).toMatchObject({ code: "OCTOPII_TRANSPORT_CLOSED" });
   });
 });

@@ -1,6 +1,7 @@
 import type { Connection, Listener, Stream, Transport } from "@octopii/interfaces";
+import { transportCodes } from "@octopii/transport-common";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { createTcpTransport, tcpCodes } from "../src/index.js";
+import { createTcpTransport } from "../src/index.js";
 import {
   encodeOpen,
   encodePing,
@@ -149,12 +150,12 @@ describe("an authenticated peer that violates the protocol", () => {
     const peer = await connectPeer();
     peer.send(...frames);
     expect(await peer.close()).toEqual({
-      code: tcpCodes.protocolViolation,
+      code: transportCodes.protocolViolation,
       reason: expect.stringMatching(problem),
     });
     expect(await accepted[0]?.closed).toMatchObject({
       by: "error",
-      code: tcpCodes.protocolViolation,
+      code: transportCodes.protocolViolation,
     });
   });
 
@@ -201,7 +202,7 @@ describe("an authenticated peer that violates the protocol", () => {
       await turns(2);
     }
     expect(await accepted[0]?.closed).toMatchObject({
-      code: tcpCodes.protocolViolation,
+      code: transportCodes.protocolViolation,
       reason: "the peer sends frames but does not read",
     });
   });

@@ -2,7 +2,6 @@ import type { Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { parseSocketAddress } from "@octopii/transport-common";
-import { createError } from "../src/session/create-error.js";
 import { encodeHello, frameHeaderBytes, type Hello, writeHeader } from "../src/wire/frame.js";
 import { type FrameHandler, FrameReader } from "../src/wire/frame-reader.js";
 import { until } from "./support.js";
@@ -15,7 +14,7 @@ const goodHello: Hello = {
 };
 
 /** Splits the address of a listener into host and port. */
-export const parseTarget = (address: string) => parseSocketAddress(address, 1, createError);
+export const parseTarget = (address: string) => parseSocketAddress(address, 1);
 
 /** Encodes a frame with an arbitrary header and payload. */
 export function frame(

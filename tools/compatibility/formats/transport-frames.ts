@@ -1,5 +1,5 @@
 /** The framing that the transports add to TLS and QUIC. */
-import { quicCodes } from "../../../packages/transport-quic/src/index.js";
+import { transportCodes } from "../../../packages/transport-common/src/index.js";
 import { applicationProtocol as quicProtocol } from "../../../packages/transport-quic/src/quic-transport.js";
 import {
   ControlDecoder,
@@ -13,7 +13,6 @@ import {
   encodePreamble,
   endMark,
 } from "../../../packages/transport-quic/src/wire/preamble.js";
-import { tcpCodes } from "../../../packages/transport-tcp/src/index.js";
 import { applicationProtocol as tcpProtocol } from "../../../packages/transport-tcp/src/tcp-transport.js";
 import * as tcp from "../../../packages/transport-tcp/src/wire/frame.js";
 import {
@@ -73,7 +72,7 @@ const controlMessages: ControlMessage[] = [
 ];
 
 export const transportFrames: Format = defineSamples({
-  "tcp constants": createConstants({ alpn: tcpProtocol, ...tcpCodes }),
+  "tcp constants": createConstants({ alpn: tcpProtocol, ...transportCodes }),
   "tcp hello": createFrame("hello", tcp.encodeHello, hello),
   "tcp open": createFrame("open", tcp.encodeOpen, id, "sample/1"),
   "tcp data": createFrame("data", encodeStreamFrame.bind(null, tcp.frameTypes.data), id, token),
@@ -86,7 +85,7 @@ export const transportFrames: Format = defineSamples({
   "tcp ping": createFrame("ping", tcp.encodePing, token),
   "tcp pong": createFrame("pong", tcp.encodePong, token),
   "tcp close": createFrame("close", tcp.encodeClose, 7, "closing"),
-  "quic constants": createConstants({ alpn: quicProtocol, endMark, abortMark, ...quicCodes }),
+  "quic constants": createConstants({ alpn: quicProtocol, endMark, abortMark, ...transportCodes }),
   "quic preamble": createSample(
     { kind: "complete", protocol: "sample/1", length: 10 },
     { encode: ({ protocol }) => encodePreamble(protocol), decode: decodePreamble },

@@ -1,5 +1,5 @@
 import { identifyForCluster, readCertificate } from "@octopii/certificates";
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, hasTransportCode } from "@octopii/common";
 import type { Connection, Listener, Transport } from "@octopii/interfaces";
 import { ConfigFile, formatValue, type Remedies } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
@@ -78,7 +78,7 @@ export async function listenAt(
   try {
     return await transport.listen({ address, onConnection });
   } catch (error) {
-    if (!getErrorCode(error).endsWith("_ADDRESS_IN_USE")) throw error;
+    if (!hasTransportCode(error, "OCTOPII_TRANSPORT_ADDRESS_IN_USE")) throw error;
     const message = `The address ${address} is in use. Stop the program that uses it, or choose another address.`;
     throw new CliError("OCTOPII_CLI_ADDRESS_IN_USE", message, { cause: error });
   }
@@ -86,12 +86,10 @@ export async function listenAt(
 
 /** Whether the error suggests that nothing is listening at the address with this transport. */
 function isUnreachable(error: unknown): boolean {
-  return /_(CONNECT_REFUSED|CONNECT_TIMEOUT|HANDSHAKE_FAILED|CONNECTION_CLOSED|UNRESOLVED_ADDRESS)$/.test(
-    getErrorCode(error),
+  return hasTransportCode(
+    error,
+    "OCTOPII_TRANSPORT_CONNECT_REFUSED",
+    "OCTOPII_TRANSPORT_UNREACHABLE",
+    "OCTOPII_TRANSPORT_HANDSHAKE_FAILED",
   );
-}
-
-function getErrorCode(error: unknown): string {
-  const { code } = error as { code?: unknown };
-  return typeof code === "string" ? code : "";
 }

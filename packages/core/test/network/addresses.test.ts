@@ -79,7 +79,7 @@ describe.skipIf(!hasLoopbackRange).each([
     const resolveHost = vi.fn(() => Promise.reject(new Error("getaddrinfo ENOTFOUND typo")));
     const transport = create(resolveHost);
     const error = {
-      code: `OCTOPII_${name}_UNRESOLVED_ADDRESS`,
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
       message: expect.stringContaining("ENOTFOUND"),
     };
     await expect(transport.connect("typo:1")).rejects.toMatchObject(error);
@@ -107,7 +107,7 @@ describe.skipIf(!hasLoopbackRange).each([
   ])("agrees with the node on whether %s is an address", async (address, isValid) => {
     const dial = create(() => Promise.reject(new Error("no network"))).connect(address);
     await expect(dial).rejects.toMatchObject({
-      code: `OCTOPII_${name}_${isValid ? "UNRESOLVED" : "INVALID"}_ADDRESS`,
+      code: `OCTOPII_TRANSPORT_${isValid ? "UNREACHABLE" : "INVALID_CONFIGURATION"}`,
     });
     expect(isAddress(address, 1)).toBe(isValid);
   });

@@ -268,7 +268,7 @@ describe.skipIf(!hasOpenssl)("QUIC and TCP", () => {
   });
 
   it.each(Object.entries(unsupported))("refuse to load %s", async (_name, [create, reason]) => {
-    await expectOutcomes(create(), [new RegExp(`_INVALID_CREDENTIALS: .*${reason.source}`)]);
+    await expectOutcomes(create(), [new RegExp(`_INVALID_CONFIGURATION: .*${reason.source}`)]);
   });
 
   // The TLS libraries cannot complete a handshake with the other keys.
@@ -283,12 +283,14 @@ describe.skipIf(!hasOpenssl)("QUIC and TCP", () => {
     const create = chained((own, lower, upper) =>
       createCredentials([own, lower], n === 1 ? lower : upper),
     );
-    await expectOutcomes(create(), [/_INVALID_CREDENTIALS: .*add its self-signed root/]);
+    await expectOutcomes(create(), [/_INVALID_CONFIGURATION: .*add its self-signed root/]);
   });
 
   it("refuse an intermediate without its root even if only peers depend on it", async () => {
     const create = chained((_own, lower) => createCredentials([getBase().peer], lower));
-    await expectOutcomes(create(), [/_INVALID_CREDENTIALS: .*CN=lower.*add its self-signed root/]);
+    await expectOutcomes(create(), [
+      /_INVALID_CONFIGURATION: .*CN=lower.*add its self-signed root/,
+    ]);
   });
 
   it.each(Object.values(transports))("explain that a Buffer is not PEM text", async (create) => {
@@ -306,7 +308,9 @@ describe.skipIf(!hasOpenssl)("QUIC and TCP", () => {
       [getBase().peer],
       createCa("old", null, { key: "rsa:1024" }),
     );
-    await expectOutcomes(credentials, [/_INVALID_CREDENTIALS: credentials.authorities.*1024-bit/]);
+    await expectOutcomes(credentials, [
+      /_INVALID_CONFIGURATION: credentials.authorities.*1024-bit/,
+    ]);
   });
 
   it.each(Object.entries(untrusted))("reject a peer with %s", async (_name, create) => {

@@ -7,7 +7,7 @@ import { createRecordingLogger } from "../support/cluster.js";
 /** After how long a dial settles, and its error code if it fails. */
 type Behavior = readonly [delayMs: number, code?: string];
 const refused: Behavior = [1, "CONNECT_REFUSED"];
-const silent: Behavior = [5_000, "CONNECT_TIMEOUT"];
+const silent: Behavior = [5_000, "UNREACHABLE"];
 
 function setUp(network: { quic: Behavior; tcp: Behavior }) {
   const world = createSimulation({ seed: 1 });
@@ -26,7 +26,10 @@ function setUp(network: { quic: Behavior; tcp: Behavior }) {
           const [delayMs, code] = network[name];
           const timer = scheduler.setTimer(delayMs, () => {
             if (code === undefined) resolve(createConnection(name));
-            else reject(Object.assign(new Error(code), { code: `${name}_${code}` }));
+            else
+              reject(
+                Object.assign(new Error(`${name}_${code}`), { code: `OCTOPII_TRANSPORT_${code}` }),
+              );
           });
           options?.signal?.addEventListener("abort", () => {
             timer.cancel();
@@ -44,7 +47,7 @@ function setUp(network: { quic: Behavior; tcp: Behavior }) {
         .connect("peer:1", {})
         .then(
           (connection) => connection.remoteAddress,
-          (error: { code: string }) => error.code,
+          (error: Error) => error.message,
         )
         .then((result) => [result, Math.round(clock.now() - startedAt)]),
     );
@@ -62,7 +65,7 @@ it.each<[string, Behavior, Behavior, string, number]>([
   ["the peer has only QUIC", [20], refused, "quic", 20],
   ["TCP is dropped", [2_000], silent, "quic", 2_000],
   ["the port is dead", silent, refused, "tcp_CONNECT_REFUSED", 253],
-  ["the host is down", silent, silent, "tcp_CONNECT_TIMEOUT", 5_000],
+  ["the host is down", silent, silent, "tcp_UNREACHABLE", 5_000],
   ["a peer without TCP rejects", [9, "PEER_REJECTED"], refused, "quic_PEER_REJECTED", 9],
   ["both reject", [20, "PEER_REJECTED"], [10, "PEER_REJECTED"], "quic_PEER_REJECTED", 20],
   ["a peer without QUIC rejects", silent, [10, "PEER_REJECTED"], "tcp_PEER_REJECTED", 280],

@@ -1,12 +1,9 @@
 import { identifyForCluster } from "@octopii/certificates";
+import { TransportError } from "@octopii/common";
 import type { Connection, Scheduler, Transport } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
-import {
-  createQuicTransport,
-  QuicTransportError,
-  quicTransportDefaults,
-} from "@octopii/transport-quic";
-import { createTcpTransport, TcpTransportError } from "@octopii/transport-tcp";
+import { createQuicTransport, quicTransportDefaults } from "@octopii/transport-quic";
+import { createTcpTransport } from "@octopii/transport-tcp";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createTransport } from "../../src/index.js";
 import { createRecordingLogger } from "../support/cluster.js";
@@ -62,7 +59,7 @@ it("passes each option to the transports that have it", async () => {
 
 it("tries another free port if the first is taken for TCP", async () => {
   const tcp = createTcpTransport({ credentials: first, identify });
-  const inUse = new TcpTransportError("OCTOPII_TCP_ADDRESS_IN_USE", "in use");
+  const inUse = new TransportError("OCTOPII_TRANSPORT_ADDRESS_IN_USE", "in use");
   vi.spyOn(tcp, "listen").mockRejectedValueOnce(inUse);
   const { address } = await listen(createDual({ credentials: first }, { tcp }));
   await Promise.all([dial("quic", address), dial("tcp", address)]);
@@ -90,7 +87,7 @@ it.each(["listen", "replaceCredentials"] as const)(
   async (method) => {
     const { warnings, logger } = createRecordingLogger();
     const quic = createQuicTransport({ credentials: first, identify });
-    const invalid = new QuicTransportError("OCTOPII_QUIC_INVALID_CREDENTIALS", "unsupported");
+    const invalid = new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", "unsupported");
     vi.spyOn(quic, method).mockRejectedValue(invalid);
     const server = createDual({ credentials: first }, { quic, logger });
     const { address } = await listen(server);

@@ -17,7 +17,7 @@ const rejected = (by: "local" | "remote", reason: string): Error =>
   Object.assign(new Error("rejected"), { details: { rejection: { by, reason } } });
 const unreachable = (): Error =>
   Object.assign(new Error("connect timed out"), {
-    code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+    code: "OCTOPII_TRANSPORT_UNREACHABLE",
     details: { address: "a" },
   });
 

@@ -1,15 +1,14 @@
-import { type HostPort, parseAddress as parseHostPort } from "@octopii/common";
-import { TestingError } from "../errors.js";
+import { type HostPort, parseAddress as parseHostPort, TransportError } from "@octopii/common";
 
 /** Host names that refer to the local machine. */
 const localHosts: ReadonlySet<string> = new Set(["localhost", "127.0.0.1", "0.0.0.0", "::1", "::"]);
 
-/** @throws {TestingError} `OCTOPII_TESTING_ADDRESS_INVALID`. */
+/** @throws {TransportError} `OCTOPII_TRANSPORT_INVALID_CONFIGURATION`. */
 export function parseAddress(text: string, ownHost: string): HostPort {
   const parsed = parseHostPort(text, { minPort: 0 });
   if (parsed === null) {
-    throw new TestingError(
-      "OCTOPII_TESTING_ADDRESS_INVALID",
+    throw new TransportError(
+      "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
       `Invalid address "${text}". Use host:port, with an IPv6 host in brackets.`,
     );
   }

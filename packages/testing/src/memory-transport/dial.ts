@@ -1,6 +1,5 @@
-import { formatAddress, maxTimerMs } from "@octopii/common";
+import { formatAddress, maxTimerMs, TransportError } from "@octopii/common";
 import type { Connection, ConnectOptions, IdentityRejection, Timer } from "@octopii/interfaces";
-import { TestingError } from "../errors.js";
 import { parseAddress } from "./address.js";
 import { limitAttempts } from "./endpoint.js";
 import { type HandshakeRequest, identifyPeer } from "./handshake.js";
@@ -30,7 +29,7 @@ export class Dial {
   #retry: Timer | null = null;
   readonly #onAbort = (): void => this.fail(this.#signal?.reason);
 
-  /** @throws {TestingError} `OCTOPII_TESTING_ADDRESS_INVALID`. */
+  /** @throws {TransportError} `OCTOPII_TRANSPORT_INVALID_CONFIGURATION`. */
   constructor(
     core: TransportCore,
     address: string,
@@ -73,9 +72,7 @@ export class Dial {
     this.#signal?.addEventListener("abort", this.#onAbort);
     this.#deadline = this.#core.endpoint.scheduler.setTimer(Math.min(timeoutMs, maxTimerMs), () => {
       const message = `Connection to ${this.#address} timed out after ${timeoutMs} ms. Check the address and that the peer is running.`;
-      this.fail(
-        new TestingError("OCTOPII_TESTING_CONNECT_TIMEOUT", message, { outcome: "failed" }),
-      );
+      this.fail(new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message));
     });
     this.#sendHandshake(firstRetryMs);
   }
@@ -99,9 +96,7 @@ export class Dial {
       code: "ECONNREFUSED",
     });
     const message = `Connection to ${this.#address} was refused. Check that the peer is running.`;
-    this.fail(
-      new TestingError("OCTOPII_TESTING_CONNECT_REFUSED", message, { outcome: "failed", cause }),
-    );
+    this.fail(new TransportError("OCTOPII_TRANSPORT_CONNECT_REFUSED", message, { cause }));
   }
 
   #accepted(
@@ -141,12 +136,12 @@ export class Dial {
   /** @param by - The side that rejected the other's identity, or null for any other cause. */
   #onRejected(reason: string, by: IdentityRejection["by"] | null): void {
     const message = `Connection to ${this.#address} was rejected: ${reason}`;
-    const rejection: IdentityRejection | null = by === null ? null : { by, reason };
     this.fail(
-      new TestingError("OCTOPII_TESTING_PEER_REJECTED", message, {
-        outcome: "failed",
-        ...(rejection !== null && { details: { rejection } }),
-      }),
+      by === null
+        ? new TransportError("OCTOPII_TRANSPORT_HANDSHAKE_FAILED", message)
+        : new TransportError("OCTOPII_TRANSPORT_PEER_REJECTED", message, {
+            details: { rejection: { by, reason } },
+          }),
     );
   }
 

@@ -1,3 +1,4 @@
+import { TransportError } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -6,7 +7,6 @@ import type {
   PeerIdentity,
   Stream,
 } from "@octopii/interfaces";
-import { TestingError } from "../errors.js";
 import { checkCode, checkProtocol } from "./codes.js";
 import type { Endpoint, Wire } from "./endpoint.js";
 import { limitAttempts } from "./endpoint.js";
@@ -93,8 +93,8 @@ export class MemoryConnection implements Connection {
   openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
     checkProtocol(protocol);
     if (this.#isClosed) {
-      throw new TestingError(
-        "OCTOPII_TESTING_CLOSED",
+      throw new TransportError(
+        "OCTOPII_TRANSPORT_CLOSED",
         `The connection to ${this.peer.name} is closed. Open a new connection.`,
       );
     }

@@ -1,4 +1,10 @@
-import { anObject, checkArgument, formatAddress, withMethods } from "@octopii/common";
+import {
+  anObject,
+  checkArgument,
+  formatAddress,
+  TransportError,
+  withMethods,
+} from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
@@ -7,7 +13,6 @@ import type {
   ListenOptions,
   Transport,
 } from "@octopii/interfaces";
-import { TestingError } from "../errors.js";
 import { parseAddress } from "./address.js";
 import { Dial } from "./dial.js";
 import { MemoryListener } from "./memory-listener.js";
@@ -31,8 +36,8 @@ class MemoryTransport implements Transport {
     if (!endpoint.alive()) return new Promise(() => undefined);
     const wanted = parseAddress(options.address, endpoint.host);
     if (wanted.host !== endpoint.host) {
-      throw new TestingError(
-        "OCTOPII_TESTING_ADDRESS_INVALID",
+      throw new TransportError(
+        "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
         `Cannot listen on ${options.address} because this transport's host is ${endpoint.host}; use ${endpoint.host}:${wanted.port}.`,
       );
     }
@@ -50,10 +55,9 @@ class MemoryTransport implements Transport {
     options.signal?.throwIfAborted();
     const { connections, config } = this.#core;
     if (connections.size + this.#dials.size >= config.maxConnections) {
-      throw new TestingError(
-        "OCTOPII_TESTING_PEER_REJECTED",
+      throw new TransportError(
+        "OCTOPII_TRANSPORT_LIMIT_EXCEEDED",
         `This transport has reached its limit of ${config.maxConnections} connections (maxConnections). Close a connection first.`,
-        { outcome: "failed" },
       );
     }
     const dial = new Dial(this.#core, address, options, (finished) => this.#dials.delete(finished));
@@ -68,10 +72,9 @@ class MemoryTransport implements Transport {
 
   async #close(): Promise<void> {
     const { connections, listeners } = this.#core;
-    const error = new TestingError(
-      "OCTOPII_TESTING_CLOSED",
+    const error = new TransportError(
+      "OCTOPII_TRANSPORT_CLOSED",
       "The transport was closed during the connection attempt.",
-      { outcome: "failed" },
     );
     for (const dial of this.#dials) dial.fail(error);
     for (const listener of listeners) await listener.close();
@@ -82,7 +85,10 @@ class MemoryTransport implements Transport {
 
   #checkOpen(): void {
     if (this.#closing === null) return;
-    throw new TestingError("OCTOPII_TESTING_CLOSED", "This transport is closed. Create a new one.");
+    throw new TransportError(
+      "OCTOPII_TRANSPORT_CLOSED",
+      "This transport is closed. Create a new one.",
+    );
   }
 }
 
@@ -91,12 +97,12 @@ const acceptAnyPeer: Identify = ([leaf]) => ({
   peer: JSON.parse(new TextDecoder().decode(leaf)),
 });
 
-function createAddressInUseError(address: string): TestingError {
+function createAddressInUseError(address: string): Error {
   const cause = Object.assign(new Error(`listen EADDRINUSE: address already in use ${address}`), {
     code: "EADDRINUSE",
   });
-  return new TestingError(
-    "OCTOPII_TESTING_ADDRESS_IN_USE",
+  return new TransportError(
+    "OCTOPII_TRANSPORT_ADDRESS_IN_USE",
     `Address ${address} is already in use. Choose another port, or port 0 for any free port.`,
     { cause },
   );
@@ -106,7 +112,7 @@ function createAddressInUseError(address: string): TestingError {
  * Creates a transport that uses no sockets and no cryptography. Peer identities are not
  * authenticated.
  * @param network - The network that it shares with its peers. See {@link createMemoryNetwork}.
- * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`.
+ * @throws {TransportError} `OCTOPII_TESTING_INVALID_OPTIONS`.
  */
 export function createMemoryTransport(
   network: MemoryNetwork,

@@ -1,6 +1,6 @@
 import { types } from "node:util";
+import { TransportError } from "@octopii/common";
 import type { StreamClose } from "@octopii/interfaces";
-import { TestingError } from "../errors.js";
 import { Slab } from "../slab.js";
 
 /** The hard limit on data written after `write()` returned false, in send buffers. */
@@ -121,8 +121,8 @@ export class SendSide {
     if (this.state === "open") return;
     const details = { error: this.abortError };
     if (this.state === "lost") {
-      throw new TestingError(
-        "OCTOPII_TESTING_CLOSED",
+      throw new TransportError(
+        "OCTOPII_TRANSPORT_CLOSED",
         "Cannot write to the stream because its connection is closed. Open a new connection.",
         { details },
       );
@@ -131,7 +131,7 @@ export class SendSide {
       this.state === "stopped"
         ? "the peer stopped reading"
         : "it was ended or reset, or is receive-only";
-    throw new TestingError("OCTOPII_TESTING_STREAM_ENDED", `Cannot write to the stream: ${why}.`, {
+    throw new TransportError("OCTOPII_TRANSPORT_CLOSED", `Cannot write to the stream: ${why}.`, {
       details,
     });
   }
@@ -139,8 +139,8 @@ export class SendSide {
   #countOverrun(bytes: number): void {
     this.#overrun += bytes;
     if (this.#overrun <= this.#bufferBytes * maxOverrunBuffers) return;
-    throw new TestingError(
-      "OCTOPII_TESTING_STREAM_OVERRUN",
+    throw new TransportError(
+      "OCTOPII_TRANSPORT_LIMIT_EXCEEDED",
       `Send buffer overrun: ${this.buffered} bytes are queued, but sendBufferBytes is ${this.#bufferBytes}. When write() returns false, wait for onDrain.`,
     );
   }

@@ -1,4 +1,4 @@
-import { TestingError } from "../errors.js";
+import { TransportError } from "@octopii/common";
 import type { StreamOpening } from "./frames.js";
 import { MemoryStream, type StreamSession } from "./memory-stream.js";
 import type { ConnectionLimits } from "./options.js";
@@ -45,13 +45,13 @@ export class StreamTable {
   }
 
   /**
-   * @throws {TestingError} `OCTOPII_TESTING_TOO_MANY_STREAMS` if `maxWaitingStreams` is reached.
+   * @throws {TransportError} `OCTOPII_TRANSPORT_LIMIT_EXCEEDED` if `maxWaitingStreams` is reached.
    */
   open(opening: StreamOpening): MemoryStream {
     const waits = this.#announced >= this.#mayAnnounce;
     if (waits && this.#waiting.size >= this.#limits.own.maxWaitingStreams) {
-      throw new TestingError(
-        "OCTOPII_TESTING_TOO_MANY_STREAMS",
+      throw new TransportError(
+        "OCTOPII_TRANSPORT_LIMIT_EXCEEDED",
         `Cannot open a stream: ${this.#waiting.size} streams are already waiting for credit (maxWaitingStreams). Close some streams first.`,
       );
     }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Connection } from "@octopii/interfaces";
 import type { CaseTable } from "./harness.js";
-import { Inbox, type Pair, watchStreams } from "./harness.js";
+import { Inbox, type Pair, unanswered, watchStreams, withCode } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
 /** Cases for connections and listeners. */
@@ -45,7 +45,7 @@ export const connectionCases: CaseTable = {
     client.close(2, "second");
     assert.equal((await harness.withTimeout(client.closed, "closed")).code, 1);
     client.close(3, "third");
-    assert.throws(() => client.openStream("conformance/1"));
+    assert.throws(() => client.openStream("conformance/1"), withCode("OCTOPII_TRANSPORT_CLOSED"));
   },
 
   async "fails to connect to an unreachable address within timeoutMs"(harness) {
@@ -62,6 +62,7 @@ export const connectionCases: CaseTable = {
       .sleep(connectTimeoutMs * 4)
       .then(() => `still pending after four times the timeoutMs of ${connectTimeoutMs}`);
     assert.equal(await Promise.race([outcome, tooLate]), "rejected");
+    await assert.rejects(attempt, unanswered);
   },
 
   async "accepts a timeoutMs beyond the 32-bit timer range"(harness) {
@@ -129,6 +130,7 @@ export const connectionCases: CaseTable = {
       const cause = error instanceof Error ? error.cause : undefined;
       return cause instanceof Error && "code" in cause && cause.code === "EADDRINUSE";
     });
+    await assert.rejects(again, withCode("OCTOPII_TRANSPORT_ADDRESS_IN_USE"));
   },
 
   async "keeps existing connections but accepts no more after a listener closes"(harness) {
@@ -176,22 +178,33 @@ export const connectionCases: CaseTable = {
       "local",
     );
     assert.equal((await harness.withTimeout(client.closed, "closed at the peer")).by, "remote");
-    await assert.rejects(harness.fixture.server.connect(listener.address));
+    await assert.rejects(
+      harness.fixture.server.connect(listener.address),
+      withCode("OCTOPII_TRANSPORT_CLOSED"),
+    );
     await assert.rejects(
       harness.fixture.server.listen({
         address: harness.fixture.listenAddress,
         onConnection: harness.accepted.put,
       }),
+      withCode("OCTOPII_TRANSPORT_CLOSED"),
     );
+  },
+
+  async "rejects a malformed address"(harness) {
+    const { client, server } = harness.fixture;
+    const address = "not an address";
+    const invalid = withCode("OCTOPII_TRANSPORT_INVALID_CONFIGURATION");
+    await assert.rejects(client.connect(address), invalid);
+    await assert.rejects(server.listen({ address, onConnection: harness.accepted.put }), invalid);
   },
 
   async "rejects pending connects when the transport closes"(harness) {
     const attempt = harness.connectToUnreachable();
     const outcome = assert.rejects(
       harness.withTimeout(attempt, "the rejection"),
-      (error: unknown) => {
-        return error instanceof Error && !/Harness timed out/.test(error.message);
-      },
+      // The network may refuse the attempt before the transport closes.
+      withCode("OCTOPII_TRANSPORT_CLOSED", "OCTOPII_TRANSPORT_CONNECT_REFUSED"),
     );
     await harness.sleep(5);
     await harness.withTimeout(harness.fixture.client.close(), "close() of the transport");

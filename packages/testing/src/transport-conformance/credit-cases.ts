@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
 import type { CaseTable, Harness, Pair } from "./harness.js";
+import { withCode } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
 const piece = 16 * 1024;
@@ -128,7 +129,7 @@ export const creditCases: CaseTable = {
         while (probes.length <= maxOpenStreams)
           probes.push(new StreamProbe(pair.client.openStream("waits")));
       },
-      (error) => !(error instanceof assert.AssertionError),
+      withCode("OCTOPII_TRANSPORT_LIMIT_EXCEEDED"),
       `opened ${maxOpenStreams} streams without an error, although the peer closes none`,
     );
     assert.ok(

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { CaseTable, Harness, Pair, StreamPair } from "./harness.js";
+import { withCode } from "./harness.js";
 import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
 
 const chunkBytes = 64 * 1024;
@@ -104,10 +105,14 @@ export const flowCases: CaseTable = {
   async "throws when a writer keeps ignoring back-pressure"(harness) {
     const { opener } = await harness.open(await harness.pair(), { acceptorReads: false });
     const piece = new Uint8Array(chunkBytes);
-    assert.throws(() => {
-      for (let written = 0; written <= harness.config.maxOverrunBytes; written += chunkBytes)
-        opener.stream.write(piece);
-    }, `write() accepted more than ${harness.config.maxOverrunBytes} bytes from a writer that ignored back-pressure`);
+    assert.throws(
+      () => {
+        for (let written = 0; written <= harness.config.maxOverrunBytes; written += chunkBytes)
+          opener.stream.write(piece);
+      },
+      withCode("OCTOPII_TRANSPORT_LIMIT_EXCEEDED"),
+      `write() accepted more than ${harness.config.maxOverrunBytes} bytes from a writer that ignored back-pressure`,
+    );
   },
 
   async "transfers large data in both directions concurrently"(harness) {

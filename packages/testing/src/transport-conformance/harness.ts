@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { getErrorCode, hasTransportCode } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -6,6 +7,7 @@ import type {
   Listener,
   OpenStreamOptions,
   StreamClose,
+  TransportErrorCode,
 } from "@octopii/interfaces";
 import { watchUnhandledRejections } from "../adapters/unhandled-rejections.js";
 import type { TransportFixture, TransportSuiteConfig } from "./options.js";
@@ -191,3 +193,20 @@ export class Harness {
     assert.deepEqual(this.#rejections, [], "the case caused unhandled rejections");
   }
 }
+
+/** A matcher for `assert.throws` and `assert.rejects`: the error must have one of `codes`. */
+export function withCode(...codes: TransportErrorCode[]): (error: unknown) => true {
+  return (error) => {
+    assert.ok(
+      error instanceof Error && hasTransportCode(error, ...codes),
+      `expected the code ${codes.join(" or ")}, but got ${String(getErrorCode(error))} (${String(error)})`,
+    );
+    return true;
+  };
+}
+
+/** Matches the error of a dial that nothing answers. Only some networks report a refusal. */
+export const unanswered: (error: unknown) => true = withCode(
+  "OCTOPII_TRANSPORT_UNREACHABLE",
+  "OCTOPII_TRANSPORT_CONNECT_REFUSED",
+);

@@ -1,10 +1,15 @@
 import assert from "node:assert/strict";
 import type { IdentityRejection } from "@octopii/interfaces";
 import type { CaseTable, Harness } from "./harness.js";
+import { unanswered, withCode } from "./harness.js";
 import { rejectionReason } from "./options.js";
 
 /** Returns the error of a connection attempt. Fails the case if the attempt succeeds. */
-async function captureError(harness: Harness, dial: Promise<unknown>): Promise<unknown> {
+async function captureError(
+  harness: Harness,
+  dial: Promise<unknown>,
+  matcher = withCode("OCTOPII_TRANSPORT_PEER_REJECTED"),
+): Promise<unknown> {
   const outcome = await harness.withTimeout(
     dial.then(
       () => null,
@@ -13,6 +18,7 @@ async function captureError(harness: Harness, dial: Promise<unknown>): Promise<u
     "connect to settle",
   );
   assert.ok(outcome !== null, "connect() resolved, but it should have failed");
+  matcher(outcome.error);
   return outcome.error;
 }
 
@@ -61,6 +67,7 @@ export const identityCases: CaseTable = {
       harness.connectToUnreachable({
         timeoutMs: connectTimeoutMs,
       }),
+      unanswered,
     );
     assert.equal(
       getRejection(error),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
 import type { CaseTable } from "./harness.js";
-import { watchStreams } from "./harness.js";
+import { watchStreams, withCode } from "./harness.js";
 import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
 
 /** Cases for single streams. */
@@ -116,7 +116,10 @@ export const streamCases: CaseTable = {
     const { opener, acceptor } = await harness.open(await harness.pair(), { unidirectional: true });
     opener.writeText("never mind");
     opener.stream.reset(77);
-    assert.throws(() => opener.stream.write(new Uint8Array(1)));
+    assert.throws(
+      () => opener.stream.write(new Uint8Array(1)),
+      withCode("OCTOPII_TRANSPORT_CLOSED"),
+    );
     opener.stream.end();
     opener.stream.reset(78);
     await harness.expectClose(acceptor, { by: "reset", code: 77 });
@@ -223,7 +226,10 @@ export const streamCases: CaseTable = {
   async "throws on write after end"(harness) {
     const { opener } = await harness.open(await harness.pair());
     opener.stream.end();
-    assert.throws(() => opener.stream.write(new Uint8Array(1)));
+    assert.throws(
+      () => opener.stream.write(new Uint8Array(1)),
+      withCode("OCTOPII_TRANSPORT_CLOSED"),
+    );
   },
 
   async "throws on a write that is not a Uint8Array and sends nothing"(harness) {
@@ -283,7 +289,10 @@ export const streamCases: CaseTable = {
     for (const { opener, acceptor } of streams) {
       for (const end of [opener, acceptor])
         await harness.expectClose(end, { by: "connection", code: 42 });
-      assert.throws(() => opener.stream.write(new Uint8Array(1)));
+      assert.throws(
+        () => opener.stream.write(new Uint8Array(1)),
+        withCode("OCTOPII_TRANSPORT_CLOSED"),
+      );
       opener.stream.end();
       opener.stream.reset(1);
       opener.stream.stop(1);

@@ -198,15 +198,14 @@ describe("process failures", () => {
     await expect(
       world.runUntilSettled(transport.connect("server:1", { timeoutMs: 700 })),
     ).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_CONNECT_TIMEOUT",
-      outcome: "failed",
+      code: "OCTOPII_TRANSPORT_UNREACHABLE",
     });
     expect(world.now()).toBe(700);
     await expect(
       world.runUntilSettled(transport.connect("server:1", { timeoutMs: 0 })),
     ).rejects.toThrow(RangeError);
     await expect(world.runUntilSettled(transport.connect("no port"))).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_ADDRESS_INVALID",
+      code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
     });
     await expect(
       transport.listen({ address: "elsewhere:1", onConnection: () => undefined }),

@@ -47,7 +47,7 @@ describe("identities", () => {
   test("reports the reason when the server rejects the client", async () => {
     const { outcome, accepted } = await attempt(rejectAll);
     expect(outcome).toMatchObject({
-      code: "OCTOPII_TESTING_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       message: expect.stringContaining("Unknown peer."),
       details: { rejection: { by: "remote", reason: expect.stringContaining("Unknown peer") } },
     });
@@ -57,7 +57,7 @@ describe("identities", () => {
   test("does not call onConnection when the client rejects the server", async () => {
     const { outcome, accepted, time } = await attempt(undefined, rejectAll);
     expect(outcome).toMatchObject({
-      code: "OCTOPII_TESTING_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       details: { rejection: { by: "local" } },
     });
     await settle(time);
@@ -69,7 +69,7 @@ describe("identities", () => {
       throw new Error("a bug in the hook");
     });
     expect(outcome).toMatchObject({
-      code: "OCTOPII_TESTING_PEER_REJECTED",
+      code: "OCTOPII_TRANSPORT_PEER_REJECTED",
       message: expect.stringContaining("a bug in the hook"),
     });
   });
@@ -111,8 +111,10 @@ test("rejects connections beyond maxConnections at either end", async () => {
   const settled = await outcomes;
   expect(settled.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "rejected"]);
   // Reaching the connection limit is not an identity rejection.
-  for (const outcome of settled.slice(1))
-    expect(outcome).toMatchObject({ reason: { code: "OCTOPII_TESTING_PEER_REJECTED" } });
+  expect(settled.slice(1)).toMatchObject([
+    { reason: { code: "OCTOPII_TRANSPORT_HANDSHAKE_FAILED" } },
+    { reason: { code: "OCTOPII_TRANSPORT_LIMIT_EXCEEDED" } },
+  ]);
   for (const outcome of settled.slice(1))
     expect(outcome).not.toHaveProperty("reason.details.rejection");
 });

@@ -1,7 +1,7 @@
 import { closeSync, openSync } from "node:fs";
 import type { Quiche } from "@matrixai/quic/native/quiche.js";
 import type { Config, Connection, ConnectionError } from "@matrixai/quic/native/types.js";
-import { describeCause } from "@octopii/common";
+import { describeCause, TransportError } from "@octopii/common";
 import {
   type EngineConnection,
   type EngineContext,
@@ -12,7 +12,6 @@ import {
   engineNone,
   type QuicEngine,
 } from "../dependencies.js";
-import { QuicTransportError } from "../errors.js";
 
 /**
  * Placeholder addresses for the engine, which would otherwise parse the real ones for every
@@ -316,7 +315,7 @@ function importBindingOnce(): ReturnType<typeof importBinding> {
  * Loads the native binding of @matrixai/quic, or else that of @infisical/quic. The binding is
  * loaded on first use, so this package can be imported without it.
  * @param load - replaces the import of the binding.
- * @throws {QuicTransportError} `OCTOPII_QUIC_UNAVAILABLE` if no binary loads on this platform.
+ * @throws {TransportError} `OCTOPII_TRANSPORT_INVALID_CONFIGURATION` if no binary loads on this platform.
  * @internal
  */
 export async function loadNativeEngine(
@@ -328,7 +327,7 @@ export async function loadNativeEngine(
   } catch (cause) {
     const platform = `${process.platform}-${process.arch}`;
     const message = `Cannot load the native QUIC engine on ${platform} (${describeCause(cause)}). Use @octopii/transport-tcp instead, or on linux-arm64 install @infisical/quic. In a bundle, mark @matrixai/quic as external.`;
-    throw new QuicTransportError("OCTOPII_QUIC_UNAVAILABLE", message, {
+    throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message, {
       cause,
       details: { platform },
     });

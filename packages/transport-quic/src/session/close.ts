@@ -1,14 +1,6 @@
 import type { ConnectionClose } from "@octopii/interfaces";
-import {
-  closes,
-  createDialError,
-  maxApplicationCode,
-  toRemoteClose,
-} from "@octopii/transport-common";
-import { quicCodes } from "../codes.js";
+import { closes, toRemoteClose, transportCodes } from "@octopii/transport-common";
 import type { EngineConnection, EngineError } from "../dependencies.js";
-import { QuicTransportError } from "../errors.js";
-import { createError } from "./create-error.js";
 
 /** QUIC reports a TLS alert as a transport error with this code plus the alert (RFC 9001 §4.8). */
 const alertBase = 0x100;
@@ -55,27 +47,22 @@ export function getEngineClose(engine: EngineConnection): ConnectionClose {
   if (peer !== null) {
     if (peer.application) return toRemoteClose(peer.code, peer.reason);
     if (isIdentityAlert(peer))
-      return { by: "error", code: quicCodes.identityRejected, reason: describeCode(peer.code) };
+      return {
+        by: "error",
+        code: transportCodes.identityRejected,
+        reason: describeCode(peer.code),
+      };
     return { by: "error", code: peer.code, reason: `the peer reported ${describeError(peer)}` };
   }
   if (engine.isTimedOut()) return closes.idleTimeout;
   const local = engine.localError();
   // Reported as `local`, like a rejection by `identify`, because this side made the decision.
   if (local !== null && isIdentityAlert(local))
-    return { by: "local", code: quicCodes.identityRejected, reason: describeCode(local.code) };
+    return { by: "local", code: transportCodes.identityRejected, reason: describeCode(local.code) };
   if (local !== null) return { by: "error", code: local.code, reason: describeError(local) };
   return {
     by: "error",
-    code: quicCodes.statelessReset,
+    code: transportCodes.connectionLost,
     reason: "stateless reset; the peer may have restarted",
   };
-}
-
-/** Creates the error for a dial whose connection closed before it opened. */
-export function toDialError(address: string, close: ConnectionClose): Error {
-  return createDialError(createError, address, close, (details) => {
-    if (close.by !== "error" || close.code > maxApplicationCode) return null;
-    const message = `The handshake with ${address} failed: ${close.reason}.`;
-    return new QuicTransportError("OCTOPII_QUIC_HANDSHAKE_FAILED", message, { details });
-  });
 }

@@ -22,7 +22,6 @@ import {
 } from "../wire/packet.js";
 import { RetryTokens } from "../wire/retry-token.js";
 import { resetFillerBytes, StatelessResets } from "../wire/stateless-reset.js";
-import { toDialError } from "./close.js";
 import { ClosedConnections } from "./closed-connections.js";
 import { type ConnectionHost, QuicConnection } from "./quic-connection.js";
 
@@ -217,7 +216,7 @@ export class Endpoint implements ConnectionHost {
     );
     if (closeDatagram !== null)
       for (const delayMs of closeResendDelaysMs) this.#scheduleCloseResend(key, delayMs);
-    this.#dials.get(connection)?.onClosed(close, toDialError);
+    this.#dials.get(connection)?.onClosed(close);
     this.#dials.delete(connection);
     this.#reportUnused();
   }

@@ -5,8 +5,8 @@ import {
   type ConnectionOwner,
   closes,
   maxApplicationCode,
+  transportCodes,
 } from "@octopii/transport-common";
-import { quicCodes } from "../codes.js";
 import type { EngineConnection, UdpSocket } from "../dependencies.js";
 import type { QuicTransportConfig } from "../options.js";
 import { getEngineClose } from "./close.js";
@@ -129,7 +129,7 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
   abort(reason: string): void {
     if (this.state === "closed") return;
     this.#engine.close(false, internalError, "");
-    this.#finish({ by: "error", code: quicCodes.engineFailure, reason });
+    this.#finish({ by: "error", code: transportCodes.failure, reason });
   }
 
   /** Passes a datagram to the engine. {@link process} handles the results. */
@@ -159,7 +159,7 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
     if (this.isClosingOrClosed) return;
     if (!(this.#hasFatalError || this.#engine.isDraining() || this.#engine.isClosed())) return;
     const close = getEngineClose(this.#engine);
-    if (close.by === "local" && close.code === quicCodes.identityRejected)
+    if (close.by === "local" && close.code === transportCodes.identityRejected)
       this.logRejection(close.reason);
     // An application close code proves that the peer accepted us, even if its confirmation was
     // lost.

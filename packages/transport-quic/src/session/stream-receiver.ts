@@ -1,5 +1,5 @@
 import { concatBytes } from "@octopii/common";
-import { quicCodes } from "../codes.js";
+import { transportCodes } from "@octopii/transport-common";
 import { type EngineConnection, engineNone } from "../dependencies.js";
 import { ControlDecoder, type ControlMessage } from "../wire/control.js";
 import { abortMark, decodePreamble, endMark, maxPreambleBytes } from "../wire/preamble.js";
@@ -152,7 +152,7 @@ export class StreamReceiver {
     const stream = this.#host.createIncoming((id & 2) !== 0);
     if (!this.#table.admit(id, stream)) {
       // The stream is not in the table, so it would otherwise count as open indefinitely.
-      stream.closeWithConnection(quicCodes.protocolViolation);
+      stream.closeWithConnection(transportCodes.protocolViolation);
       this.#host.failProtocol("the peer exceeded its stream limit");
       return;
     }

@@ -1,14 +1,8 @@
 import { formatAddress } from "@octopii/common";
 import { parseSocketAddress } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import {
-  createQuicTransport,
-  isQuicTransportError,
-  QuicTransportError,
-  type QuicTransportOptions,
-} from "../../src/index.js";
+import { createQuicTransport, type QuicTransportOptions } from "../../src/index.js";
 import { quicTransportDefaults, resolveQuicTransportOptions } from "../../src/options.js";
-import { createError } from "../../src/session/create-error.js";
 
 const required: QuicTransportOptions = {
   credentials: { certificate: "c", privateKey: "k", authorities: "a" },
@@ -57,7 +51,7 @@ describe("options", () => {
 
 describe("addresses", () => {
   it("parse as host:port, with IPv6 in brackets", () => {
-    const parse = (address: string) => parseSocketAddress(address, 0, createError);
+    const parse = (address: string) => parseSocketAddress(address, 0);
     expect(parse("10.0.0.1:7000")).toEqual({ host: "10.0.0.1", port: 7_000 });
     expect(parse("[::1]:0")).toEqual({ host: "::1", port: 0 });
     expect(parse("[fe80::1%eth0]:5")).toEqual({ host: "fe80::1%eth0", port: 5 });
@@ -78,23 +72,9 @@ describe("addresses", () => {
       "http://h:5",
     ]) {
       expect(() => parse(bad), bad).toThrow(
-        expect.objectContaining({ code: "OCTOPII_QUIC_INVALID_ADDRESS" }),
+        expect.objectContaining({ code: "OCTOPII_TRANSPORT_INVALID_CONFIGURATION" }),
       );
     }
-    expect(() => parseSocketAddress("host:0", 1, createError)).toThrow(QuicTransportError);
-  });
-});
-
-describe("errors", () => {
-  it("are recognized by their code, not their class", () => {
-    const error = new QuicTransportError("OCTOPII_QUIC_STREAM_LIMIT", "m", { details: { a: 1 } });
-    expect(isQuicTransportError(error)).toBe(true);
-    expect(isQuicTransportError(error, "OCTOPII_QUIC_STREAM_LIMIT")).toBe(true);
-    expect(isQuicTransportError(error, "OCTOPII_QUIC_STREAM_CLOSED")).toBe(false);
-    expect(
-      isQuicTransportError(Object.assign(new Error("m"), { code: "OCTOPII_QUIC_STREAM_LIMIT" })),
-    ).toBe(true);
-    expect(isQuicTransportError(new Error("m"))).toBe(false);
-    expect(isQuicTransportError({ code: "OCTOPII_QUIC_STREAM_LIMIT" })).toBe(false);
+    expect(() => parseSocketAddress("host:0", 1)).toThrow(/port from 1 to/);
   });
 });

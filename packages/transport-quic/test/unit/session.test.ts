@@ -1,9 +1,8 @@
+import { createDialError, transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { quicCodes } from "../../src/codes.js";
 import type { EngineConnection, EngineError } from "../../src/dependencies.js";
-import { getEngineClose, toDialError } from "../../src/session/close.js";
+import { getEngineClose } from "../../src/session/close.js";
 import { ClosedConnections } from "../../src/session/closed-connections.js";
-import { createError } from "../../src/session/create-error.js";
 import { QuicStream, type QuicStreamHost } from "../../src/session/quic-stream.js";
 import { ReceiveBuffer } from "../../src/session/receive-buffer.js";
 import { StreamSender } from "../../src/session/stream-sender.js";
@@ -16,7 +15,7 @@ describe("a failed handshake", () => {
       localError: () => errors.local ?? null,
       isTimedOut: () => false,
     };
-    return toDialError("a:1", getEngineClose(engine as unknown as EngineConnection));
+    return createDialError("a:1", getEngineClose(engine as unknown as EngineConnection));
   };
   const alert = (number: number, reason = ""): EngineError => ({
     application: false,
@@ -28,7 +27,7 @@ describe("a failed handshake", () => {
     "reports TLS alert %i from either side as an identity rejection",
     (number) => {
       const reason = expect.stringMatching(new RegExp(`^TLS alert ${number}, .*[^.]$`));
-      const rejected = { code: "OCTOPII_QUIC_PEER_REJECTED" };
+      const rejected = { code: "OCTOPII_TRANSPORT_PEER_REJECTED" };
       expect(ended({ local: alert(number) })).toMatchObject({
         ...rejected,
         details: { rejection: { by: "local", reason } },
@@ -46,7 +45,7 @@ describe("a failed handshake", () => {
     (number) => {
       for (const error of [ended({ local: alert(number) }), ended({ peer: alert(number) })]) {
         expect(error).toMatchObject({
-          code: "OCTOPII_QUIC_HANDSHAKE_FAILED",
+          code: "OCTOPII_TRANSPORT_HANDSHAKE_FAILED",
           details: expect.not.objectContaining({ rejection: expect.anything() }),
         });
       }
@@ -59,10 +58,10 @@ describe("a failed handshake", () => {
       code,
       reason: "words",
     });
-    expect(ended({ peer: application(quicCodes.identityRejected) })).toMatchObject({
+    expect(ended({ peer: application(transportCodes.identityRejected) })).toMatchObject({
       details: { rejection: { by: "remote", reason: "words" } },
     });
-    for (const code of [0x130, quicCodes.transportClosed, quicCodes.protocolViolation]) {
+    for (const code of [0x130, transportCodes.transportClosed, transportCodes.protocolViolation]) {
       expect(ended({ peer: application(code) })).toMatchObject({
         details: expect.not.objectContaining({ rejection: expect.anything() }),
       });
@@ -88,7 +87,6 @@ describe("ReceiveBuffer", () => {
 const host: QuicStreamHost = {
   sendBufferBytes: 100,
   maxSendBufferBytes: 1_000,
-  createError,
   markSendable: () => undefined,
   queueAbort: () => undefined,
   receive: () => null,
@@ -182,7 +180,7 @@ describe("the control stream", () => {
     for (let i = 0; i < streams; i += 1) {
       const stream = own[i % own.length] as QuicStream;
       stream.id = i * 4;
-      sender.queueAbort(stream, "send", quicCodes.streamRejected);
+      sender.queueAbort(stream, "send", transportCodes.streamRejected);
       if (i % own.length === 0) sender.flush();
     }
     sender.flush();

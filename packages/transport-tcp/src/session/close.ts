@@ -1,13 +1,13 @@
+import { TransportError } from "@octopii/common";
 import type { ConnectionClose } from "@octopii/interfaces";
-import { createDialError, type ErrorDetails } from "@octopii/transport-common";
-import { tcpCodes } from "../codes.js";
+import { createDialError, transportCodes } from "@octopii/transport-common";
 import type { TlsFailure } from "../dependencies.js";
-import { TcpTransportError, type TcpTransportErrorCode } from "../errors.js";
-import { createError } from "./create-error.js";
 
 /** Describes a connection whose socket closed without a close frame. */
 export function toSocketClose(failure: TlsFailure | null): ConnectionClose {
-  const code = failure?.isIdentityRejected ? tcpCodes.identityRejected : tcpCodes.connectionLost;
+  const code = failure?.isIdentityRejected
+    ? transportCodes.identityRejected
+    : transportCodes.connectionLost;
   const reason = failure?.message ?? "the peer ended the connection without a close frame";
   return { by: "error", code, reason };
 }
@@ -21,9 +21,15 @@ export function toDialError(
   close: ConnectionClose,
   failure: TlsFailure | null,
 ): Error {
-  return createDialError(createError, address, close, (details) =>
-    failure === null ? null : toSocketError(address, failure, details),
-  );
+  if (failure === null) return createDialError(address, close);
+  const options = { cause: failure.cause, details: { address } };
+  if (unreachable.includes(failure.code)) {
+    const message = `Cannot connect to ${address}: ${failure.message}. Check that an Octopii node or server is listening there and that the host is reachable.`;
+    return new TransportError("OCTOPII_TRANSPORT_CONNECT_REFUSED", message, options);
+  }
+  if (failure.code !== "ETIMEDOUT") return createDialError(address, close, failure.cause);
+  const message = `Connecting to ${address} timed out (ETIMEDOUT).`;
+  return new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message, options);
 }
 
 const unreachable = [
@@ -36,22 +42,3 @@ const unreachable = [
   "EPERM",
   "EINVAL",
 ];
-
-function toSocketError(
-  address: string,
-  failure: TlsFailure,
-  details: ErrorDetails,
-): TcpTransportError {
-  const make = (code: TcpTransportErrorCode, message: string): TcpTransportError =>
-    new TcpTransportError(code, message, { cause: failure.cause, details });
-  if (unreachable.includes(failure.code)) {
-    const message = `Cannot connect to ${address}: ${failure.message}. Check that an Octopii node or server is listening there and that the host is reachable.`;
-    return make("OCTOPII_TCP_CONNECT_REFUSED", message);
-  }
-  if (failure.code === "ETIMEDOUT")
-    return make("OCTOPII_TCP_CONNECT_TIMEOUT", `Connecting to ${address} timed out (ETIMEDOUT).`);
-  return make(
-    "OCTOPII_TCP_HANDSHAKE_FAILED",
-    `The handshake with ${address} failed: ${failure.message}.`,
-  );
-}

@@ -38,7 +38,7 @@ export class ConnectionStreams
 
   /**
    * Opens a local stream.
-   * @throws `STREAM_LIMIT`, or a RangeError if the protocol name is invalid.
+   * @throws `LIMIT_EXCEEDED`, or a RangeError if the protocol name is invalid.
    */
   open(protocol: string, unidirectional: boolean): TcpStream {
     validateProtocolName(protocol);

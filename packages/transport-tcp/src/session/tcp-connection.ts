@@ -4,9 +4,9 @@ import {
   type ConnectionOwner,
   closes,
   toRemoteClose,
+  transportCodes,
   truncateReason,
 } from "@octopii/transport-common";
-import { tcpCodes } from "../codes.js";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
 import type { TcpTransportConfig } from "../options.js";
 import { encodeClose, encodeHello, type Hello } from "../wire/frame.js";
@@ -113,7 +113,8 @@ export class TcpConnection
 
   closeWith(close: ConnectionClose): void {
     if (this.isClosingOrClosed) return;
-    const canSendClose = this.state !== "handshake" || close.code === tcpCodes.identityRejected;
+    const canSendClose =
+      this.state !== "handshake" || close.code === transportCodes.identityRejected;
     this.state = "closing";
     this.pendingClose = close;
     this.#streams.closeAll(close.code);
@@ -129,7 +130,7 @@ export class TcpConnection
     if (this.isHandshaking)
       this.#destroy({
         by: "local",
-        code: tcpCodes.idleTimeout,
+        code: transportCodes.idleTimeout,
         reason: "evicted by a newer handshake",
       });
   }
@@ -191,7 +192,11 @@ export class TcpConnection
       "Connection failed with an internal error",
     );
     if (this.state !== "closed")
-      this.#destroy({ by: "error", code: tcpCodes.failure, reason: "internal transport error" });
+      this.#destroy({
+        by: "error",
+        code: transportCodes.failure,
+        reason: "internal transport error",
+      });
   }
 
   get isDone(): boolean {

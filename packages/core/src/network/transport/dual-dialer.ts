@@ -8,6 +8,7 @@ import type {
   Stream,
   Timer,
   Transport,
+  TransportErrorCode,
 } from "@octopii/interfaces";
 import { deliverStream } from "./deliver-stream.js";
 
@@ -51,10 +52,12 @@ const toAttempt = (dial: Promise<Connection>): Promise<Attempt> =>
     (connection) => ({ connection }),
     (error: unknown) => ({ error }),
   );
-const hasCode = (attempt: Attempt, pattern: RegExp): boolean =>
-  "error" in attempt && pattern.test(String(getErrorCode(attempt.error)));
-const isRefused = (attempt: Attempt): boolean => hasCode(attempt, /_CONNECT_REFUSED$/);
-const isRejected = (attempt: Attempt): boolean => hasCode(attempt, /_PEER_REJECTED$/);
+const hasCode = (attempt: Attempt, code: TransportErrorCode): boolean =>
+  "error" in attempt && getErrorCode(attempt.error) === code;
+const isRefused = (attempt: Attempt): boolean =>
+  hasCode(attempt, "OCTOPII_TRANSPORT_CONNECT_REFUSED");
+const isRejected = (attempt: Attempt): boolean =>
+  hasCode(attempt, "OCTOPII_TRANSPORT_PEER_REJECTED");
 
 function discard(attempt: Attempt): void {
   if ("connection" in attempt) attempt.connection.close(0, "connection not needed");
@@ -132,7 +135,8 @@ export class DualDialer {
     options.signal?.throwIfAborted();
     if ("error" in tcp) {
       // A response over QUIC says more than a refusal or a timeout of TCP.
-      const hasResponded = quic !== null && hasCode(quic, /_PEER_REJECTED$|_HANDSHAKE_FAILED$/);
+      const hasResponded =
+        quic !== null && (isRejected(quic) || hasCode(quic, "OCTOPII_TRANSPORT_HANDSHAKE_FAILED"));
       throw (hasResponded && (isRejected(quic) || !isRejected(tcp)) ? quic : tcp).error;
     }
     route.tcpUntil = clock.now() + memoryMs;

@@ -6,6 +6,7 @@ import {
   checkArgument,
   checkOptions,
   describeCause,
+  hasTransportCode,
   noopLogger,
   parseAddress,
 } from "@octopii/common";
@@ -21,8 +22,6 @@ import type {
   TransportDependencies,
 } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { isQuicTransportError } from "@octopii/transport-quic";
-import { isTcpTransportError } from "@octopii/transport-tcp";
 import { DualDialer } from "./dual-dialer.js";
 import { IdleConnections } from "./idle-connections.js";
 
@@ -72,7 +71,7 @@ export class DualTransport implements RotatingTransport {
         return await this.#listenOnBoth(options);
       } catch (error) {
         const isRetryable =
-          isTcpTransportError(error, "OCTOPII_TCP_ADDRESS_IN_USE") &&
+          hasTransportCode(error, "OCTOPII_TRANSPORT_ADDRESS_IN_USE") &&
           parseAddress(options.address, { minPort: 0 })?.port === 0;
         if (!isRetryable || attempt === maxBindAttempts) throw error;
       }
@@ -113,7 +112,14 @@ export class DualTransport implements RotatingTransport {
     try {
       if (this.#hasQuic) quic = await this.#quic.listen(options);
     } catch (error) {
-      if (!isQuicTransportError(error) || error.code === "OCTOPII_QUIC_ADDRESS_IN_USE") throw error;
+      if (
+        !hasTransportCode(
+          error,
+          "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
+          "OCTOPII_TRANSPORT_UNREACHABLE",
+        )
+      )
+        throw error;
       quicError = error;
     }
     checkArgument("listen()", "options.onConnection", options?.onConnection, aFunction);

@@ -1,4 +1,4 @@
-import { formatAddress, getErrorCode, isLoopback, parseAddress } from "@octopii/common";
+import { formatAddress, hasTransportCode, isLoopback, parseAddress } from "@octopii/common";
 import type { Connection, Listener, ResolvedHost, Transport } from "@octopii/interfaces";
 import { CoreError } from "../../types/errors.js";
 import type { NodeContext } from "../node-context.js";
@@ -56,18 +56,11 @@ async function bind(
   try {
     return await transport.listen({ address, onConnection });
   } catch (error) {
-    if (!isAddressInUse(error)) throw error;
+    if (!hasTransportCode(error, "OCTOPII_TRANSPORT_ADDRESS_IN_USE")) throw error;
     const message = `Address ${address} is already in use. Stop the program that listens there, or give this node another address.`;
     throw new CoreError("OCTOPII_CORE_ADDRESS_IN_USE", message, {
       cause: error,
       details: { address },
     });
   }
-}
-
-function isAddressInUse(error: unknown): boolean {
-  for (let cause = error; cause instanceof Error; cause = cause.cause) {
-    if (getErrorCode(cause) === "EADDRINUSE") return true;
-  }
-  return false;
 }

@@ -1,5 +1,21 @@
-import type { IdentityRejection } from "@octopii/interfaces";
+import type {
+  CodedErrorClass,
+  IdentityRejection,
+  TransportErrorCode,
+  TransportError as TransportErrorShape,
+} from "@octopii/interfaces";
+import { defineError, getErrorCode } from "./errors.js";
 import { sanitizeText } from "./text.js";
+
+/** The error class of the built-in transports. */
+export const TransportError: CodedErrorClass<TransportErrorShape> = defineError("TransportError", {
+  details: {},
+});
+
+/** Whether `error` has one of `codes`. Also matches the errors of a custom transport. */
+export function hasTransportCode(error: unknown, ...codes: TransportErrorCode[]): boolean {
+  return codes.includes(getErrorCode(error) as TransportErrorCode);
+}
 
 /** The reason may come from a peer and is printed to logs and terminals, so it is sanitized. */
 const maxReasonChars = 512;
