@@ -46,5 +46,5 @@ export async function explain<Input, Output>(
     plan: shrunk?.plan ?? plan,
     onTrace: (record) => records.push(record),
   });
-  return { result, page: renderPage({ result, records }) };
+  return { result, page: renderPage(result, records) };
 }

@@ -9,17 +9,9 @@ export { type Explanation, explain } from "./explain.js";
 export * from "./linearizability/index.js";
 export type { ChangeKind, FaultKind } from "./plan/kinds.js";
 export type { ClusterPlan, KeptSteps, PlanTuning } from "./plan/plan.js";
-export { type Profile, profiles } from "./plan/profiles.js";
 export { runCluster } from "./run/cluster-run.js";
 export type { ClusterRunOptions, ClusterRunResult, RunFailure } from "./run/options.js";
 export type { RunRecord } from "./run/tracer.js";
-export {
-  type Attempt,
-  type ShrinkLimits,
-  type ShrinkResult,
-  type ShrinkTrial,
-  shrink,
-} from "./runner/shrink.js";
 export type { GeneratorContext, Workload } from "./service/service.js";
 export { type SimulateOptions, simulate } from "./simulate.js";
 export { type SimulateStoreOptions, simulateStore } from "./simulate-store.js";

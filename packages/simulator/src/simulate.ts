@@ -72,22 +72,9 @@ export async function simulate<Input, Output>(
   options: SimulateOptions<Input, Output>,
 ): Promise<ClusterRunResult> {
   validateOptions(options);
-  const {
-    seed,
-    stateMachine,
-    workload,
-    digest,
-    comparesSnapshots = false,
-    onTrace,
-    onHistory,
-  } = options;
-  const run = {
-    seed,
-    ...(onTrace !== undefined && { onTrace }),
-    ...(onHistory !== undefined && { onHistory }),
-  };
+  const { seed, stateMachine, workload, digest, comparesSnapshots = false } = options;
   const plan = createPlan({ seed, plan: { ...given(options), ...options.plan } });
-  return runService(run, plan, {
+  return runService(options, plan, {
     source: () => stateMachine(),
     workload,
     comparesSnapshots,
@@ -112,9 +99,7 @@ function given<Input, Output>({
   return {
     // Bursts are opt-in, because the concurrency that a model can check depends on the model.
     maxBurst: 1,
-    ...(nodes !== undefined && { nodes }),
-    ...(operations !== undefined && { operations }),
+    ...({ nodes, operations, changes } as Partial<ClusterPlan>),
     ...(faults !== undefined && { faults: losslessFaults.length > 0 ? losslessFaults : faults }),
-    ...(changes !== undefined && { changes }),
   };
 }

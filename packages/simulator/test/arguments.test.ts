@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
-import { checkLinearizability, registerModel, runCluster } from "../src/index.js";
-import { toOperations } from "../src/linearizability/history.js";
+import { checkEvents, checkLinearizability, registerModel, runCluster } from "../src/index.js";
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;
@@ -13,7 +12,7 @@ test.each<[string, () => unknown]>([
     "options.limit is unknown",
     () => checkLinearizability(registerModel(), [], wrong({ limit: 1 })),
   ],
-  ["events must be an array", () => toOperations(wrong({}))],
+  ["events must be an array", () => checkEvents(registerModel(), wrong({}))],
 ])("rejects a wrong argument with: %s", async (message, call) => {
   await expect(async () => call()).rejects.toThrow(message);
 });

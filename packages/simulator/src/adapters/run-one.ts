@@ -37,7 +37,7 @@ export async function runOne({
   );
   if (trace !== null)
     writeFileSync(trace, records.map((record) => `${JSON.stringify(record)}\n`).join(""));
-  if (view !== null) writeFileSync(view, renderPage({ result, records }));
+  if (view !== null) writeFileSync(view, renderPage(result, records));
   if (edn !== null) writeFileSync(edn, encodeEdn(toJepsen(events, storeJepsen)));
   if (history !== null) writeFileSync(history, encodeJson(toJepsen(events, storeJepsen)));
   return result;

@@ -1,10 +1,39 @@
-import { anArray, checkArgument, withMethods } from "@octopii/common";
+import {
+  anArray,
+  checkArgument,
+  checkOptions,
+  integer,
+  withDefaults,
+  withMethods,
+} from "@octopii/common";
 import { explainViolation } from "./explain.js";
 import { type HistoryEvent, toOperations } from "./history.js";
-import type { Model, Operation } from "./model.js";
-import { type LinearizabilityOptions, resolveLinearizabilityOptions } from "./options.js";
-import { searchLinearization } from "./search.js";
+import type { HistoryOperation, Model } from "./model.js";
+import { Search } from "./search.js";
 import type { Evidence } from "./stuck-point.js";
+
+/**
+ * Limits of a check. They are needed because the problem is NP-complete (Gibbons and Korach 1997).
+ */
+export interface LinearizabilityOptions {
+  /**
+   * Number of model steps after which a partition's verdict is `unknown`. 64 cache comparisons
+   * count as one step. Limiting steps instead of time gives the same verdict on every machine. A
+   * linearizable history needs about one step per operation. Default: 5,000,000 (a few seconds).
+   */
+  readonly maxStepsPerPartition?: number;
+  /**
+   * Size limit of the configuration cache for one partition, excluding the states themselves. The
+   * cache briefly uses 25% more while it grows. When it is full, the search continues without
+   * adding to it. Default: 256 MiB (a million configurations of 2,000 operations).
+   */
+  readonly maxCacheBytes?: number;
+}
+
+const defaults = {
+  maxStepsPerPartition: 5_000_000,
+  maxCacheBytes: 256 * 1024 * 1024,
+};
 
 /** Counts included in every result. */
 export interface CheckCounts {
@@ -44,19 +73,23 @@ export type LinearizabilityResult<State, Input, Output> =
  *
  * Use few clients per key, at most a few thousand operations per key, and a unique value for each
  * write. Equal values make the search expensive.
- * @throws {RangeError} if an operation returns before its call, an option is out of range, or the
- *   model has object states but no `equal`.
+ * @throws {RangeError} if an operation returns before its call, or the model has object states
+ *   but no `equal`.
  * @throws {TypeError} if the model's `partition` drops or repeats operations, or its `step` signals
  *   an impossible output with anything but `null`.
  */
 export function checkLinearizability<State, Input, Output>(
   model: Model<State, Input, Output>,
-  history: readonly Operation<Input, Output>[],
+  history: readonly HistoryOperation<Input, Output>[],
   options: LinearizabilityOptions = {},
 ): LinearizabilityResult<State, Input, Output> {
   checkArgument("checkLinearizability()", "model", model, withMethods("a model", "step"));
   checkArgument("checkLinearizability()", "history", history, anArray);
-  const config = resolveLinearizabilityOptions(options);
+  checkOptions("checkLinearizability()", options, {
+    maxStepsPerPartition: integer(1),
+    maxCacheBytes: integer(0, 2 ** 31),
+  });
+  const config = withDefaults(defaults, options);
   history.forEach(assertSpan);
   // Object.is would never match two states, so the search could take hours.
   if (model.equal === undefined && typeof model.init() === "object")
@@ -68,7 +101,7 @@ export function checkLinearizability<State, Input, Output>(
   const unknownPartitions: string[] = [];
   let steps = 0;
   for (const [partition, operations] of partitions) {
-    const outcome = searchLinearization(model, operations, limits);
+    const outcome = new Search(model, operations, limits).run();
     steps += outcome.steps;
     if (outcome.verdict === "unknown") unknownPartitions.push(partition);
     if (outcome.verdict === "violation") {
@@ -89,12 +122,11 @@ export function checkEvents<State, Input, Output>(
   events: readonly HistoryEvent<Input, Output>[],
   options: LinearizabilityOptions = {},
 ): LinearizabilityResult<State, Input, Output> {
-  checkArgument("checkEvents()", "model", model, withMethods("a model", "step"));
   checkArgument("checkEvents()", "events", events, anArray);
   return checkLinearizability(model, toOperations(events), options);
 }
 
-function assertSpan(operation: Operation<unknown, unknown>, index: number): void {
+function assertSpan(operation: HistoryOperation<unknown, unknown>, index: number): void {
   if (Number.isFinite(operation.call) && operation.return >= operation.call) return;
   throw new RangeError(
     `Operation ${index} of client ${operation.client} spans ${operation.call} to ${operation.return}; call must be finite and not after return.`,
@@ -103,12 +135,12 @@ function assertSpan(operation: Operation<unknown, unknown>, index: number): void
 
 function splitHistory<State, Input, Output>(
   model: Model<State, Input, Output>,
-  history: readonly Operation<Input, Output>[],
-): ReadonlyMap<string, readonly Operation<Input, Output>[]> {
+  history: readonly HistoryOperation<Input, Output>[],
+): ReadonlyMap<string, readonly HistoryOperation<Input, Output>[]> {
   if (model.partition === undefined) return new Map([["", history]]);
   const partitions = model.partition(history);
   let count = 0;
-  const seen = new Set<Operation<Input, Output>>();
+  const seen = new Set<HistoryOperation<Input, Output>>();
   for (const part of partitions.values()) {
     count += part.length;
     for (const operation of part) seen.add(operation);

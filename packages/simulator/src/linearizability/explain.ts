@@ -1,5 +1,5 @@
 import { formatValue } from "./format-value.js";
-import type { Model, Operation } from "./model.js";
+import type { HistoryOperation, Model } from "./model.js";
 import type { Evidence } from "./stuck-point.js";
 
 const shownPrefix = 8;
@@ -35,7 +35,7 @@ function counted(total: number, shown: number, which: string): string {
 
 function describe<State, Input, Output>(
   model: Model<State, Input, Output>,
-  operation: Operation<Input, Output>,
+  operation: HistoryOperation<Input, Output>,
 ): string {
   const { client, input, output } = operation;
   const what =

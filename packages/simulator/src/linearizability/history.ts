@@ -1,5 +1,4 @@
-import { anArray, checkArgument } from "@octopii/common";
-import type { Operation } from "./model.js";
+import type { HistoryOperation } from "./model.js";
 
 /** Jepsen's event types. `ok`: took effect. `fail`: did not and never will. `info`: unknown. */
 export type EventType = "invoke" | "ok" | "fail" | "info";
@@ -29,10 +28,9 @@ export interface HistoryEvent<Input, Output> {
  */
 export function toOperations<Input, Output>(
   events: readonly HistoryEvent<Input, Output>[],
-): Operation<Input, Output>[] {
-  checkArgument("toOperations()", "events", events, anArray);
+): HistoryOperation<Input, Output>[] {
   const open = new Map<number, number>();
-  const operations: (Operation<Input, Output> | undefined)[] = [];
+  const operations: (HistoryOperation<Input, Output> | undefined)[] = [];
   events.forEach((event, index) => {
     const { process: client, type, input } = event;
     const slot = open.get(client);

@@ -1,4 +1,6 @@
 /** Records client histories and checks them for linearizability. */
+
+export type { LinearizabilityOptions } from "./check.js";
 export {
   type CheckCounts,
   checkEvents,
@@ -15,25 +17,21 @@ export {
   type JepsenValue,
   toJepsen,
 } from "./jepsen.js";
-export { type Model, type Operation, partitionBy } from "./model.js";
+export { type HistoryOperation, type Model, partitionBy } from "./model.js";
 export {
   type AppendMapInput,
   type AppendMapOutput,
-  appendMapJepsen,
   appendMapModel,
 } from "./models/append-map.js";
 export type { Cell, Scalar } from "./models/cell.js";
 export {
   type RegisterInput,
   type RegisterOutput,
-  registerJepsen,
   registerModel,
 } from "./models/register.js";
 export { type StoreInput, type StoreOutput, storeJepsen, storeModel } from "./models/store.js";
-export type { LinearizabilityOptions } from "./options.js";
 export {
   createHistoryRecorder,
   type HistoryRecorder,
-  type HistoryRecorderOptions,
 } from "./recorder.js";
 export type { Evidence } from "./stuck-point.js";

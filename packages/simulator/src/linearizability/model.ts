@@ -1,7 +1,7 @@
 import { aFunction, anArray, checkArgument } from "@octopii/common";
 
 /** One client operation and the interval in which it must have taken effect. */
-export interface Operation<Input, Output> {
+export interface HistoryOperation<Input, Output> {
   /** The calling client. Used only in reports. */
   readonly client: number;
   readonly input: Input;
@@ -62,15 +62,15 @@ export interface Model<State, Input, Output> {
    * shared object for unknown outcomes that are interchangeable, and the original input otherwise.
    * Reports show the original operations. Default: no simplification.
    */
-  simplify?(history: readonly Operation<Input, Output>[]): readonly (Input | undefined)[];
+  simplify?(history: readonly HistoryOperation<Input, Output>[]): readonly (Input | undefined)[];
   /**
    * Splits a history into independent, named partitions, such as one per key. Each operation must
    * be in exactly one. A history is linearizable if and only if all its partitions are (Herlihy and
    * Wing 1990, §3.2). Default: one partition.
    */
   partition?(
-    history: readonly Operation<Input, Output>[],
-  ): ReadonlyMap<string, readonly Operation<Input, Output>[]>;
+    history: readonly HistoryOperation<Input, Output>[],
+  ): ReadonlyMap<string, readonly HistoryOperation<Input, Output>[]>;
   /** Formats an operation for reports. Default: JSON. */
   describe?(input: Input, output: Output | undefined): string;
   /** Formats a state for reports. Default: JSON. */
@@ -81,12 +81,12 @@ export interface Model<State, Input, Output> {
  * Groups `history` by a key of each input, in order of first use. Use it to implement `partition`.
  */
 export function partitionBy<Input, Output>(
-  history: readonly Operation<Input, Output>[],
+  history: readonly HistoryOperation<Input, Output>[],
   getKey: (input: Input) => string,
-): ReadonlyMap<string, readonly Operation<Input, Output>[]> {
+): ReadonlyMap<string, readonly HistoryOperation<Input, Output>[]> {
   checkArgument("partitionBy()", "history", history, anArray);
   checkArgument("partitionBy()", "getKey", getKey, aFunction);
-  const parts = new Map<string, Operation<Input, Output>[]>();
+  const parts = new Map<string, HistoryOperation<Input, Output>[]>();
   for (const operation of history) {
     const key = getKey(operation.input);
     const part = parts.get(key);

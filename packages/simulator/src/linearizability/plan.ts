@@ -1,4 +1,4 @@
-import type { Model, Operation } from "./model.js";
+import type { HistoryOperation, Model } from "./model.js";
 import { none } from "./timeline.js";
 
 /**
@@ -7,7 +7,7 @@ import { none } from "./timeline.js";
  */
 export interface Plan<Input, Output> {
   /** The original operations. */
-  readonly operations: readonly Operation<Input, Output>[];
+  readonly operations: readonly HistoryOperation<Input, Output>[];
   /** The inputs after `model.simplify`. */
   readonly inputs: readonly Input[];
   /** Number of operations that returned. */
@@ -31,7 +31,7 @@ export interface Plan<Input, Output> {
  */
 export function planSearch<State, Input, Output>(
   model: Model<State, Input, Output>,
-  history: readonly Operation<Input, Output>[],
+  history: readonly HistoryOperation<Input, Output>[],
 ): Plan<Input, Output> {
   const simplified = model.simplify?.(history) ?? history.map((operation) => operation.input);
   if (simplified.length !== history.length) {
@@ -47,7 +47,7 @@ export function planSearch<State, Input, Output>(
   });
   lost.sort((a, b) => (history[a]?.call ?? 0) - (history[b]?.call ?? 0));
   const slots = [...returned, ...lost];
-  const operations = slots.map((index) => history[index] as Operation<Input, Output>);
+  const operations = slots.map((index) => history[index] as HistoryOperation<Input, Output>);
   const inputs = slots.map((index) => {
     const input = simplified[index];
     if (input === undefined)
@@ -69,7 +69,7 @@ export function planSearch<State, Input, Output>(
 }
 
 function findTwins<Input, Output>(
-  operations: readonly Operation<Input, Output>[],
+  operations: readonly HistoryOperation<Input, Output>[],
   inputs: readonly Input[],
   required: number,
 ): Int32Array {

@@ -1,21 +1,6 @@
-import { aNumber, checkArgument, checkOptions, withMethods } from "@octopii/common";
+import { checkArgument, withMethods } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import { type HistoryEvent, toOperations } from "./history.js";
-import type { Operation } from "./model.js";
-
-/** Options of a {@link HistoryRecorder}. */
-export interface HistoryRecorderOptions {
-  /**
-   * Number of events after which `invoke` throws, to bound memory. Completions are still accepted.
-   * Default: 1,000,000 (about 100 MB).
-   */
-  readonly maxEvents?: number;
-}
-
-/** The defaults of {@link HistoryRecorderOptions}. */
-const historyRecorderDefaults: Readonly<Required<HistoryRecorderOptions>> = {
-  maxEvents: 1_000_000,
-};
+import type { EventType, HistoryEvent } from "./history.js";
 
 /**
  * Records client operations in event loop order. Call `invoke` before sending a request, and record
@@ -32,7 +17,6 @@ export interface HistoryRecorder<Input, Output> {
   /**
    * Records a call.
    * @throws {TypeError} if the process is unknown, busy or retired.
-   * @throws {RangeError} if the recorder is full.
    */
   invoke(process: number, input: Input): void;
   /**
@@ -50,123 +34,54 @@ export interface HistoryRecorder<Input, Output> {
    * @throws {TypeError} if the process has no operation in flight.
    */
   info(process: number, error?: string): void;
-  /**
-   * Returns the history for {@link checkLinearizability}. Operations in flight count as unknown.
-   */
-  operations(): Operation<Input, Output>[];
 }
 
-/**
- * Creates an empty recorder.
- * @throws {RangeError} if an option is out of range.
- */
-export function createHistoryRecorder<Input, Output>(
-  dependencies: { readonly clock: Pick<Clock, "now"> },
-  options: HistoryRecorderOptions = {},
-): HistoryRecorder<Input, Output> {
+/** Creates an empty recorder. */
+export function createHistoryRecorder<Input, Output>(dependencies: {
+  readonly clock: Pick<Clock, "now">;
+}): HistoryRecorder<Input, Output> {
+  const clock = dependencies?.clock;
   checkArgument(
     "createHistoryRecorder()",
     "dependencies.clock",
-    dependencies?.clock,
+    clock,
     withMethods("a clock", "now"),
   );
-  checkOptions("createHistoryRecorder()", options, { maxEvents: aNumber });
-  const maxEvents = options.maxEvents ?? historyRecorderDefaults.maxEvents;
-  if (!Number.isSafeInteger(maxEvents) || maxEvents < 1) {
-    throw new RangeError(
-      `History recorder: maxEvents must be a positive integer, not ${maxEvents}.`,
-    );
-  }
-  return new EventRecorder(dependencies.clock, maxEvents);
-}
+  const events: HistoryEvent<Input, Output>[] = [];
+  /** The last event of each process that has one. */
+  const latest = new Map<number, HistoryEvent<Input, Output>>();
+  let processes = 0;
 
-class EventRecorder<Input, Output> implements HistoryRecorder<Input, Output> {
-  readonly events: HistoryEvent<Input, Output>[] = [];
-  readonly #clock: Pick<Clock, "now">;
-  readonly #maxEvents: number;
-  readonly #pending = new Map<number, { readonly input: Input }>();
-  readonly #retired = new Set<number>();
-  #processes = 0;
-
-  constructor(clock: Pick<Clock, "now">, maxEvents: number) {
-    this.#clock = clock;
-    this.#maxEvents = maxEvents;
-  }
-
-  newProcess(): number {
-    this.#processes += 1;
-    return this.#processes - 1;
-  }
-
-  invoke(process: number, input: Input): void {
-    if (!Number.isInteger(process) || process < 0 || process >= this.#processes) {
-      throw new TypeError(`Unknown process ${process}; get a process ID from newProcess().`);
-    }
-    if (this.#retired.has(process))
-      throw new TypeError(
-        `Process ${process} had an unknown outcome; continue with one from newProcess().`,
-      );
-    if (this.#pending.has(process))
-      throw new TypeError(
-        `Process ${process} already has an operation in flight; complete it first.`,
-      );
-    if (this.events.length >= this.#maxEvents) {
-      throw new RangeError(
-        `The history reached maxEvents (${this.#maxEvents}); check it and start a new one.`,
-      );
-    }
-    this.#pending.set(process, { input });
-    this.events.push({
-      index: this.events.length,
-      time: this.#clock.now(),
-      process,
-      type: "invoke",
-      input,
-    });
-  }
-
-  ok(process: number, output: Output): void {
-    const input = this.#complete(process);
-    this.events.push({
-      index: this.events.length,
-      time: this.#clock.now(),
-      process,
-      type: "ok",
-      input,
-      output,
-    });
-  }
-
-  fail(process: number, error?: string): void {
-    this.#endWithoutOutput(process, "fail", error);
-  }
-
-  info(process: number, error?: string): void {
-    this.#endWithoutOutput(process, "info", error);
-    this.#retired.add(process);
-  }
-
-  #endWithoutOutput(process: number, type: "fail" | "info", error: string | undefined): void {
-    const input = this.#complete(process);
-    this.events.push({
-      index: this.events.length,
-      time: this.#clock.now(),
-      process,
-      type,
-      input,
-      ...(error !== undefined && { error }),
-    });
-  }
-
-  operations(): Operation<Input, Output>[] {
-    return toOperations(this.events);
-  }
-
-  #complete(process: number): Input {
-    const pending = this.#pending.get(process);
-    if (pending === undefined)
+  const record = (process: number, type: EventType, input: Input, result?: object): void => {
+    const event = { index: events.length, time: clock.now(), process, type, input, ...result };
+    events.push(event);
+    latest.set(process, event);
+  };
+  const complete = (process: number, type: EventType, result?: object): void => {
+    const call = latest.get(process);
+    if (call?.type !== "invoke")
       throw new TypeError(`Process ${process} has no operation in flight to complete.`);
-    this.#pending.delete(process);
-    return pending.input;
-  }
+    record(process, type, call.input, result);
+  };
+  return {
+    events,
+    newProcess: () => processes++,
+    invoke(process, input) {
+      if (!Number.isInteger(process) || process < 0 || process >= processes)
+        throw new TypeError(`Unknown process ${process}; get a process ID from newProcess().`);
+      const type = latest.get(process)?.type;
+      if (type === "info")
+        throw new TypeError(
+          `Process ${process} had an unknown outcome; continue with one from newProcess().`,
+        );
+      if (type === "invoke")
+        throw new TypeError(
+          `Process ${process} already has an operation in flight; complete it first.`,
+        );
+      record(process, "invoke", input);
+    },
+    ok: (process, output) => complete(process, "ok", { output }),
+    fail: (process, error) => complete(process, "fail", error === undefined ? {} : { error }),
+    info: (process, error) => complete(process, "info", error === undefined ? {} : { error }),
+  };
 }

@@ -1,6 +1,6 @@
 import { ConfigurationCache } from "./configuration-cache.js";
 import { LinearizedSet } from "./linearized-set.js";
-import type { Model, Operation } from "./model.js";
+import type { HistoryOperation, Model } from "./model.js";
 import { type Plan, planSearch } from "./plan.js";
 import { type Evidence, StuckPoint } from "./stuck-point.js";
 import { none, Timeline } from "./timeline.js";
@@ -10,7 +10,7 @@ export type SearchOutcome<State, Input, Output> =
   | {
       readonly verdict: "linearizable";
       readonly steps: number;
-      readonly order: readonly Operation<Input, Output>[];
+      readonly order: readonly HistoryOperation<Input, Output>[];
     }
   | {
       readonly verdict: "violation";
@@ -34,15 +34,6 @@ const deadEnd = 2;
 const exhausted = 3;
 type Attempt = typeof skipped | typeof taken | typeof deadEnd | typeof exhausted;
 
-/** Searches for an order of `operations` that the model allows and that respects real time. */
-export function searchLinearization<State, Input, Output>(
-  model: Model<State, Input, Output>,
-  operations: readonly Operation<Input, Output>[],
-  limits: SearchLimits,
-): SearchOutcome<State, Input, Output> {
-  return new Search(model, operations, limits).run();
-}
-
 /**
  * The algorithm of Wing and Gong (1993) with Lowe's configuration cache (2017), as in Porcupine.
  * Take the first call that the model allows, remove it from the timeline, and restart from the
@@ -53,7 +44,7 @@ export function searchLinearization<State, Input, Output>(
  * only if they change the state. Read-only operations are taken without backtracking, because any
  * order that has them later also allows them here.
  */
-class Search<State, Input, Output> {
+export class Search<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #equal: (a: State, b: State) => boolean;
   readonly #limits: SearchLimits;
@@ -71,7 +62,7 @@ class Search<State, Input, Output> {
 
   constructor(
     model: Model<State, Input, Output>,
-    history: readonly Operation<Input, Output>[],
+    history: readonly HistoryOperation<Input, Output>[],
     limits: SearchLimits,
   ) {
     const plan = planSearch(model, history);
@@ -108,7 +99,7 @@ class Search<State, Input, Output> {
     }
     const order = Array.from(
       this.#order.subarray(0, this.#depth),
-      (index) => this.#plan.operations[index] as Operation<Input, Output>,
+      (index) => this.#plan.operations[index] as HistoryOperation<Input, Output>,
     );
     return { verdict: "linearizable", steps: this.#work, order };
   }

@@ -1,4 +1,4 @@
-import type { Model, Operation } from "./model.js";
+import type { HistoryOperation, Model } from "./model.js";
 
 /** Maximum number of distinct states in a report. */
 const maxStates = 8;
@@ -11,9 +11,9 @@ export interface Evidence<State, Input, Output> {
    * The first operation with an impossible result. The history up to just before its return is
    * linearizable, given the eventual results of the operations then in flight.
    */
-  readonly stuckAt: Operation<Input, Output>;
+  readonly stuckAt: HistoryOperation<Input, Output>;
   /** The longest order found that contains every operation that returned before `stuckAt`. */
-  readonly longestPrefix: readonly Operation<Input, Output>[];
+  readonly longestPrefix: readonly HistoryOperation<Input, Output>[];
   /**
    * The state after `longestPrefix`, followed by up to seven other states that the search reached
    * at that point. In those others, a value that was never read may represent another such value.
@@ -23,12 +23,12 @@ export interface Evidence<State, Input, Output> {
    * The relevant operations that were called before `stuckAt` returned and are not in
    * `longestPrefix`. Includes `stuckAt`.
    */
-  readonly open: readonly Operation<Input, Output>[];
+  readonly open: readonly HistoryOperation<Input, Output>[];
 }
 
 /** Tracks the deepest dead end of a search, which is the one blocked by the latest return. */
 export class StuckPoint<State, Input, Output> {
-  readonly #operations: readonly Operation<Input, Output>[];
+  readonly #operations: readonly HistoryOperation<Input, Output>[];
   readonly #equal: (a: State, b: State) => boolean;
   #rank = -1;
   #operation = -1;
@@ -36,7 +36,7 @@ export class StuckPoint<State, Input, Output> {
   #states: State[] = [];
 
   constructor(
-    operations: readonly Operation<Input, Output>[],
+    operations: readonly HistoryOperation<Input, Output>[],
     equal: (a: State, b: State) => boolean,
   ) {
     this.#operations = operations;
@@ -70,10 +70,10 @@ export class StuckPoint<State, Input, Output> {
 
   evidence(model: Model<State, Input, Output>): Evidence<State, Input, Output> {
     const taken = new Set(this.#order);
-    const stuckAt = this.#operations[this.#operation] as Operation<Input, Output>;
+    const stuckAt = this.#operations[this.#operation] as HistoryOperation<Input, Output>;
     const longestPrefix = Array.from(
       this.#order,
-      (index) => this.#operations[index] as Operation<Input, Output>,
+      (index) => this.#operations[index] as HistoryOperation<Input, Output>,
     );
     const [searched, ...others] = this.#states as [State, ...State[]];
     return {
@@ -90,7 +90,7 @@ export class StuckPoint<State, Input, Output> {
 /** Recomputes the state from the original inputs, because the search used simplified ones. */
 function replay<State, Input, Output>(
   model: Model<State, Input, Output>,
-  order: readonly Operation<Input, Output>[],
+  order: readonly HistoryOperation<Input, Output>[],
 ): State | null {
   let state: State | null = model.init();
   for (const { input, output } of order) {

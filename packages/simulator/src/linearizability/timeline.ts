@@ -1,4 +1,4 @@
-import type { Operation } from "./model.js";
+import type { HistoryOperation } from "./model.js";
 
 /** Marks the end of a list. */
 export const none = -1;
@@ -22,7 +22,7 @@ export class Timeline {
   readonly #optionalHead: number;
 
   /** @param operations - those that returned first, then the others. */
-  constructor(operations: readonly Operation<unknown, unknown>[], required: number) {
+  constructor(operations: readonly HistoryOperation<unknown, unknown>[], required: number) {
     const size = operations.length;
     this.size = size;
     this.required = required;
@@ -123,7 +123,7 @@ export class Timeline {
 
 /** Sorts by time, with calls before returns on ties, so that touching intervals are concurrent. */
 function sortedEntries(
-  operations: readonly Operation<unknown, unknown>[],
+  operations: readonly HistoryOperation<unknown, unknown>[],
   required: number,
 ): Int32Array {
   const size = operations.length;

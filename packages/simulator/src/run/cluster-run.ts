@@ -22,7 +22,7 @@ import {
   type MemberObserver,
   type SimulatedMember,
 } from "../cluster/simulated-member.js";
-import { checkLinearizability } from "../linearizability/index.js";
+import { checkEvents } from "../linearizability/index.js";
 import { Nemesis } from "../nemesis/nemesis.js";
 import { show } from "../oracles/configuration-history.js";
 import { RaftOracle } from "../oracles/raft-oracle.js";
@@ -66,10 +66,11 @@ const services: Record<
  * Returns the plan that a seed gives, with overrides applied, without running it.
  * @throws {RangeError} if the profile is unknown or the overrides are invalid.
  */
-export function createPlan(options: ClusterRunOptions): ClusterPlan {
-  checkArgument("createPlan()", "options", options, anObject);
-  const { seed, profile = defaultProfile, plan } = options;
-  checkArgument("createPlan()", "seed", seed, aNumber);
+export function createPlan({
+  seed,
+  profile = defaultProfile,
+  plan,
+}: ClusterRunOptions): ClusterPlan {
   return drawPlan(seed, getProfile(profile), plan);
 }
 
@@ -83,6 +84,7 @@ export function createPlan(options: ClusterRunOptions): ClusterPlan {
  */
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
   checkArgument("runCluster()", "options", options, anObject);
+  checkArgument("runCluster()", "options.seed", options.seed, aNumber);
   checkOptions("runCluster()", options, {
     seed: aNumber,
     profile: aString,
@@ -342,7 +344,7 @@ class ClusterRun<Input, Output> {
   #checkHistory(): void {
     const { model } = this.#service.workload;
     if (model === undefined) return;
-    const result = checkLinearizability(model, this.#operations.recorder.operations());
+    const result = checkEvents(model, this.#operations.recorder.events);
     if (result.verdict === "violation") {
       this.#tracer?.emit("world", "culprit", "first non-linearizable response", {
         index: result.stuckAt.return,

@@ -1,4 +1,3 @@
-import { aFunction, anObject, checkArgument } from "@octopii/common";
 import type { ClusterPlan, KeptSteps } from "../plan/plan.js";
 import type { ClusterRunResult, RunFailure } from "../run/options.js";
 
@@ -38,10 +37,6 @@ export async function shrink(
   attempt: Attempt,
   limits: ShrinkLimits,
 ): Promise<ShrinkResult | null> {
-  checkArgument("shrink()", "original", original, anObject);
-  checkArgument("shrink()", "failure", failure, anObject);
-  checkArgument("shrink()", "attempt", attempt, aFunction);
-  checkArgument("shrink()", "limits", limits, anObject);
   const check = await attempt(original);
   if (check === null || check.failure?.oracle !== failure.oracle) return null;
   const search = new Search({ plan: original, check, attempts: 1 }, attempt, limits);

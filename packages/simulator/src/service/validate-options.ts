@@ -1,35 +1,38 @@
-import { boolean, OptionValidator, optional, rule } from "@octopii/common";
+import {
+  aFunction,
+  anObject,
+  anything,
+  boolean,
+  OptionValidator,
+  optional,
+  rule,
+} from "@octopii/common";
 
-const isObject = (value: unknown): value is Record<string, unknown> =>
-  typeof value === "object" && value !== null;
-
-const object = rule("an object", isObject);
-const callback = rule("a function", (value) => typeof value === "function");
-const checkedInPlan = rule("any value", () => true);
+const isObject = anObject.accepts as (value: unknown) => value is Record<string, unknown>;
 
 const optionRules = {
   seed: rule("an integer", Number.isSafeInteger),
-  stateMachine: callback,
-  workload: object,
-  nodes: checkedInPlan,
-  operations: checkedInPlan,
-  faults: checkedInPlan,
-  changes: checkedInPlan,
-  digest: optional(callback),
+  stateMachine: aFunction,
+  workload: anObject,
+  nodes: anything,
+  operations: anything,
+  faults: anything,
+  changes: anything,
+  digest: optional(aFunction),
   comparesSnapshots: optional(boolean),
-  plan: optional(object),
-  onTrace: optional(callback),
-  onHistory: optional(callback),
+  plan: optional(anObject),
+  onTrace: optional(aFunction),
+  onHistory: optional(aFunction),
 };
 
 const workloadRules = {
-  next: callback,
-  call: callback,
-  model: optional(object),
-  rejectionToOutput: optional(callback),
-  finalReads: optional(callback),
-  getInputWriteId: optional(callback),
-  getCommandWriteId: optional(callback),
+  next: aFunction,
+  call: aFunction,
+  model: optional(anObject),
+  rejectionToOutput: optional(aFunction),
+  finalReads: optional(aFunction),
+  getInputWriteId: optional(aFunction),
+  getCommandWriteId: optional(aFunction),
 };
 
 /**
@@ -49,7 +52,7 @@ export function validateOptions(options: unknown): void {
     if (Object.getPrototypeOf(workload) === Object.prototype)
       validator.rejectUnknown(workload, workloadRules, "workload.");
     if (isObject(model))
-      validator.check(model, { init: callback, step: callback }, "workload.model.");
+      validator.check(model, { init: aFunction, step: aFunction }, "workload.model.");
     if ((getInputWriteId === undefined) !== (getCommandWriteId === undefined))
       validator.add("workload", "needs both getInputWriteId and getCommandWriteId, or neither");
   }

@@ -1,4 +1,3 @@
-import { anArray, anObject, checkArgument } from "@octopii/common";
 import { describeSize } from "../run/describe-size.js";
 import type { ClusterRunResult } from "../run/options.js";
 import type { RunRecord } from "../run/tracer.js";
@@ -7,21 +6,12 @@ import { controlsScript } from "./controls-script.js";
 import { buildLanes } from "./lanes.js";
 import { style } from "./style.js";
 
-/** The input of {@link renderPage}. */
-export interface PageContent {
-  readonly result: ClusterRunResult;
-  readonly records: readonly RunRecord[];
-}
-
 /**
  * Renders a self-contained HTML trace viewer. It shows a lane for each node with roles, terms,
  * messages, faults and commits, along with the client calls and the violation. Supports zooming,
  * filtering and stepping.
  */
-export function renderPage(content: PageContent): string {
-  const { result, records } = Object(content) as PageContent;
-  checkArgument("renderPage()", "result", result, anObject);
-  checkArgument("renderPage()", "records", records, anArray);
+export function renderPage(result: ClusterRunResult, records: readonly RunRecord[]): string {
   const { seed, profile, failure } = result;
   const title = `seed ${seed} of ${profile}: ${describeSize(result)}`;
   const [verdict = "", ...reasons] = (failure?.message ?? "all checks passed").split("\n");

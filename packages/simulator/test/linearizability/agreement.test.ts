@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import {
   appendMapModel,
   checkLinearizability,
+  type HistoryOperation,
   type Model,
-  type Operation,
   type RegisterInput,
   type RegisterOutput,
   registerModel,
@@ -30,8 +30,8 @@ function smallShape(random: Seeded): Shape {
  */
 function disturb<Input extends { kind: string }, Output>(
   random: Seeded,
-  history: Operation<Input, Output>[],
-): Operation<Input, Output>[] {
+  history: HistoryOperation<Input, Output>[],
+): HistoryOperation<Input, Output>[] {
   let disturbed = history;
   if (random.chance(50)) {
     disturbed = disturbed.map((each) => {
@@ -76,7 +76,7 @@ function withoutHints<State, Input, Output>(
 
 function compare<State, Input extends { kind: string }, Output>(
   model: Model<State, Input, Output>,
-  makeHistory: (random: Seeded) => Operation<Input, Output>[],
+  makeHistory: (random: Seeded) => HistoryOperation<Input, Output>[],
 ): { linearizable: number; violation: number } {
   const counts = { linearizable: 0, violation: 0 };
   for (let seed = 1; seed <= rounds; seed += 1) {
@@ -120,7 +120,7 @@ describe("checker compared with brute force", () => {
   });
 
   it("agrees on histories with random outputs", () => {
-    const pure = (random: Seeded): Operation<RegisterInput, RegisterOutput>[] =>
+    const pure = (random: Seeded): HistoryOperation<RegisterInput, RegisterOutput>[] =>
       Array.from({ length: 1 + random.below(6) }, (_, client) => {
         const call = random.below(12);
         const end = random.chance(25) ? Infinity : call + random.below(12);

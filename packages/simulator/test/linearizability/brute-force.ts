@@ -1,11 +1,11 @@
-import type { Model, Operation } from "../../src/linearizability/index.js";
+import type { HistoryOperation, Model } from "../../src/linearizability/index.js";
 
 /**
  * Checks linearizability by trying every order, without a cache. Only for a handful of operations.
  */
 export function bruteForce<State, Input, Output>(
   model: Model<State, Input, Output>,
-  history: readonly Operation<Input, Output>[],
+  history: readonly HistoryOperation<Input, Output>[],
 ): boolean {
   const parts = model.partition?.(history) ?? new Map([["", history]]);
   return [...parts.values()].every((part) => extend(model, model.init(), part));
@@ -14,7 +14,7 @@ export function bruteForce<State, Input, Output>(
 function extend<State, Input, Output>(
   model: Model<State, Input, Output>,
   state: State,
-  left: readonly Operation<Input, Output>[],
+  left: readonly HistoryOperation<Input, Output>[],
 ): boolean {
   if (left.every((operation) => operation.return === Infinity)) return true;
   return left.some((candidate) => {

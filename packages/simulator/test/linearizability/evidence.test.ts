@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import {
   checkLinearizability,
-  type Operation,
+  type HistoryOperation,
   type RegisterInput,
   type RegisterOutput,
   registerModel,
@@ -10,7 +10,7 @@ import { bruteForce } from "./brute-force.js";
 import { seeded } from "./seeded.js";
 import { registerHistory } from "./workloads.js";
 
-type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
+type RegisterOperation = HistoryOperation<RegisterInput, RegisterOutput>;
 
 /** Cuts the history just before (or just after) the return at `time`. Later outputs stay known. */
 function cut(

@@ -1,4 +1,4 @@
-import type { Operation } from "../../src/linearizability/index.js";
+import type { HistoryOperation } from "../../src/linearizability/index.js";
 import type { Seeded } from "./seeded.js";
 
 /** How to produce a history that is linearizable by construction. */
@@ -28,9 +28,9 @@ interface Client<Input, Output> {
  */
 export function generate<Input, Output>(
   workload: Workload<Input, Output>,
-): Operation<Input, Output>[] {
+): HistoryOperation<Input, Output>[] {
   const { random, operations, clients, unknownPercent } = workload;
-  const history: Operation<Input, Output>[] = [];
+  const history: HistoryOperation<Input, Output>[] = [];
   const slots: (Client<Input, Output> | undefined)[] = Array.from(
     { length: clients },
     () => undefined,
@@ -57,7 +57,7 @@ export function generate<Input, Output>(
       history.push({ client: process, input, output: undefined, call: time, return: Infinity });
     } else if (client.fate === "returns" && client.output !== undefined) {
       history[client.index] = {
-        ...(history[client.index] as Operation<Input, Output>),
+        ...(history[client.index] as HistoryOperation<Input, Output>),
         output: client.output,
         return: time,
       };

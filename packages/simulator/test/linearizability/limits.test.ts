@@ -6,10 +6,6 @@ import {
   partitionBy,
   registerModel,
 } from "../../src/linearizability/index.js";
-import {
-  linearizabilityDefaults,
-  resolveLinearizabilityOptions,
-} from "../../src/linearizability/options.js";
 import { seeded } from "./seeded.js";
 import { appendHistory, registerHistory } from "./workloads.js";
 
@@ -167,11 +163,10 @@ describe("limits of a check", () => {
     );
   });
 
-  it("lists every option that is out of range", () => {
-    expect(() =>
-      resolveLinearizabilityOptions({ maxStepsPerPartition: 0, maxCacheBytes: -1 }),
-    ).toThrow(/maxStepsPerPartition.*maxCacheBytes/);
-    expect(resolveLinearizabilityOptions()).toEqual(linearizabilityDefaults);
+  it.each([{ maxStepsPerPartition: 0 }, { maxCacheBytes: -1 }])("rejects %o", (options) => {
+    expect(() => checkLinearizability(registerModel(), [], options)).toThrow(
+      Object.keys(options)[0],
+    );
   });
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import {
   checkLinearizability,
-  type Operation,
+  type HistoryOperation,
   registerModel,
   storeModel,
 } from "../../src/linearizability/index.js";
@@ -18,9 +18,9 @@ type Keyed = { kind: string; value?: unknown; key?: string };
  * that was called after the earlier one returned.
  */
 function readsToSwap<Input extends Keyed, Output extends Keyed>(
-  history: readonly Operation<Input, Output>[],
-): readonly [Operation<Input, Output>, Operation<Input, Output>] | undefined {
-  const isRead = (operation: Operation<Input, Output>) =>
+  history: readonly HistoryOperation<Input, Output>[],
+): readonly [HistoryOperation<Input, Output>, HistoryOperation<Input, Output>] | undefined {
+  const isRead = (operation: HistoryOperation<Input, Output>) =>
     operation.output !== undefined && "value" in operation.output;
   for (const earlier of history.filter(isRead)) {
     for (const later of history.filter(isRead)) {
@@ -36,8 +36,8 @@ function readsToSwap<Input extends Keyed, Output extends Keyed>(
 }
 
 function swap<Input extends Keyed, Output extends Keyed>(
-  history: readonly Operation<Input, Output>[],
-): Operation<Input, Output>[] {
+  history: readonly HistoryOperation<Input, Output>[],
+): HistoryOperation<Input, Output>[] {
   const pair = readsToSwap(history);
   if (pair === undefined) throw new RangeError("the history has no reads to exchange");
   const [earlier, later] = pair;

@@ -1,14 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { toOperations } from "../../src/linearizability/history.js";
 import {
-  appendMapJepsen,
   checkEvents,
   createHistoryRecorder,
   encodeEdn,
   encodeJson,
+  type JepsenCodec,
   type RegisterInput,
   type RegisterOutput,
-  registerJepsen,
   registerModel,
   type StoreInput,
   type StoreOutput,
@@ -16,7 +15,7 @@ import {
   toJepsen,
 } from "../../src/linearizability/index.js";
 
-function recorder<Input = RegisterInput, Output = RegisterOutput>(maxEvents?: number) {
+function recorder<Input = RegisterInput, Output = RegisterOutput>() {
   let time = 0;
   const clock = {
     now: () => {
@@ -24,10 +23,7 @@ function recorder<Input = RegisterInput, Output = RegisterOutput>(maxEvents?: nu
       return time;
     },
   };
-  return createHistoryRecorder<Input, Output>(
-    { clock },
-    maxEvents === undefined ? {} : { maxEvents },
-  );
+  return createHistoryRecorder<Input, Output>({ clock });
 }
 
 const write = (value: number) => ({ kind: "write", value }) as const;
@@ -46,7 +42,7 @@ describe("HistoryRecorder", () => {
     history.invoke(b, write(3));
     history.info(b, "timed out");
     history.invoke(c, read);
-    expect(history.operations()).toEqual([
+    expect(toOperations(history.events)).toEqual([
       { client: a, input: write(1), output: { kind: "write" }, call: 0, return: 3 },
       { client: b, input: read, output: { kind: "read", value: null }, call: 1, return: 2 },
       { client: b, input: write(3), output: undefined, call: 6, return: Infinity },
@@ -82,16 +78,6 @@ describe("HistoryRecorder", () => {
     );
     expect(history.events).toHaveLength(2);
   });
-
-  it("rejects invocations beyond maxEvents but accepts completions", () => {
-    const history = recorder(1);
-    const [a, b] = [history.newProcess(), history.newProcess()];
-    history.invoke(a, read);
-    expect(() => history.invoke(b, read)).toThrow(/maxEvents/);
-    history.ok(a, { kind: "read", value: null });
-    expect(history.events).toHaveLength(2);
-    expect(() => recorder(0)).toThrow(/maxEvents/);
-  });
 });
 
 describe("toOperations", () => {
@@ -112,6 +98,21 @@ describe("toOperations", () => {
     expect(() => toOperations([event("ok", 0)])).toThrow(/Event 0: process 4/);
   });
 });
+
+const getArgument = (input: RegisterInput) =>
+  input.kind === "cas"
+    ? [input.expected, input.value]
+    : input.kind === "write"
+      ? input.value
+      : null;
+
+const registerJepsen: JepsenCodec<RegisterInput, RegisterOutput> = {
+  invoke: (input) => ({ f: input.kind, value: getArgument(input) }),
+  complete: (input, output) => ({
+    type: output.kind === "cas" && !output.swapped ? "fail" : "ok",
+    value: output.kind === "read" ? output.value : getArgument(input),
+  }),
+};
 
 describe("history export", () => {
   it("encodes EDN in Jepsen's format", () => {
@@ -174,27 +175,27 @@ describe("history export", () => {
         time: 1,
         process: 0,
         type: "invoke",
-        input: { kind: "append", key: "k", value: "v" },
+        input: { kind: "put", key: "k", value: "v" },
       },
       {
         index: 1,
         time: 2,
         process: 0,
         type: "info",
-        input: { kind: "append", key: "k", value: "v" },
+        input: { kind: "put", key: "k", value: "v" },
         error: "gone",
       },
     ] as const;
-    const text = encodeJson(toJepsen(events, appendMapJepsen));
+    const text = encodeJson(toJepsen(events, storeJepsen));
     expect(text.split("\n")).toHaveLength(5);
     expect(JSON.parse(text)).toEqual([
-      { index: 0, time: 1_000_000, process: 0, type: "invoke", f: "append", value: ["k", "v"] },
+      { index: 0, time: 1_000_000, process: 0, type: "invoke", f: "write", value: ["k", "v"] },
       {
         index: 1,
         time: 2_000_000,
         process: 0,
         type: "info",
-        f: "append",
+        f: "write",
         value: ["k", "v"],
         error: "gone",
       },

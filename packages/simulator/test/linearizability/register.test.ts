@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
 import {
   checkLinearizability,
-  type Operation,
+  type HistoryOperation,
   type RegisterInput,
   type RegisterOutput,
   registerModel,
 } from "../../src/linearizability/index.js";
 
-type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
+type RegisterOperation = HistoryOperation<RegisterInput, RegisterOutput>;
 
 const at = (
   call: number,

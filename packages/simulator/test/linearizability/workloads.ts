@@ -1,7 +1,7 @@
 import type {
   AppendMapInput,
   AppendMapOutput,
-  Operation,
+  HistoryOperation,
   RegisterInput,
   RegisterOutput,
   Scalar,
@@ -24,7 +24,7 @@ export interface Shape {
 export function registerHistory(
   random: Seeded,
   shape: Shape,
-): Operation<RegisterInput, RegisterOutput>[] {
+): HistoryOperation<RegisterInput, RegisterOutput>[] {
   let current: Scalar = null;
   const value = (serial: number): number =>
     shape.values === undefined ? serial : random.below(shape.values);
@@ -54,7 +54,7 @@ export function appendHistory(
   random: Seeded,
   shape: Shape,
   keys: readonly string[],
-): Operation<AppendMapInput, AppendMapOutput>[] {
+): HistoryOperation<AppendMapInput, AppendMapOutput>[] {
   const data = new Map<string, string>();
   return generate<AppendMapInput, AppendMapOutput>({
     ...shape,
@@ -79,7 +79,7 @@ export function storeHistory(
   random: Seeded,
   shape: Shape,
   keys: readonly string[],
-): Operation<StoreInput, StoreOutput>[] {
+): HistoryOperation<StoreInput, StoreOutput>[] {
   const data = new Map<string, string | null>();
   const current = (key: string): string | null => data.get(key) ?? null;
   return generate<StoreInput, StoreOutput>({

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type Attempt, type ClusterPlan, shrink } from "../../src/index.js";
+import type { ClusterPlan } from "../../src/index.js";
 import { createPlan } from "../../src/run/cluster-run.js";
+import { type Attempt, shrink } from "../../src/runner/shrink.js";
 
 const drawn = createPlan({
   seed: 1,

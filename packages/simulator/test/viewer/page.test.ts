@@ -110,7 +110,7 @@ it("renders a self-contained page and escapes its content", async () => {
   const result = await runCluster(options);
   records.push({ time: 1, node: "n1", kind: "client:fail", detail: "</script><b>" });
   const failure = { oracle: "x", message: "<b>bold</b>" };
-  const page = renderPage({ result: { ...result, failure }, records });
+  const page = renderPage({ ...result, failure }, records);
   expect(page).toContain("&lt;b&gt;bold&lt;/b&gt;");
   expect(page.match(/<\/script>/g)).toHaveLength(2);
   expect(page).not.toMatch(/(src|href)=/);

@@ -1,7 +1,5 @@
-import type { JepsenCodec } from "../jepsen.js";
-import { type Model, type Operation, partitionBy } from "../model.js";
-import { type Cell, hashCell, mismatch, sameCell, show } from "./cell.js";
-import { shareInputs } from "./simplify.js";
+import { type HistoryOperation, type Model, partitionBy } from "../model.js";
+import { type Cell, hashCell, mismatch, sameCell, shareInputs, show } from "./cell.js";
 
 /** An operation on a map of strings. A key that was never written holds the empty string. */
 export type AppendMapInput =
@@ -37,21 +35,6 @@ export function appendMapModel(): Model<Cell<string>, AppendMapInput, AppendMapO
   };
 }
 
-/** Exports `get`, `put` and `append` with `[key value]`. */
-export const appendMapJepsen: JepsenCodec<AppendMapInput, AppendMapOutput> = {
-  invoke: (input) => ({
-    f: input.kind,
-    value: [input.key, input.kind === "get" ? null : input.value],
-  }),
-  complete: (input, output) => ({
-    type: "ok",
-    value: [
-      input.key,
-      output.kind === "get" ? output.value : input.kind === "get" ? null : input.value,
-    ],
-  }),
-};
-
 function step(
   state: Cell<string>,
   input: AppendMapInput,
@@ -67,7 +50,7 @@ function step(
  * Drops unknown writes whose value no read shows. They either had no effect or were overwritten.
  */
 function simplify(
-  history: readonly Operation<AppendMapInput, AppendMapOutput>[],
+  history: readonly HistoryOperation<AppendMapInput, AppendMapOutput>[],
 ): readonly (AppendMapInput | undefined)[] {
   const results = new Set<string>();
   for (const { output } of history) if (output?.kind === "get") results.add(output.value);

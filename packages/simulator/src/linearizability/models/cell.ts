@@ -1,3 +1,5 @@
+import type { HistoryOperation } from "../model.js";
+
 /** The state of the built-in models. The value is boxed because it may be `null`. */
 export interface Cell<Value> {
   readonly value: Value;
@@ -39,3 +41,26 @@ export function mismatch(
     `Model ${model}: a ${input.kind} has the output of a ${output.kind}; record each output with its own call.`,
   );
 }
+
+/**
+ * Gives interchangeable operations with unknown outcomes one shared input.
+ * @param classify - returns equal strings for inputs whose effects cannot be distinguished, or
+ *   `undefined` for an input that cannot affect any result.
+ */
+export function shareInputs<Input, Output>(
+  history: readonly HistoryOperation<Input, Output>[],
+  classify: (input: Input) => string | undefined,
+): readonly (Input | undefined)[] {
+  const shared = new Map<string, Input>();
+  return history.map(({ input, output, return: end }) => {
+    if (end !== Infinity || output !== undefined) return input;
+    const kind = classify(input);
+    if (kind === undefined) return undefined;
+    const first = shared.get(kind) ?? input;
+    shared.set(kind, first);
+    return first;
+  });
+}
+
+/** The class of writes whose value is never read or expected. They are interchangeable. */
+export const unseen = "unseen";

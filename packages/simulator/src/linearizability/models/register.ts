@@ -1,7 +1,14 @@
-import type { JepsenCodec } from "../jepsen.js";
-import type { Model, Operation } from "../model.js";
-import { type Cell, hashCell, mismatch, type Scalar, sameCell, show } from "./cell.js";
-import { shareInputs, unseen } from "./simplify.js";
+import type { HistoryOperation, Model } from "../model.js";
+import {
+  type Cell,
+  hashCell,
+  mismatch,
+  type Scalar,
+  sameCell,
+  shareInputs,
+  show,
+  unseen,
+} from "./cell.js";
 
 /** An operation on a register. */
 export type RegisterInput =
@@ -38,23 +45,6 @@ export function registerModel(
   };
 }
 
-/**
- * Exports `read`, `write` and `cas [expected value]` for Knossos' cas-register. Knossos accepts a
- * read of nil in any state, so use an initial value other than `null`.
- */
-export const registerJepsen: JepsenCodec<RegisterInput, RegisterOutput> = {
-  invoke: (input) => ({ f: input.kind, value: argument(input) }),
-  complete: (input, output) => ({
-    type: output.kind === "cas" && !output.swapped ? "fail" : "ok",
-    value: output.kind === "read" ? output.value : argument(input),
-  }),
-};
-
-function argument(input: RegisterInput): Scalar | readonly Scalar[] {
-  if (input.kind === "read") return null;
-  return input.kind === "write" ? input.value : [input.expected, input.value];
-}
-
 function step(
   state: Cell<Scalar>,
   input: RegisterInput,
@@ -70,7 +60,7 @@ function step(
 }
 
 function simplify(
-  history: readonly Operation<RegisterInput, RegisterOutput>[],
+  history: readonly HistoryOperation<RegisterInput, RegisterOutput>[],
 ): readonly (RegisterInput | undefined)[] {
   const seen = new Set<Scalar>();
   for (const { input, output } of history) {

@@ -1,7 +1,6 @@
 import type { JepsenCodec, JepsenValue } from "../jepsen.js";
-import { type Model, type Operation, partitionBy } from "../model.js";
-import { type Cell, hashCell, mismatch, sameCell, show } from "./cell.js";
-import { shareInputs, unseen } from "./simplify.js";
+import { type HistoryOperation, type Model, partitionBy } from "../model.js";
+import { type Cell, hashCell, mismatch, sameCell, shareInputs, show, unseen } from "./cell.js";
 
 /** An operation on a key-value store of strings. `null` means that the key is absent. */
 export type StoreInput =
@@ -98,7 +97,7 @@ function step(
 
 /** Ignores `existed`, which cannot distinguish two values. */
 function simplify(
-  history: readonly Operation<StoreInput, StoreOutput>[],
+  history: readonly HistoryOperation<StoreInput, StoreOutput>[],
 ): readonly (StoreInput | undefined)[] {
   const seen = new Set<string | null>();
   for (const { input, output } of history) {
