@@ -3,8 +3,8 @@ import { join } from "node:path";
 import type { ClusterPlan } from "../plan/plan.js";
 import { getProfile } from "../plan/profiles.js";
 import { createPlan } from "../run/cluster-run.js";
-import { describeSize } from "../run/describe-size.js";
 import type { ClusterRunResult } from "../run/options.js";
+import { describeSize } from "../run/options.js";
 import { type Attempt, differences, shrink } from "../runner/shrink.js";
 import type { SeedFailure } from "../runner/summary.js";
 import { type Arguments, commandName } from "./arguments.js";
@@ -87,16 +87,12 @@ async function shrinkSeed(
   const { profile, shrinkSeconds, seedLimitMs } = options;
   const end = performance.now() + shrinkSeconds * 1000;
   const results = new WeakMap<ClusterPlan, ClusterRunResult>();
-  let thread = new SeedThread(program, seedLimitMs);
+  const thread = new SeedThread(program, seedLimitMs);
   const attempt: Attempt = async (plan) => {
     const result = await thread.run({ seed, profile, plan });
-    if (typeof result !== "string") {
-      results.set(plan, result);
-      return result;
-    }
-    await thread.stop();
-    thread = new SeedThread(program, seedLimitMs);
-    return null;
+    if (typeof result === "string") return null;
+    results.set(plan, result);
+    return result;
   };
   const limits = { attempts: maxAttempts, isOver: () => performance.now() > end };
   const shrunk = await shrink(original.configuration, failure, attempt, limits).finally(

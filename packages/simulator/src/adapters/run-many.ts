@@ -3,11 +3,10 @@ import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { getProfile } from "../plan/profiles.js";
-import type { ClusterRunResult } from "../run/options.js";
 import { type SimulationSummary, SummaryBuilder, summaryLine } from "../runner/summary.js";
 import { type Arguments, standardOutput } from "./arguments.js";
 import { explainFailures } from "./explain-failures.js";
-import { runPool } from "./seed-pool.js";
+import { SeedThread } from "./seed-thread.js";
 
 /** Minimum interval between progress lines. */
 const progressMs = 2_000;
@@ -21,21 +20,30 @@ export async function runMany(options: Arguments, program: URL): Promise<boolean
   const builder = new SummaryBuilder(start);
   let shownAt = 0;
   const hashes = new Map<number, string>();
-  const onEnd = (result: ClusterRunResult | null): void => {
-    if (result !== null && result.seed < start + options.repeat)
-      hashes.set(result.seed, result.hash);
-    // Report it now: the details follow only after all seeds have run.
-    if (result?.failure)
-      process.stderr.write(`seed ${result.seed} fails: ${result.failure.oracle}\n`);
+  const endsAt = performance.now() + options.minutes * 60_000;
+  let next = start;
+  const isOver = (): boolean =>
+    next >= start + seeds || performance.now() > endsAt || (untilFailure && builder.failed > 0);
+  const runSeed = async (thread: SeedThread, seed: number): Promise<void> => {
+    const startedAt = performance.now();
+    const result = await thread.run({ seed, profile });
+    if (typeof result === "string") builder.addLost({ seed, oracle: "watchdog", message: result });
+    else {
+      builder.add(result, performance.now() - startedAt);
+      if (seed < start + options.repeat) hashes.set(seed, result.hash);
+      // Report it now: the details follow only after all seeds have run.
+      if (result.failure) process.stderr.write(`seed ${seed} fails: ${result.failure.oracle}\n`);
+    }
     if (performance.now() - shownAt < progressMs) return;
     shownAt = performance.now();
     process.stderr.write(`${builder.finished} of ${seeds} seeds, ${builder.failed} failures\n`);
   };
-  const timeLimitMs = options.minutes * 60_000;
-  await runPool(
-    { program, start, seeds, profile, workers, untilFailure, seedLimitMs, timeLimitMs, onEnd },
-    builder,
-  );
+  const runWorker = async (): Promise<void> => {
+    const thread = new SeedThread(program, seedLimitMs);
+    while (!isOver()) await runSeed(thread, next++);
+    await thread.stop();
+  };
+  await Promise.all(Array.from({ length: Math.min(workers, seeds) }, runWorker));
   await checkDeterminism(hashes, options, builder, program);
   const summary = builder.summary();
   await explainFailures(summary.failures, options, program);

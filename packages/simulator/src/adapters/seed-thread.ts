@@ -1,5 +1,6 @@
 import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
+import { getStack } from "../oracles/violation.js";
 import type { ClusterRunResult } from "../run/options.js";
 import type { SingleRun } from "./run-one.js";
 
@@ -31,10 +32,11 @@ const bufferFlags = process.versions.node.startsWith("26.")
 /** About 30 times the live heap of a run. A leak ends the thread and fails its seed. */
 const resourceLimits = { maxYoungGenerationSizeMb: 192, maxOldGenerationSizeMb: 1_024 };
 
-/** A worker thread that executes one run at a time. */
+/** A worker thread that executes one run at a time. It is replaced if it hangs or dies. */
 export class SeedThread {
-  readonly #worker: Worker;
+  readonly #program: URL;
   readonly #limitMs: number;
+  #worker: Worker | null = null;
   #finish: (outcome: ClusterRunResult | string) => void = () => undefined;
 
   /**
@@ -42,32 +44,36 @@ export class SeedThread {
    * @param limitMs - real-time limit for one run.
    */
   constructor(program: URL, limitMs: number) {
+    this.#program = program;
     this.#limitMs = limitMs;
     for (const flag of [...heapFlags, ...codeFlags, ...bufferFlags]) setFlagsFromString(flag);
-    this.#worker = new Worker(program, { resourceLimits });
-    this.#worker.on("message", (result: ClusterRunResult) => this.#finish(result));
-    this.#worker.on("error", (error: Error) =>
-      this.#finish(`worker thread crashed: ${error.stack ?? error.message}`),
-    );
-    this.#worker.on("exit", (code) => this.#finish(`worker thread exited with code ${code}`));
   }
 
   /** @returns the result, or an error message if the thread hung or died. */
-  run(task: SingleRun): Promise<ClusterRunResult | string> {
-    return new Promise((resolve) => {
-      const watchdog = setTimeout(
-        () => this.#finish(`no result after ${this.#limitMs / 1000} s`),
-        this.#limitMs,
-      );
+  async run(task: SingleRun): Promise<ClusterRunResult | string> {
+    this.#worker ??= this.#start();
+    const outcome = await new Promise<ClusterRunResult | string>((resolve) => {
+      const limit = `no result after ${this.#limitMs / 1000} s`;
+      const watchdog = setTimeout(resolve, this.#limitMs, limit);
       this.#finish = (outcome) => {
         clearTimeout(watchdog);
         resolve(outcome);
       };
-      this.#worker.postMessage(task);
+      this.#worker?.postMessage(task);
     });
+    if (typeof outcome === "string") await this.stop();
+    return outcome;
   }
 
   async stop(): Promise<void> {
-    await this.#worker.terminate();
+    await this.#worker?.terminate();
+    this.#worker = null;
+  }
+
+  #start(): Worker {
+    return new Worker(this.#program, { resourceLimits })
+      .on("message", (result: ClusterRunResult) => this.#finish(result))
+      .on("error", (error: Error) => this.#finish(`worker thread crashed: ${getStack(error)}`))
+      .on("exit", (code) => this.#finish(`worker thread exited with code ${code}`));
   }
 }

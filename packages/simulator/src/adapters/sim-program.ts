@@ -1,11 +1,12 @@
 #!/usr/bin/env node
 import { writeFileSync } from "node:fs";
-import { isMainThread } from "node:worker_threads";
+import { isMainThread, parentPort } from "node:worker_threads";
 import { type Arguments, commandName, help, readArguments, standardOutput } from "./arguments.js";
 import { explainFailures } from "./explain-failures.js";
+import { runWithLazyStacks } from "./lazy-stacks.js";
 import { runMany } from "./run-many.js";
+import type { SingleRun } from "./run-one.js";
 import { runOne } from "./run-one.js";
-import { serveSeeds } from "./seed-worker.js";
 
 async function main(): Promise<number> {
   let options: Arguments;
@@ -45,4 +46,6 @@ function reportUsageError(error: unknown): number {
 
 // This file is also the worker entry point, so a bundle needs only one file.
 if (isMainThread) process.exitCode = await main();
-else serveSeeds();
+parentPort?.on("message", (task: SingleRun) => {
+  void runWithLazyStacks(() => runOne(task)).then((result) => parentPort?.postMessage(result));
+});

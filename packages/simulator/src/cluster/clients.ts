@@ -1,9 +1,9 @@
 import { type Client, createClient, type NodeEvent } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
-import type { SeededRandom, World } from "@octopii/testing";
-import { type ClusterPlan, isKept } from "../plan/plan.js";
+import type { SeededRandom } from "@octopii/testing";
+import { isKept } from "../plan/plan.js";
 import type { Workload } from "../service/service.js";
-import type { Fleet } from "./fleet.js";
+import type { RunContext } from "./fleet.js";
 import type { Operations, Target } from "./operations.js";
 import { type Endpoint, isEndpoint, type NodeSource } from "./service-host.js";
 import { SessionClient, sessionTimeoutMs } from "./session-client.js";
@@ -22,11 +22,8 @@ const remoteTimeoutMs = 1_000;
 const pauseMs = { underFaults: 16, afterwards: 1 };
 
 /** The dependencies of {@link Clients}. */
-export interface ClientDependencies<Input, Output> {
-  readonly world: World;
-  readonly fleet: Fleet;
+export interface ClientDependencies<Input, Output> extends RunContext {
   readonly source: NodeSource;
-  readonly plan: ClusterPlan;
   readonly workload: Workload<Input, Output>;
   readonly operations: Operations<Input, Output>;
   /** Called before the planned operations up to `number` start. */

@@ -1,5 +1,6 @@
 import { type Member, type NodeStatus, nodeOptionNames } from "@octopii/core";
 import type { SeededRandom, World } from "@octopii/testing";
+import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { drawLimits } from "../plan/draw.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import type { NodeSource } from "./service-host.js";
@@ -17,6 +18,18 @@ export interface FleetDependencies {
   readonly plan: ClusterPlan;
   readonly source: NodeSource;
   readonly observer: MemberObserver;
+}
+
+/** The parts of a run that faults, clients and checks share. */
+export interface RunContext {
+  readonly world: World;
+  readonly plan: ClusterPlan;
+  readonly fleet: Fleet;
+  readonly oracle: RaftOracle;
+  /** Fails the run. */
+  readonly violate: (oracle: string, message: string) => void;
+  /** Counts a coverage mark. */
+  readonly mark: (name: string) => void;
 }
 
 /**

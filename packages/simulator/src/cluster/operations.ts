@@ -7,7 +7,7 @@ import {
 } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
-import { formatValue } from "../linearizability/format-value.js";
+import { formatValue, shorten } from "../linearizability/format-value.js";
 import {
   createHistoryRecorder,
   type HistoryEvent,
@@ -286,11 +286,5 @@ export class Operations<Input, Output> {
   }
 }
 
-/** Maximum number of characters shown of a value. */
-const maxShown = 200;
-
-/** Formats a value for a message, truncating it if it is long. */
-export function show(input: unknown): string {
-  const text = formatValue(input);
-  return text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;
-}
+/** Formats a value for a message. */
+export const show = (value: unknown): string => shorten(formatValue(value));

@@ -1,29 +1,18 @@
 import { isCoreError, type MemberStatus, type NodeStatus } from "@octopii/core";
 import type { Scheduler, Timer } from "@octopii/interfaces";
-import type { SeededRandom, World } from "@octopii/testing";
+import type { SeededRandom } from "@octopii/testing";
 import type { FaultAtlas } from "../nemesis/fault-atlas.js";
-import type { RaftOracle } from "../oracles/raft-oracle.js";
-import { OracleViolation } from "../oracles/violation.js";
-import { type ChangeKind, nonMembershipChanges } from "../plan/kinds.js";
-import { type ClusterPlan, isKept } from "../plan/plan.js";
+import type { ChangeKind } from "../plan/kinds.js";
+import { isMembershipChange } from "../plan/kinds.js";
+import { isKept } from "../plan/plan.js";
 import { type AdminRequest, AdminRequests } from "./admin-requests.js";
-import type { Fleet } from "./fleet.js";
+import type { RunContext } from "./fleet.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
 /** Longer than any call may take on a running node. */
 const deadlineMs = 2_500;
 /** Maximum number of concurrent requests. */
 const maxPending = 3;
-
-/** The dependencies of an {@link Operator}. */
-export interface OperatorDependencies {
-  readonly world: World;
-  readonly fleet: Fleet;
-  readonly plan: ClusterPlan;
-  readonly oracle: RaftOracle;
-  readonly atlas: FaultAtlas;
-  readonly onViolation: (violation: OracleViolation) => void;
-}
 
 /**
  * A simulated operator who changes the membership, transfers leadership and takes snapshots while
@@ -35,16 +24,15 @@ export class Operator {
   readonly counts: Record<string, number> = {};
   /** Number of scheduled steps so far, including those that sent nothing. */
   steps = 0;
-  readonly #world: World;
+  readonly #run: RunContext;
   readonly #scheduler: Scheduler;
-  readonly #fleet: Fleet;
-  readonly #plan: ClusterPlan;
+
   readonly #atlas: FaultAtlas;
   readonly #source: SeededRandom;
   readonly #delays: SeededRandom;
   #random: SeededRandom;
   readonly #requests: AdminRequests;
-  readonly #onViolation: (violation: OracleViolation) => void;
+
   /** For each member, the latest applied index at which a leader listed it. */
   readonly #seenAt = new Map<number, number>();
   readonly #removed = new Set<number>();
@@ -52,22 +40,22 @@ export class Operator {
   #timer: Timer | null = null;
   #pending = 0;
 
-  constructor({ world, fleet, plan, oracle, atlas, onViolation }: OperatorDependencies) {
-    this.#world = world;
+  constructor(run: RunContext, atlas: FaultAtlas) {
+    const { world, plan, oracle } = run;
+    this.#run = run;
     this.#scheduler = world.scheduler();
-    this.#fleet = fleet;
-    this.#plan = plan;
+
     this.#atlas = atlas;
     this.#source = world.random.fork("churn");
     this.#delays = this.#source.fork("delays");
     this.#random = this.#source;
     this.#requests = new AdminRequests(oracle);
-    this.#onViolation = onViolation;
+
     this.#learnersWanted = plan.learners;
   }
 
   start(): void {
-    if (this.#learnersWanted > 0 || this.#plan.changes.length > 0 || this.#plan.repairs)
+    if (this.#learnersWanted > 0 || this.#run.plan.changes.length > 0 || this.#run.plan.repairs)
       this.#schedule();
   }
 
@@ -82,7 +70,7 @@ export class Operator {
 
   #schedule(): void {
     this.#timer = this.#scheduler.setTimer(
-      1 + this.#delays.exponential(this.#plan.meanMsBetweenChanges),
+      1 + this.#delays.exponential(this.#run.plan.meanMsBetweenChanges),
       () => {
         this.#step();
         this.#schedule();
@@ -92,20 +80,20 @@ export class Operator {
 
   #step(): void {
     const number = ++this.steps;
-    if (!isKept(this.#plan.keep.changes, number)) return;
+    if (!isKept(this.#run.plan.keep.changes, number)) return;
     // Each step has its own random stream, so shrinking can omit one without changing the others.
     this.#random = this.#source.fork(`act ${number}`);
-    const leader = this.#fleet.leader();
+    const leader = this.#run.fleet.leader();
     if (leader === null || this.#pending >= maxPending) return;
     this.#recordMembers(leader.status);
     if (this.#repair(leader)) return;
     const isLearnerDue = this.#learnersWanted > 0;
-    if (!isLearnerDue && this.#plan.changes.length === 0) return;
-    const kind = isLearnerDue ? "learner" : this.#random.pick(this.#plan.changes);
+    if (!isLearnerDue && this.#run.plan.changes.length === 0) return;
+    const kind = isLearnerDue ? "learner" : this.#random.pick(this.#run.plan.changes);
     // Occasionally send the request to a node that may not be the leader.
     const target =
       canRunOnAnyNode(kind) || this.#random.chance(1, 12)
-        ? this.#random.pick(this.#fleet.members)
+        ? this.#random.pick(this.#run.fleet.members)
         : leader.member;
     const request = this.#draw(kind, leader.status);
     if (request === null || target.node === null) return;
@@ -115,7 +103,7 @@ export class Operator {
 
   /** Replaces a member that has lost its log with a new machine. */
   #repair({ member, status }: { member: SimulatedMember; status: NodeStatus }): boolean {
-    const lost = this.#plan.repairs
+    const lost = this.#run.plan.repairs
       ? status.members.find(({ id }) => this.#atlas.lost.has(id))
       : undefined;
     if (lost === undefined || lost.id === member.id || this.#pending > 0) return false;
@@ -166,15 +154,16 @@ export class Operator {
     const isMember = (id: number): boolean => members.some((member) => member.id === id);
     const isLearner = (id: number): boolean =>
       members.some((member) => member.id === id && member.membership === "learner");
-    const usable = this.#fleet.members.filter(({ id }) =>
+    const usable = this.#run.fleet.members.filter(({ id }) =>
       isMember(id) ? orLearner && isLearner(id) : !this.#seenAt.has(id) && !this.#removed.has(id),
     );
-    const hasSpare = this.#fleet.members.length < this.#plan.nodes + this.#plan.spares + extra;
+    const hasSpare =
+      this.#run.fleet.members.length < this.#run.plan.nodes + this.#run.plan.spares + extra;
     if (hasSpare && (usable.length === 0 || this.#random.chance(1, 2))) {
       const known = members.flatMap(({ id, address }) =>
         address === null ? [] : [{ id, address }],
       );
-      return this.#fleet.join(known);
+      return this.#run.fleet.join(known);
     }
     return usable.length === 0 ? null : this.#random.pick(usable);
   }
@@ -182,7 +171,7 @@ export class Operator {
   #send(kind: ChangeKind | "repair", request: AdminRequest, member: SimulatedMember): void {
     const { node } = member;
     if (node === null) return;
-    const sentAt = this.#world.now();
+    const sentAt = this.#run.world.now();
     this.#count(kind);
     this.#pending++;
     let over = false;
@@ -195,40 +184,30 @@ export class Operator {
     };
     const deadline = this.#scheduler.setTimer(deadlineMs, () => {
       if (finish() && member.undisturbedSince(sentAt))
-        this.#onViolation(
-          new OracleViolation(
-            "deadline",
-            `${kind} request on ${member.host} missed its deadline although the node kept running`,
-          ),
+        this.#run.violate(
+          "deadline",
+          `${kind} request on ${member.host} missed its deadline although the node kept running`,
         );
     });
     request.send(node).then(
       (result) => {
-        this.#world.note(member.host, "operator:ok", kind);
+        this.#run.world.note(member.host, "operator:ok", kind);
         this.#count(`${kind} done`);
         if (!request.tookEffect(result))
-          this.#onViolation(
-            new OracleViolation(
-              "operator",
-              `${kind} request on ${member.host} succeeded but did not take effect (returned ${String(result)})`,
-            ),
+          this.#run.violate(
+            "operator",
+            `${kind} request on ${member.host} succeeded but did not take effect (returned ${String(result)})`,
           );
         // While another change is in flight, the leader's member list may be applied but not final.
-        if (
-          finish() &&
-          this.#pending === 0 &&
-          !(nonMembershipChanges as readonly string[]).includes(kind)
-        )
+        if (finish() && this.#pending === 0 && (kind === "repair" || isMembershipChange(kind)))
           this.#retireRemoved(node.status());
       },
       (error: unknown) => {
-        this.#world.note(member.host, "operator:fail", kind);
+        this.#run.world.note(member.host, "operator:fail", kind);
         if (!isCoreError(error))
-          this.#onViolation(
-            new OracleViolation(
-              "operator",
-              `${kind} request on ${member.host} failed with an error that is not a CoreError: ${String(error)}`,
-            ),
+          this.#run.violate(
+            "operator",
+            `${kind} request on ${member.host} failed with an error that is not a CoreError: ${String(error)}`,
           );
         finish();
       },
@@ -252,7 +231,7 @@ export class Operator {
     for (const [id, seenAt] of this.#seenAt) {
       if (seenAt >= appliedIndex || this.#removed.has(id)) continue;
       this.#removed.add(id);
-      this.#retire(this.#fleet.find(id));
+      this.#retire(this.#run.fleet.find(id));
     }
   }
 

@@ -1,9 +1,8 @@
 import { isCoreError } from "@octopii/core";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import { type IncomingOffer, isLaneError } from "@octopii/shipping-lane";
-import type { SeededRandom, World } from "@octopii/testing";
-import type { ClusterPlan } from "../plan/plan.js";
-import type { Fleet } from "./fleet.js";
+import type { SeededRandom } from "@octopii/testing";
+import type { RunContext } from "./fleet.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
 /** Where members store received files. */
@@ -12,13 +11,9 @@ const inboxDirectory = "/inbox";
 const sizes = [0, 100, 5_000, 20_000];
 
 /** The dependencies of {@link Shipments}. */
-export interface ShipmentDependencies {
-  readonly world: World;
-  readonly fleet: Fleet;
-  readonly plan: ClusterPlan;
+export interface ShipmentDependencies extends RunContext {
   /** Whether the member's disk cannot be checked, because it lost data or a fault is using it. */
   readonly isUntrusted: (member: SimulatedMember) => boolean;
-  readonly violate: (oracle: string, message: string) => void;
 }
 
 /** One file transfer. */
@@ -87,7 +82,7 @@ export class Shipments {
       return violate("file transfer", `node ${id} was offered ${offer.name}, which no node sent`);
     if (isForMemory(shipment)) {
       const { data } = await offer.toMemory();
-      if (!isSame(data, shipment.content))
+      if (Buffer.compare(data, shipment.content) !== 0)
         violate("file transfer", `node ${id} received ${offer.name} with different content`);
       return;
     }
@@ -185,7 +180,7 @@ export class Shipments {
   }
 
   #expectWhole({ receiver, name, content }: Shipment, found: Uint8Array): void {
-    if (isSame(found, content)) return;
+    if (Buffer.compare(found, content) === 0) return;
     this.#deps.violate(
       "file transfer",
       `${name} on ${receiver.host} (${found.length} bytes) differs from the ${content.length} bytes sent`,
@@ -195,4 +190,3 @@ export class Shipments {
 
 const getInboxPath = ({ name }: Shipment): string => `${inboxDirectory}/${name}`;
 const isForMemory = ({ name }: Shipment): boolean => name.endsWith("0") || name.endsWith("5");
-const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0;

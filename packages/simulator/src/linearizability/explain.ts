@@ -1,10 +1,9 @@
-import { formatValue } from "./format-value.js";
+import { formatCount, formatValue, shorten } from "./format-value.js";
 import type { HistoryOperation, Model } from "./model.js";
 import type { Evidence } from "./stuck-point.js";
 
 const shownPrefix = 8;
 const shownOpen = 16;
-const shownCharacters = 200;
 
 /**
  * Describes a violation: the impossible result, the possible states, and the operations in flight.
@@ -29,7 +28,7 @@ export function explainViolation<State, Input, Output>(
 }
 
 function counted(total: number, shown: number, which: string): string {
-  const operations = `${total} operation${total === 1 ? "" : "s"}`;
+  const operations = formatCount(total, "operation");
   return total <= shown ? operations : `${operations}, the ${which} ${shown} shown`;
 }
 
@@ -50,11 +49,4 @@ function describeState<State, Input, Output>(
   state: State,
 ): string {
   return shorten(model.describeState?.(state) ?? formatValue(state));
-}
-
-/** Keeps both ends, because appended values differ at the end. */
-function shorten(text: string): string {
-  if (text.length <= shownCharacters) return text;
-  const half = shownCharacters / 2;
-  return `${text.slice(0, half)}…${text.slice(-half)}`;
 }

@@ -1,7 +1,7 @@
 import type { Node, NodeEvent } from "@octopii/core";
-import type { NetworkFault, SimulatedProcess, World } from "@octopii/testing";
+import type { NetworkFault, SimulatedProcess } from "@octopii/testing";
+import type { RunContext } from "../cluster/fleet.js";
 import { getHost, type SimulatedMember } from "../cluster/simulated-member.js";
-import type { ClusterPlan } from "../plan/plan.js";
 import { getCauseCodes, isInjectedDiskError } from "./expected-errors.js";
 
 /** How long a checked node may run during the fault phase. */
@@ -34,12 +34,9 @@ export interface BadDiskRun {
 }
 
 /** The part of `FaultContext` that the checks need. */
-interface CheckContext {
-  readonly world: World;
-  readonly plan: ClusterPlan;
+interface CheckContext extends RunContext {
   undo(durationMs: number, work: () => void): void;
   later(afterMs: number, work: () => void): void;
-  violate(oracle: string, message: string): void;
 }
 
 /**
@@ -50,11 +47,9 @@ export class BadDiskChecks {
   /** Checks without a verdict. */
   readonly open: Set<BadDiskCheck> = new Set();
   readonly #context: () => CheckContext;
-  readonly #mark: (name: string) => void;
 
-  constructor(context: () => CheckContext, mark: (name: string) => void) {
+  constructor(context: () => CheckContext) {
     this.#context = context;
-    this.#mark = mark;
   }
 
   schedule(check: BadDiskCheck, afterMs: number): void {
@@ -98,7 +93,7 @@ export class BadDiskChecks {
   #record(check: BadDiskCheck, process: SimulatedProcess, verdict: Verdict): boolean {
     if (verdict === null || process.state === "dead") return false;
     this.open.delete(check);
-    if ("mark" in verdict) this.#mark(verdict.mark);
+    if ("mark" in verdict) this.#context().mark(verdict.mark);
     else
       this.#context().violate(
         "lost disk",

@@ -1,9 +1,9 @@
 import type { DiskOperation, DiskOptions } from "@octopii/testing";
 import { dataDirectory } from "../cluster/simulated-member.js";
-import { getHealthyDiskConfig } from "../plan/healthy-disk.js";
 import type { dataLossFaults as dataLossKinds, diskFaults as kinds } from "../plan/kinds.js";
+import { getHealthyDiskConfig } from "../plan/plan.js";
 import { drawStallMs, type FaultAction, type FaultContext, type Injection } from "./fault.js";
-import { restartOnCorruptDisk } from "./lost-disks.js";
+import { countUsedBytes, restartOnCorruptDisk } from "./lost-disks.js";
 
 const failing: readonly DiskOperation[] = [
   "open",
@@ -83,7 +83,7 @@ export const dataLossFaults: Readonly<Record<(typeof dataLossKinds)[number], Fau
     context.atlas.markLost(member);
     const [path, bytes] = random.pick(files);
     // Segments are preallocated with zeros, so prefer the used part.
-    const used = bytes.findLastIndex((byte) => byte !== 0) + 1;
+    const used = countUsedBytes(bytes);
     disk.flipByte(
       path,
       random.below(used > 0 && random.chance(7, 8) ? used : bytes.length),

@@ -1,9 +1,7 @@
 import type { NodeEvent } from "@octopii/core";
-import type { NetworkFault, SeededRandom, World } from "@octopii/testing";
-import type { Fleet } from "../cluster/fleet.js";
+import type { NetworkFault, SeededRandom } from "@octopii/testing";
+import type { RunContext } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { RaftOracle } from "../oracles/raft-oracle.js";
-import type { ClusterPlan } from "../plan/plan.js";
 import type { BadDiskChecks } from "./bad-disk-checks.js";
 import type { FaultAtlas } from "./fault-atlas.js";
 
@@ -17,11 +15,7 @@ export type Trigger = "commit" | "election" | "restore" | "installed" | "joint";
 export type TriggerHandler = (member: SimulatedMember, event: NodeEvent) => void;
 
 /** The cluster that faults act on, and helpers to schedule and undo them. */
-export interface FaultContext {
-  readonly world: World;
-  readonly fleet: Fleet;
-  readonly plan: ClusterPlan;
-  readonly oracle: Pick<RaftOracle, "loseData">;
+export interface FaultContext extends RunContext {
   readonly atlas: FaultAtlas;
   readonly badDiskChecks: BadDiskChecks;
   /** Heals a network fault after `durationMs`. */
@@ -37,8 +31,6 @@ export interface FaultContext {
   atNext(trigger: Trigger, handler: TriggerHandler): boolean;
   /** Restarts a dead node after `afterMs`. */
   revive(member: SimulatedMember, afterMs: number): void;
-  /** Fails the run. */
-  violate(oracle: string, message: string): void;
 }
 
 /** The parameters of one injected fault. */

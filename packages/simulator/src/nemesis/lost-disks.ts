@@ -41,8 +41,7 @@ export function restartOnCorruptDisk(
   { member, random, durationMs }: Injection,
 ): void {
   const { disk } = member.process;
-  const log = (): DiskImage =>
-    new Map([...disk.durableImage()].filter(([path]) => path.startsWith(`${logDirectory}/`)));
+  const log = (): DiskImage => new Map([...disk.durableImage()].filter(([path]) => isInLog(path)));
   let before: DiskImage = new Map();
   let applied = 0;
   context.later(durationMs, () => {
@@ -80,3 +79,10 @@ export function restartOnCorruptDisk(
   };
   context.badDiskChecks.schedule(check, durationMs + closingMs);
 }
+
+/** Whether a file belongs to the WAL. */
+export const isInLog = (path: string): boolean => path.startsWith(`${logDirectory}/`);
+
+/** Returns the length of a file without the zeros that preallocate a segment. */
+export const countUsedBytes = (bytes: Uint8Array): number =>
+  bytes.findLastIndex((byte) => byte !== 0) + 1;

@@ -1,15 +1,31 @@
 import type { NodeEvent } from "@octopii/core";
 import type { Scheduler, Timer } from "@octopii/interfaces";
-import type { NetworkFault, SeededRandom, World } from "@octopii/testing";
-import type { Fleet } from "../cluster/fleet.js";
+import type { NetworkFault, SeededRandom } from "@octopii/testing";
+import type { RunContext } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
-import { getHealthyDiskConfig } from "../plan/healthy-disk.js";
 import type { FaultKind } from "../plan/kinds.js";
-import { type ClusterPlan, isKept } from "../plan/plan.js";
+import { getHealthyDiskConfig, isKept } from "../plan/plan.js";
 import { BadDiskChecks } from "./bad-disk-checks.js";
-import { catalogue } from "./catalogue.js";
-import type { FaultContext, Trigger, TriggerHandler } from "./fault.js";
+import { dataLossFaults, diskFaults } from "./disk-faults.js";
+import type { FaultAction, FaultContext, Trigger, TriggerHandler } from "./fault.js";
 import { FaultAtlas } from "./fault-atlas.js";
+import { networkFaults } from "./network-faults.js";
+import { operatorFaults } from "./operator-faults.js";
+import { clockFaults, processFaults } from "./process-faults.js";
+import { repairableFaults } from "./repairable-faults.js";
+import { targetedFaults } from "./targeted-faults.js";
+
+/** The implementation of each kind of fault. */
+const catalogue: Readonly<Record<FaultKind, FaultAction>> = {
+  ...processFaults,
+  ...networkFaults,
+  ...clockFaults,
+  ...diskFaults,
+  ...dataLossFaults,
+  ...repairableFaults,
+  ...operatorFaults,
+  ...targetedFaults,
+};
 
 /** Maximum number of faults that wait for the same trigger. */
 const maxArmed = 2;
@@ -26,13 +42,12 @@ export class Nemesis {
   onInject: ((kind: FaultKind, host: string, durationMs: number) => void) | null = null;
   readonly atlas: FaultAtlas;
   readonly badDiskChecks: BadDiskChecks;
-  readonly #world: World;
+
   readonly #scheduler: Scheduler;
-  readonly #fleet: Fleet;
-  readonly #plan: ClusterPlan;
+
   readonly #random: SeededRandom;
   readonly #delays: SeededRandom;
-  readonly #violate: (oracle: string, message: string) => void;
+
   readonly #context: FaultContext;
   readonly #networkFaults = new Set<NetworkFault>();
   readonly #undoing = new Set<() => void>();
@@ -48,29 +63,22 @@ export class Nemesis {
   #timer: Timer | null = null;
   #isStopped = false;
 
-  constructor(
-    world: World,
-    fleet: Fleet,
-    plan: ClusterPlan,
-    oracle: FaultContext["oracle"],
-    violate: (oracle: string, message: string) => void,
-    mark: (name: string) => void,
-  ) {
-    this.#world = world;
+  constructor(run: RunContext) {
+    const { world, fleet, plan } = run;
+
     this.#scheduler = world.scheduler();
-    this.#fleet = fleet;
-    this.#plan = plan;
+
     this.#random = world.random.fork("nemesis");
     this.#delays = this.#random.fork("delays");
     this.#firstFaultDeadline = (plan.operations * this.#random.fork("first").between(20, 50)) / 100;
-    this.#violate = violate;
+
     this.atlas = new FaultAtlas(plan.nodes, fleet);
-    this.badDiskChecks = new BadDiskChecks(() => this.#context, mark);
-    this.#context = this.#makeContext(oracle);
+    this.badDiskChecks = new BadDiskChecks(() => this.#context);
+    this.#context = this.#makeContext(run);
   }
 
   start(): void {
-    if (this.#plan.faults.length > 0) this.#schedule();
+    if (this.#context.plan.faults.length > 0) this.#schedule();
   }
 
   /**
@@ -82,7 +90,7 @@ export class Nemesis {
       this.injections === 0 &&
       number >= this.#firstFaultDeadline &&
       !this.#isStopped &&
-      this.#plan.faults.length > 0
+      this.#context.plan.faults.length > 0
     )
       this.#inject();
   }
@@ -93,17 +101,17 @@ export class Nemesis {
     this.#timer?.cancel();
     for (const waiting of Object.values(this.#waiting)) waiting.length = 0;
     for (const fault of this.#networkFaults) fault.heal();
-    this.#world.network.heal();
-    this.#world.network.configure({
+    this.#context.world.network.heal();
+    this.#context.world.network.configure({
       lossPerMillion: 0,
       duplicatePerMillion: 0,
       maxPacketBytes: Number.MAX_SAFE_INTEGER,
     });
     while (this.#undoing.size > 0) for (const undo of this.#undoing) undo();
-    for (const { process } of this.#fleet.members) {
+    for (const { process } of this.#context.fleet.members) {
       process.disk.faults.clear();
       process.disk.silentFaults.clear();
-      process.disk.configure(getHealthyDiskConfig(this.#plan));
+      process.disk.configure(getHealthyDiskConfig(this.#context.plan));
     }
   }
 
@@ -129,13 +137,13 @@ export class Nemesis {
   }
 
   #fire(trigger: Trigger, id: number, event: NodeEvent): void {
-    const member = this.#fleet.find(id);
+    const member = this.#context.fleet.find(id);
     const injection = member === undefined ? undefined : this.#waiting[trigger].shift();
     if (member !== undefined) injection?.(member, event);
   }
 
   #schedule(): void {
-    const delayMs = 1 + this.#delays.exponential(this.#plan.meanMsBetweenFaults);
+    const delayMs = 1 + this.#delays.exponential(this.#context.plan.meanMsBetweenFaults);
     this.#timer = this.#scheduler.setTimer(delayMs, () => {
       this.#inject();
       this.#schedule();
@@ -144,9 +152,9 @@ export class Nemesis {
 
   #inject(): void {
     const number = ++this.injections;
-    if (!isKept(this.#plan.keep.faults, number)) return;
+    if (!isKept(this.#context.plan.keep.faults, number)) return;
     const random = this.#random.fork(`strike ${number}`);
-    const { faults } = this.#plan;
+    const { faults } = this.#context.plan;
     // The first fault may be the only one, so try each kind until one takes effect.
     const kinds = number === 1 ? random.shuffle([...faults]) : [random.pick(faults)];
     for (const kind of kinds) if (this.#tryFault(kind, number, random)) return;
@@ -161,7 +169,7 @@ export class Nemesis {
       if (!hasHit) this.#count(this.counts, "fault", kind, victim, number);
       hasHit = true;
     };
-    const outcome = catalogue[kind](this.#context, { random, member, durationMs, onHit: onHit });
+    const outcome = catalogue[kind](this.#context, { random, member, durationMs, onHit });
     this.onInject?.(kind, member.host, outcome === false ? 0 : durationMs);
     if (outcome === "armed") this.#count(this.armed, "armed", kind, member, number);
     else if (outcome) onHit();
@@ -176,21 +184,18 @@ export class Nemesis {
     number: number,
   ): void {
     counts[kind] = (counts[kind] ?? 0) + 1;
-    this.#world.note(member.host, `${what}:${kind}`, number);
+    this.#context.world.note(member.host, `${what}:${kind}`, number);
   }
 
   /** Picks a member, favouring the leader, because most bugs involve a change of leader. */
   #victim(random: SeededRandom): SimulatedMember {
-    const leader = random.chance(1, 3) ? this.#fleet.leader() : null;
-    return leader?.member ?? random.pick(this.#fleet.members);
+    const leader = random.chance(1, 3) ? this.#context.fleet.leader() : null;
+    return leader?.member ?? random.pick(this.#context.fleet.members);
   }
 
-  #makeContext(oracle: FaultContext["oracle"]): FaultContext {
-    const context: FaultContext = {
-      world: this.#world,
-      fleet: this.#fleet,
-      plan: this.#plan,
-      oracle,
+  #makeContext(run: RunContext): FaultContext {
+    return {
+      ...run,
       atlas: this.atlas,
       badDiskChecks: this.badDiskChecks,
       impose: (fault, durationMs) => {
@@ -218,8 +223,6 @@ export class Nemesis {
         return isFree;
       },
       revive: (member, afterMs) => this.#scheduler.setTimer(afterMs, () => member.start()),
-      violate: this.#violate,
     };
-    return context;
   }
 }

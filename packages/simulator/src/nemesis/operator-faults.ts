@@ -66,71 +66,40 @@ function swappedDisks(context: FaultContext, { member, random }: Injection): boo
   const [first, second] = images;
   if (!first?.has(identityPath) || !second?.has(identityPath))
     return pair.map((one, at) => restoreDisk(one, images[at] ?? null)).includes(true);
-  const codes = ["OCTOPII_CORE_DATA_DIRECTORY_MISMATCH"];
-  testWrongDisk(context, {
-    member: pair[0],
-    disk: second,
-    original: first,
-    what: "another node's disk",
-    codes,
-  });
-  return testWrongDisk(context, {
-    member: pair[1],
-    disk: first,
-    original: second,
-    what: "another node's disk",
-    codes,
-  });
-}
-
-interface WrongDisk {
-  readonly member: SimulatedMember;
-  /** The wrong disk contents. */
-  readonly disk: DiskImage;
-  /** The original contents, restored afterwards. */
-  readonly original: DiskImage;
-  readonly what: string;
-  readonly codes: readonly string[];
-}
-
-function testWrongDisk(
-  context: FaultContext,
-  { member, disk, original: back, what, codes }: WrongDisk,
-): boolean {
-  expectStartFailure(context, member, disk, what, codes, () => restoreDisk(member, back));
+  expectStartFailure(context, pair[0], second, first);
+  expectStartFailure(context, pair[1], first, second);
   return true;
 }
 
-/** Starts a node on a wrong disk and checks that it fails without changing any byte. */
+/** Starts a node on a wrong disk, checks that it fails without changing it, and restores `original`. */
 function expectStartFailure(
   context: FaultContext,
   member: SimulatedMember,
   disk: DiskImage,
-  what: string,
-  codes: readonly string[],
-  then: () => void,
+  original: DiskImage,
 ): void {
   const { id } = member;
+  const code = "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH";
   member.process.disk.restore(disk);
   let isOver = false;
   const finish = (): void => {
     if (isOver) return;
     isOver = true;
     member.kill();
-    then();
+    restoreDisk(member, original);
   };
   context.undo(rejectionTimeoutMs, finish);
   member.tryStart((error) => {
     if (isOver) return;
     const found = getCauseCodes(error);
-    if (error === null) context.violate("operator", `node ${id} started on ${what}`);
-    else if (!isInjectedDiskError(member, found) && !codes.some((code) => found.includes(code)))
+    if (error === null) context.violate("operator", `node ${id} started on another node's disk`);
+    else if (!isInjectedDiskError(member, found) && !found.includes(code))
       context.violate(
         "operator",
-        `node ${id} rejected ${what} with ${String(error)}, expected ${codes.join(" or ")}`,
+        `node ${id} rejected another node's disk with ${String(error)}, expected ${code}`,
       );
     else if (!isSameImage(member.process.disk.durableImage(), disk))
-      context.violate("operator", `node ${id} rejected ${what} but modified it`);
+      context.violate("operator", `node ${id} rejected another node's disk but modified it`);
     // Let the node finish its current callbacks before its process is killed.
     context.undo(0, finish);
   });

@@ -1,5 +1,5 @@
 import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { processFaults as kinds } from "../plan/kinds.js";
+import type { clockFaults as clockKinds, processFaults as kinds } from "../plan/kinds.js";
 import {
   drawStallMs,
   type FaultAction,
@@ -20,7 +20,7 @@ export const processFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
       victim.kill({ resetConnections: injection.random.chance(2, 3) }),
     ),
   close,
-  pause,
+  pause: (context, injection) => stall(context, injection, "pause"),
   blackout: (context, injection) =>
     takeDown(context, injection, context.fleet.members, (victim) => victim.crash()),
   // All unsynced data is lost, so everything just acknowledged must already be on disk.
@@ -36,6 +36,24 @@ export const processFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
   powerAtRestore: (context, injection) =>
     powerAt("restore", context, injection, (member) => [member]),
   crashLoop,
+};
+
+/** The largest wall clock step, in either direction. */
+const wallStepMs = 300_000;
+
+/** Clock drift, wall clock steps and suspended machines. */
+export const clockFaults: Readonly<Record<(typeof clockKinds)[number], FaultAction>> = {
+  skew: ({ plan }, { member, random }) => {
+    member.skew(random, plan.maxClockSkew);
+    return plan.maxClockSkew > 0;
+  },
+  wallStep: (_context, { member, random }) => {
+    member.process.stepWallClock(random.between(-wallStepMs, wallStepMs));
+    return true;
+  },
+  // Leases assume that the clock keeps running.
+  suspend: (context, injection) =>
+    context.plan.tuning.leaseReads !== true && stall(context, injection, "suspend"),
 };
 
 /** @param selectVictims - returns the members to crash, given the one that fired the trigger. */
@@ -83,11 +101,11 @@ function close(context: FaultContext, { member, random, durationMs }: Injection)
   return true;
 }
 
-function pause(context: FaultContext, injection: Injection): boolean {
+function stall(context: FaultContext, injection: Injection, how: "pause" | "suspend"): boolean {
   const { member } = injection;
   const { process } = member;
   if (process.state !== "running") return false;
-  process.pause();
+  process[how]();
   context.undo(drawStallMs(injection), () => {
     process.resume();
     member.disturb();

@@ -1,10 +1,11 @@
 import { isCoreError, type NodeEvent } from "@octopii/core";
 import type { Message } from "@octopii/raft";
 import type { DiskImage, SeededRandom } from "@octopii/testing";
-import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
+import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { repairableFaults as kinds } from "../plan/kinds.js";
 import { fenceOff } from "./bad-disk-checks.js";
 import type { FaultAction, FaultContext } from "./fault.js";
+import { countUsedBytes, isInLog } from "./lost-disks.js";
 
 /** How long a member may take to report its loss before it is taken out of the cluster. */
 const detectionLimitMs = 3_000;
@@ -25,8 +26,6 @@ export const repairableFaults: Readonly<Record<(typeof kinds)[number], FaultActi
   wipedDisk: createFault(() => new Map(), "itself"),
 };
 
-const isInLog = (path: string): boolean => path.startsWith(`${logDirectory}/`);
-
 const listSegments = (image: DiskImage): string[] =>
   [...image.keys()].filter((path) => isInLog(path) && path.endsWith(".wal")).sort();
 
@@ -34,9 +33,6 @@ function removeSegment(image: DiskImage, _backup: DiskImage, random: SeededRando
   const lost = random.pick(listSegments(image));
   return new Map([...image].filter(([path]) => path !== lost));
 }
-
-/** Segments are preallocated with zeros. */
-const countUsedBytes = (bytes: Uint8Array): number => bytes.findLastIndex((byte) => byte !== 0) + 1;
 
 /** Cuts off part of the last segment, as a disk does that ignores fsync. */
 function truncateLog(image: DiskImage, _backup: DiskImage, random: SeededRandom): DiskImage {

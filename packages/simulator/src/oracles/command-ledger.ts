@@ -1,9 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
+import { shorten } from "../linearizability/format-value.js";
 import { OracleViolation } from "./violation.js";
-
-/** Maximum number of characters shown of a command or result. */
-const maxShown = 80;
 
 /** Counts for all proposals of one byte string. */
 interface Tally {
@@ -43,10 +41,10 @@ export class CommandLedger {
     const first = this.#results.get(index);
     if (first?.result === result) return;
     if (first !== undefined) {
-      const both = `${truncate(result)} on node ${node}, but ${truncate(first.result)} earlier on node ${first.node}`;
+      const both = `${shorten(result)} on node ${node}, but ${shorten(first.result)} earlier on node ${first.node}`;
       throw new OracleViolation(
         "equal results",
-        `entry ${index} (${truncate(command)}) returned ${both}`,
+        `entry ${index} (${shorten(command)}) returned ${both}`,
       );
     }
     this.#results.set(index, { node, result });
@@ -64,7 +62,7 @@ export class CommandLedger {
     if (index !== undefined) return index;
     throw new OracleViolation(
       "acknowledged write",
-      `clients received ${truncate(result)} for ${truncate(command)} more often than apply() returned it`,
+      `clients received ${shorten(result)} for ${shorten(command)} more often than apply() returned it`,
     );
   }
 
@@ -73,7 +71,7 @@ export class CommandLedger {
     if (applied <= possible) return;
     throw new OracleViolation(
       oracle,
-      `${truncate(command)} was applied ${applied} times, but only ${possible} proposals could have succeeded`,
+      `${shorten(command)} was applied ${applied} times, but only ${possible} proposals could have succeeded`,
     );
   }
 
@@ -87,6 +85,3 @@ export class CommandLedger {
 /** Copies bytes into a quoted string that is unique to them, and readable if they are text. */
 export const quoteBytes = (bytes: Uint8Array): string =>
   JSON.stringify(Buffer.from(bytes).toString("latin1"));
-
-const truncate = (text: string): string =>
-  text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;

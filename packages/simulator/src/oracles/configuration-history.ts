@@ -47,7 +47,7 @@ export class ConfigurationHistory {
   activate(node: NodeId, index: Index, configuration: Configuration): ActiveConfiguration {
     const known = this.at(index);
     if (index > this.latest.index && !isSame(configuration, known.configuration)) {
-      const problem = stepProblem(known.configuration, configuration);
+      const problem = findTransitionProblem(known.configuration, configuration);
       if (problem !== null)
         throw new OracleViolation(
           "configuration",
@@ -90,7 +90,7 @@ export function show({
  * Returns why the quorums of two consecutive configurations might not overlap, or null if they
  * must. Source: Raft §6, thesis §4.1 and §4.3.
  */
-function stepProblem(before: Configuration, after: Configuration): string | null {
+function findTransitionProblem(before: Configuration, after: Configuration): string | null {
   if (before.votersOutgoing.length > 0) {
     if (after.votersOutgoing.length > 0) return "the configuration was already joint";
     return isEqual(before.voters, after.voters)
@@ -108,6 +108,6 @@ function stepProblem(before: Configuration, after: Configuration): string | null
   return changed.length <= 1 ? null : "more than one voter changed in one step";
 }
 
-function isEqual(a: readonly NodeId[], b: readonly NodeId[]): boolean {
+export function isEqual(a: readonly NodeId[], b: readonly NodeId[]): boolean {
   return a.length === b.length && a.every((id, at) => id === b[at]);
 }

@@ -13,3 +13,7 @@ export class OracleViolation extends Error {
 /** Returns an error's stack, or its string form if it has none. */
 export const getStack = (error: unknown): string =>
   error instanceof Error && error.stack !== undefined ? error.stack : String(error);
+
+/** Returns a thrown violation unchanged, and converts any other error to one named `oracle`. */
+export const toViolation = (error: unknown, oracle = "error"): OracleViolation =>
+  error instanceof OracleViolation ? error : new OracleViolation(oracle, getStack(error));

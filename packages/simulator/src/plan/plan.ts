@@ -1,4 +1,5 @@
 import type { NodeOptions, NodeTuning } from "@octopii/core";
+import { type DiskConfig, diskDefaults } from "@octopii/testing";
 import type { ChangeKind, FaultKind } from "./kinds.js";
 
 /** The node options that a plan can set. */
@@ -91,3 +92,8 @@ export const noBackgroundFaults: Partial<ClusterPlan> = {
   duplicatePerMillion: 0,
   maxClockSkew: 0,
 };
+
+/** Returns the disk configuration for when no fault is active. */
+export function getHealthyDiskConfig({ meanSyncMs }: ClusterPlan): DiskConfig {
+  return { ...diskDefaults, syncLatency: { minMs: meanSyncMs / 3, meanMs: meanSyncMs } };
+}

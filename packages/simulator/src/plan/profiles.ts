@@ -16,7 +16,7 @@ export interface Profile {
   readonly name: string;
   /** One line for `--help`. */
   readonly summary: string;
-  /** What the cluster runs. Default: `keyValue`, the key-value state machine of core. */
+  /** The service to run. Default: `keyValue`, the key-value state machine of core. */
   readonly service?: "keyValue" | "bank" | "locks";
   readonly sizes: readonly number[];
   readonly faults: readonly FaultKind[];

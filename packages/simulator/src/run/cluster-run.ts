@@ -12,6 +12,7 @@ import { createSimulation, isTestingError, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { type RunListener, runWithListener, setCurrentRun } from "../adapters/current-run.js";
 import { Clients } from "../cluster/clients.js";
+import type { RunContext } from "../cluster/fleet.js";
 import { Fleet } from "../cluster/fleet.js";
 import { Operations } from "../cluster/operations.js";
 import { Operator } from "../cluster/operator.js";
@@ -26,11 +27,11 @@ import { checkEvents } from "../linearizability/index.js";
 import { Nemesis } from "../nemesis/nemesis.js";
 import { show } from "../oracles/configuration-history.js";
 import { RaftOracle } from "../oracles/raft-oracle.js";
-import { getStack, OracleViolation } from "../oracles/violation.js";
+import { getStack, OracleViolation, toViolation } from "../oracles/violation.js";
 import { WriteLedger } from "../oracles/write-ledger.js";
 import { drawPlan } from "../plan/draw.js";
-import { getHealthyDiskConfig } from "../plan/healthy-disk.js";
 import type { ClusterPlan } from "../plan/plan.js";
+import { getHealthyDiskConfig } from "../plan/plan.js";
 import { getProfile, type Profile } from "../plan/profiles.js";
 import { keyValueService } from "../service/key-value-service.js";
 import type { SimulatedService } from "../service/service.js";
@@ -120,6 +121,7 @@ class ClusterRun<Input, Output> {
   readonly #guard: ServiceGuard | undefined;
   readonly #marks: Marks = new Marks();
   readonly #fleet: Fleet;
+  readonly #context: RunContext;
   readonly #nemesis: Nemesis;
   readonly #operator: Operator;
   readonly #operations: Operations<Input, Output>;
@@ -151,10 +153,7 @@ class ClusterRun<Input, Output> {
         ? null
         : new Tracer(options.onTrace, () => this.#world.now(), service.workload);
     this.#tracer = tracer;
-    const world = makeWorld(
-      tracer === null ? options : { ...options, onTrace: tracer.forward },
-      plan,
-    );
+    const world = makeWorld(options.seed, plan, tracer);
     const { workload, source } = service;
     const oracle = new RaftOracle(createInitialConfiguration(plan.nodes), {
       holds: (id, bytes, index) => this.#isOnDisk(id, bytes, index),
@@ -169,31 +168,29 @@ class ClusterRun<Input, Output> {
     this.#guard = guard;
     const fleet = new Fleet({ world, plan, source, observer: this.#createObserver() });
     this.#fleet = fleet;
-    this.#nemesis = new Nemesis(world, fleet, plan, oracle, violate, (name) =>
-      this.#marks.sometimes(name),
-    );
+    const mark = (name: string): void => this.#marks.sometimes(name);
+    const context = { world, plan, fleet, oracle, violate, mark };
+    this.#context = context;
+    this.#nemesis = new Nemesis(context);
     if (tracer !== null)
       this.#nemesis.onInject = (kind, host, durationMs) =>
         tracer.emit(host, `inject:${kind}`, durationMs);
-    const { atlas } = this.#nemesis;
-    this.#operator = new Operator({ world, fleet, plan, oracle, atlas, onViolation: record });
+    this.#operator = new Operator(context, this.#nemesis.atlas);
     this.#operations = new Operations({
+      ...context,
       seed: options.seed,
-      world,
-      plan,
       workload,
       ledger,
       guard,
       committedIndex: () => oracle.committedIndex,
-      violate,
       record,
       onCall: tracer?.call,
     });
     const onOperation = (number: number): void => this.#nemesis.beforeOperation(number);
     const operations = this.#operations;
-    this.#clients = new Clients({ world, fleet, source, plan, workload, operations, onOperation });
+    this.#clients = new Clients({ ...context, source, workload, operations, onOperation });
     const isUntrusted = (member: SimulatedMember): boolean => this.#isDiskExempt(member);
-    this.#shipments = new Shipments({ world, fleet, plan, isUntrusted, violate });
+    this.#shipments = new Shipments({ ...context, isUntrusted });
   }
 
   #createObserver(): MemberObserver {
@@ -203,9 +200,7 @@ class ClusterRun<Input, Output> {
       ledger: this.#ledger,
       guard: this.#guard,
       marks: this.#marks,
-      digest: this.#service.digest ?? null,
-      checkState: this.#service.checkState ?? null,
-      comparesSnapshots: this.#service.comparesSnapshots ?? false,
+      service: this.#service,
       record: (violation) => this.#record(violation),
       fleet: () => this.#fleet,
       nemesis: () => this.#nemesis,
@@ -239,9 +234,7 @@ class ClusterRun<Input, Output> {
       // The nodes validate their own options.
       if (isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID"))
         throw new RangeError(`Invalid simulation options: ${error.message}`, { cause: error });
-      this.#record(
-        error instanceof OracleViolation ? error : new OracleViolation("error", getStack(error)),
-      );
+      this.#record(toViolation(error));
     }
   }
 
@@ -289,10 +282,7 @@ class ClusterRun<Input, Output> {
     const world = this.#world;
     const { workload } = this.#service;
     return new RecoveryPhase({
-      world,
-      plan: this.#plan,
-      fleet: this.#fleet,
-      oracle: this.#oracle,
+      ...this.#context,
       nemesis: this.#nemesis,
       clients: this.#clients,
       probe: new ServiceProbe({
@@ -303,11 +293,7 @@ class ClusterRun<Input, Output> {
       }),
       shipments: this.#shipments,
       ledger: this.#ledger,
-      marks: this.#marks,
-      digest: this.#service.digest ?? null,
-      checkFinalState: this.#service.checkFinalState ?? null,
-      findUnfinished: this.#service.findUnfinished ?? null,
-      endDeploy: this.#service.endDeploy ?? null,
+      service: this.#service,
       until: (what, goal, withinMs) => this.#until(what, goal, withinMs),
     });
   }
@@ -433,13 +419,17 @@ function createInitialConfiguration(nodes: number): Configuration {
   return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 }
 
-function makeWorld({ seed, onTrace }: ClusterRunOptions, plan: ClusterPlan): World {
+function makeWorld(
+  seed: number,
+  plan: ClusterPlan,
+  tracer: Pick<Tracer<never, never>, "forward"> | null,
+): World {
   const { lossPerMillion, duplicatePerMillion, meanDelayMs, streamWindowBytes } = plan;
   return createSimulation({
     seed,
     network: { lossPerMillion, duplicatePerMillion, meanDelayMs },
     disk: getHealthyDiskConfig(plan),
     transport: { idleTimeoutMs: 1_000, connectTimeoutMs: 400, streamWindowBytes },
-    ...(onTrace === undefined ? {} : { traceSink: onTrace }),
+    ...(tracer && { traceSink: tracer.forward }),
   });
 }

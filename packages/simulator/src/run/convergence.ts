@@ -2,6 +2,7 @@ import type { MemberStatus, NodeStatus } from "@octopii/core";
 import { type Configuration, listMembers } from "@octopii/raft";
 import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
+import { isEqual } from "../oracles/configuration-history.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 
 /**
@@ -56,9 +57,6 @@ function isIn({ members }: NodeStatus, { voters, learners }: Configuration): boo
     isEqual(ids("learner"), learners)
   );
 }
-
-const isEqual = (a: readonly number[], b: readonly number[]): boolean =>
-  a.length === b.length && a.every((id, at) => id === b[at]);
 
 /** Summarises a member's status for a failure message. */
 export function describeMember({ host, node, hasFailed, outOfService }: SimulatedMember): string {

@@ -1,4 +1,5 @@
-import type { NodeEvent, StateMachine } from "@octopii/core";
+import { describeCause } from "@octopii/common";
+import type { NodeEvent } from "@octopii/core";
 import type { TraceRecord, World } from "@octopii/testing";
 import type { Clients } from "../cluster/clients.js";
 import type { Fleet } from "../cluster/fleet.js";
@@ -9,8 +10,9 @@ import type { Nemesis } from "../nemesis/nemesis.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { SnapshotContents } from "../oracles/snapshot-contents.js";
 import { StateDigests } from "../oracles/state-digests.js";
-import { getStack, OracleViolation } from "../oracles/violation.js";
+import { OracleViolation, toViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
+import type { SimulatedService } from "../service/service.js";
 import type { ServiceGuard } from "../service/service-guard.js";
 import { describeEvent } from "./describe-event.js";
 import type { Marks } from "./marks.js";
@@ -22,11 +24,7 @@ export interface ObserverDependencies {
   readonly ledger: WriteLedger;
   readonly marks: Marks;
   readonly guard: ServiceGuard | undefined;
-  /** Null if states are not compared. */
-  readonly digest: ((machine: StateMachine) => string) | null;
-  readonly checkState: ((machine: StateMachine) => void) | null;
-  /** Whether equal states give equal snapshots. */
-  readonly comparesSnapshots: boolean;
+  readonly service: SimulatedService<unknown, unknown>;
   /** Getters, because the fleet is constructed with the observer and so does not exist yet. */
   readonly fleet: () => Fleet;
   readonly nemesis: () => Nemesis;
@@ -40,12 +38,12 @@ export interface ObserverDependencies {
  * Creates the observer that passes node events to the oracles, marks, trace, nemesis and clients.
  */
 export function createMemberObserver(deps: ObserverDependencies): MemberObserver {
-  const { oracle, ledger, marks, fleet, nemesis, record } = deps;
+  const { oracle, ledger, marks, service, fleet, nemesis, record } = deps;
   const digests = new StateDigests();
   const snapshots = new SnapshotContents();
   const withDigest = (id: number, use: (state: string) => void): void => {
     const machine = fleet().find(id)?.stateMachine;
-    if (deps.digest !== null && machine !== undefined) use(deps.digest(machine));
+    if (service.digest !== undefined && machine !== undefined) use(service.digest(machine));
   };
   const checkEvent = (id: number, event: NodeEvent): void => {
     oracle.observe(id, event);
@@ -53,7 +51,7 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
     updateLedger(ledger, id, event);
     if (event.type === "restored")
       withDigest(id, (state) => digests.restored(id, event.snapshot.index, state));
-    if (deps.comparesSnapshots) compareSnapshot(snapshots, fleet(), id, event);
+    if (service.comparesSnapshots) compareSnapshot(snapshots, fleet(), id, event);
     if (event.type === "applied" && event.entries.some((entry) => ledger.isRepetition(entry)))
       marks.sometimes("commands resent");
   };
@@ -64,12 +62,12 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
         ledger.applied(id, command, index);
         withDigest(id, (state) => digests.applied(id, index, state));
         const machine = fleet().find(id)?.stateMachine;
-        if (machine !== undefined) deps.checkState?.(machine);
+        if (machine !== undefined) service.checkState?.(machine);
       }),
     event: (id, event) => {
       if (event.type === "stopped") return handleFailure(deps, id, event.error, "stop");
       if (event.type === "halted") {
-        const message = `node ${id} halted at entry ${event.index}: ${describe(event.error)}`;
+        const message = `node ${id} halted at entry ${event.index}: ${describeCause(event.error)}`;
         return record(new OracleViolation("stop", message));
       }
       if (event.type === "alarm" && event.alarm.type === "stateDiverged")
@@ -91,7 +89,7 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
     closeFailed: (id, error) => {
       const member = fleet().find(id);
       if (member === undefined || !isExpectedError(member, error))
-        record(new OracleViolation("close", `node ${id} failed to close: ${describe(error)}`));
+        record(new OracleViolation("close", `node ${id} failed to close: ${describeCause(error)}`));
       else nemesis().scheduleRestart(member);
     },
     offered: (id, offer) => deps.shipments().receive(id, offer),
@@ -103,9 +101,7 @@ function runCheck({ record }: ObserverDependencies, check: () => void): void {
   try {
     check();
   } catch (error) {
-    record(
-      error instanceof OracleViolation ? error : new OracleViolation("error", getStack(error)),
-    );
+    record(toViolation(error));
   }
 }
 
@@ -122,11 +118,11 @@ function handleFailure(
     time: deps.world.now(),
     node: `n${id}`,
     kind: "member:stopped",
-    detail: describe(error),
+    detail: describeCause(error),
   });
   const member = deps.fleet().find(id);
   if (member === undefined || !isExpectedError(member, error))
-    return deps.record(new OracleViolation(phase, `node ${id}: ${describe(error)}`));
+    return deps.record(new OracleViolation(phase, `node ${id}: ${describeCause(error)}`));
   deps.marks.sometimes(
     phase === "stop" ? "disk fault stopped a node" : "disk fault prevented a start",
   );
@@ -162,11 +158,4 @@ function traceEvent({ world, onTrace }: ObserverDependencies, id: number, event:
     const detail = describeEvent(event);
     if (detail !== null) onTrace({ time: world.now(), node, kind: `node:${event.type}`, detail });
   }
-}
-
-function describe(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined
-    ? String(error)
-    : `${String(error)}; caused by: ${describe(error.cause)}`;
 }

@@ -1,3 +1,4 @@
+import { formatCount } from "../linearizability/format-value.js";
 import type { HistoryEvent } from "../linearizability/index.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import type { RunRecord } from "./tracer.js";
@@ -56,4 +57,16 @@ export interface ClusterRunResult {
   readonly virtualMs: number;
   /** A hash of all events. The same seed gives the same hash in any process. */
   readonly hash: string;
+}
+
+/** Describes the size of a run, such as "3 nodes, 8 operations (7 acknowledged)". */
+export function describeSize({
+  nodes,
+  reached,
+  operations,
+  acknowledged,
+}: ClusterRunResult): string {
+  const machines = reached.machines ?? nodes;
+  const initialMembers = machines === nodes ? "" : ` (${formatCount(nodes, "initial member")})`;
+  return `${formatCount(machines, "node")}${initialMembers}, ${formatCount(operations, "operation")} (${acknowledged} acknowledged)`;
 }

@@ -1,22 +1,19 @@
-import type { StateMachine } from "@octopii/core";
 import { listMembers } from "@octopii/raft";
 import type { World } from "@octopii/testing";
 import type { Clients } from "../cluster/clients.js";
-import type { Fleet } from "../cluster/fleet.js";
+import type { RunContext } from "../cluster/fleet.js";
 import type { ServiceProbe } from "../cluster/service-probe.js";
 import type { Shipments } from "../cluster/shipments.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import { isExpectedError } from "../nemesis/expected-errors.js";
 import type { Nemesis } from "../nemesis/nemesis.js";
 import { describeDifference } from "../oracles/describe-difference.js";
-import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { OracleViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
-import type { ClusterPlan } from "../plan/plan.js";
+import type { SimulatedService } from "../service/service.js";
 import { checkBitRot } from "./check-bit-rot.js";
 import { ensureRunning, finalMembers, hasConverged } from "./convergence.js";
 import { drawCore, type LivenessCore } from "./liveness-core.js";
-import type { Marks } from "./marks.js";
 import { readStoredLog, type StoredLog } from "./stored-logs.js";
 
 /** Virtual time allowed for a healed cluster to converge, and again for it to serve clients. */
@@ -42,11 +39,7 @@ const drainMs = 2_500;
 const maxOpenFiles = 32;
 
 /** The dependencies of the {@link RecoveryPhase}. */
-export interface RecoveryDependencies {
-  readonly world: World;
-  readonly plan: ClusterPlan;
-  readonly fleet: Fleet;
-  readonly oracle: RaftOracle;
+export interface RecoveryDependencies extends RunContext {
   readonly nemesis: Nemesis;
   readonly clients: Pick<Clients<unknown, unknown>, "close" | "finish" | "isDone">;
   readonly probe: Pick<
@@ -55,11 +48,7 @@ export interface RecoveryDependencies {
   >;
   readonly shipments: Shipments;
   readonly ledger: WriteLedger;
-  readonly marks: Marks;
-  readonly digest: ((machine: StateMachine) => string) | null;
-  readonly checkFinalState: ((machine: StateMachine) => void) | null;
-  readonly findUnfinished: ((machine: StateMachine) => string | null) | null;
-  readonly endDeploy: ((machine: StateMachine) => boolean) | null;
+  readonly service: SimulatedService<unknown, unknown>;
   /**
    * Waits for `goal`, which `what` names in the failure message.
    * @throws {OracleViolation} `liveness` on timeout, or the first violation that occurs meanwhile.
@@ -107,7 +96,8 @@ export class RecoveryPhase {
 
   #stopIfOutdated(member: SimulatedMember): void {
     const { stateMachine, node, outOfService } = member;
-    const isOutdated = stateMachine !== undefined && this.#deps.endDeploy?.(stateMachine) === true;
+    const isOutdated =
+      stateMachine !== undefined && this.#deps.service.endDeploy?.(stateMachine) === true;
     if (isOutdated && node !== null && outOfService !== "held") member.kill();
   }
 
@@ -126,7 +116,7 @@ export class RecoveryPhase {
    * @returns false if the membership changed meanwhile, because the core may no longer be a quorum.
    */
   async #checkCore(core: LivenessCore): Promise<boolean> {
-    const { fleet, oracle, marks, probe } = this.#deps;
+    const { fleet, oracle, mark, probe } = this.#deps;
     const { configuration } = oracle;
     const isObsolete = (): boolean => oracle.configuration !== configuration;
     const release = core.isolate();
@@ -142,9 +132,9 @@ export class RecoveryPhase {
     probe.stop();
     release();
     if (isObsolete()) return false;
-    marks.sometimes("core converged");
-    if (core.bridge !== null) marks.sometimes("core served over a bridge");
-    else if (core.isMinimal) marks.sometimes("minimal core converged");
+    mark("core converged");
+    if (core.bridge !== null) mark("core served over a bridge");
+    else if (core.isMinimal) mark("minimal core converged");
     return true;
   }
 
@@ -186,15 +176,16 @@ export class RecoveryPhase {
     await this.#converge("convergence", members, fleet.members);
     this.#checkEqualStates(members());
     for (const { stateMachine } of members())
-      if (stateMachine !== undefined) this.#deps.checkFinalState?.(stateMachine);
+      if (stateMachine !== undefined) this.#deps.service.checkFinalState?.(stateMachine);
     await this.#checkQueues();
     const { lost } = this.#deps.nemesis.atlas;
     ledger.check(listMembers(oracle.configuration.configuration).filter((id) => !lost.has(id)));
   }
 
   async #finishBackgroundWork(members: () => readonly SimulatedMember[]): Promise<void> {
-    const { world, findUnfinished, until } = this.#deps;
-    if (findUnfinished === null) return;
+    const { world, service, until } = this.#deps;
+    const { findUnfinished } = service;
+    if (findUnfinished === undefined) return;
     const describe = (): string =>
       members()
         .flatMap(({ host, stateMachine }) => {
@@ -207,10 +198,10 @@ export class RecoveryPhase {
   }
 
   async #shipments(): Promise<void> {
-    const { shipments, marks, until } = this.#deps;
+    const { shipments, mark, until } = this.#deps;
     await until("all file transfers to end", () => shipments.isDone, this.#limitMs);
     shipments.check();
-    if (shipments.delivered > 0) marks.sometimes("files shipped");
+    if (shipments.delivered > 0) mark("files shipped");
   }
 
   #converge(
@@ -249,8 +240,8 @@ export class RecoveryPhase {
   }
 
   #checkEqualStates(members: readonly SimulatedMember[]): void {
-    const { digest } = this.#deps;
-    if (digest === null) return;
+    const { digest } = this.#deps.service;
+    if (digest === undefined) return;
     const [first, ...others] = members.map(({ id, stateMachine }) => ({
       id,
       content: stateMachine === undefined ? "" : digest(stateMachine),
@@ -324,13 +315,13 @@ export class RecoveryPhase {
 
   /** Checks that each log on disk has exactly the entries that its node reported. */
   async #checkStoredLogs(): Promise<void> {
-    const { world, fleet, oracle, nemesis, marks } = this.#deps;
+    const { world, fleet, oracle, nemesis, mark } = this.#deps;
     const sound: { member: SimulatedMember; stored: StoredLog }[] = [];
     for (const member of fleet.members) {
       if (!oracle.knows(member.id)) continue;
       const stored = await this.#read(world, member);
       const hasLostData = nemesis.atlas.has(member);
-      if (hasLostData) marks.sometimes("corrupt log read");
+      if (hasLostData) mark("corrupt log read");
       if (stored === null && !hasLostData)
         throw new OracleViolation("stored log", `the log of node ${member.id} is corrupt`);
       if (stored === null) continue;

@@ -1,6 +1,7 @@
 import type { Message } from "@octopii/raft";
 import type { TraceRecord } from "@octopii/testing";
 import { show, type Target } from "../cluster/operations.js";
+import { shorten } from "../linearizability/format-value.js";
 import type { HistoryEvent } from "../linearizability/index.js";
 import type { Workload } from "../service/service.js";
 import { describeMessage } from "./describe-message.js";
@@ -12,9 +13,6 @@ export interface RunRecord extends TraceRecord {
   /** The position in the client history, as in "called 20, returned 21". */
   readonly index?: number;
 }
-
-/** Maximum number of characters shown of an operation. */
-const maxShown = 200;
 
 /**
  * Adds Raft messages and client calls to the trace, outside its hash. Exists only in traced runs
@@ -80,10 +78,7 @@ export class Tracer<Input, Output> {
       const whole =
         this.#model?.describe?.(input, output) ??
         `${show(input)} -> ${type === "ok" ? show(output) : "?"}`;
-      const what =
-        whole.length > maxShown
-          ? `${whole.slice(0, maxShown / 2)}…${whole.slice(-maxShown / 2)}`
-          : whole;
+      const what = shorten(whole);
       return error === undefined ? what : `${what} (${error})`;
     } catch (thrown) {
       // Rethrowing would make traced and untraced runs differ.

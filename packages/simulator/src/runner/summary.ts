@@ -34,13 +34,9 @@ export interface SimulationSummary {
 export class SummaryBuilder {
   readonly #start: number;
   #finished = 0;
-  #operations = 0;
-  #acknowledged = 0;
-  #events = 0;
   #busyMs = 0;
-  readonly #faults: Record<string, number> = {};
-  readonly #changes: Record<string, number> = {};
-  readonly #reached: Record<string, number> = {};
+  readonly #totals = { operations: 0, acknowledged: 0, events: 0 };
+  readonly #counts = { faults: {}, changes: {}, reached: {} };
   readonly #failures: SeedFailure[] = [];
   #hashLow = 0;
   #hashHigh = 0;
@@ -60,13 +56,11 @@ export class SummaryBuilder {
   /** @param tookMs - the real time that the run took. */
   add(result: ClusterRunResult, tookMs: number): void {
     this.#finished++;
-    this.#operations += result.operations;
-    this.#acknowledged += result.acknowledged;
-    this.#events += result.events;
     this.#busyMs += tookMs;
-    addCounts(this.#faults, result.faults);
-    addCounts(this.#changes, result.changes);
-    addCounts(this.#reached, result.reached);
+    for (const name of ["operations", "acknowledged", "events"] as const)
+      this.#totals[name] += result[name];
+    for (const name of ["faults", "changes", "reached"] as const)
+      addCounts(this.#counts[name], result[name]);
     if (result.failure !== null) this.#failures.push({ seed: result.seed, ...result.failure });
     // Weight each hash by its seed's position, so the sum depends on the seed but not on the order.
     const place = (result.seed - this.#start) * 2 + 1;
@@ -94,18 +88,11 @@ export class SummaryBuilder {
       passed: this.#finished - failed,
       failed,
       start: this.#start,
-      operations: this.#operations,
-      acknowledged: this.#acknowledged,
-      events: this.#events,
-      eventsPerSecond: this.#busyMs === 0 ? 0 : Math.round((this.#events * 1000) / this.#busyMs),
-      faults: this.#faults,
-      changes: this.#changes,
-      reached: this.#reached,
-      missing: missingMarks({
-        reached: this.#reached,
-        faults: this.#faults,
-        changes: this.#changes,
-      }),
+      ...this.#totals,
+      eventsPerSecond:
+        this.#busyMs === 0 ? 0 : Math.round((this.#totals.events * 1000) / this.#busyMs),
+      ...this.#counts,
+      missing: missingMarks(this.#counts),
       failures,
       hash:
         this.#hashHigh.toString(16).padStart(8, "0") + this.#hashLow.toString(16).padStart(8, "0"),

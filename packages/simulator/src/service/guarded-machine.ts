@@ -14,24 +14,36 @@ export interface MachineObserver {
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
+const methods = [
+  "query",
+  "digest",
+  "getDataBytes",
+  "mayGrow",
+  "backPressure",
+  "snapshot",
+  "restore",
+  "reset",
+] as const;
+
+/** Returns the methods of `machine` other than `apply`, each called through `wrap`. */
+function wrapMethods(
+  machine: StateMachine,
+  wrap: (name: string, call: () => unknown) => unknown,
+): Partial<StateMachine> {
+  const entries = methods.map((name) => {
+    const method: ((...args: never[]) => unknown) | undefined = machine[name];
+    return [name, method && ((...args: never[]) => wrap(name, () => method.apply(machine, args)))];
+  });
+  return { name: machine.name, ...Object.fromEntries(entries) };
+}
+
 /**
  * Returns a wrapper with a different `apply`. `machine` is not modified, because it may be frozen
  * or have private fields.
  */
 export function withApply(machine: StateMachine, apply: StateMachine["apply"]): StateMachine {
-  const methods = [
-    "query",
-    "digest",
-    "getDataBytes",
-    "mayGrow",
-    "backPressure",
-    "snapshot",
-    "restore",
-    "reset",
-  ] as const;
   return {
-    ...Object.fromEntries(methods.map((name) => [name, machine[name]?.bind(machine)])),
-    name: machine.name,
+    ...wrapMethods(machine, (_name, call) => call()),
     persistence: machine.persistence,
     apply,
   } as StateMachine;
@@ -43,27 +55,17 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
  */
 export function guardStateMachine(machine: StateMachine, observer: MachineObserver): StateMachine {
   const guard = new Guard(observer);
-  const { digest, snapshot, restore, backPressure, reset, getDataBytes, mayGrow } = machine;
+  const { snapshot, restore } = machine;
   return {
+    ...wrapMethods(machine, (name, call) => guard.call(name, call)),
     apply: (command, context) =>
       guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
     query: (request) => guard.call("query", () => asBytes(machine.query(request))),
-    ...(machine.name !== undefined && { name: machine.name }),
-    ...(digest && { digest: () => guard.call("digest", () => digest.call(machine)) }),
-    ...(getDataBytes && {
-      getDataBytes: () => guard.call("getDataBytes", () => getDataBytes.call(machine)),
-    }),
-    ...(mayGrow && {
-      mayGrow: (command) => guard.call("mayGrow", () => mayGrow.call(machine, command)),
-    }),
+
     ...(snapshot && { snapshot: () => guard.snapshot(() => snapshot.call(machine)) }),
     ...(restore && {
       restore: (chunks) => guard.restore(chunks, (watched) => restore.call(machine, watched)),
     }),
-    ...(backPressure && {
-      backPressure: () => guard.call("backPressure", () => backPressure.call(machine)),
-    }),
-    ...(reset && { reset: () => guard.call("reset", () => reset.call(machine)) }),
   };
 }
 

@@ -50,7 +50,7 @@ function workload(names: readonly string[], padding: string): Workload<StoreInpu
       if (draw < 5) return { kind: "put", key, value: `${padding}v${number}` };
       return draw < 9 ? { kind: "get", key } : { kind: "delete", key };
     },
-    call: (cluster, input, consistency) => call(cluster, input, consistency),
+    call,
     model: storeModel(),
     finalReads: () => names.map((key) => ({ kind: "get", key })),
     getInputWriteId: (input) => (input.kind === "put" ? findWriteId(input.value) : null),

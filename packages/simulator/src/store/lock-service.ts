@@ -8,7 +8,7 @@ import {
 import { isCoreError } from "@octopii/core";
 import { defineStore, isStoreRejection, type Store, table } from "@octopii/store";
 import { sometimes } from "../adapters/current-run.js";
-import { getStack, OracleViolation } from "../oracles/violation.js";
+import { OracleViolation, toViolation } from "../oracles/violation.js";
 import type { SimulatedService } from "../service/service.js";
 import { createStoreService, type ProcessTime, toCoreError } from "./store-service.js";
 
@@ -51,7 +51,7 @@ interface Attempt {
  * locks.
  */
 export function lockService(): SimulatedService<Attempt, number> {
-  /** What replicas have stored, and what clients have received. */
+  /** The tokens that replicas have stored, and those that clients have received. */
   const [stored, received] = [new Tokens(), new Tokens()];
   let coordinators = 0;
   let violation: OracleViolation | undefined;
@@ -63,10 +63,7 @@ export function lockService(): SimulatedService<Attempt, number> {
     definition: defineLockStore(),
     onOpen: (store, time) =>
       void contend(store, time, ++coordinators, received).catch((error: unknown) => {
-        violation ??=
-          error instanceof OracleViolation
-            ? error
-            : new OracleViolation("store error", getStack(error));
+        violation ??= toViolation(error, "store error");
       }),
     workload: {
       next: ({ random, number }) => ({
