@@ -29,7 +29,8 @@ restart.
 
 Each field that the file omits is read from a variable, so the file is optional:
 "maxClients" is OCTOPII_MAX_CLIENTS, and "members" is written as
-OCTOPII_MEMBERS=1=a:7001,2=b:7001,3=c:7001.
+OCTOPII_MEMBERS=1=a:7001,2=b:7001,3=c:7001. "tuning" and "leaseReads" have no
+variable.
 
 --http serves /metrics, /livez, /readyz and a dashboard, without authentication.
 A PORT binds to 127.0.0.1. Use 0.0.0.0:PORT to allow other machines.

@@ -63,6 +63,7 @@ describe("readEnvironment", () => {
     ["OCTOPII_LEASE_READS", "true"],
     ["OCTOPII_MAX_CLOCK_DRIFT", "0"],
     ["OCTOPII_SYNC", "never"],
+    ["OCTOPII_TRANSPORT_OPTIONS_INSECURE_KEY_LOG_FILE", "/tmp/keys"],
     ["OCTOPII_TUNING", '{"preVote":false}'],
     ["OCTOPII_TUNING_PRE_VOTE", "false"],
   ])("ignores %s=%s with a warning, because it would weaken safety", (variable, text) => {

@@ -10,6 +10,7 @@ import {
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connect, startNode } from "../../src/index.js";
+import { completeOptions } from "../../src/node/adapters/environment.js";
 import { type Counter, defineCounter } from "./support.js";
 
 let root: string;
@@ -37,6 +38,15 @@ it("starts a local node that keeps its data and serves a dev client", async () =
       await Promise.all([client.close(), node.close()]);
     }
   }
+});
+
+it("does not let a variable replace its certificates with development ones", () => {
+  vi.stubEnv("OCTOPII_DEV", "true");
+  const warn = vi.fn();
+  const logger = { trace: warn, debug: warn, info: warn, warn, error: warn, child: () => logger };
+  const given = { members: [{ id: 1, address: "a:7001" }], certificates: "/tls" };
+  expect(completeOptions("shop", given, logger).dev).toBeUndefined();
+  expect(warn).toHaveBeenCalledWith({ variable: "OCTOPII_DEV" }, expect.any(String));
 });
 
 it("takes its identity, members and certificates from the variables", async () => {

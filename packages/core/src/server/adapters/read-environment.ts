@@ -21,7 +21,7 @@ const foreignPattern =
   /^(CONFIG|CLIENT_CONFIG|HTTP|INBOX|LOG_(LEVEL|JSON)|SUPERVISED|COMMAND|NODE_VERSION|(BENCH|CONFORMANCE|TEST|LOCK|FENCING)_\w+)$|(^|_)(SERVICE_(HOST|PORT)\w*|PORT(_\d+_\w+)?)$/;
 
 /** The options that can weaken a safety guarantee, which a stray variable must not do. */
-const unreadableNames = ["tuning", "leaseReads"];
+const unreadableNames = ["tuning", "leaseReads", "insecureKeyLogFile"];
 
 /** The options whose values stay text, even if they look like a number. */
 const textPattern = /(^|_)(CLUSTER|DIRECTORY|CERTIFICATES|NAME)$/;
@@ -32,8 +32,8 @@ const textPattern = /(^|_)(CLUSTER|DIRECTORY|CERTIFICATES|NAME)$/;
  * `OCTOPII_MEMBERS=1=a:7001,2=b:7001`. An empty variable counts as unset. `createNode` validates
  * the values.
  *
- * No variable turns off a safety mechanism: `tuning` and `leaseReads` have none, and
- * `OCTOPII_MIN_FREE_BYTES` cannot be 0.
+ * No variable turns off a safety mechanism: `tuning`, `leaseReads` and
+ * `transportOptions.insecureKeyLogFile` have none, and `OCTOPII_MIN_FREE_BYTES` cannot be 0.
  * @throws {CoreError} `CONFIGURATION_INVALID` if `OCTOPII_ID`, `OCTOPII_MEMBERS` or
  *   `OCTOPII_MIN_FREE_BYTES` is malformed.
  */
@@ -52,12 +52,12 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
     if (!variable.startsWith(prefix) || !text) continue;
     const path = variable.slice(prefix.length);
     const group = [...known.keys()].find((one) => isGroup(one) && path.startsWith(`${one}_`));
+    const field = group === undefined ? "" : toCamelCase(path.slice(group.length + 1));
     const name = known.get(path);
     if (name !== undefined) options[name] = parseValue(path, text);
     else if (foreignPattern.test(path)) continue;
-    else if (group !== undefined) {
+    else if (group !== undefined && !unreadableNames.includes(field)) {
       const owner = known.get(group) as string;
-      const field = toCamelCase(path.slice(group.length + 1));
       options[owner] = { ...Object(options[owner]), [field]: parseValue(path, text) };
     } else if (logger === undefined) process.emitWarning(`${variable} names no option of a node.`);
     else logger.warn({ variable }, "Ignored an environment variable that names no option");
