@@ -108,6 +108,27 @@ export function withDefaults<Config extends object>(
   return config;
 }
 
+/** Returns the default of every option in `table`. */
+export function getDefaults<Config>(table: OptionTable<Config>): Config {
+  return Object.freeze(new OptionValidator().applyDefaults(table, {}));
+}
+
+/**
+ * Applies the defaults of `table` and validates the options.
+ * @throws as {@link OptionValidator.throwIfInvalid} does.
+ */
+export function resolveOptions<Config>(
+  subject: string,
+  table: OptionTable<Config>,
+  options: object,
+  createError?: (message: string, details: InvalidOptionsDetails) => Error,
+): Config {
+  const validator = new OptionValidator();
+  const config = validator.resolve(table, options);
+  validator.throwIfInvalid(subject, createError);
+  return config;
+}
+
 /** The `details` of an error thrown by {@link OptionValidator.throwIfInvalid}. */
 type InvalidOptionsDetails = {
   /** One phrase for each problem, as in the error message. */
@@ -142,7 +163,11 @@ export class OptionValidator {
 
   /** Applies the defaults of `table`, and records every invalid value and unknown key. */
   resolve<Config>(table: OptionTable<Config>, options: object, prefix = ""): Config {
-    this.rejectUnknown(options, table, prefix);
+    return this.rejectUnknown(options, table, prefix).applyDefaults(table, options, prefix);
+  }
+
+  /** Like {@link resolve}, but ignores the keys that `table` lacks. */
+  applyDefaults<Config>(table: OptionTable<Config>, options: object, prefix = ""): Config {
     const config: Record<string, unknown> = {};
     for (const [name, [fallback, expects]] of Object.entries<readonly [unknown, Rule]>(table)) {
       const value = (options as Record<string, unknown> | null)?.[name];

@@ -48,7 +48,7 @@ export type {
 export {
   type RaftNodeConfig,
   type RaftNodeOptions,
-  raftNodeDefaults,
+  raftDefaults,
   resolveRaftNodeOptions,
 } from "./node/node-options.js";
 export { openRaftNode } from "./node/open-raft-node.js";
@@ -60,12 +60,7 @@ export {
   recoverGroup,
 } from "./node/recover-group.js";
 export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
-export {
-  type RaftCoreConfig,
-  type RaftCoreOptions,
-  raftCoreDefaults,
-  resolveRaftCoreOptions,
-} from "./options.js";
+export type { RaftOptions } from "./options.js";
 export type { TraceEvent } from "./trace.js";
 export type {
   Entry,

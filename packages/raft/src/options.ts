@@ -1,19 +1,10 @@
-import {
-  anObject,
-  between,
-  boolean,
-  checkArgument,
-  integer,
-  OptionValidator,
-  type Rules,
-  withDefaults,
-} from "@octopii/common";
+import { between, boolean, integer, type OptionTable, OptionValidator } from "@octopii/common";
 
 /**
- * Options of the core. Durations are in ticks, whose length the driver chooses. See
- * {@link raftCoreDefaults} for the defaults.
+ * The protocol's options. Durations are in ticks, whose length the driver chooses. See
+ * `raftDefaults` for the defaults.
  */
-export interface RaftCoreOptions {
+export interface RaftOptions {
   /**
    * Ticks without leader contact before a follower campaigns. The actual timeout is random in
    * `[n, 2n)`. While there is no leader, it is longer on a node whose writes take more than a tick.
@@ -55,23 +46,6 @@ export interface RaftCoreOptions {
    * shortened by this fraction.
    */
   readonly maxClockDrift?: number;
-  /**
-   * After a change of voters takes effect, the leader commits a barrier entry. A quorum of the new
-   * voters has then persisted the commit of the change and no longer needs the removed nodes. A
-   * leader that lost its vote stays until then and transfers leadership. Disabled only by the
-   * conformance tests.
-   */
-  readonly confirmChanges?: boolean;
-  /**
-   * Without `confirmChanges`, a removed or demoted leader steps down immediately. For the
-   * conformance tests.
-   */
-  readonly stepDownOnRemoval?: boolean;
-  /**
-   * Rejects a change while another is pending or if it does not fit the configuration. Disabled
-   * only by the conformance tests.
-   */
-  readonly validateChanges?: boolean;
   /** The maximum data bytes in one AppendEntries. A larger entry is sent alone. */
   readonly maxAppendBytes?: number;
   /** The maximum number of unacknowledged AppendEntries per follower. */
@@ -81,11 +55,6 @@ export interface RaftCoreOptions {
    * response arrives. Batching is cheaper than a deep pipeline of small messages.
    */
   readonly maxEagerAppends?: number;
-  /**
-   * Sends a new commit index immediately instead of with the next step's entries. Enabled only by
-   * the conformance tests.
-   */
-  readonly eagerCommits?: boolean;
   /** The maximum unacknowledged data bytes per follower. */
   readonly maxInflightBytes?: number;
   /**
@@ -113,85 +82,89 @@ export interface RaftCoreOptions {
   readonly maxPendingReads?: number;
 }
 
+/** Options of `RaftCore`. Only etcd's conformance scenarios change those declared here. */
+export interface RaftCoreOptions extends RaftOptions {
+  /**
+   * After a change of voters takes effect, the leader commits a barrier entry. A quorum of the new
+   * voters has then persisted the commit of the change and no longer needs the removed nodes. A
+   * leader that lost its vote stays until then and transfers leadership.
+   */
+  readonly confirmChanges?: boolean;
+  /** Without `confirmChanges`, a removed or demoted leader steps down immediately. */
+  readonly stepDownOnRemoval?: boolean;
+  /** Rejects a change while another is pending or if it does not fit the configuration. */
+  readonly validateChanges?: boolean;
+  /** Sends a new commit index immediately instead of with the next step's entries. */
+  readonly eagerCommits?: boolean;
+}
+
 /** {@link RaftCoreOptions} with defaults applied. */
-export type RaftCoreConfig = Readonly<Required<RaftCoreOptions>>;
+export type RaftCoreConfig = Required<RaftCoreOptions>;
 
 const mebibyte = 1024 * 1024;
 
-/** The core's default options. */
-export const raftCoreDefaults: RaftCoreConfig = {
+export const raftTable: OptionTable<Required<RaftOptions>> = {
   // Tolerates ten lost heartbeats, the ratio that etcd uses.
-  electionTicks: 10,
-  heartbeatTicks: 1,
-  preVote: true,
-  checkQuorum: true,
-  electionDelayTicks: 0,
+  electionTicks: [10, integer(1)],
+  heartbeatTicks: [1, integer(1)],
+  preVote: [true, boolean],
+  checkQuorum: [true, boolean],
+  electionDelayTicks: [0, integer(0, 1_000)],
   // One group's heartbeats are cheap, and they replace a failed leader before it is needed.
-  quiesceTicks: 0,
+  quiesceTicks: [0, integer(0)],
   // Lease reads depend on clocks. ReadIndex does not, and all waiting reads share its round trip.
-  leaseReads: false,
+  leaseReads: [false, boolean],
   // A thousand times the drift of quartz, for virtual machines whose clocks are slewed by a time
   // server.
-  maxClockDrift: 0.1,
-  confirmChanges: true,
-  stepDownOnRemoval: true,
-  validateChanges: true,
+  maxClockDrift: [0.1, between(0, 0.5)],
   // Large enough to fill a fast link, and small enough not to delay heartbeats much.
-  maxAppendBytes: mebibyte,
+  maxAppendBytes: [mebibyte, integer(1)],
   // The byte limit bounds memory. This count only bounds bookkeeping.
-  maxInflightMessages: 256,
-  // Two keep a link busy while the follower writes; beyond that, batching wins. Measured with
-  // `pnpm subject raft`.
-  maxEagerAppends: 4,
-  // Under load, deferring the commit index halves the messages and the follower's steps.
-  eagerCommits: false,
-  maxInflightBytes: 16 * mebibyte,
-  maxUncommittedBytes: 64 * mebibyte,
-  maxEntryBytes: 16 * mebibyte,
+  maxInflightMessages: [256, integer(1)],
+  // A few messages keep a link busy while the follower writes. Beyond that, batching is faster.
+  maxEagerAppends: [4, integer(1)],
+  maxInflightBytes: [16 * mebibyte, integer(1)],
+  maxUncommittedBytes: [64 * mebibyte, integer(1)],
+  maxEntryBytes: [16 * mebibyte, integer(1)],
   // One follower's in-flight window. A follower that lags further is served from storage.
-  maxCacheBytes: 16 * mebibyte,
-  maxApplyBytes: 4 * mebibyte,
+  maxCacheBytes: [16 * mebibyte, integer(1)],
+  maxApplyBytes: [4 * mebibyte, integer(1)],
   // Ten seconds at the default tick: longer than a healthy disk takes, and equal to the request
   // timeout.
-  stallTimeouts: 10,
-  maxPendingReads: 65_536,
+  stallTimeouts: [10, integer(1)],
+  maxPendingReads: [65_536, integer(1)],
 };
 
-const rules: Rules<RaftCoreConfig> = {
-  electionTicks: integer(1),
-  heartbeatTicks: integer(1),
-  preVote: boolean,
-  checkQuorum: boolean,
-  electionDelayTicks: integer(0, 1_000),
-  quiesceTicks: integer(0),
-  leaseReads: boolean,
-  maxClockDrift: between(0, 0.5),
-  confirmChanges: boolean,
-  stepDownOnRemoval: boolean,
-  validateChanges: boolean,
-  maxAppendBytes: integer(1),
-  maxInflightMessages: integer(1),
-  maxEagerAppends: integer(1),
-  eagerCommits: boolean,
-  maxInflightBytes: integer(1),
-  maxUncommittedBytes: integer(1),
-  maxEntryBytes: integer(1),
-  maxCacheBytes: integer(1),
-  maxApplyBytes: integer(1),
-  stallTimeouts: integer(1),
-  maxPendingReads: integer(1),
+const coreTable: OptionTable<RaftCoreConfig> = {
+  ...raftTable,
+  confirmChanges: [true, boolean],
+  stepDownOnRemoval: [true, boolean],
+  validateChanges: [true, boolean],
+  // Under load, deferring the commit index halves the messages and the follower's steps.
+  eagerCommits: [false, boolean],
 };
 
 /**
- * Applies the defaults and validates the options.
+ * Applies the defaults and validates the options. Ignores those of the driver.
  * @throws {RangeError} listing every invalid option.
  */
 export function resolveRaftCoreOptions(options: RaftCoreOptions): RaftCoreConfig {
-  checkArgument("resolveRaftCoreOptions()", "options", options, anObject);
-  const config = withDefaults(raftCoreDefaults, options);
+  const validator = new OptionValidator();
+  const config = validator.applyDefaults(coreTable, options);
+  validateCombination(config, validator);
+  return config;
+}
+
+/**
+ * Adds the conflicts between options to the problems in `validator`.
+ * @throws {RangeError} listing all of those problems.
+ */
+export function validateCombination(
+  config: Required<RaftOptions>,
+  validator: OptionValidator,
+): void {
   const { electionTicks, heartbeatTicks, quiesceTicks, maxEntryBytes, maxUncommittedBytes } =
     config;
-  const validator = new OptionValidator().check(config, rules);
   if (electionTicks <= heartbeatTicks)
     validator.add(
       "electionTicks",
@@ -213,5 +186,4 @@ export function resolveRaftCoreOptions(options: RaftCoreOptions): RaftCoreConfig
   if (quiesceTicks > 0 && !config.preVote)
     validator.add("quiesceTicks", "needs preVote, or a restarted member would depose the leader");
   validator.throwIfInvalid("Raft");
-  return config;
 }

@@ -6,7 +6,7 @@ import type { Entry, HardState, Index, Role, SnapshotMetadata, Term, TermRun } f
 
 /** Why a message from a peer had no effect. */
 export type DropReason =
-  /** `maxInboxMessages` is reached. */
+  /** Too many messages are waiting for the next turn. */
   | "inboxFull"
   /** It is addressed to another group or node. */
   | "wrongRecipient"

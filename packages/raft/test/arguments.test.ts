@@ -16,7 +16,7 @@ test.each<[string, () => unknown]>([
   ["identity must be an object", () => openRaftNode(wrong(1), wrong({}))],
   ["dependencies.tickMs is unknown", () => openRaftNode(identity, wrong({ tickMs: 1 }))],
   [
-    "options.electionTimeout is unknown",
+    "electionTimeout is not an option",
     () => openRaftNode(identity, wrong({}), wrong({ electionTimeout: 1 })),
   ],
   ["storage must be a log storage", () => inspectGroup(wrong(undefined))],

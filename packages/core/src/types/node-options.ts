@@ -67,14 +67,7 @@ export const raftOptionNames = [
 ] as const;
 
 /** The Raft options that a node does not support. */
-export const raftOnlyOptionNames = [
-  "quiesceTicks",
-  "forwardProposals",
-  "confirmChanges",
-  "stepDownOnRemoval",
-  "validateChanges",
-  "eagerCommits",
-] as const;
+export const raftOnlyOptionNames = ["quiesceTicks", "forwardProposals"] as const;
 
 /**
  * Internal limits and Raft's remaining options, for tests, benchmarks and unusual workloads.
@@ -85,7 +78,7 @@ export interface NodeTuning
   extends Omit<RaftNodeOptions, (typeof raftOptionNames | typeof raftOnlyOptionNames)[number]> {
   /** The size at which a log segment is sealed. Default: 64 MiB, as in `@octopii/walrus`. */
   readonly logSegmentBytes?: number;
-  /** Limits for incoming and outgoing bulk transfers. Default: `shippingLaneDefaults`. */
+  /** Limits for incoming and outgoing bulk transfers. */
   readonly shippingLane?: ShippingLaneOptions;
   /**
    * The maximum backoff between dials. Also the time after which a silent dial or connection is

@@ -81,8 +81,8 @@ describe("node options", () => {
       'members[1].address must be host:port, not "127.0.0.1:99999"',
       "members[1].id 2 is listed twice",
       "tuning.reconnectMaxMs must be a number above 0 and at most 2147483647, not 0",
-      "tuning.electionTicks (1) must exceed heartbeatTicks (1)",
       "tickMs must be a number above 0 and at most 2147483647, not -1",
+      "tuning.electionTicks (1) must exceed heartbeatTicks (1)",
       expect.stringMatching(/^tuning.logSegmentBytes must be an integer from 4096 /),
       expect.stringMatching(/^credentials are missing/),
     ]);

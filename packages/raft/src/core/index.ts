@@ -6,6 +6,7 @@
  */
 
 export type { LogStart } from "../log/raft-log.js";
+export type { RaftCoreOptions } from "../options.js";
 export type { TraceSink } from "../trace.js";
 export type {
   Applied,

@@ -1,19 +1,16 @@
 import {
-  anObject,
   boolean,
-  checkArgument,
+  getDefaults,
   integer,
   maxTimerMs,
+  type OptionTable,
   OptionValidator,
   positive,
-  type Rules,
-  rule,
-  withDefaults,
 } from "@octopii/common";
-import type { RaftCoreOptions } from "../options.js";
+import { type RaftOptions, raftTable, validateCombination } from "../options.js";
 
-/** Options of a {@link RaftNode}: the core's and the driver's. */
-export interface RaftNodeOptions extends RaftCoreOptions {
+/** Options of a {@link RaftNode}: the protocol's and the driver's. */
+export interface RaftNodeOptions extends RaftOptions {
   /**
    * The length of a tick. Default 100, so with ten election ticks an election starts 1 to 2 seconds
    * after the leader fails. Must be the same on every member with `leaseReads`.
@@ -26,11 +23,6 @@ export interface RaftNodeOptions extends RaftCoreOptions {
    * Calls over it fail with `BUSY`. Default 16,384.
    */
   readonly maxQueuedProposals?: number;
-  /**
-   * The limit on messages waiting for the next turn. Further ones are dropped, which Raft
-   * tolerates. Default 16,384.
-   */
-  readonly maxInboxMessages?: number;
   /**
    * Whether a follower forwards proposals to the leader instead of rejecting them with
    * `NOT_LEADER`. Default true.
@@ -64,8 +56,7 @@ export interface RaftNodeOptions extends RaftCoreOptions {
   /**
    * How long an interrupted snapshot transfer can be resumed. Meanwhile the follower keeps the
    * partial data, and the leader keeps the snapshot and up to `maxCatchUpBytes` of log. An election
-   * or a restart starts the transfer over. Default 120,000, longer than most outages; 0 disables
-   * resuming.
+   * or a restart starts the transfer over. Default 120,000, longer than most outages.
    */
   readonly snapshotResumeMs?: number;
   /**
@@ -78,62 +69,39 @@ export interface RaftNodeOptions extends RaftCoreOptions {
   readonly catchUpRounds?: number;
 }
 
-/**
- * The driver's part of {@link RaftNodeOptions}, with defaults applied.
- * @internal
- */
-export type RaftNodeConfig = Required<Omit<RaftNodeOptions, keyof RaftCoreOptions>>;
+/** {@link RaftNodeOptions} with defaults applied. */
+export type RaftNodeConfig = Required<RaftNodeOptions>;
 
 const mebibyte = 1024 * 1024;
-
-/**
- * The driver's default options. {@link RaftNodeOptions} explains them.
- * @internal
- */
-export const raftNodeDefaults: RaftNodeConfig = {
-  tickMs: 100,
-  requestTimeoutMs: 10_000,
-  maxQueuedProposals: 16_384,
-  maxInboxMessages: 16_384,
-  forwardProposals: true,
-  snapshotThreshold: 100_000,
-  snapshotBytes: 256 * mebibyte,
-  trailingEntries: 10_000,
-  snapshotBytesPerSecond: 64 * mebibyte,
-  snapshotStallMs: 10_000,
-  snapshotSyncMs: 600_000,
-  snapshotResumeMs: 120_000,
-  maxCatchUpBytes: 1024 * mebibyte,
-  catchUpRounds: 10,
-};
-
 const duration = positive(maxTimerMs);
 
-const rules: Rules<RaftNodeConfig> = {
-  tickMs: duration,
-  requestTimeoutMs: duration,
-  maxQueuedProposals: integer(1),
-  maxInboxMessages: integer(1),
-  forwardProposals: boolean,
-  snapshotThreshold: integer(0),
-  snapshotBytes: integer(0),
-  trailingEntries: integer(0),
-  snapshotBytesPerSecond: integer(0),
-  snapshotStallMs: duration,
-  snapshotSyncMs: duration,
-  snapshotResumeMs: rule(`0 or ${duration.expected}`, (ms) => ms === 0 || duration.accepts(ms)),
-  maxCatchUpBytes: integer(0),
-  catchUpRounds: integer(1),
+const table: OptionTable<RaftNodeConfig> = {
+  ...raftTable,
+  tickMs: [100, duration],
+  requestTimeoutMs: [10_000, duration],
+  maxQueuedProposals: [16_384, integer(1)],
+  forwardProposals: [true, boolean],
+  snapshotThreshold: [100_000, integer(0)],
+  snapshotBytes: [256 * mebibyte, integer(0)],
+  trailingEntries: [10_000, integer(0)],
+  snapshotBytesPerSecond: [64 * mebibyte, integer(0)],
+  snapshotStallMs: [10_000, duration],
+  snapshotSyncMs: [600_000, duration],
+  snapshotResumeMs: [120_000, duration],
+  maxCatchUpBytes: [1024 * mebibyte, integer(0)],
+  catchUpRounds: [10, integer(1)],
 };
 
+/** The defaults of {@link RaftNodeOptions}. */
+export const raftDefaults: RaftNodeConfig = getDefaults(table);
+
 /**
- * Applies the defaults and validates the options.
+ * Applies the defaults and validates the options, as `openRaftNode` does.
  * @throws {RangeError} listing every invalid option.
- * @internal
  */
 export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig {
-  checkArgument("resolveRaftNodeOptions()", "options", options, anObject);
-  const config = withDefaults(raftNodeDefaults, options);
-  new OptionValidator().check(config, rules).throwIfInvalid("Raft node");
+  const validator = new OptionValidator();
+  const config = validator.resolve(table, options);
+  validateCombination(config, validator);
   return config;
 }

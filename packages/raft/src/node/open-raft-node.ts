@@ -7,11 +7,11 @@ import {
   checkDependencies,
   checkOptions,
   nullable,
+  optional,
   withMethods,
 } from "@octopii/common";
 import { aConfiguration } from "../configuration/index.js";
 import { isNodeId } from "../configuration/validate.js";
-import { raftCoreDefaults } from "../options.js";
 import { notANodeId } from "./call-errors.js";
 import { loadNodeStart } from "./load-node-start.js";
 import {
@@ -20,17 +20,9 @@ import {
   type RaftNodeIdentity,
   resolveDependencies,
 } from "./node-dependencies.js";
-import { type RaftNodeOptions, raftNodeDefaults } from "./node-options.js";
+import { type RaftNodeOptions, resolveRaftNodeOptions } from "./node-options.js";
 import { RaftNode } from "./raft-node.js";
 import { RaftNodeContext } from "./raft-node-context.js";
-
-// Rejects unknown keys. Values are checked when the options are resolved.
-const optionRules = {
-  ...Object.fromEntries(
-    Object.keys({ ...raftCoreDefaults, ...raftNodeDefaults }).map((name) => [name, anything]),
-  ),
-  signal: aSignal,
-};
 
 /**
  * Loads the group from storage and starts the node.
@@ -47,13 +39,15 @@ export async function openRaftNode<Result>(
 ): Promise<RaftNode<Result>> {
   checkArgument("openRaftNode()", "onEvent", onEvent, nullable(aFunction));
   validateIdentity(identity);
-  checkOptions("openRaftNode()", options as object, optionRules);
+  checkArgument("openRaftNode()", "options", options, anObject);
+  const { signal, ...settings } = options;
+  checkArgument("openRaftNode()", "options.signal", signal, optional(aSignal));
+  const config = resolveRaftNodeOptions(settings);
   validateDependencies(dependencies);
-  const { signal } = options;
   signal?.throwIfAborted();
   const start = await loadNodeStart(identity, dependencies, signal);
   return new RaftNode(
-    new RaftNodeContext(identity.id, start, resolveDependencies(dependencies), options, onEvent),
+    new RaftNodeContext(identity.id, start, resolveDependencies(dependencies), config, onEvent),
   );
 }
 

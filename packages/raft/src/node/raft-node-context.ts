@@ -3,7 +3,6 @@ import { listMembers } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
 import { RaftCore } from "../core/raft-core.js";
 import { createRaftMetrics, type RaftMetrics } from "../observability/metrics.js";
-import { type RaftCoreConfig, resolveRaftCoreOptions } from "../options.js";
 import type { TraceEvent, TraceSink } from "../trace.js";
 import type { GroupId, Index } from "../types.js";
 import { Applier } from "./applier.js";
@@ -16,13 +15,12 @@ import { Inbox } from "./inbox.js";
 import type { NodeStart } from "./load-node-start.js";
 import { createEventLog } from "./log-event.js";
 import type { RaftNodeEvent, ResolvedDependencies } from "./node-dependencies.js";
-import {
-  type RaftNodeConfig,
-  type RaftNodeOptions,
-  resolveRaftNodeOptions,
-} from "./node-options.js";
+import type { RaftNodeConfig } from "./node-options.js";
 import { SnapshotCalls } from "./snapshots/snapshot-calls.js";
 import { Snapshots } from "./snapshots/snapshots.js";
+
+/** The limit on messages waiting for the next turn. Raft tolerates dropping further ones. */
+const maxInboxMessages = 16_384;
 
 /**
  * Wires the components of a running node to each other and to its dependencies, and owns their
@@ -32,7 +30,6 @@ export class RaftNodeContext<Result> {
   readonly core: RaftCore;
   readonly id: NodeId;
   readonly config: RaftNodeConfig;
-  readonly coreConfig: RaftCoreConfig;
   readonly dependencies: ResolvedDependencies<Result>;
   readonly #onEvent: ((event: RaftNodeEvent) => void) | null;
   readonly #log: TraceSink | null;
@@ -54,25 +51,24 @@ export class RaftNodeContext<Result> {
     id: NodeId,
     start: NodeStart,
     dependencies: ResolvedDependencies<Result>,
-    options: RaftNodeOptions,
+    config: RaftNodeConfig,
     onEvent: ((event: RaftNodeEvent) => void) | null,
   ) {
     this.id = id;
     this.dependencies = dependencies;
     this.#onEvent = onEvent;
     this.#log = dependencies.logger === undefined ? null : createEventLog(dependencies.logger);
-    this.config = resolveRaftNodeOptions(options);
-    this.coreConfig = resolveRaftCoreOptions(options);
+    this.config = config;
     const { group } = start;
     this.#metrics =
       dependencies.metrics === undefined
         ? null
         : createRaftMetrics(dependencies.metrics, { node: `${id}`, group: `${group}` });
-    this.inbox = new Inbox(this.config.maxInboxMessages);
+    this.inbox = new Inbox(maxInboxMessages);
     this.calls = this.#createCalls(group, listMembers(start.configuration));
     this.core = new RaftCore(
       { id, ...start },
-      options,
+      config,
       dependencies.random.fork(`raft ${group} ${id}`),
       (event) => this.#traced(event),
     );
@@ -153,15 +149,13 @@ export class RaftNodeContext<Result> {
       send: (message) => this.driver.post(message),
       trace: (event) => this.#traced(event),
     };
-    const config = { ...this.coreConfig, ...this.config };
+    const { config } = this;
     return new PendingCalls<Result>(host, config, newProcessId(this.dependencies));
   }
 
   /** The time in ticks. Only leases need it. */
   #now(): number | undefined {
-    return this.coreConfig.leaseReads
-      ? this.dependencies.clock.now() / this.config.tickMs
-      : undefined;
+    return this.config.leaseReads ? this.dependencies.clock.now() / this.config.tickMs : undefined;
   }
 
   #createDriver(group: GroupId): Driver<Result> {
@@ -169,7 +163,7 @@ export class RaftNodeContext<Result> {
     const callbacks: DriverCallbacks = {
       takeInput: () => {
         this.#defaultDeadline = null;
-        if (this.coreConfig.quiesceTicks > 0) this.inbox.wake = !calls.isIdle;
+        if (this.config.quiesceTicks > 0) this.inbox.wake = !calls.isIdle;
         return calls.takeInput(this.inbox, this.#now());
       },
       proposed: (result) => calls.proposed(result),
@@ -202,7 +196,7 @@ export class RaftNodeContext<Result> {
 
   #createApplier(group: GroupId): Applier<Result> {
     const { stateMachine, storage } = this.dependencies;
-    return new Applier(stateMachine, storage, group, this.coreConfig.maxApplyBytes, {
+    return new Applier(stateMachine, storage, group, this.config.maxApplyBytes, {
       persistCommit: () => this.driver.sync(),
       applied: (entries, results) => {
         if (this.#hasListeners) this.#emit({ type: "applied", entries });

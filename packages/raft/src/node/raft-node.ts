@@ -58,8 +58,8 @@ export class RaftNode<Result> {
     return new Promise<Result>((resolve, reject) => {
       const waiter = this.#context.waiter(options, resolve, reject);
       if (waiter === null) return;
-      const { calls: callers, config, coreConfig } = this.#context;
-      const { maxEntryBytes } = coreConfig;
+      const { calls: callers, config } = this.#context;
+      const { maxEntryBytes } = config;
       if (!(command instanceof Uint8Array)) return waiter.reject(notBytes(command));
       if (command.length > maxEntryBytes)
         return callers.rejectProposal(

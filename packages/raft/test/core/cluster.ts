@@ -5,8 +5,8 @@ import type {
   HardState,
   MemberChange,
   Message,
-  RaftCoreOptions,
 } from "../../src/index.js";
+import type { RaftCoreOptions } from "../../src/options.js";
 import { group, TestReplica } from "./replica.js";
 
 export { bytes, group, TestReplica, texts } from "./replica.js";

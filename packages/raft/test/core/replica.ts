@@ -15,11 +15,11 @@ import type {
   Entry,
   HardState,
   Message,
-  RaftCoreOptions,
   RaftStatus,
   SnapshotMetadata,
   TraceEvent,
 } from "../../src/index.js";
+import type { RaftCoreOptions } from "../../src/options.js";
 import { TestDisk } from "./disk.js";
 
 /**

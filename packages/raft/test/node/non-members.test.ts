@@ -143,7 +143,7 @@ describe("messages that have no effect", () => {
   });
 
   it("counts messages dropped from a full inbox", async () => {
-    const group = await Group.open({ options: { maxInboxMessages: 8 } });
+    const group = await Group.open();
     const leader = await group.elect(1);
     const term = leader.node.status().currentTerm;
     const heartbeat: Message = {
@@ -156,7 +156,7 @@ describe("messages that have no effect", () => {
     };
     group.hub.connect(2).send(
       1,
-      Array.from({ length: 100 }, () => heartbeat),
+      Array.from({ length: 16_384 + 92 }, () => heartbeat),
     );
     await group.advance(5);
     expect(leader.count("drop")).toBeGreaterThanOrEqual(92);

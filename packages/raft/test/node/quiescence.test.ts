@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type RaftNodeOptions, resolveRaftCoreOptions } from "../../src/index.js";
+import { type RaftNodeOptions, resolveRaftNodeOptions } from "../../src/index.js";
 import { catchError, Group, set } from "./group.js";
 
 /** Advances time until no timer is pending. */
@@ -90,7 +90,7 @@ describe("an idle group", () => {
   });
 
   it("requires preVote and a quiesceTicks of at least two election timeouts", () => {
-    expect(() => resolveRaftCoreOptions({ quiesceTicks: 19, preVote: false })).toThrow(
+    expect(() => resolveRaftNodeOptions({ quiesceTicks: 19, preVote: false })).toThrow(
       /at least twice.*needs preVote/,
     );
   });

@@ -264,20 +264,20 @@ describe("readIndex (thesis §6.4)", () => {
 });
 
 describe("a flood of messages", () => {
-  it("drops only the messages beyond maxInboxMessages", async () => {
-    const group = new Group({ options: { maxInboxMessages: 10 } });
+  it("drops only the messages that do not fit the inbox", async () => {
+    const group = new Group({});
     for (const id of [1, 2, 3]) await group.start(id);
     const leader = await group.elect(1);
     const peer = group.hub.connect(2);
     const head = { group: 0, from: 2, to: 1, term: 1 } as const;
     const stale = Array.from(
-      { length: 1_000 },
+      { length: 16_384 + 990 },
       (_, readRound) => ({ ...head, type: "HeartbeatResponse", readRound }) as const,
     );
     const before = leader.count("drop");
     peer.send(1, stale);
     await group.advance(2);
-    // Ten messages reached the core. The rest count as dropped.
+    // 16,384 messages reached the core. The rest count as dropped.
     expect(leader.count("drop") - before).toBe(990);
     await group.write(leader, 3);
     await group.close();

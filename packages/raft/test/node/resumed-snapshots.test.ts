@@ -90,10 +90,6 @@ describe("an interrupted snapshot transfer", () => {
     expect(await catchUp(1, { snapshotResumeMs: 50, meanwhile })).toEqual([0, 100, 0]);
   });
 
-  it("restarts when snapshotResumeMs is 0", async () => {
-    expect(await catchUp(1, { snapshotResumeMs: 0 })).toEqual([0, 0]);
-  });
-
   it("resumes even if the leader has a newer snapshot or the follower notices late", async () => {
     const meanwhile = async (group: Group): Promise<void> => {
       await group.write(group.member(1), 5, "later");

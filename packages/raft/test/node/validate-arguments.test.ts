@@ -122,10 +122,14 @@ describe("argument validation", () => {
     await group.close();
   });
 
+  it("rejects the options that only the conformance scenarios of the core set", () => {
+    for (const name of ["confirmChanges", "stepDownOnRemoval", "validateChanges", "eagerCommits"])
+      expect(() => resolveRaftNodeOptions({ [name]: false })).toThrow(`${name} is not an option`);
+  });
+
   it("rejects fractional counts but accepts fractional durations", () => {
     const valid = [
       "maxQueuedProposals",
-      "maxInboxMessages",
       "snapshotThreshold",
       "snapshotBytes",
       "trailingEntries",

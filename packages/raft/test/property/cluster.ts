@@ -5,9 +5,9 @@ import {
   emptyConfiguration,
   listMembers,
   type Message,
-  type RaftCoreOptions,
   type TraceEvent,
 } from "../../src/index.js";
+import type { RaftCoreOptions } from "../../src/options.js";
 import { jointVoteResult } from "../../src/quorum.js";
 import type { StoredSnapshot } from "./disk.js";
 import { Oracle, type OracleLike } from "./oracle.js";

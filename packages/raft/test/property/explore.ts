@@ -1,4 +1,4 @@
-import type { RaftCoreOptions } from "../../src/index.js";
+import type { RaftCoreOptions } from "../../src/options.js";
 import type { SimulatedCluster } from "./cluster.js";
 import {
   type Action,

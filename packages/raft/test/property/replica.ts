@@ -9,11 +9,11 @@ import {
   type Configuration,
   emptyConfiguration,
   type Message,
-  type RaftCoreOptions,
   type RaftStatus,
   type TraceEvent,
 } from "../../src/index.js";
 import { Inbox } from "../../src/node/inbox.js";
+import type { RaftCoreOptions } from "../../src/options.js";
 import { Disk, type StoredSnapshot } from "./disk.js";
 import { SimulatedMachine } from "./machine.js";
 import type { OracleLike } from "./oracle.js";

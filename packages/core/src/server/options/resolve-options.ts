@@ -12,13 +12,7 @@ import {
   rule,
   text,
 } from "@octopii/common";
-import {
-  type RaftNodeOptions,
-  raftCoreDefaults,
-  raftNodeDefaults,
-  resolveRaftCoreOptions,
-  resolveRaftNodeOptions,
-} from "@octopii/raft";
+import { type RaftNodeOptions, raftDefaults, resolveRaftNodeOptions } from "@octopii/raft";
 import { rpcDefaults } from "@octopii/rpc";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
@@ -97,7 +91,7 @@ const tuningTable: OptionTable<
 /** The names of all {@link NodeOptions}, for programs that read them from a configuration file. */
 export const nodeOptionNames: readonly string[] = [...Object.keys(table), ...raftOptionNames];
 
-const raftTuningNames = Object.keys({ ...raftCoreDefaults, ...raftNodeDefaults }).filter(
+const raftTuningNames = Object.keys(raftDefaults).filter(
   (name) => ![...nodeOptionNames, ...raftOnlyOptionNames].includes(name),
 );
 const tuningNames = [...Object.keys(tuningTable), ...raftTuningNames];
@@ -127,7 +121,7 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     "node",
     (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
   );
-  const raftConfig = { ...raftCoreDefaults, ...raftNodeDefaults, ...raft };
+  const raftConfig = { ...raftDefaults, ...raft };
   const { tickMs, maxEntryBytes } = raftConfig;
   const electionTimeoutMs = raftConfig.electionTicks * tickMs;
   const address = own.members.find(({ id }) => id === own.id)?.address ?? "";
@@ -182,7 +176,6 @@ function resolveTuning(options: NodeOptions, validator: OptionValidator) {
   const raft: RaftNodeOptions = { ...split(options, raftOptionNames)[0], ...raftTuning };
   const toPath = (name: string): string => (tuningNames.includes(name) ? `tuning.${name}` : name);
   validator
-    .include(() => resolveRaftCoreOptions(raft), toPath)
     .include(() => resolveRaftNodeOptions(raft), toPath)
     .include(
       () => resolveWalrusOptions({ directory: "log", segmentBytes: tuning.logSegmentBytes }),

@@ -1,4 +1,4 @@
-import { type RaftNodeOptions, raftCoreDefaults } from "@octopii/raft";
+import { type RaftNodeOptions, raftDefaults } from "@octopii/raft";
 import { type WalrusOptions, walrusDefaults } from "@octopii/walrus";
 
 /** A generous bound on the size of a WAL record beyond the entry's data. */
@@ -13,9 +13,9 @@ const highest = { maxRecordBytes: 1024 ** 3, maxQueuedBytes: 2 * 1024 ** 3 };
 export function getLogLimits(
   maxEntryBytes: number,
   {
-    maxUncommittedBytes = raftCoreDefaults.maxUncommittedBytes,
-    maxInflightBytes = raftCoreDefaults.maxInflightBytes,
-    maxAppendBytes = raftCoreDefaults.maxAppendBytes,
+    maxUncommittedBytes = raftDefaults.maxUncommittedBytes,
+    maxInflightBytes = raftDefaults.maxInflightBytes,
+    maxAppendBytes = raftDefaults.maxAppendBytes,
   }: RaftNodeOptions,
 ): Required<Pick<WalrusOptions, "maxRecordBytes" | "maxQueuedBytes">> {
   const maxRecordBytes = Math.min(

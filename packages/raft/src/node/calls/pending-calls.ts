@@ -14,7 +14,6 @@ import type {
   Message,
 } from "../../messages.js";
 import { maxForwardedCommands } from "../../messages.js";
-import type { RaftCoreConfig } from "../../options.js";
 import type { DropReason, TraceEvent } from "../../trace.js";
 import { type Entry, entryWireBytes, type GroupId, type Index, type Term } from "../../types.js";
 import { notMember, unconfirmedRead } from "../call-errors.js";
@@ -79,11 +78,7 @@ export class PendingCalls<Result> {
   #ledSince: Term = Number.POSITIVE_INFINITY;
 
   /** @param processId - differs between restarts of a node. */
-  constructor(
-    host: PendingCallsDependencies,
-    config: RaftNodeConfig & RaftCoreConfig,
-    processId: number,
-  ) {
+  constructor(host: PendingCallsDependencies, config: RaftNodeConfig, processId: number) {
     const electionTimeoutMs = config.electionTicks * config.tickMs;
     this.#host = host;
     this.#everMembers = new Set(host.startupMembers);

@@ -164,11 +164,7 @@ export class SnapshotReceiver {
       isStoring = true;
       await orAborted(writer.commit(), signal);
     } finally {
-      const isWorthKeeping =
-        !isStoring &&
-        hash.bytes > 0 &&
-        this.#context.config.snapshotResumeMs > 0 &&
-        !this.#context.stopping.aborted;
+      const isWorthKeeping = !isStoring && hash.bytes > 0 && !this.#context.stopping.aborted;
       if (isWorthKeeping) this.#keep(message, { writer, hash });
       else await this.#context.waitWithTimeout(writer.abort());
     }

@@ -206,10 +206,7 @@ export class Snapshots {
 
   /** Removes snapshots below `index`, except those whose transfer may be resumed. */
   async removeBelow(index: Index): Promise<void> {
-    const below =
-      this.#context.config.snapshotResumeMs === 0
-        ? index
-        : Math.min(index, this.#retained.oldestUndelivered);
+    const below = Math.min(index, this.#retained.oldestUndelivered);
     const removed = this.#context.dependencies.storage.removeBelow(
       this.#context.dependencies.group,
       below,
