@@ -150,7 +150,6 @@ async function indexMegabytes(directory: string): Promise<number> {
     directory: path,
     sync: "never",
     segmentBytes: gib,
-    indexCacheBytes: gib,
   });
   try {
     const append = Array.from({ length: 10_000 }, () => new Uint8Array(16));

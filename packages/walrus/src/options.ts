@@ -1,16 +1,14 @@
 import {
   aFunction,
-  between,
   boolean,
   checkDependencies,
+  getDefaults,
   integer,
   nullable,
+  type OptionTable,
   OptionValidator,
   oneOf,
-  type Rules,
-  rule,
   text,
-  withDefaults,
 } from "@octopii/common";
 import { WalrusError } from "./errors.js";
 import { logIdBytes } from "./format/format.js";
@@ -62,16 +60,13 @@ export interface WalrusOptions {
    *
    * - `always`: before the call resolves, so an acknowledged write is durable.
    * - `interval`: `syncIntervalMs` after the first unsynced write.
-   * - `bytes`: once `syncBytes` are unsynced.
    * - `never`: only on `sync()`, when a segment is sealed, and on `close()`.
    *
-   * With the last three, a power failure can lose the unsynced end of the log.
+   * With the last two, a power failure can lose the unsynced end of the log.
    */
-  readonly sync?: "always" | "interval" | "bytes" | "never" | undefined;
+  readonly sync?: "always" | "interval" | "never" | undefined;
   /** For `sync: "interval"`. 1 to 3,600,000. Default 200. */
   readonly syncIntervalMs?: number | undefined;
-  /** For `sync: "bytes"`. 1 B to 1 GiB. Default 1 MiB. */
-  readonly syncBytes?: number | undefined;
   /**
    * The disk space that the segments may use. At least four segments. Default: no limit.
    *
@@ -90,8 +85,8 @@ export interface WalrusOptions {
    * - `reject`: appends fail with `OCTOPII_WALRUS_FULL` until truncation frees space.
    * - `wait`: appends wait for space in order, so writers keep pace with truncation or consumers.
    * - `evict`: the entries of the oldest segments are dropped from all topics, as by front
-   *   truncation. The log may exceed the limit by a segment plus what is written meanwhile. Dead
-   *   data above `rewriteAtDeadRatio` is reclaimed first, unless appends push the log more than a
+   *   truncation. The log may exceed the limit by a segment plus what is written meanwhile. If
+   *   over half of the log is dead, that is reclaimed first, unless appends push the log more than a
    *   segment over the limit.
    */
   readonly whenFull?: "reject" | "wait" | "evict" | undefined;
@@ -102,31 +97,10 @@ export interface WalrusOptions {
    */
   readonly retention?: "manual" | "consumed" | undefined;
   /**
-   * The fraction of dead bytes at which the live entries of the oldest segment are rewritten to the
-   * end of the log, provided more than two segments' worth is dead. 0.1 to 0.9. Default 0.5, which
-   * keeps the log within about twice its live size and rewrites an entry about once.
-   *
-   * While an append lacks space at `maxDiskBytes`, less is enough if it unblocks the append:
-   * - one segment's worth of truncated entries;
-   * - one segment's worth of any dead bytes, if that is also an eighth of the log (always true for
-   *   up to eight segments);
-   * - the oldest segment alone, if at most an eighth of it is live.
-   *
-   * Below that, the append waits for truncation or is rejected, because small gaps between live
-   * entries do not justify rewriting a long log. Entries dropped before their segment was sealed
-   * count as truncated until the log is closed, and as other dead bytes afterwards.
-   */
-  readonly rewriteAtDeadRatio?: number | undefined;
-  /**
    * How far the active segment is preallocated with zeros ahead of small synced writes. 0 disables
    * it. At most 64 MiB. Default 1 MiB.
    */
   readonly preallocateBytes?: number | undefined;
-  /**
-   * Memory for caching the indexes of sealed segments, at 8 bytes per entry. At least 1 MiB.
-   * Default 64 MiB.
-   */
-  readonly indexCacheBytes?: number | undefined;
   /**
    * What opening verifies before it changes anything. `tail`: the last segment and the metadata of
    * the others, so that long logs open quickly; the rest is verified when read. `all`: every byte.
@@ -140,74 +114,13 @@ export interface WalrusOptions {
   readonly blocking?: boolean | undefined;
 }
 
-/**
- * Validated options with the defaults applied.
- * @internal
- */
-export interface WalrusConfig {
-  readonly directory: string;
-  /** Null accepts any log, or creates one. */
-  readonly expectedLogId: string | null;
-  readonly segmentBytes: number;
-  readonly maxRecordBytes: number;
-  readonly maxQueuedBytes: number;
-  readonly maxTopics: number;
-  readonly maxCursors: number;
-  readonly sync: "always" | "interval" | "bytes" | "never";
-  readonly syncIntervalMs: number;
-  readonly syncBytes: number;
-  /** Null: no limit. */
-  readonly maxDiskBytes: number | null;
-  readonly whenFull: "reject" | "wait" | "evict";
-  readonly retention: "manual" | "consumed";
-  readonly rewriteAtDeadRatio: number;
-  readonly preallocateBytes: number;
-  readonly indexCacheBytes: number;
-  readonly verifyOnOpen: "tail" | "all";
-  readonly blocking: boolean;
-}
+type Nullable = "expectedLogId" | "maxDiskBytes";
 
-/**
- * The default options.
- * @internal
- */
-export const walrusDefaults: Readonly<Omit<WalrusConfig, "directory" | "expectedLogId">> = {
-  /**
-   * Large enough that sealing (three fsyncs) is rare, and small enough to reclaim space in useful
-   * steps.
-   */
-  segmentBytes: 64 * mib,
-  /**
-   * A larger record would delay all calls that share its fsync. Log a reference to a file instead.
-   */
-  maxRecordBytes: 64 * mib,
-  /** Holds two records of the largest size. */
-  maxQueuedBytes: 128 * mib + 64 * kib,
-  /**
-   * Far more than the Raft groups of one process. Costs half a megabyte per checkpoint if reached.
-   */
-  maxTopics: 10_000,
-  /** One per topic, or many on a few topics. */
-  maxCursors: 10_000,
-  /** The only policy that never loses an acknowledged write in a power failure. */
-  sync: "always",
-  /** Long enough that the disk is idle most of the time. */
-  syncIntervalMs: 200,
-  /** Syncing this much takes barely longer than syncing nothing. */
-  syncBytes: mib,
-  maxDiskBytes: null,
-  /** Never drops entries implicitly. */
-  whenFull: "reject",
-  retention: "manual",
-  /** At most doubles disk usage, and writes each live entry about twice. */
-  rewriteAtDeadRatio: 0.5,
-  /** Covers thousands of small fsyncs at a negligible cost in space. */
-  preallocateBytes: mib,
-  /** Eight million entries. */
-  indexCacheBytes: 64 * mib,
-  /** Reads are verified anyway, so opening a long log need not read all of it. */
-  verifyOnOpen: "tail",
-  blocking: false,
+/** Validated options with the defaults applied. */
+export type WalrusConfig = {
+  readonly [Name in keyof WalrusOptions]-?:
+    | Exclude<WalrusOptions[Name], undefined>
+    | (Name extends Nullable ? null : never);
 };
 
 const logId = new RegExp(`^[0-9a-f]{${2 * logIdBytes}}$`);
@@ -215,30 +128,41 @@ const logId = new RegExp(`^[0-9a-f]{${2 * logIdBytes}}$`);
 /** The most that a record needs besides its payload, including a topic declaration. */
 const recordOverheadBytes = 512;
 
-const rules: Omit<Rules<WalrusConfig>, "maxDiskBytes"> = {
-  directory: text("a path"),
-  expectedLogId: nullable(text(`${2 * logIdBytes} lower-case hexadecimal digits`, logId)),
-  segmentBytes: integer(4 * kib, gib),
-  maxRecordBytes: integer(1, gib),
-  maxQueuedBytes: integer(1 + recordOverheadBytes, 2 * gib),
-  maxTopics: integer(1, 1_000_000),
-  maxCursors: integer(1, 1_000_000),
-  syncIntervalMs: integer(1, 3_600_000),
-  syncBytes: integer(1, gib),
-  preallocateBytes: integer(0, 64 * mib),
-  indexCacheBytes: integer(mib, 16 * gib),
-  sync: oneOf("always", "interval", "bytes", "never"),
-  whenFull: oneOf("reject", "wait", "evict"),
-  retention: oneOf("manual", "consumed"),
-  verifyOnOpen: oneOf("tail", "all"),
-  blocking: boolean,
-  rewriteAtDeadRatio: between(0.1, 0.9),
+const table: OptionTable<WalrusConfig> = {
+  directory: [undefined, text("a path")],
+  expectedLogId: [null, nullable(text(`${2 * logIdBytes} lower-case hexadecimal digits`, logId))],
+  // Large enough that sealing (three fsyncs) is rare, and small enough to reclaim space in useful
+  // steps.
+  segmentBytes: [64 * mib, integer(4 * kib, gib)],
+  // A larger record would delay all calls that share its fsync. Log a reference to a file instead.
+  maxRecordBytes: [64 * mib, integer(1, gib)],
+  // Holds two records of the largest size.
+  maxQueuedBytes: [128 * mib + 64 * kib, integer(1 + recordOverheadBytes, 2 * gib)],
+  // Far more than the Raft groups of one process. Costs half a megabyte per checkpoint if reached.
+  maxTopics: [10_000, integer(1, 1_000_000)],
+  // One per topic, or many on a few topics.
+  maxCursors: [10_000, integer(1, 1_000_000)],
+  // The only policy that never loses an acknowledged write in a power failure.
+  sync: ["always", oneOf("always", "interval", "never")],
+  // Long enough that the disk is idle most of the time.
+  syncIntervalMs: [200, integer(1, 3_600_000)],
+  maxDiskBytes: [null, nullable(integer(1))],
+  // Never drops entries implicitly.
+  whenFull: ["reject", oneOf("reject", "wait", "evict")],
+  retention: ["manual", oneOf("manual", "consumed")],
+  // Covers thousands of small fsyncs at a negligible cost in space.
+  preallocateBytes: [mib, integer(0, 64 * mib)],
+  // Reads are verified anyway, so opening a long log need not read all of it.
+  verifyOnOpen: ["tail", oneOf("tail", "all")],
+  blocking: [false, boolean],
 };
 
+/** The defaults of {@link WalrusOptions}. */
+export const walrusDefaults: Omit<WalrusConfig, "directory"> = getDefaults(table);
+
 /**
- * Applies the defaults and validates the options.
+ * Applies the defaults and validates the options, as `openWalrus` does.
  * @throws {WalrusError} `OCTOPII_WALRUS_INVALID_OPTIONS`, listing every invalid option.
- * @internal
  */
 export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
   if (typeof options !== "object" || options === null) {
@@ -247,27 +171,21 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
       .add("options", `must be an object, such as { directory: ${example} }`)
       .throwIfInvalid("log", createOptionsError);
   }
-  const maxRecordBytes = options.maxRecordBytes ?? walrusDefaults.maxRecordBytes;
-  const defaults: WalrusConfig = {
-    directory: options.directory,
-    expectedLogId: null,
-    ...walrusDefaults,
-    maxQueuedBytes: Math.max(
-      walrusDefaults.maxQueuedBytes,
-      maxRecordBytes + walrusDefaults.maxRecordBytes,
-    ),
-  };
-  const config = withDefaults(defaults, options, { nullIsDefault: true });
-  const validator = new OptionValidator().rejectUnknown(options, config).check(config, rules);
-  if (config.maxQueuedBytes < maxRecordBytes + recordOverheadBytes)
+  const validator = new OptionValidator();
+  const given = validator.resolve(table, options);
+  const { maxRecordBytes, maxDiskBytes, segmentBytes } = given;
+  const maxQueuedBytes =
+    options.maxQueuedBytes ??
+    Math.max(walrusDefaults.maxQueuedBytes, maxRecordBytes + walrusDefaults.maxRecordBytes);
+  if (maxQueuedBytes < maxRecordBytes + recordOverheadBytes)
     validator.add(
       "maxQueuedBytes",
       `must be at least maxRecordBytes + ${recordOverheadBytes} to hold the largest record`,
     );
-  const { expected, accepts } = integer(4 * config.segmentBytes);
-  validator.check(config, { maxDiskBytes: nullable(rule(`${expected} (four segments)`, accepts)) });
+  if (maxDiskBytes !== null && maxDiskBytes < 4 * segmentBytes)
+    validator.add("maxDiskBytes", `must be at least ${4 * segmentBytes} (four segments)`);
   validator.throwIfInvalid("log", createOptionsError);
-  return config;
+  return { ...given, maxQueuedBytes };
 }
 
 const dependencyNames: Record<keyof WalrusDependencies, true> = {

@@ -37,6 +37,9 @@ import { LogWriter } from "./write/log-writer.js";
 import type { SegmentWriter } from "./write/segment-writer.js";
 import { SyncPolicy } from "./write/sync-policy.js";
 
+/** The memory for indexes of sealed segments: eight million entries. */
+const indexCacheBytes = 64 * 1024 * 1024;
+
 /** The dependencies and recovered state that `openWalrus()` passes to the log. */
 export interface WalrusContext {
   readonly config: WalrusConfig;
@@ -83,7 +86,7 @@ export class WalrusLog implements Walrus {
     const wakeWriter = (): void => this.#writer.wakeWriter();
     this.#context = context;
     this.#files = new SegmentFiles(fileSystem, config.directory);
-    const index = new IndexCache(this.#files, hasher, seed, config.indexCacheBytes);
+    const index = new IndexCache(this.#files, hasher, seed, indexCacheBytes);
     this.#policy = new SyncPolicy(config, scheduler, () => this.#syncLater());
     const checkOpen = (): void => this.#checkOpen();
     // Named properties precede the spread, here and below. V8 is 20 times slower the other way

@@ -17,8 +17,8 @@ const wrong = (value: unknown): never => value as never;
 
 test.each<[string, () => unknown]>([
   [
-    "rewriteAtDeadRatio must be a number",
-    () => openWalrus({ directory: "/log", rewriteAtDeadRatio: wrong("0.2") }),
+    "syncIntervalMs must be an integer",
+    () => openWalrus({ directory: "/log", syncIntervalMs: wrong("2") }),
   ],
   [
     "dependencies.clock must be a clock",

@@ -51,7 +51,7 @@ class Traffic {
       maxDiskBytes: segments * segmentBytes,
       maxQueuedBytes: this.#pick([3_000, 20_000]),
       retention: this.#pick(["manual", "consumed"]),
-      sync: this.#pick(["always", "never", "bytes"]),
+      sync: this.#pick(["always", "never", "interval"]),
       blocking: this.#pick([true, false, false]),
     };
   }

@@ -196,24 +196,21 @@ describe("sync() while appends wait for space", () => {
   });
 });
 
-test.each([0.5, 0.9])(
-  "bounds how far cursor records exceed the limit: rewriteAtDeadRatio %d",
-  async (rewriteAtDeadRatio) => {
-    const maxDiskBytes = 32 * segmentBytes;
-    const log = await open({ maxDiskBytes, rewriteAtDeadRatio, sync: "never" });
-    const batch = [{ topic: "a", append: Array.from({ length: 10 }, () => new Uint8Array(50)) }];
-    while (log.status().bytes < maxDiskBytes - 1000) await log.appendBatch(batch);
-    const reader = log.cursor("a", "reader", { mode: "at-most-once" });
-    let most = 0;
-    for (let i = 0; i < 3000; i++) {
-      await reader.seek(1 + (i % 500));
-      most = Math.max(most, log.status().bytes);
-    }
-    // A sixteenth, plus what is written while it is reclaimed.
-    expect(most).toBeLessThan(maxDiskBytes * (1 + 1 / 16) + 3 * segmentBytes);
-    await log.close();
-  },
-);
+test("bounds how far cursor records exceed the limit", async () => {
+  const maxDiskBytes = 32 * segmentBytes;
+  const log = await open({ maxDiskBytes, sync: "never" });
+  const batch = [{ topic: "a", append: Array.from({ length: 10 }, () => new Uint8Array(50)) }];
+  while (log.status().bytes < maxDiskBytes - 1000) await log.appendBatch(batch);
+  const reader = log.cursor("a", "reader", { mode: "at-most-once" });
+  let most = 0;
+  for (let i = 0; i < 3000; i++) {
+    await reader.seek(1 + (i % 500));
+    most = Math.max(most, log.status().bytes);
+  }
+  // A sixteenth, plus what is written while it is reclaimed.
+  expect(most).toBeLessThan(maxDiskBytes * (1 + 1 / 16) + 3 * segmentBytes);
+  await log.close();
+});
 
 test("stays within its disk limit when a file cannot be removed", async () => {
   const disk = new CrashDisk();

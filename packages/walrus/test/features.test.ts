@@ -61,10 +61,10 @@ test("reads backwards, by index and in batches, across segments and restarts", a
   });
 });
 
-test("returns the same entries with a small index cache", async () => {
+test("returns the same entries before and after their indexes are cached", async () => {
   const disk = new CrashDisk();
   await (await filled(60, {}, disk)).close();
-  const log = await open({ indexCacheBytes: 1024 * 1024 }, disk);
+  const log = await open({}, disk);
   for (let round = 0; round < 2; round++) {
     const seen: number[] = [];
     for await (const { index, payload: found } of log.entries("b", 1, { maxEntries: 7 })) {
@@ -259,14 +259,13 @@ test.each(["at-most-once", "at-least-once"] as const)(
   },
 );
 
-test.each(["never", "interval", "bytes"] as const)(
+test.each(["never", "interval"] as const)(
   "defers fsync under sync %s until sync() or a per-call override",
   async (sync) => {
     const disk = new CrashDisk();
     const log = await open(
       {
         sync,
-        syncBytes: 5000,
         syncIntervalMs: 20,
         segmentBytes: 65536,
         preallocateBytes: 0,
@@ -289,10 +288,6 @@ test.each(["never", "interval", "bytes"] as const)(
     await log.append("a", payload("3", 1000));
     expect(await lost()).toBe(3);
     if (sync === "interval") await expect.poll(lost).toBe(4);
-    if (sync === "bytes") {
-      await log.append("a", payload("4", 4500));
-      expect(await lost()).toBe(5);
-    }
     await log.append("a", payload("last"));
     await log.close();
     expect(await lost()).toBe(log.bounds("a").next);

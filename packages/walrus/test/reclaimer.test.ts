@@ -18,7 +18,6 @@ test("removes a segment that became dead while there was nothing to rewrite", as
       segmentBytes: 1_000,
       maxDiskBytes: null,
       whenFull: "wait",
-      rewriteAtDeadRatio: 0.5,
     },
     state: { segments },
     budget: { lackingBytes: 0, admitWaiters: () => undefined },

@@ -8,7 +8,7 @@ const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 
 /** A closed log whose last segment has replaced entries, followed by other entries. */
 async function replacedLog(
-  sync: "always" | "interval" | "bytes" | "never",
+  sync: "always" | "interval" | "never",
 ): Promise<Map<string, Uint8Array>> {
   const disk = new CrashDisk();
   const log = await openWalrus(
@@ -54,7 +54,7 @@ describe("a repair of a closed log", () => {
   ];
 
   describe.each(spoils)("when an older segment %s", (_, spoil) => {
-    it.each(["always", "interval", "bytes", "never"] as const)(
+    it.each(["always", "interval", "never"] as const)(
       "keeps the entries after corruption in the last segment, with sync %s",
       async (sync) => {
         const files = await replacedLog(sync);

@@ -9,6 +9,23 @@ import type { Rewriter } from "./rewriter.js";
 import { SegmentRemover, type SegmentRemoverContext } from "./segment-remover.js";
 
 /**
+ * The fraction of dead bytes at which the live entries of the oldest segment are rewritten to the
+ * end of the log, provided more than two segments' worth is dead. One half
+ * keeps the log within about twice its live size and rewrites an entry about once.
+ *
+ * While an append lacks space at `maxDiskBytes`, less is enough if it unblocks the append:
+ * - one segment's worth of truncated entries;
+ * - one segment's worth of any dead bytes, if that is also an eighth of the log (always true for
+ *   up to eight segments);
+ * - the oldest segment alone, if at most an eighth of it is live.
+ *
+ * Below that, the append waits for truncation or is rejected, because small gaps between live
+ * entries do not justify rewriting a long log. Entries dropped before their segment was sealed
+ * count as truncated until the log is closed, and as other dead bytes afterwards.
+ */
+const rewriteAtDeadRatio = 0.5;
+
+/**
  * The dead fraction that triggers a rewrite while an append waits for space. In a short log, any
  * whole segment reaches it.
  */
@@ -120,7 +137,7 @@ export class Reclaimer {
   /** Whether there are enough dead bytes to justify rewriting the oldest segment. */
   #isWasteful(deadBytes: number = this.#context.state.segments.deadBytes): boolean {
     const { budget, config, state } = this.#context;
-    const { segmentBytes, maxDiskBytes, rewriteAtDeadRatio } = config;
+    const { segmentBytes, maxDiskBytes } = config;
     const { bytes } = state.segments;
     if (state.segments.first <= this.#forcedTo) return true;
     if (deadBytes < segmentBytes) return false;

@@ -225,7 +225,7 @@ export class LogWriter {
 
   /** Writes the group's frame and syncs it if required. Returns the error on failure. */
   async #commit(group: Group): Promise<WalrusError | null> {
-    const { hasher, segmentBytes, state, policy } = this.#context;
+    const { hasher, segmentBytes, state } = this.#context;
     try {
       if (
         this.#active.used &&
@@ -244,7 +244,7 @@ export class LogWriter {
     } catch (error) {
       return changedPayloadError(active.path, error, "failed");
     }
-    const durable = group.durable || policy.isDue(active.unsyncedBytes + frame.byteLength);
+    const { durable } = group;
     this.#writingBytes = frame.byteLength;
     const startedAt = this.#context.clock.now();
     try {

@@ -5,14 +5,14 @@ import type { WalrusConfig } from "../options.js";
 export class SyncPolicy {
   /** Whether calls wait for an fsync by default. */
   readonly syncsEveryCall: boolean;
-  readonly #config: Pick<WalrusConfig, "sync" | "syncIntervalMs" | "syncBytes">;
+  readonly #config: Pick<WalrusConfig, "sync" | "syncIntervalMs">;
   readonly #scheduler: Scheduler;
   readonly #onDue: () => void;
   #timer: Timer | null = null;
 
   /** @param onDue - called when the sync interval expires. */
   constructor(
-    config: Pick<WalrusConfig, "sync" | "syncIntervalMs" | "syncBytes">,
+    config: Pick<WalrusConfig, "sync" | "syncIntervalMs">,
     scheduler: Scheduler,
     onDue: () => void,
   ) {
@@ -20,11 +20,6 @@ export class SyncPolicy {
     this.#config = config;
     this.#scheduler = scheduler;
     this.#onDue = onDue;
-  }
-
-  /** Whether a write that leaves `unsyncedBytes` unsynced must be synced immediately. */
-  isDue(unsyncedBytes: number): boolean {
-    return this.#config.sync === "bytes" && unsyncedBytes >= this.#config.syncBytes;
   }
 
   /** Called after each write, to start or cancel the interval timer. */
