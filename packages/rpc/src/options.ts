@@ -1,4 +1,10 @@
-import { integer, maxTimerMs, OptionValidator, type Rules, withDefaults } from "@octopii/common";
+import {
+  getDefaults,
+  integer,
+  maxTimerMs,
+  type OptionTable,
+  OptionValidator,
+} from "@octopii/common";
 
 /** Options of `createRpc`. Every limit is finite, and `undefined` selects the default. */
 export interface RpcOptions {
@@ -9,8 +15,6 @@ export interface RpcOptions {
    * capped to it. Default: 10 minutes.
    */
   readonly maxTimeoutMs?: number;
-  /** How long `close()` waits for running handlers and pending calls. Default: 5 s. */
-  readonly closeTimeoutMs?: number;
   /**
    * The largest frame in either direction, counting payload, method name, metadata and up to 16
    * bytes of header. Use the same value on both ends. Default: 4 MiB.
@@ -33,8 +37,6 @@ export interface RpcOptions {
    * rejected. Default: 64 MiB.
    */
   readonly maxInboundBytes?: number;
-  /** The limit on incoming RPC streams per connection. Further streams are reset. Default: 8. */
-  readonly maxInboundStreams?: number;
   /**
    * The limit on running handlers across all connections, including closed ones. Further requests
    * are rejected. Default: 32,768.
@@ -46,85 +48,51 @@ export interface RpcOptions {
    * `RESOURCE_EXHAUSTED`. Usage may exceed it by one frame. Default: 256 MiB.
    */
   readonly maxMemoryBytes?: number;
-  /** The limit on the encoded metadata of a call. Default: 8 KiB. */
-  readonly maxMetadataBytes?: number;
 }
 
 /** {@link RpcOptions} after defaults and validation. */
 export type RpcConfig = Readonly<Required<RpcOptions>>;
 
-/** The defaults of {@link RpcOptions}. */
-export const rpcDefaults: RpcConfig = Object.freeze({
-  /**
-   * About ten Raft election timeouts: a call survives a leader change, and still detects a dead
-   * peer promptly.
-   */
-  defaultTimeoutMs: 10_000,
-  /**
-   * Long enough for the slowest admin request, and short enough that an abandoned call frees its
-   * memory.
-   */
-  maxTimeoutMs: 600_000,
-  /**
-   * Half the default timeout, and well under the 10 s that many supervisors allow between SIGTERM
-   * and SIGKILL.
-   */
-  closeTimeoutMs: 5_000,
-  /** gRPC's default. Larger payloads should use the shipping lane. */
-  maxFrameBytes: 4_194_304,
-  /** Sixteen maximum-size frames. This absorbs a burst and bounds the cost of a stalled peer. */
-  maxQueuedBytes: 67_108_864,
-  /** Ten times the concurrency that saturates one core over loopback. */
-  maxOutboundCalls: 4_096,
-  /**
-   * Twice `maxOutboundCalls`, because a caller frees its slot before the handler sees the
-   * cancellation.
-   */
-  maxInboundCalls: 8_192,
-  /** Sixteen maximum-size frames. */
-  maxInboundBytes: 67_108_864,
-  /**
-   * Each of the peer's clients uses one stream, so more than a few indicates a bug or an attack.
-   */
-  maxInboundStreams: 8,
-  /** Four connections at their limit. */
-  maxHandlers: 32_768,
-  /** Four connections at their limit. */
-  maxMemoryBytes: 268_435_456,
-  /** The header size limit of gRPC and many HTTP servers. */
-  maxMetadataBytes: 8_192,
-});
-
-const rules: Rules<RpcConfig> = {
-  defaultTimeoutMs: integer(1, maxTimerMs),
-  maxTimeoutMs: integer(1, maxTimerMs),
-  closeTimeoutMs: integer(0, maxTimerMs),
-  maxFrameBytes: integer(32_768, 1_073_741_824),
-  maxQueuedBytes: integer(32_768, 4_294_967_296),
-  maxOutboundCalls: integer(1, 16_777_216),
-  maxInboundCalls: integer(1, 16_777_216),
-  maxInboundBytes: integer(32_768, 1_099_511_627_776),
-  maxInboundStreams: integer(1, 65_536),
-  maxHandlers: integer(1, 16_777_216),
-  maxMemoryBytes: integer(1_048_576, 1_099_511_627_776),
-  maxMetadataBytes: integer(2, 65_537),
+const table: OptionTable<RpcConfig> = {
+  // About ten Raft election timeouts: a call survives a leader change, and still detects a dead
+  // peer promptly.
+  defaultTimeoutMs: [10_000, integer(1, maxTimerMs)],
+  // Long enough for the slowest admin request, and short enough that an abandoned call frees its
+  // memory.
+  maxTimeoutMs: [600_000, integer(1, maxTimerMs)],
+  // gRPC's default. Larger payloads should use the shipping lane.
+  maxFrameBytes: [4_194_304, integer(32_768, 1_073_741_824)],
+  // Sixteen maximum-size frames. This absorbs a burst and bounds the cost of a stalled peer.
+  maxQueuedBytes: [67_108_864, integer(32_768, 4_294_967_296)],
+  // Ten times the concurrency that saturates one core over loopback.
+  maxOutboundCalls: [4_096, integer(1, 16_777_216)],
+  // Twice `maxOutboundCalls`, because a caller frees its slot before the handler sees the
+  // cancellation.
+  maxInboundCalls: [8_192, integer(1, 16_777_216)],
+  // Sixteen maximum-size frames.
+  maxInboundBytes: [67_108_864, integer(32_768, 1_099_511_627_776)],
+  // Four connections at their limit.
+  maxHandlers: [32_768, integer(1, 16_777_216)],
+  // Four connections at their limit.
+  maxMemoryBytes: [268_435_456, integer(1_048_576, 1_099_511_627_776)],
 };
+
+/** The defaults of {@link RpcOptions}. */
+export const rpcDefaults: RpcConfig = getDefaults(table);
 
 /**
  * Applies the defaults and validates the options.
  * @throws {RangeError} listing every invalid option.
  */
 export function resolveRpcOptions(options: RpcOptions = {}): RpcConfig {
-  const config = withDefaults(rpcDefaults, options);
-  const validator = new OptionValidator().rejectUnknown(options, config).check(config, rules);
+  const validator = new OptionValidator();
+  const config = validator.resolve(table, options);
   // Comparing options makes sense only if each one is valid.
   validator.throwIfInvalid("RPC");
   if (config.defaultTimeoutMs > config.maxTimeoutMs)
     validator.add("defaultTimeoutMs", "must not exceed maxTimeoutMs");
   for (const name of ["maxQueuedBytes", "maxInboundBytes"] as const)
     if (config[name] < config.maxFrameBytes) validator.add(name, "must be at least maxFrameBytes");
-  if (config.maxMetadataBytes > config.maxFrameBytes / 2)
-    validator.add("maxMetadataBytes", "must not exceed half of maxFrameBytes");
   validator.throwIfInvalid("RPC");
   return Object.freeze(config);
 }

@@ -193,7 +193,7 @@ describe("metadata", () => {
   it("round-trips and ignores trailing bytes", () => {
     fc.assert(
       fc.property(metadata, fc.uint8Array({ maxLength: 5 }), (entries, trailing) => {
-        const block = encodeMetadata(entries, 8_192);
+        const block = encodeMetadata(entries);
         expect(block.length === 0).toBe(Object.keys(entries).length === 0);
         if (block.length === 0) return;
         const bytes = new Uint8Array([...block, ...trailing]);
@@ -212,15 +212,15 @@ describe("metadata", () => {
         if (typeof decoded !== "string") expect(decoded.next).toBeLessThanOrEqual(bytes.length);
       }),
     );
-    const block = encodeMetadata({ key: "value" }, 100);
+    const block = encodeMetadata({ key: "value" });
     for (let end = 0; end < block.length; end++)
       expect(typeof decodeMetadata(block, 0, end)).toBe("string");
   });
 
   it("rejects an invalid key or an oversized block", () => {
-    expect(() => encodeMetadata({ "": "x" }, 100)).toThrow(/1 to 255 bytes/);
-    expect(() => encodeMetadata({ ["k".repeat(256)]: "x" }, 1_000)).toThrow(/1 to 255 bytes/);
-    expect(() => encodeMetadata({ k: "x".repeat(100) }, 100)).toThrow(/maxMetadataBytes is 100/);
+    expect(() => encodeMetadata({ "": "x" })).toThrow(/1 to 255 bytes/);
+    expect(() => encodeMetadata({ ["k".repeat(256)]: "x" })).toThrow(/1 to 255 bytes/);
+    expect(() => encodeMetadata({ k: "x".repeat(8_192) })).toThrow(/limit is 8192/);
   });
 });
 

@@ -110,8 +110,8 @@ describe("client limits", () => {
   });
 
   it("rejects metadata that is too large", async () => {
-    const { client } = createHarness({ caller: { maxMetadataBytes: 50 } });
-    const options = { metadata: { key: "v".repeat(50) } };
+    const { client } = createHarness();
+    const options = { metadata: { key: "v".repeat(8_192) } };
     expect(await rejection(client.call("x", none, options))).toBeInstanceOf(RangeError);
     expect(() => client.notify("x", none, options)).toThrow(RangeError);
   });
@@ -186,17 +186,17 @@ describe("server limits", () => {
     expect(server.stats().runningHandlers).toBe(0);
   });
 
-  it("rejects streams above maxInboundStreams until one closes", async () => {
-    const { near, server, time } = createHarness({ server: { maxInboundStreams: 2 } });
-    const streams = [openRawStream(near), openRawStream(near), openRawStream(near)];
+  it("rejects streams beyond the eighth until one closes", async () => {
+    const { near, server, time } = createHarness();
+    const streams = Array.from({ length: 9 }, () => openRawStream(near));
     await time.settle();
-    expect(streams[2]?.closeError).toMatchObject({ code: rpcStreamCodes.tooManyStreams });
-    expect(server.stats().openStreams).toBe(2);
+    expect(streams[8]?.closeError).toMatchObject({ code: rpcStreamCodes.tooManyStreams });
+    expect(server.stats().openStreams).toBe(8);
     streams[0]?.end();
     await time.settle();
     openRawStream(near);
     await time.settle();
-    expect(server.stats().openStreams).toBe(2);
+    expect(server.stats().openStreams).toBe(8);
   });
 
   it("accepts a response of exactly maxFrameBytes and rejects a larger one", async () => {

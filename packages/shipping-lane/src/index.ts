@@ -13,7 +13,6 @@ export {
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
   type ShippingLaneOptions,
-  shippingLaneDefaults,
 } from "./options.js";
 export type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 export type {

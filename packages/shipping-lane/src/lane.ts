@@ -1,7 +1,6 @@
 import {
   aConnection,
   aFunction,
-  aNumber,
   anAsyncIterable,
   anObject,
   aPath,
@@ -29,7 +28,6 @@ import { createLocalError, withDetails } from "./error-details.js";
 import { LaneError } from "./errors.js";
 import { baseName, checkName, encodeMetadata } from "./name.js";
 import {
-  checkNumber,
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
   type ShippingLaneOptions,
@@ -51,12 +49,15 @@ import { StreamSource } from "./sender/stream-source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 import type { OfferHandler, OnProgress, SendOptions, TransferResult } from "./transfer.js";
 
+/** Allows a burst of a thousand files. A queued transfer holds only its options and a promise. */
+const maxWaitingPerConnection = 1_024;
+
 const sendRules: Rules<SendOptions> = {
   name: aString,
   metadata: anObject,
   signal: aSignal,
   onProgress: aFunction,
-  noProgressTimeoutMs: aNumber,
+  noProgressTimeoutMs: integer(1),
   maxBytesPerSecond: integer(0),
 };
 
@@ -216,11 +217,6 @@ class Lane implements ShippingLane {
     if (this.#closed !== null) throw createClosedError();
     checkName(pending.name);
     encodeMetadata(options.metadata ?? {});
-    checkNumber(
-      "noProgressTimeoutMs",
-      options.noProgressTimeoutMs ?? this.#config.noProgressTimeoutMs,
-      1,
-    );
     this.#sending += 1;
     try {
       const result = await this.#track(this.#sendWhenReady(connection, pending, options));
@@ -299,9 +295,9 @@ class Lane implements ShippingLane {
 
   /** @throws {LaneError} `BUSY` if a new transfer could neither start nor wait. */
   #checkSendQueue({ active, waiting }: Semaphore): void {
-    const { maxSendingPerConnection, maxWaitingPerConnection } = this.#config;
+    const { maxSendingPerConnection } = this.#config;
     if (active < maxSendingPerConnection || waiting < maxWaitingPerConnection) return;
-    const message = `This connection has ${active} active and ${waiting} waiting transfers (maxWaitingPerConnection). Retry later.`;
+    const message = `This connection has ${active} active and ${waiting} waiting transfers. Retry later.`;
     throw new LaneError("OCTOPII_LANE_BUSY", message);
   }
 
@@ -324,9 +320,9 @@ class Lane implements ShippingLane {
     if (this.#closed !== null) return createClosedError();
     if (this.onOffer === null)
       return new LaneError("OCTOPII_LANE_REJECTED", "The receiver does not accept transfers.");
-    const { maxReceiving, maxReceivingPerPeer } = this.#config;
+    const { maxReceivingPerPeer } = this.#config;
     const fromPeer = this.#receivingFrom.get(peer.name) ?? 0;
-    if (fromPeer < maxReceivingPerPeer && this.#receiving < maxReceiving) return null;
+    if (fromPeer < maxReceivingPerPeer && this.#receiving < 4 * maxReceivingPerPeer) return null;
     return new LaneError(
       "OCTOPII_LANE_BUSY",
       `Too many incoming transfers: ${fromPeer} from this peer and ${this.#receiving} in total. Retry later.`,

@@ -1,6 +1,6 @@
 import type { Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { shippingLaneDefaults } from "../src/index.js";
+import { resolveShippingLaneOptions } from "../src/index.js";
 import {
   captureError,
   content,
@@ -59,7 +59,7 @@ describe("memory use", () => {
     await pair.idle();
     await pair.idle();
     expect(written).toBeLessThan(MiB);
-    pair.time.advance(shippingLaneDefaults.noProgressTimeoutMs);
+    pair.time.advance(resolveShippingLaneOptions().noProgressTimeoutMs);
     expect(await pair.settle(stuck)).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
   });
 });
@@ -100,7 +100,7 @@ describe("a slow disk on the receiver", () => {
 
 describe("limits", () => {
   it("queues transfers above the send limit and rejects them when the queue is full", async () => {
-    const pair = await Pair.open({ maxSendingPerConnection: 2, maxWaitingPerConnection: 3 });
+    const pair = await Pair.open({ maxSendingPerConnection: 2 });
     const connection = await pair.connect();
     let running = 0;
     let most = 0;
@@ -112,15 +112,17 @@ describe("limits", () => {
       await offer.toMemory();
       running -= 1;
     };
-    const sending = Array.from({ length: 6 }, (_, i) =>
-      captureError(pair.sender.sendBytes(connection, content(100_000), { name: `${i}` })),
+    const sending = Array.from({ length: 2 + 1_024 + 1 }, (_, i) =>
+      captureError(
+        pair.sender.sendBytes(connection, content(i < 5 ? 100_000 : 1), { name: `${i}` }),
+      ),
     );
     const errors = await pair.settle(Promise.all(sending));
     expect(errors.filter((error) => error !== null)).toEqual([
       expect.objectContaining({ code: "OCTOPII_LANE_BUSY", outcome: "failed" }),
     ]);
-    expect(errors.at(5)).not.toBeNull();
-    expect(order).toEqual(["0", "1", "2", "3", "4"]);
+    expect(errors.at(-1)).not.toBeNull();
+    expect(order).toEqual(Array.from({ length: 2 + 1_024 }, (_, i) => `${i}`));
     expect(most).toBeLessThanOrEqual(2);
     // The limit applies per connection.
     const other = await pair.connect("other");
@@ -130,8 +132,8 @@ describe("limits", () => {
   });
 
   it("limits incoming transfers per peer and in total", async () => {
-    const pair = await Pair.open({ maxReceivingPerPeer: 2, maxReceiving: 3 });
-    const [first, second] = [await pair.connect("first"), await pair.connect("second")];
+    const pair = await Pair.open({ maxReceivingPerPeer: 2 });
+    const first = await pair.connect("first");
     const resolvers: (() => void)[] = [];
     pair.receiver.onOffer = async (offer) => {
       await new Promise<void>((resolve) => resolvers.push(resolve));
@@ -141,14 +143,17 @@ describe("limits", () => {
       captureError(pair.sender.sendBytes(connection, content(10), { name }));
     const a = [send(first, "1"), send(first, "2"), send(first, "3")];
     await pair.idle();
-    const b = [send(second, "4"), send(second, "5")];
-    await pair.idle();
-    expect(resolvers).toHaveLength(3);
-    expect(pair.receiver.stats()).toMatchObject({ receiving: 3, rejectedStreams: 2 });
+    const b: typeof a = [];
+    for (const peer of "abcdefg") {
+      b.push(send(await pair.connect(peer), peer));
+      await pair.idle();
+    }
+    expect(resolvers).toHaveLength(8);
+    expect(pair.receiver.stats()).toMatchObject({ receiving: 8, rejectedStreams: 2 });
     for (const resolve of resolvers) resolve();
     const errors = await pair.settle(Promise.all([...a, ...b]));
     const busy = expect.objectContaining({ code: "OCTOPII_LANE_BUSY" });
-    expect(errors).toEqual([null, null, busy, null, busy]);
+    expect(errors).toEqual([null, null, busy, ...Array(6).fill(null), busy]);
     pair.receiver.onOffer = async (offer) => {
       await offer.toMemory();
     };

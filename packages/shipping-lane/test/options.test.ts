@@ -4,19 +4,21 @@ import {
   isLaneError,
   LaneError,
   resolveShippingLaneOptions,
-  shippingLaneDefaults,
 } from "../src/index.js";
 import { captureError, content, LaneHarness } from "./support/harness.js";
 
 describe("options and errors", () => {
   it("reports all invalid options in one error", () => {
     expect(() =>
-      createShippingLane({}, { chunkBytes: 1, maxReceiving: 0, ...({ colour: "red" } as object) }),
+      createShippingLane(
+        {},
+        { chunkBytes: 1, maxReceivingPerPeer: 0, ...({ colour: "red" } as object) },
+      ),
     ).toThrow(
       /colour is not an option; chunkBytes must be an integer from 1024 to 4194304, not 1; maxReceiving/,
     );
     expect(resolveShippingLaneOptions({ chunkBytes: 2_048 })).toEqual({
-      ...shippingLaneDefaults,
+      ...resolveShippingLaneOptions(),
       chunkBytes: 2_048,
     });
   });
@@ -28,7 +30,7 @@ describe("options and errors", () => {
       await captureError(
         harness.sender.sendBytes(connection, content(1), { name: "x", noProgressTimeoutMs: 0 }),
       ),
-    ).toBeInstanceOf(RangeError);
+    ).toMatchObject({ code: "OCTOPII_INVALID_ARGUMENT" });
     let received: unknown = null;
     harness.receiver.onOffer = async (offer) => {
       received = await captureError(offer.toMemory({ maxBytes: -1 }));
@@ -38,7 +40,7 @@ describe("options and errors", () => {
         harness.wait(harness.sender.sendBytes(connection, content(1), { name: "x" })),
       ),
     ).toMatchObject({ name: "LaneError" });
-    expect(received).toBeInstanceOf(RangeError);
+    expect(received).toMatchObject({ code: "OCTOPII_INVALID_ARGUMENT" });
   });
 
   it("recognises a LaneError by its shape", () => {

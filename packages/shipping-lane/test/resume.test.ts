@@ -131,8 +131,8 @@ describe("resuming a transfer", () => {
 
 describe("partial files", () => {
   it.each([
-    [{ maxPartialFiles: 2 }, [0, 10, 10]],
-    [{ maxPartialFiles: 0 }, [0, 0, 0]],
+    [{ maxPartialBytes: 29 * chunkBytes }, [0, 10, 10]],
+    [{ maxPartialBytes: 0 }, [0, 0, 0]],
     [{ maxPartialBytes: 19 * chunkBytes }, [0, 0, 10]],
   ])("removes the oldest to stay within %j", async (options, expected) => {
     const harness = await openHarness(options);
@@ -142,17 +142,25 @@ describe("partial files", () => {
       expect(await resume(harness, whole, name)).toBe(expected[at]);
   });
 
+  it("keeps only the newest 128", async () => {
+    const harness = await openHarness();
+    for (let i = 0; i <= 128; i++) await interrupt(harness, 1, whole, `${i}`);
+    expect(await harness.names()).toHaveLength(128);
+    expect(await resume(harness, whole, "0")).toBe(0);
+    expect(await resume(harness, whole, "1")).toBe(1);
+  });
+
   it.each([false, true])(
     "removes expired files and unknown formats (restart: %s)",
     async (restarts) => {
-      const harness = await openHarness({ maxPartialAgeMs: 5_000 });
+      const harness = await openHarness();
       await interrupt(harness, 10);
       await harness.wait(
         harness.b.fileSystem
           .open("/in/.octopii-lane-2-later", { mode: "create" })
           .then((file) => file.write([whole], 0)),
       );
-      await harness.world.runFor(5_000);
+      harness.b.stepWallClock(3 * 24 * 3_600_000 + 1);
       if (restarts) await harness.restart(null);
       await resume(harness, whole, "y");
       expect(await harness.names()).toEqual(["y"]);

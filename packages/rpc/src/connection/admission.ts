@@ -1,4 +1,5 @@
 import { frameFlags } from "../frames/frame-format.js";
+import { maxMetadataBytes } from "../frames/metadata.js";
 import type { RequestBody } from "../frames/request-body.js";
 import type { RpcConfig } from "../options.js";
 import type { RpcStatus } from "../status.js";
@@ -58,10 +59,10 @@ export function checkAdmission(
   )
     return createLimitRejection("maxHandlers", config.maxHandlers);
   if (!isSmall && !stream.hasMemory()) return createMemoryRejection(config);
-  if (body.metadataBytes <= config.maxMetadataBytes) return null;
+  if (body.metadataBytes <= maxMetadataBytes) return null;
   return {
     status: "RESOURCE_EXHAUSTED",
-    message: `The metadata is too large (the server's maxMetadataBytes is ${config.maxMetadataBytes}).`,
+    message: `The metadata is too large (the limit is ${maxMetadataBytes} bytes).`,
   };
 }
 

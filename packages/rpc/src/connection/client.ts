@@ -27,6 +27,9 @@ import type { Endpoint } from "./endpoint.js";
 import { OutboundCall } from "./outbound-call.js";
 import { OutboundStream } from "./outbound-stream.js";
 
+/** Well under the 10 s that many supervisors allow between SIGTERM and SIGKILL. */
+const closeTimeoutMs = 5_000;
+
 const notifyRules: Rules<NotifyOptions> = { metadata: anObject };
 const callRules: Rules<CallOptions> = { ...notifyRules, signal: aSignal, timeoutMs: aNumber };
 
@@ -55,7 +58,7 @@ export interface NotifyOptions {
 
 /** Options of `Rpc.close()` and {@link RpcClient.close}. */
 export interface CloseOptions {
-  /** How long to wait for running handlers and pending calls. Default: `closeTimeoutMs`. */
+  /** How long to wait for running handlers and pending calls. Default: 5,000. */
   readonly timeoutMs?: number;
 }
 
@@ -383,9 +386,7 @@ export class ConnectionClient implements RpcClient {
   }
 
   #encodeMetadata(metadata: RpcMetadata | undefined): Uint8Array {
-    return metadata === undefined
-      ? noBytes
-      : encodeMetadata(metadata, this.#endpoint.config.maxMetadataBytes);
+    return metadata === undefined ? noBytes : encodeMetadata(metadata);
   }
 
   /**
@@ -414,7 +415,7 @@ export class ConnectionClient implements RpcClient {
  */
 export function getCloseDeadline(endpoint: Endpoint, options: CloseOptions): number {
   checkOptions("close()", options, { timeoutMs: aNumber });
-  const { timeoutMs = endpoint.config.closeTimeoutMs } = options;
+  const { timeoutMs = closeTimeoutMs } = options;
   if (!(timeoutMs >= 0 && timeoutMs <= 2_147_483_647)) {
     throw new RangeError(
       `The timeoutMs of close() must be a number from 0 to 2147483647, not ${String(timeoutMs)}.`,

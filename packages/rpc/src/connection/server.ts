@@ -7,6 +7,9 @@ import { ignoreErrors } from "./frame-stream.js";
 import { ServerStream, type ServerStreamOwner } from "./server-stream.js";
 import type { ConnectionLoad } from "./stream-memory.js";
 
+/** The limit per connection. Each of the peer's clients uses one, so more indicate a bug. */
+const maxInboundStreams = 8;
+
 /** How long a stream may wait for its peer before it can be reset to free memory. */
 const maxWaitMs = 10_000;
 /** The minimum time between two searches for such streams. */
@@ -37,10 +40,10 @@ export class RpcServer implements ServerStreamOwner {
     if (stream.protocol !== this.endpoint.protocol) return false;
     const load = this.#getLoad(connection);
     if (this.closing && !this.#isAwaitingPeers) rejectStream(stream, rpcStreamCodes.closed);
-    else if (load.streams >= this.endpoint.config.maxInboundStreams) {
+    else if (load.streams >= maxInboundStreams) {
       this.endpoint.logger?.warn(
-        { peer: connection.peer.name, limit: this.endpoint.config.maxInboundStreams },
-        "RPC stream rejected: maxInboundStreams reached",
+        { peer: connection.peer.name, limit: maxInboundStreams },
+        "RPC stream rejected: too many streams",
       );
       rejectStream(stream, rpcStreamCodes.tooManyStreams);
     } else {

@@ -41,7 +41,7 @@ export const rpcStreamCodes: Readonly<{
   frameTooLarge: 2;
   /** A frame had an unknown format version. */
   unsupportedVersion: 3;
-  /** The connection has reached the receiver's `maxInboundStreams`. */
+  /** The connection has reached the receiver's limit on streams. */
   tooManyStreams: 4;
   /** The sender held memory for too long while the receiver had reached `maxMemoryBytes`. */
   tooSlow: 5;

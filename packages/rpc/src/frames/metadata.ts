@@ -8,14 +8,17 @@ export const noMetadata: RpcMetadata = Object.freeze(Object.create(null) as Reco
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
+/** The limit on a call's encoded metadata, as for the headers of gRPC and many HTTP servers. */
+export const maxMetadataBytes = 8_192;
+
 /** The size of a block's length prefix, which does not count itself. */
 const blockLengthBytes = 2;
 
 /**
  * Encodes a metadata block. Returns no bytes if there are no entries.
- * @throws {RangeError} if a key is empty or too long, or the block exceeds `maxBytes`.
+ * @throws {RangeError} if a key is empty or too long, or the block exceeds `maxMetadataBytes`.
  */
-export function encodeMetadata(metadata: RpcMetadata, maxBytes: number): Uint8Array {
+export function encodeMetadata(metadata: RpcMetadata): Uint8Array {
   const parts: { readonly key: Uint8Array; readonly value: Uint8Array }[] = [];
   let size = blockLengthBytes;
   for (const [name, text] of Object.entries(metadata)) {
@@ -24,8 +27,8 @@ export function encodeMetadata(metadata: RpcMetadata, maxBytes: number): Uint8Ar
     if (key.length === 0 || key.length > 255)
       throw new RangeError(`The metadata key "${name}" must have 1 to 255 bytes of UTF-8.`);
     size += 3 + key.length + value.length;
-    if (size > maxBytes)
-      throw new RangeError(`The metadata is too large (maxMetadataBytes is ${maxBytes}).`);
+    if (size > maxMetadataBytes)
+      throw new RangeError(`The metadata is too large (the limit is ${maxMetadataBytes} bytes).`);
     parts.push({ key, value });
   }
   if (parts.length === 0) return noBytes;

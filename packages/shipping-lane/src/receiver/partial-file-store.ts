@@ -6,6 +6,11 @@ import { computeDigest } from "../hasher.js";
 import { baseName, dirName, temporaryPrefix } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
 
+/** Per directory. Enough to resume every transfer in progress at shutdown, by default. */
+const maxPartialFiles = 128;
+/** Three days, so that a transfer interrupted on Friday can be resumed on Monday. */
+const maxPartialAgeMs = 259_200_000;
+
 /** The cache of sweep results is cleared at this size. Rescanning a directory is harmless. */
 const maxDirectories = 1_024;
 /** The name after {@link temporaryPrefix}: format version, key, timestamp and a random suffix. */
@@ -166,15 +171,13 @@ export class PartialFileStore {
 
   /** Future timestamps expire too, so that setting the clock back does not keep files for years. */
   #isExpired({ interruptedAt }: PartialFile): boolean {
-    return (
-      Math.abs(this.#dependencies.clock.wallTime() - interruptedAt) > this.#config.maxPartialAgeMs
-    );
+    return Math.abs(this.#dependencies.clock.wallTime() - interruptedAt) > maxPartialAgeMs;
   }
 }
 
 function selectNewestWithinLimits(
   partials: PartialFile[],
-  { maxPartialFiles, maxPartialBytes }: ShippingLaneConfig,
+  { maxPartialBytes }: ShippingLaneConfig,
 ): PartialFile[] {
   const kept: PartialFile[] = [];
   let bytes = 0;

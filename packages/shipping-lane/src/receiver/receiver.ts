@@ -1,12 +1,12 @@
 import {
   aFunction,
-  aNumber,
   aPath,
   aSignal,
   aString,
   boolean,
   checkArgument,
   checkOptions,
+  integer,
   onAbort,
   type Rules,
   toHex,
@@ -17,7 +17,6 @@ import { createLocalError, withDetails } from "../error-details.js";
 import { LaneError } from "../errors.js";
 import { computeDigest } from "../hasher.js";
 import type { ShippingLaneConfig } from "../options.js";
-import { checkNumber } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
 import type { Offer } from "../protocol/frames.js";
@@ -40,7 +39,7 @@ import { aSink, createSinkWriter } from "./sink-writer.js";
 import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
 
 const receiveRules: Rules<ReceiveOptions> = {
-  maxBytes: aNumber,
+  maxBytes: integer(0),
   signal: aSignal,
   onProgress: aFunction,
 };
@@ -255,7 +254,6 @@ export class Receiver {
     const unwatch = onAbort(signal, cancelled);
     let target: Kind | null = null;
     try {
-      checkNumber("maxBytes", maxBytes, 0);
       if (signal?.aborted === true) cancelled();
       this.#controller.signal.throwIfAborted();
       if ((offer.size ?? 0) > maxBytes) throw createTooLargeError(offer, maxBytes);
