@@ -46,14 +46,10 @@ export interface TlsTransportOptions {
    */
   readonly maxIncomingStreams?: number;
   /**
-   * How many local streams of each kind may wait for the peer's credit on one connection. Beyond
-   * it, `openStream()` throws. Default: 4,096.
+   * `write()` returns false once a stream has this many unsent bytes, and throws above 16 MiB.
+   * Default: 256 KiB.
    */
-  readonly maxWaitingStreams?: number;
-  /** `write()` returns false once a stream has this many unsent bytes. Default: 256 KiB. */
   readonly sendBufferBytes?: number;
-  /** `write()` throws once a stream has more than this many unsent bytes. Default: 16 MiB. */
-  readonly maxSendBufferBytes?: number;
   /**
    * The flow control window of a stream: how many unread bytes the peer may send. Default: 1 MiB.
    */

@@ -5,6 +5,9 @@ import type { BaseStreamTable } from "./base-stream-table.js";
 import { transportCodes } from "./close.js";
 import type { SharedConfig, TransportContext } from "./context.js";
 
+/** How many local streams of each kind may wait for the peer's credit on one connection. */
+const maxWaitingStreams = 4_096;
+
 /** What the streams of a connection need from it. */
 export interface StreamsHost<Config extends SharedConfig = SharedConfig> {
   readonly context: TransportContext<Config>;
@@ -26,7 +29,6 @@ export abstract class BaseConnectionStreams<
   /** The number of streams that the application sees as open. */
   openCount = 0;
   readonly sendBufferBytes: number;
-  readonly maxSendBufferBytes: number;
   protected readonly host: Host;
   protected readonly table: Table;
 
@@ -34,7 +36,6 @@ export abstract class BaseConnectionStreams<
     this.host = host;
     this.table = table;
     this.sendBufferBytes = host.context.config.sendBufferBytes;
-    this.maxSendBufferBytes = host.context.config.maxSendBufferBytes;
   }
 
   call(callback: () => void): void {
@@ -59,9 +60,8 @@ export abstract class BaseConnectionStreams<
 
   /** @throws `LIMIT_EXCEEDED` if `maxWaitingStreams` streams of this kind already wait for credit. */
   protected checkWaitingLimit(unidirectional: boolean): void {
-    const { maxWaitingStreams } = this.host.context.config;
     if (this.table.countBeyondCredit(unidirectional) < maxWaitingStreams) return;
-    const message = `Cannot open a stream to ${this.host.remoteAddress}: ${maxWaitingStreams} streams (maxWaitingStreams) are already waiting for credit. Wait for open streams to finish.`;
+    const message = `Cannot open a stream to ${this.host.remoteAddress}: ${maxWaitingStreams} streams are already waiting for credit. Wait for open streams to finish.`;
     throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
   }
 }

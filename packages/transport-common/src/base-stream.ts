@@ -2,12 +2,12 @@ import { types } from "node:util";
 import { TransportError } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { validateApplicationCode } from "./close.js";
+import { maxSendBufferBytes } from "./options.js";
 import { SendQueue } from "./send-queue.js";
 
 /** What a stream needs from its connection. Only `call` runs application code synchronously. */
 export interface StreamHost {
   readonly sendBufferBytes: number;
-  readonly maxSendBufferBytes: number;
   /** The stream has data or its end to send. */
   markSendable(stream: BaseStream): void;
   /** The stream has pending events for the application. */
@@ -101,8 +101,8 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
     validateBytes(bytes);
     if (this.sendState !== "open") throw this.#createClosedError();
     const { queue, host } = this;
-    if (queue.bytes > host.maxSendBufferBytes) {
-      const message = `The stream has ${queue.bytes} unsent bytes, more than maxSendBufferBytes. When write() returns false, wait for onDrain.`;
+    if (queue.bytes > maxSendBufferBytes) {
+      const message = `The stream has ${queue.bytes} unsent bytes, more than ${maxSendBufferBytes}. When write() returns false, wait for onDrain.`;
       throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
     }
     if (bytes.length > 0) {

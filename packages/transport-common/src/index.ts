@@ -22,10 +22,10 @@ export {
   transportCodes,
   truncateReason,
 } from "./close.js";
-export type { TransportContext } from "./context.js";
+export type { SharedConfig, TransportContext } from "./context.js";
 export { validateCredentials } from "./credentials.js";
 export { createDialError, Dial } from "./dial.js";
-export { resolveTransportOptions, sharedDefaults } from "./options.js";
+export { resolveTransportOptions, sharedTable } from "./options.js";
 export { isProtocolName, maxProtocolNameBytes, validateProtocolName } from "./protocol-name.js";
 export { RejectionLog } from "./rejection-log.js";
 export { SendQueue } from "./send-queue.js";

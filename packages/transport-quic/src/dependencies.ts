@@ -104,7 +104,6 @@ export interface EngineSettings {
   readonly udpPayloadBytes: number;
   readonly streamWindowBytes: number;
   readonly connectionWindowBytes: number;
-  readonly congestionControl: "cubic" | "reno" | "bbr";
   /** A file to log TLS secrets to for debugging, or null. */
   readonly keyLogFile: string | null;
 }

@@ -192,7 +192,6 @@ class QuicTransport
         udpPayloadBytes: config.udpPayloadBytes,
         streamWindowBytes: config.streamWindowBytes,
         connectionWindowBytes: config.connectionWindowBytes,
-        congestionControl: config.congestionControl,
         keyLogFile: config.insecureKeyLogFile,
       }),
     );

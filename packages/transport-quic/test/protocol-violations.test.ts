@@ -31,7 +31,7 @@ beforeAll(async () => {
 beforeEach(async () => {
   [accepted, streams, clients] = [[], [], []];
   server = createQuicTransport(
-    { ...(await getNodeOptions(cluster, 1)), maxIncomingStreams: 4, maxHandshakeBytes: 8_192 },
+    { ...(await getNodeOptions(cluster, 1)), maxIncomingStreams: 4 },
     { logger },
   );
   listener = await server.listen({
@@ -185,14 +185,14 @@ describe("an authenticated peer that violates the protocol", () => {
     expect(accepted).toEqual([]);
   });
 
-  it("cannot exceed maxHandshakeBytes before it is authenticated", async () => {
+  it("cannot send over 64 KiB before it is authenticated", async () => {
     const sockets = {
       open: async (options: UdpSocketOptions): Promise<UdpSocket> => {
         const socket = await nodeUdpSockets.open(options);
         const send = (buffer: Uint8Array, length: number, host: string, port: number) => {
           const copy = buffer.slice(0, length);
           socket.send(buffer, length, host, port);
-          for (let again = 0; again < 12; again += 1) {
+          for (let again = 0; again < 60; again += 1) {
             const next = socket.acquire();
             next?.set(copy);
             if (next !== null) socket.send(next, length, host, port);

@@ -74,7 +74,6 @@ export class RawClient {
       udpPayloadBytes: 1_350,
       streamWindowBytes: 65_536,
       connectionWindowBytes: 1_048_576,
-      congestionControl: "cubic",
       keyLogFile: null,
     });
     const engine = context.connect("node.octopii.internal", randomBytes(16));

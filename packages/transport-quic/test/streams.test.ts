@@ -41,7 +41,7 @@ testStreams(
   { sendBufferBytes: small.sendBufferBytes, windowBytes: small.streamWindowBytes, share },
 );
 
-const other = { congestionControl: "reno", udpPayloadBytes: 16_383 } as const;
+const other = { udpPayloadBytes: 16_383 } as const;
 
 testStreams(
   "QUIC with large datagrams over IPv6",

@@ -1,6 +1,6 @@
-import { integer } from "@octopii/common";
+import { getDefaults, integer, type OptionTable } from "@octopii/common";
 import type { TlsTransportOptions } from "@octopii/interfaces";
-import { resolveTransportOptions, sharedDefaults } from "@octopii/transport-common";
+import { resolveTransportOptions, type SharedConfig, sharedTable } from "@octopii/transport-common";
 
 /** Options of {@link createTcpTransport}. */
 export interface TcpTransportOptions extends TlsTransportOptions {
@@ -13,28 +13,23 @@ export interface TcpTransportOptions extends TlsTransportOptions {
 }
 
 /** {@link TcpTransportOptions} with the defaults applied. */
-export type TcpTransportConfig = Required<Omit<TcpTransportOptions, "insecureKeyLogFile">> & {
-  readonly insecureKeyLogFile: string | null;
-};
+export type TcpTransportConfig = SharedConfig & { readonly maxFrameBytes: number };
 
-const kibibyte = 1024;
-const mebibyte = 1024 * kibibyte;
-
-/** The default value of every option that has one. */
-export const tcpTransportDefaults: Omit<TcpTransportConfig, "credentials" | "identify"> = {
-  ...sharedDefaults,
+const table: OptionTable<TcpTransportConfig> = {
+  ...sharedTable,
   // Four TLS records. The header overhead is negligible, and at 100 MB/s another stream waits less
   // than a millisecond.
-  maxFrameBytes: 64 * kibibyte,
+  maxFrameBytes: [64 * 1024, integer(1024, 1024 * 1024)],
 };
+
+/** The default value of every option that has one. */
+export const tcpTransportDefaults: Omit<TcpTransportConfig, "credentials" | "identify"> =
+  getDefaults(table);
 
 /**
  * Applies the defaults and validates the options.
  * @throws RangeError that lists every invalid option.
  */
 export function resolveTcpTransportOptions(options: TcpTransportOptions): TcpTransportConfig {
-  return resolveTransportOptions<TcpTransportConfig>("TCP", options, tcpTransportDefaults, {
-    connectionWindowBytes: integer(32 * kibibyte, 512 * mebibyte),
-    maxFrameBytes: integer(kibibyte, mebibyte),
-  });
+  return resolveTransportOptions("TCP", table, options);
 }

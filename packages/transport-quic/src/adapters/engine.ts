@@ -211,7 +211,7 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
   config.setInitialMaxStreamsBidi(maxEngineStreams);
   config.setInitialMaxStreamsUni(maxEngineStreams);
   config.setDisableActiveMigration(true);
-  config.setCcAlgorithmName(settings.congestionControl);
+  config.setCcAlgorithmName("cubic");
   // The binding does not expose pacing times, so packets are not actually paced. But with pacing
   // disabled, quiche 0.18 backdates packets by several round trips once loss has shrunk the window.
   // The measured round-trip time then grows without bound, and each loss costs seconds.

@@ -25,6 +25,11 @@ import { resetFillerBytes, StatelessResets } from "../wire/stateless-reset.js";
 import { ClosedConnections } from "./closed-connections.js";
 import { type ConnectionHost, QuicConnection } from "./quic-connection.js";
 
+/** A client needs one round trip (RFC 9000 §8.1.2). Allows for a slow path and a lost packet. */
+const retryTokenLifetimeMs = 10_000;
+/** One burst from a fast sender. Linux grants 208 KiB unless net.core.rmem_max is raised. */
+const systemBufferBytes = 4 * 1024 * 1024;
+
 /** What an endpoint needs from its transport. */
 export interface EndpointHost {
   readonly context: TransportContext<QuicTransportConfig>;
@@ -78,7 +83,7 @@ export class Endpoint implements ConnectionHost {
     this.context = host.context;
     this.family = family;
     this.rejections = new RejectionLog(clock, logger);
-    this.#tokens = new RetryTokens(random.bytes(32), config.retryTokenLifetimeMs);
+    this.#tokens = new RetryTokens(random.bytes(32), retryTokenLifetimeMs);
     this.#resets = new StatelessResets(
       () => host.getPrivateKey(),
       () => this.address,
@@ -93,7 +98,7 @@ export class Endpoint implements ConnectionHost {
       port,
       family: this.family,
       datagramBytes: this.context.config.udpPayloadBytes,
-      systemBufferBytes: this.context.config.systemBufferBytes,
+      systemBufferBytes,
       onDatagram: (datagram, remoteHost, remotePort) =>
         this.#receive(datagram, remoteHost, remotePort),
     });

@@ -14,6 +14,9 @@ import { ConnectionStreams, type QuicStreamsHost } from "./connection-streams.js
 import { ConnectionTimers } from "./connection-timers.js";
 import { PacketSender } from "./packet-sender.js";
 
+/** Fits a handshake with a certificate chain of a few KiB, retransmitted several times. */
+const maxHandshakeBytes = 64 * 1024;
+
 /** What a connection needs from its endpoint. */
 export interface ConnectionHost extends ConnectionOwner<QuicTransportConfig> {
   readonly socket: UdpSocket;
@@ -137,8 +140,10 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
     if (this.state === "closed" || (this.isClosing && this.#engineClose !== "blocked")) return;
     if (this.state === "handshake" && this.accepted) {
       this.#handshakeBytes += datagram.length;
-      if (this.#handshakeBytes > this.context.config.maxHandshakeBytes) {
-        this.failProtocol("the peer sent more than maxHandshakeBytes before authenticating");
+      if (this.#handshakeBytes > maxHandshakeBytes) {
+        this.failProtocol(
+          `the peer sent more than ${maxHandshakeBytes} bytes before authenticating`,
+        );
         return;
       }
     }

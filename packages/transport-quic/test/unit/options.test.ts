@@ -26,9 +26,8 @@ describe("options", () => {
       identify: null,
       idleTimeoutMs: 1,
       udpPayloadBytes: 20_000,
-      maxSendBufferBytes: 2_048,
+      sendBufferBytes: 2 ** 30,
       streamWindowBytes: 128 * 1024 * 1024,
-      congestionControl: "none",
       serverName: "",
       insecureKeyLogFile: "",
     } as unknown as QuicTransportOptions;
@@ -38,9 +37,8 @@ describe("options", () => {
       "identify",
       "idleTimeoutMs",
       "udpPayloadBytes",
-      "maxSendBufferBytes",
+      "sendBufferBytes",
       "connectionWindowBytes",
-      "congestionControl",
       "serverName",
       "insecureKeyLogFile",
     ]) {

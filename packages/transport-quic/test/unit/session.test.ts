@@ -86,7 +86,6 @@ describe("ReceiveBuffer", () => {
 
 const host: QuicStreamHost = {
   sendBufferBytes: 100,
-  maxSendBufferBytes: 1_000,
   markSendable: () => undefined,
   queueAbort: () => undefined,
   receive: () => null,
