@@ -21,9 +21,10 @@ import { CertificatesError } from "./errors.js";
 import { formatSubject, nodeServerName } from "./names.js";
 import {
   type AuthorityOptions,
+  authorityValidityDays,
   type ClientCertificateOptions,
-  certificateDefaults,
   checkValues,
+  leafValidityDays,
   type NodeCertificateOptions,
 } from "./options.js";
 
@@ -85,7 +86,7 @@ export async function createAuthority(
   checkArgument("createAuthority()", "options", options, anObject);
   checkOptions("createAuthority()", options, authorityKeys);
   checkDependencies("createAuthority()", dependencies);
-  const { cluster, validityDays = certificateDefaults.authorityValidityDays } = options;
+  const { cluster, validityDays = authorityValidityDays } = options;
   checkValues("authority", { cluster, validityDays });
   return issueSelfSigned({
     commonName: `${cluster} authority`.slice(0, 64),
@@ -114,7 +115,7 @@ export async function issueNodeCertificate(
   checkArgument("issueNodeCertificate()", "options", options, anObject);
   checkOptions("issueNodeCertificate()", options, nodeKeys);
   checkDependencies("issueNodeCertificate()", dependencies);
-  const { cluster, nodeId, name, validityDays = certificateDefaults.nodeValidityDays } = options;
+  const { cluster, nodeId, name, validityDays = leafValidityDays } = options;
   checkValues("node certificate", { cluster, nodeId, name, validityDays });
   const period = checkAuthority(
     authority,
@@ -152,12 +153,7 @@ export async function issueClientCertificate(
   checkArgument("issueClientCertificate()", "options", options, anObject);
   checkOptions("issueClientCertificate()", options, clientKeys);
   checkDependencies("issueClientCertificate()", dependencies);
-  const {
-    cluster,
-    name,
-    role = "read-write",
-    validityDays = certificateDefaults.clientValidityDays,
-  } = options;
+  const { cluster, name, role = "read-write", validityDays = leafValidityDays } = options;
   checkValues("client certificate", { cluster, name, role, validityDays });
   const period = checkAuthority(
     authority,

@@ -37,21 +37,10 @@ export interface ClientCertificateOptions {
   readonly validityDays?: number;
 }
 
-/** The default values of the options. */
-export const certificateDefaults: {
-  readonly authorityValidityDays: number;
-  readonly nodeValidityDays: number;
-  readonly clientValidityDays: number;
-  readonly warnBeforeDays: number;
-} = {
-  /** Long, because replacing an authority requires reconfiguring every node. */
-  authorityValidityDays: 3_650,
-  /** Limits how long a leaked key is usable. */
-  nodeValidityDays: 365,
-  clientValidityDays: 365,
-  /** Long enough for a weekly check to notice. */
-  warnBeforeDays: 30,
-};
+/** Long, because replacing an authority requires reconfiguring every node. */
+export const authorityValidityDays = 3_650;
+/** The default for nodes and clients. It limits how long a leaked key is usable. */
+export const leafValidityDays = 365;
 
 const maxValidityDays = 36_500;
 

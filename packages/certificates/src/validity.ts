@@ -1,8 +1,7 @@
-import { aClock, between, checkArgument, checkOptions, rule } from "@octopii/common";
+import { aClock, checkArgument, checkOptions, rule } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { type CertificateInfo, readCertificate } from "./certificate-info.js";
-import { certificateDefaults } from "./options.js";
 
 const aCertificate = rule(
   "PEM text, DER bytes or the result of readCertificate()",
@@ -23,16 +22,16 @@ export interface ValidityReport {
 
 /** Options of {@link checkValidity}. */
 export interface ValidityOptions {
-  /** How many days before expiry the state becomes `expiring`. Default: 30. */
-  readonly warnBeforeDays?: number;
   /** Default: the system's clock. */
   readonly clock?: Clock;
 }
 
 const dayMs = 24 * 60 * 60 * 1000;
+/** Long enough for a weekly check to notice. */
+const warnBeforeDays = 30;
 
 /**
- * Reports whether a certificate is currently valid and whether it expires soon.
+ * Reports whether a certificate is currently valid and whether it expires within 30 days.
  *
  * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if `certificate` cannot be parsed.
  */
@@ -41,11 +40,8 @@ export function checkValidity(
   options: ValidityOptions = {},
 ): ValidityReport {
   checkArgument("checkValidity()", "certificate", certificate, aCertificate);
-  checkOptions("checkValidity()", options, {
-    warnBeforeDays: between(0, Number.POSITIVE_INFINITY),
-    clock: aClock,
-  });
-  const { warnBeforeDays = certificateDefaults.warnBeforeDays, clock = systemClock } = options;
+  checkOptions("checkValidity()", options, { clock: aClock });
+  const { clock = systemClock } = options;
   const info =
     typeof certificate === "string" || certificate instanceof Uint8Array
       ? readCertificate(certificate)

@@ -14,7 +14,7 @@ import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { closeRules } from "./close-rules.js";
 import { RuntimeError } from "./errors.js";
 import type { RuntimeConfig } from "./options.js";
-import { errorPolicies } from "./options.js";
+import { closeDeadlineMs, errorPolicies } from "./options.js";
 import type { RuntimeEvent } from "./runtime-events.js";
 import {
   FunctionTask,
@@ -143,7 +143,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   close(options: RuntimeCloseOptions = {}): Promise<CloseSummary> {
     const invalid = validateOptions("close()", options, closeRules);
     if (invalid !== null) return Promise.reject(invalid);
-    this.#closing ??= this.#close(options.deadlineMs ?? this.#host.config.closeDeadlineMs);
+    this.#closing ??= this.#close(options.deadlineMs ?? closeDeadlineMs);
     return this.#closing;
   }
 

@@ -1,11 +1,4 @@
-import {
-  integer,
-  maxTimerMs,
-  OptionValidator,
-  oneOf,
-  type Rules,
-  withDefaults,
-} from "@octopii/common";
+import { integer, type OptionTable, oneOf, resolveOptions } from "@octopii/common";
 import { RuntimeError } from "./errors.js";
 import type { ErrorPolicy } from "./task.js";
 
@@ -19,38 +12,26 @@ export interface RuntimeOptions {
   readonly maxTasks?: number;
   /** The error policy of tasks that do not set their own. Default: `report`. */
   readonly onError?: ErrorPolicy;
-  /** The time limit of `close`. Default: 5,000. */
-  readonly closeDeadlineMs?: number;
 }
 
 /** {@link RuntimeOptions} with every default filled in and every value checked. */
 export type RuntimeConfig = Readonly<Required<RuntimeOptions>>;
 
-/** The defaults of {@link RuntimeOptions}. */
-const runtimeDefaults: RuntimeConfig = Object.freeze({
-  /** The size of the Node.js thread pool. Idle threads exit. */
-  workers: 4,
-  /** A few hundred per worker: enough for a burst, without queueing calls past their deadlines. */
-  maxQueuedRuns: 1_024,
-  /**
-   * Enough for one per connection on a busy server, and stops a runaway loop before memory runs
-   * out.
-   */
-  maxTasks: 65_536,
-  /** One failed task does not stop the others. */
-  onError: "report",
-  /** Half of the 10 s that most supervisors allow between SIGTERM and SIGKILL. */
-  closeDeadlineMs: 5_000,
-});
+/** The default time limit of `close`: half of what most supervisors allow before SIGKILL. */
+export const closeDeadlineMs = 5_000;
 
 export const errorPolicies: readonly ErrorPolicy[] = ["report", "ignore", "close-runtime"];
 
-const rules: Rules<RuntimeConfig> = {
-  workers: integer(0, 1_024),
-  maxQueuedRuns: integer(0, 1_048_576),
-  maxTasks: integer(1, 16_777_216),
-  closeDeadlineMs: integer(0, maxTimerMs),
-  onError: oneOf(...errorPolicies),
+const table: OptionTable<RuntimeConfig> = {
+  // The size of the Node.js thread pool. Idle threads exit.
+  workers: [4, integer(0, 1_024)],
+  // A few hundred per worker: enough for a burst, without queueing calls past their deadlines.
+  maxQueuedRuns: [1_024, integer(0, 1_048_576)],
+  // Enough for one per connection on a busy server, and stops a runaway loop before memory runs
+  // out.
+  maxTasks: [65_536, integer(1, 16_777_216)],
+  // One failed task does not stop the others.
+  onError: ["report", oneOf(...errorPolicies)],
 };
 
 /**
@@ -58,14 +39,10 @@ const rules: Rules<RuntimeConfig> = {
  * @throws {RuntimeError} `OPTIONS_INVALID`, listing every invalid option.
  */
 export function resolveRuntimeOptions(options: RuntimeOptions = {}): RuntimeConfig {
-  const config = withDefaults(runtimeDefaults, options);
-  new OptionValidator()
-    .rejectUnknown(options, config)
-    .check(config, rules)
-    .throwIfInvalid(
-      "runtime",
-      (message, details) =>
-        new RuntimeError("OCTOPII_RUNTIME_OPTIONS_INVALID", message, { details }),
-    );
-  return Object.freeze(config);
+  return resolveOptions(
+    "runtime",
+    table,
+    options,
+    (message, details) => new RuntimeError("OCTOPII_RUNTIME_OPTIONS_INVALID", message, { details }),
+  );
 }

@@ -13,7 +13,12 @@ import { systemClock, systemScheduler } from "@octopii/system";
 import { closeRules } from "./close-rules.js";
 import { DefaultTaskGroup, type GroupHost } from "./default-task-group.js";
 import { RuntimeError } from "./errors.js";
-import { type RuntimeConfig, type RuntimeOptions, resolveRuntimeOptions } from "./options.js";
+import {
+  closeDeadlineMs,
+  type RuntimeConfig,
+  type RuntimeOptions,
+  resolveRuntimeOptions,
+} from "./options.js";
 import { createPiscinaPool } from "./piscina-pool.js";
 import type { RuntimeEvent } from "./runtime-events.js";
 import type { Task, TaskContext, TaskOptions } from "./task.js";
@@ -96,7 +101,6 @@ class GroupedRuntime implements Runtime {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly closed: Promise<CloseSummary>;
-  readonly #config: RuntimeConfig;
   readonly #host: GroupHost;
   readonly #runs: WorkerRuns;
   /** The group of the tasks spawned directly on the runtime. */
@@ -109,7 +113,6 @@ class GroupedRuntime implements Runtime {
   constructor(config: RuntimeConfig, dependencies: RuntimeDependencies) {
     const { clock = systemClock, scheduler = systemScheduler, onEvent = null } = dependencies;
     const logger = adaptLogger(dependencies.logger ?? noopLogger);
-    this.#config = config;
     this.#onEvent = onEvent;
     this.#runs = new WorkerRuns(
       config,
@@ -189,9 +192,7 @@ class GroupedRuntime implements Runtime {
     if (this.#state === "open") {
       this.#state = "closing";
       this.#emit({ type: "closing", cause });
-      void this.#close(options.deadlineMs ?? this.#config.closeDeadlineMs).then(
-        this.#resolveClosed,
-      );
+      void this.#close(options.deadlineMs ?? closeDeadlineMs).then(this.#resolveClosed);
     }
     return this.closed;
   }

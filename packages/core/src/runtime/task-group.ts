@@ -7,8 +7,7 @@ import type { WorkerTask } from "./worker-task.js";
 export interface RuntimeCloseOptions {
   /**
    * The time limit. Tasks get half of it to finish and are then cancelled. Any still running at the
-   * end are abandoned. With 0, they are cancelled and abandoned immediately. Default: the runtime's
-   * `closeDeadlineMs`.
+   * end are abandoned. With 0, they are cancelled and abandoned immediately. Default: 5,000.
    */
   readonly deadlineMs?: number;
 }
