@@ -33,7 +33,7 @@ describe("options and errors", () => {
     ).toMatchObject({ code: "OCTOPII_INVALID_ARGUMENT" });
     let received: unknown = null;
     harness.receiver.onOffer = async (offer) => {
-      received = await captureError(offer.toMemory({ maxBytes: -1 }));
+      received = await captureError((async () => offer.toMemory({ maxBytes: -1 }))());
     };
     expect(
       await captureError(
