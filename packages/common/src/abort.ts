@@ -1,3 +1,5 @@
+import type { Scheduler } from "@octopii/interfaces";
+
 /** An operation that an `AbortSignal` can cancel. */
 export interface AbortListener {
   onAbort(reason: unknown): void;
@@ -49,4 +51,30 @@ export function onAbort(
   const listener = { onAbort: callback };
   addAbortListener(signal, listener);
   return () => removeAbortListener(signal, listener);
+}
+
+/**
+ * Settles like `work`, or rejects with the signal's reason if it aborts first. Does not cancel
+ * `work`.
+ */
+export function orAborted<Value>(work: Promise<Value>, signal: AbortSignal): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    // Always attach a handler, because `work` may reject after the abort.
+    work.then(resolve, reject).finally(onAbort(signal, reject));
+    if (signal.aborted) reject(signal.reason);
+  });
+}
+
+/** Resolves after `delayMs`, or as soon as `signal` aborts. Never rejects. */
+export function sleep(scheduler: Scheduler, delayMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted) return resolve();
+    const wake = (): void => {
+      timer.cancel();
+      stopListening();
+      resolve();
+    };
+    const timer = scheduler.setTimer(delayMs, wake);
+    const stopListening = onAbort(signal, wake);
+  });
 }

@@ -1,4 +1,4 @@
-export { addAbortListener, onAbort, removeAbortListener } from "./abort.js";
+export { addAbortListener, onAbort, orAborted, removeAbortListener, sleep } from "./abort.js";
 export {
   formatAddress,
   type HostPort,
@@ -37,12 +37,14 @@ export {
   getMessageWithCause,
 } from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
+export { HappyEyeballs } from "./happy-eyeballs.js";
 export { adaptLogger, createDefaultLogger, formatLogLine, noopLogger } from "./logger.js";
 export { mergeOptions } from "./merge-options.js";
 export {
   anObject,
   between,
   boolean,
+  defaultMaxEntryBytes,
   formatValue,
   getDefaults,
   integer,

@@ -21,6 +21,9 @@ export type OptionTable<Config> = {
 /** The longest delay of a Node.js timer. A longer one fires immediately. */
 export const maxTimerMs: number = 2 ** 31 - 1;
 
+/** The default size limit of a log entry. Nodes and their clients must agree on it. */
+export const defaultMaxEntryBytes: number = 16 * 1024 * 1024;
+
 /** Shorter than any PEM private key. */
 const maxShownChars = 100;
 

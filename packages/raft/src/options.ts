@@ -1,4 +1,11 @@
-import { between, boolean, integer, type OptionTable, OptionValidator } from "@octopii/common";
+import {
+  between,
+  boolean,
+  defaultMaxEntryBytes,
+  integer,
+  type OptionTable,
+  OptionValidator,
+} from "@octopii/common";
 
 /**
  * The protocol's options. Durations are in ticks, whose length the driver chooses. See
@@ -125,7 +132,7 @@ export const raftTable: OptionTable<Required<RaftOptions>> = {
   maxEagerAppends: [4, integer(1)],
   maxInflightBytes: [16 * mebibyte, integer(1)],
   maxUncommittedBytes: [64 * mebibyte, integer(1)],
-  maxEntryBytes: [16 * mebibyte, integer(1)],
+  maxEntryBytes: [defaultMaxEntryBytes, integer(1)],
   // One follower's in-flight window. A follower that lags further is served from storage.
   maxCacheBytes: [16 * mebibyte, integer(1)],
   maxApplyBytes: [4 * mebibyte, integer(1)],

@@ -1,4 +1,4 @@
-import { TransportError } from "@octopii/common";
+import { HappyEyeballs, TransportError } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -9,9 +9,6 @@ import type {
 import type { BaseConnection } from "./base-connection.js";
 import { closes, transportCodes } from "./close.js";
 import type { TransportContext } from "./context.js";
-
-/** How long to wait for a connection before also trying a host's next address (RFC 8305 §5). */
-const connectionAttemptDelayMs = 250;
 
 /**
  * One call of `connect()`. It settles when a connection opens or fails, the timeout expires, the
@@ -32,10 +29,7 @@ export class Dial<C extends BaseConnection> {
   /** One connection for each IP address tried. */
   readonly #attempts: C[] = [];
   #remotes: readonly ResolvedHost[] = [];
-  #started = 0;
-  #failed = 0;
-  #start: (remote: ResolvedHost) => Promise<void> = () => Promise.resolve();
-  #attemptTimer: Timer | null = null;
+  #race: HappyEyeballs<ResolvedHost> | null = null;
 
   constructor(
     context: TransportContext,
@@ -61,8 +55,11 @@ export class Dial<C extends BaseConnection> {
    */
   tryEach(remotes: readonly ResolvedHost[], start: (remote: ResolvedHost) => Promise<void>): void {
     this.#remotes = remotes;
-    this.#start = start;
-    this.#startNext();
+    if (this.isSettled) return;
+    this.#race = new HappyEyeballs(remotes, this.#context.scheduler, (remote) => {
+      start(remote).catch((error: unknown) => this.#onAttemptFailed(error));
+    });
+    this.#race.startNext();
   }
 
   addAttempt(connection: C): void {
@@ -90,22 +87,8 @@ export class Dial<C extends BaseConnection> {
     this.#reject(error);
   }
 
-  #startNext(): void {
-    this.#attemptTimer?.cancel();
-    const remote = this.#remotes[this.#started];
-    if (this.isSettled || remote === undefined) return;
-    this.#started += 1;
-    if (this.#started < this.#remotes.length)
-      this.#attemptTimer = this.#context.scheduler.setTimer(connectionAttemptDelayMs, () =>
-        this.#startNext(),
-      );
-    this.#start(remote).catch((error: unknown) => this.#onAttemptFailed(error));
-  }
-
   #onAttemptFailed(error: unknown): void {
-    this.#failed += 1;
-    if (this.#failed === this.#remotes.length) this.fail(error);
-    else this.#startNext();
+    if (this.#race?.fail()) this.fail(error);
   }
 
   #onTimeout(timeoutMs: number): void {
@@ -133,7 +116,7 @@ export class Dial<C extends BaseConnection> {
   #settle(winner: C | null): void {
     this.isSettled = true;
     this.#timer.cancel();
-    this.#attemptTimer?.cancel();
+    this.#race?.stop();
     this.#signal?.removeEventListener("abort", this.#onAbort);
     this.#onSettled();
     for (const attempt of this.#attempts)

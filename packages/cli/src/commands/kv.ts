@@ -1,4 +1,5 @@
 import { createReadStream } from "node:fs";
+import { defaultMaxEntryBytes } from "@octopii/common";
 import type { Comparison } from "@octopii/coordination";
 import { isStoreRejection } from "@octopii/store";
 import type { Command } from "commander";
@@ -39,9 +40,6 @@ Exit codes: 0 success; 1 key not found, condition not met, no quorum, or unknown
 outcome; 2 invalid input.`;
 
 const maxPageKeys = 1_000;
-
-/** The default entry size limit of nodes and clients. */
-const maxValueBytes = 16 * 1024 * 1024;
 
 export function addKvCommand(program: Command, { io }: CommandContext): void {
   const kv = addClusterOptions(program.command("kv"), defaultTimeoutMs)
@@ -247,15 +245,15 @@ async function readInput(file: string, { stdin }: Io): Promise<Uint8Array> {
     for await (const chunk of file === "-" ? stdin : createReadStream(file)) {
       chunks.push(chunk as Uint8Array);
       size += (chunk as Uint8Array).length;
-      if (size > maxValueBytes) break;
+      if (size > defaultMaxEntryBytes) break;
     }
   } catch (error) {
     const message = `${describeFileError(error, file)}. Pass a readable file to --file.`;
     throw new CliError("OCTOPII_CLI_USAGE", message, { cause: error });
   }
-  if (size <= maxValueBytes) return Buffer.concat(chunks);
+  if (size <= defaultMaxEntryBytes) return Buffer.concat(chunks);
   throw new CliError(
     "OCTOPII_CLI_USAGE",
-    `The value exceeds the limit of ${maxValueBytes} bytes. Split it across several keys.`,
+    `The value exceeds the limit of ${defaultMaxEntryBytes} bytes. Split it across several keys.`,
   );
 }

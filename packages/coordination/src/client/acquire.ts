@@ -1,7 +1,7 @@
-import { onAbort } from "@octopii/common";
+import { onAbort, sleep } from "@octopii/common";
 import { CoordinationError, isCoordinationError } from "../errors.js";
 import type { ClaimKey, Value } from "../module/types.js";
-import { followClaim, type Host, isLeaseNotFound, linkSignals, retry, sleep } from "./host.js";
+import { followClaim, type Host, isLeaseNotFound, linkSignals, retry } from "./host.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 
 interface Request {

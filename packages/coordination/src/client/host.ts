@@ -1,4 +1,4 @@
-import { getErrorCode, onAbort } from "@octopii/common";
+import { getErrorCode, onAbort, sleep } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isRetryable, isStoreError, type ModuleDefinition, type Store } from "@octopii/store";
 import type { Claim, CoordinationTypes } from "../module/types.js";
@@ -27,20 +27,6 @@ export const isTransient = (error: unknown): boolean =>
 
 export const isLeaseNotFound = (error: unknown): boolean =>
   getErrorCode(error) === "LEASE_NOT_FOUND";
-
-/** Resolves after `delayMs`, or as soon as `signal` aborts. */
-export function sleep(scheduler: Scheduler, delayMs: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal?.aborted) return resolve();
-    const finish = (): void => {
-      timer.cancel();
-      removeListener();
-      resolve();
-    };
-    const timer = scheduler.setTimer(delayMs, finish);
-    const removeListener = onAbort(signal, finish);
-  });
-}
 
 /** Repeats an idempotent call until it succeeds, fails permanently, or `signal` aborts. */
 export async function retry<T>(

@@ -1,8 +1,8 @@
-import { describeCause, onAbort } from "@octopii/common";
+import { describeCause, onAbort, sleep } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { CallOptions } from "@octopii/store";
 import { CoordinationError } from "../errors.js";
-import { type Host, isLeaseNotFound, isTransient, retryDelayMs, sleep } from "./host.js";
+import { type Host, isLeaseNotFound, isTransient, retryDelayMs } from "./host.js";
 
 const reasons = {
   released: "it was released",

@@ -6,6 +6,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  defaultMaxEntryBytes,
   integer,
   type Rules,
   withMethods,
@@ -137,7 +138,6 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions, Cha
 
 const defaultRequestTimeoutMs = 10_000;
 const defaultConnectTimeoutMs = 2_000;
-const defaultMaxEntryBytes = 16 * 1024 * 1024;
 
 /** Short compared with an election, so that a call proceeds soon after one. */
 const maxBackoffMs = 100;

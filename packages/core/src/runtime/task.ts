@@ -1,3 +1,4 @@
+import { orAborted, sleep } from "@octopii/common";
 import type { Outcome, Scheduler } from "@octopii/interfaces";
 import { RuntimeError } from "./errors.js";
 
@@ -128,7 +129,10 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     const context = {
       name: this.name,
       signal,
-      sleep: (delayMs: number) => sleep(this.#scheduler, delayMs, signal),
+      sleep: async (delayMs: number) => {
+        await sleep(this.#scheduler, delayMs, signal);
+        signal.throwIfAborted();
+      },
     };
     // The async wrapper turns a synchronous throw into a rejection.
     (async () => run(context))().then(
@@ -139,15 +143,7 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
 
   join(options: { readonly signal?: AbortSignal } = {}): Promise<Value> {
     const { signal } = options;
-    if (signal === undefined) return this.#settled;
-    if (signal.aborted) return Promise.reject(signal.reason);
-    return new Promise((resolve, reject) => {
-      const onAbort = (): void => reject(signal.reason);
-      signal.addEventListener("abort", onAbort, { once: true });
-      this.#settled
-        .then(resolve, reject)
-        .finally(() => signal.removeEventListener("abort", onAbort));
-    });
+    return signal === undefined ? this.#settled : orAborted(this.#settled, signal);
   }
 
   cancel(reason?: unknown): void {
@@ -197,19 +193,4 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     this.#status = status;
     this.#outerSignal?.removeEventListener("abort", this.#onOuterAbort);
   }
-}
-
-function sleep(scheduler: Scheduler, delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal.aborted) return reject(signal.reason);
-    const onAbort = (): void => {
-      timer.cancel();
-      reject(signal.reason);
-    };
-    const timer = scheduler.setTimer(delayMs, () => {
-      signal.removeEventListener("abort", onAbort);
-      resolve();
-    });
-    signal.addEventListener("abort", onAbort, { once: true });
-  });
 }

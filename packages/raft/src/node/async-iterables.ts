@@ -1,18 +1,5 @@
+import { orAborted } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-
-/**
- * Settles like `work`, or rejects with the signal's reason if it is aborted first. Does not cancel
- * `work`.
- */
-export function orAborted<Value>(work: Promise<Value>, signal: AbortSignal): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const aborted = (): void => reject(signal.reason);
-    // Always attach a handler, because `work` may reject after the abort.
-    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", aborted));
-    if (signal.aborted) aborted();
-    else signal.addEventListener("abort", aborted, { once: true });
-  });
-}
 
 /** Yields the chunks of `source`. Throws the signal's reason on abort, even while waiting. */
 export async function* untilAborted(

@@ -1,3 +1,4 @@
+import { orAborted } from "@octopii/common";
 import {
   applyConfigurationChange,
   type Configuration,
@@ -18,7 +19,7 @@ import {
   type SnapshotMetadata,
   type TermRun,
 } from "../types.js";
-import { orAborted, untilAborted } from "./async-iterables.js";
+import { untilAborted } from "./async-iterables.js";
 import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-dependencies.js";
 
 /** A node's initial state, loaded from storage. */

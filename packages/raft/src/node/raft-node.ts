@@ -1,4 +1,4 @@
-import { boolean, checkArgument, maxTimerMs, settlesWithin } from "@octopii/common";
+import { boolean, checkArgument, maxTimerMs, orAborted, settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import {
   type Configuration,
@@ -9,7 +9,6 @@ import { isNodeId } from "../configuration/validate.js";
 import type { ChangeRequest, RaftStatus } from "../core/input-output.js";
 import { RaftError } from "../errors.js";
 import type { Index, SnapshotMetadata } from "../types.js";
-import { orAborted } from "./async-iterables.js";
 import {
   busy,
   entryTooLarge,

@@ -1,7 +1,5 @@
-import type { Scheduler, Timer } from "@octopii/interfaces";
-
-/** How long to wait for one attempt before also starting the next (RFC 8305 §8). */
-const connectionAttemptDelayMs = 250;
+import { HappyEyeballs } from "@octopii/common";
+import type { Scheduler } from "@octopii/interfaces";
 
 /** The result of {@link happyEyeballs}. */
 export interface Race<Value> {
@@ -12,9 +10,7 @@ export interface Race<Value> {
 }
 
 /**
- * Starts the attempts one after another until one succeeds (RFC 8305 §5). The next one starts after
- * a delay, or as soon as the previous one fails. Pending attempts are not cancelled; the caller
- * owns their results.
+ * Runs {@link HappyEyeballs} until an attempt succeeds, all have failed or the timeout expires.
  * @returns A function that stops the race without calling `onDone`.
  */
 export function happyEyeballs<Value>(
@@ -24,13 +20,23 @@ export function happyEyeballs<Value>(
   onDone: (race: Race<Value>) => void,
 ): () => void {
   const failures: unknown[] = [];
-  let failed = 0;
   let isStopped = false;
-  let delay: Timer | null = null;
   const deadline = scheduler.setTimer(timeoutMs, () => finish(null));
+  const attempts: HappyEyeballs<() => Promise<Value>> = new HappyEyeballs(
+    starts,
+    scheduler,
+    (start, index) => {
+      failures.push(undefined);
+      start().then(finish, (error: unknown) => {
+        if (isStopped) return;
+        failures[index] = error;
+        if (attempts.fail()) finish(null);
+      });
+    },
+  );
   const stop = (): void => {
     isStopped = true;
-    delay?.cancel();
+    attempts.stop();
     deadline.cancel();
   };
   const finish = (winner: Value | null): void => {
@@ -38,20 +44,6 @@ export function happyEyeballs<Value>(
     stop();
     onDone({ winner, failures });
   };
-  const startNext = (): void => {
-    delay?.cancel();
-    const position = failures.length;
-    const start = starts[position];
-    if (start === undefined) return;
-    failures.push(undefined);
-    start().then(finish, (error: unknown) => {
-      if (isStopped) return;
-      failures[position] = error;
-      if (++failed === starts.length) finish(null);
-      else if (position === failures.length - 1) startNext();
-    });
-    delay = scheduler.setTimer(connectionAttemptDelayMs, startNext);
-  };
-  startNext();
+  attempts.startNext();
   return stop;
 }

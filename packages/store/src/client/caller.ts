@@ -2,6 +2,7 @@ import {
   aSignal,
   between,
   checkOptions,
+  defaultMaxEntryBytes,
   maxTimerMs,
   oneOf,
   type Rules,
@@ -30,7 +31,6 @@ export interface CallerOptions {
 
 /** The defaults of core. */
 export const defaultRequestTimeoutMs = 10_000;
-export const defaultMaxEntryBytes: number = 16 * 1024 * 1024;
 
 const callRules = { timeoutMs: between(0, Number.MAX_SAFE_INTEGER), signal: aSignal };
 const queryRules: Rules<QueryOptions> = {

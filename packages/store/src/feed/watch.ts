@@ -7,6 +7,7 @@ import {
   integer,
   onAbort,
   type Rules,
+  sleep,
   text,
 } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
@@ -15,7 +16,6 @@ import type { Key } from "../definition/table.js";
 import type { Change, WatchOptions } from "../definition/watch.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
 import { decodeValue } from "../encoding/values.js";
-import { sleep } from "../executor/sleep.js";
 import { catchUpTimeoutMs, type FeedRequest } from "./feed.js";
 import type { ChangePage } from "./history.js";
 

@@ -4,6 +4,7 @@ import {
   anObject,
   checkArgument,
   createDefaultLogger,
+  defaultMaxEntryBytes,
   optional,
   rule,
   withMethods,
@@ -12,7 +13,6 @@ import { createNode, type Node } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import { createRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { defaultMaxEntryBytes } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import type { QueryOptions } from "../definition/store.js";
 import { memoryEngine } from "../engine/memory-engine.js";

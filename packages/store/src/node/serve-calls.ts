@@ -1,7 +1,8 @@
+import { defaultMaxEntryBytes } from "@octopii/common";
 import type { Node } from "@octopii/core";
 import type { RpcRouter } from "@octopii/rpc";
 import type { BatcherDependencies } from "../client/batcher.js";
-import { Caller, type CallerOptions, defaultMaxEntryBytes } from "../client/caller.js";
+import { Caller, type CallerOptions } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { createNotLeaderError } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";

@@ -1,6 +1,5 @@
-import { getErrorCode } from "@octopii/common";
+import { getErrorCode, sleep } from "@octopii/common";
 import type { Clock, CodedError, Scheduler } from "@octopii/interfaces";
-import { sleep } from "../executor/sleep.js";
 import type { BatchResponse } from "../requests/batch.js";
 
 /**

@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, sleep } from "@octopii/common";
 import type { Node } from "@octopii/core";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type RpcRouter } from "@octopii/rpc";
@@ -6,7 +6,6 @@ import type { StoreDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Handlers } from "../executor/handlers.js";
-import { sleep } from "../executor/sleep.js";
 import type { Submitter, Transaction } from "../executor/transaction.js";
 import { type CodeReport, chooseLeaders } from "./choose-leaders.js";
 import {

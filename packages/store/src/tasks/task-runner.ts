@@ -1,4 +1,4 @@
-import { getErrorCode, getMessageWithCause, onAbort } from "@octopii/common";
+import { getErrorCode, getMessageWithCause, onAbort, sleep } from "@octopii/common";
 import type { Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { isStoreError, StoreError } from "../definition/errors.js";
@@ -10,7 +10,6 @@ import { decodeValue } from "../encoding/values.js";
 import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
-import { sleep } from "../executor/sleep.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import type { StoreMachine } from "../machine/store-machine.js";
 import { maxRetryDelayMs } from "./options.js";

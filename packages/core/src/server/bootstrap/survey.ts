@@ -1,4 +1,4 @@
-import { formatAddress, getErrorMessage, parseAddress } from "@octopii/common";
+import { formatAddress, getErrorMessage, orAborted, parseAddress } from "@octopii/common";
 import type { PeerIdentity, ResolvedHost } from "@octopii/interfaces";
 import type { Client } from "../../client/client.js";
 import type { NodeStatus } from "../../types/status.js";
@@ -29,10 +29,8 @@ export interface Sighting {
  */
 export async function surveyReplicas(host: DiscoveryHost, name: string): Promise<Sighting[]> {
   const service = parseAddress(name, { minPort: 1 }) ?? { host: name, port: 0 };
-  const records = await untilAborted(
-    host.context.dependencies.resolveHost(service.host),
-    host.signal,
-  );
+  // A lookup cannot be cancelled, and must not delay `close()`.
+  const records = await orAborted(host.context.dependencies.resolveHost(service.host), host.signal);
   return Promise.all(
     records.map(async (record) => {
       const address = formatAddress(record.host, service.port);
@@ -73,13 +71,4 @@ export async function withClient<Result>(
   } finally {
     await client.close();
   }
-}
-
-/** A lookup cannot be cancelled, and must not delay `close()`. */
-function untilAborted<Value>(lookup: Promise<Value>, signal: AbortSignal): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason);
-    signal.addEventListener("abort", onAbort);
-    void lookup.then(resolve, reject).then(() => signal.removeEventListener("abort", onAbort));
-  });
 }

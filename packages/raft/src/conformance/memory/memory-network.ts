@@ -1,8 +1,9 @@
+import { orAborted } from "@octopii/common";
 import type { NodeId, Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import type { PeerNetwork, PeerReceiver } from "../../interfaces.js";
 import type { InstallSnapshot, Message } from "../../messages.js";
-import { orAborted, untilAborted } from "../../node/async-iterables.js";
+import { untilAborted } from "../../node/async-iterables.js";
 import type { GroupId } from "../../types.js";
 
 /** Options of {@link createMemoryNetwork}. */

@@ -1,3 +1,4 @@
+import { orAborted } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
 import type {
   PeerNetwork,
@@ -6,7 +7,6 @@ import type {
   StateMachine,
 } from "../../interfaces.js";
 import type { GroupId, SnapshotMetadata } from "../../types.js";
-import { orAborted } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
 import { Throttle } from "./throttle.js";

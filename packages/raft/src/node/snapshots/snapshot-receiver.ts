@@ -1,9 +1,10 @@
+import { orAborted } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { SnapshotWriter } from "../../interfaces.js";
 import type { Heartbeat, InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { TraceEvent } from "../../trace.js";
 import type { Term } from "../../types.js";
-import { orAborted, untilAborted } from "../async-iterables.js";
+import { untilAborted } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import { PrefixHash } from "./prefix.js";
 import type { SnapshotContext } from "./snapshot-context.js";

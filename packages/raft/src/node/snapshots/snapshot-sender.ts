@@ -1,8 +1,9 @@
+import { orAborted, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { SnapshotReport } from "../../core/input-output.js";
 import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { Index, SnapshotMetadata } from "../../types.js";
-import { orAborted, untilAborted, yieldPeriodically } from "../async-iterables.js";
+import { untilAborted, yieldPeriodically } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import { skipPrefix } from "./prefix.js";
 import type { RetainedLog } from "./retained-log.js";
@@ -146,7 +147,7 @@ export class SnapshotSender {
       );
       const details = { peer: to, index: retry.snapshot.index, failures, retryMs, error };
       this.#context.dependencies.logger?.warn(details, "Failed to send a snapshot; retrying");
-      await this.#sleep(retryMs, cancellation);
+      await sleep(this.#context.dependencies.scheduler, retryMs, cancellation);
       return false;
     }
   }
@@ -264,17 +265,5 @@ export class SnapshotSender {
       this.#reading.delete(reading);
       over();
     }
-  }
-
-  /** Sleeps for `delayMs`, or until aborted. */
-  #sleep(delayMs: number, cancellation: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#context.dependencies.scheduler.setTimer(delayMs, resolve);
-      const over = (): void => {
-        timer.cancel();
-        resolve();
-      };
-      cancellation.addEventListener("abort", over, { once: true });
-    });
   }
 }

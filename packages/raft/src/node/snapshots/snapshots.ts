@@ -1,4 +1,4 @@
-import { describeCause } from "@octopii/common";
+import { describeCause, orAborted } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "../../configuration/index.js";
 import type { SnapshotReport } from "../../core/input-output.js";
@@ -6,7 +6,7 @@ import type { SnapshotWriter } from "../../interfaces.js";
 import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { TraceEvent } from "../../trace.js";
 import { type Entry, entryMemoryBytes, type Index, type SnapshotMetadata } from "../../types.js";
-import { eagerIterator, orAborted, untilAborted } from "../async-iterables.js";
+import { eagerIterator, untilAborted } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
 import { RetainedLog } from "./retained-log.js";
