@@ -25,12 +25,12 @@ export {
 } from "./machines/key-value/key-value-client.js";
 export type { KeyPage } from "./machines/key-value/key-value-codec.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
+export type { MessageTap } from "./network/raft/network-faults.js";
 export {
   createNetworkFaults,
   type LinkFaults,
   type NetworkFaults,
 } from "./network/raft/network-faults.js";
-export type { MessageTap } from "./network/raft/tap-network.js";
 export {
   type CreateTransportOptions,
   createTransport,
@@ -59,20 +59,13 @@ export type { NodeLane, NodeSendOptions } from "./server/rpc/node-lane.js";
 export { UnreadableRecordError } from "./storage/log/entry-record.js";
 export { type LoadObserver, WalrusLogStorage } from "./storage/log/walrus-log-storage.js";
 export type {
-  Alarm,
-  DigestFailedAlarm,
-  LogDivergedAlarm,
-  SpaceAlarm,
-  StateDivergedAlarm,
-} from "./types/alarm.js";
-export type {
   BackupInfo,
   BackupOptions,
   BackupProgress,
   BackupSchedule,
   BackupTarget,
 } from "./types/backup.js";
-export type { CallOptions, Consistency, QueryOptions } from "./types/call-options.js";
+export type { CallOptions, Consistency, QueryOptions, Replicated } from "./types/call-options.js";
 export {
   type CallErrorCode,
   CoreError,
@@ -80,9 +73,16 @@ export {
   type CoreErrorOptions,
   isCoreError,
 } from "./types/errors.js";
-export type { AlarmChanged, NodeEvent, ReplicaHalted } from "./types/events.js";
-export type { Halt } from "./types/halt.js";
-export type { Instrumentation, MetricSample } from "./types/instrumentation.js";
+export type {
+  Alarm,
+  AlarmChanged,
+  DigestFailedAlarm,
+  LogDivergedAlarm,
+  NodeEvent,
+  ReplicaHalted,
+  SpaceAlarm,
+  StateDivergedAlarm,
+} from "./types/events.js";
 export type {
   DiscoveryOptions,
   Member,
@@ -92,8 +92,7 @@ export type {
   TransportOptions,
 } from "./types/node-options.js";
 export type { Authorize, Operation } from "./types/operation.js";
-export type { Replicated } from "./types/replicated.js";
-export type { Restorable } from "./types/state-machine.js";
+export type { Halt, Restorable } from "./types/state-machine.js";
 export {
   type ApplyContext,
   isRejection,
@@ -104,7 +103,9 @@ export {
 export type {
   CommitLatency,
   DiskUsage,
+  Instrumentation,
   MemberStatus,
+  MetricSample,
   NodeRole,
   NodeStatus,
   PeerProgress,

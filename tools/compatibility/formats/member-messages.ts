@@ -7,12 +7,12 @@ import {
 } from "../../../packages/core/src/network/peers/handshake.js";
 import { snapshotProtocol } from "../../../packages/core/src/network/raft/snapshot-transfers.js";
 import { raftProtocol } from "../../../packages/core/src/network/raft/transport-peer-network.js";
-import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
 import {
   revokedCode,
   revokedWhileOpenCode,
   tooManyClientsCode,
-} from "../../../packages/core/src/protocol/close-codes.js";
+} from "../../../packages/core/src/network/transport/close-codes.js";
+import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
 import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
 import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
 import {

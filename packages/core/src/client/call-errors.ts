@@ -1,5 +1,5 @@
 import { type FailedAttempt, type Failure, isRpcError } from "@octopii/rpc";
-import { revokedCode, tooManyClientsCode } from "../protocol/close-codes.js";
+import { revokedCode, tooManyClientsCode } from "../network/transport/close-codes.js";
 import { getErrorKind, isCoreErrorCode, toCallerError } from "../protocol/error-mapping.js";
 import { isOwnMethod, queryMethod, staleQueryMethod } from "../protocol/methods.js";
 import { deadlineError } from "../protocol/retry.js";

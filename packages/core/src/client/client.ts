@@ -38,14 +38,14 @@ import {
 import { maxCallTimeoutMs, validateCallOptions } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
-import { writeBackup } from "../storage/backups/write-backup.js";
-import { isAddress } from "../types/address.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateCommand } from "../types/errors.js";
+import { isAddress } from "../types/node-options.js";
 import type { NodeStatus } from "../types/status.js";
 import { classifyAttempt, createClosedError, isQuery, toClientError } from "./call-errors.js";
 import { LeaderTracker } from "./leader-tracker.js";
+import { writeBackup } from "./write-backup.js";
 
 const optionRules: Rules<ClientOptions> = {
   addresses: anything,

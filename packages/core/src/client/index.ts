@@ -20,14 +20,8 @@ export {
 export type { ClusterAdmin } from "../protocol/cluster-admin.js";
 export { isRetryable, toRpcError } from "../protocol/error-mapping.js";
 export type { Session, SessionCallOptions } from "../protocol/session.js";
-export type {
-  Alarm,
-  DigestFailedAlarm,
-  LogDivergedAlarm,
-  StateDivergedAlarm,
-} from "../types/alarm.js";
 export type { BackupInfo, BackupOptions, BackupProgress, BackupTarget } from "../types/backup.js";
-export type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
+export type { CallOptions, Consistency, QueryOptions, Replicated } from "../types/call-options.js";
 export {
   type CallErrorCode,
   CoreError,
@@ -35,9 +29,14 @@ export {
   type CoreErrorOptions,
   isCoreError,
 } from "../types/errors.js";
-export type { Halt } from "../types/halt.js";
+export type {
+  Alarm,
+  DigestFailedAlarm,
+  LogDivergedAlarm,
+  StateDivergedAlarm,
+} from "../types/events.js";
 export type { TransportName } from "../types/node-options.js";
-export type { Replicated } from "../types/replicated.js";
+export type { Halt } from "../types/state-machine.js";
 export { isRejection, Rejection } from "../types/state-machine.js";
 export type { MemberStatus, NodeRole, NodeStatus } from "../types/status.js";
 export {

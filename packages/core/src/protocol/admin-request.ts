@@ -1,7 +1,7 @@
 import { formatValue } from "@octopii/common";
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, RpcError, voidCodec } from "@octopii/rpc";
-import { isAddress } from "../types/address.js";
+import { isAddress } from "../types/node-options.js";
 import { parseSerialNumber } from "./serial-number.js";
 
 /** An admin operation in its wire format. */

@@ -1,8 +1,7 @@
 import { anObject, checkArgument } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { CallOptions, QueryOptions, Replicated } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
-import type { Replicated } from "../types/replicated.js";
 import { isRejection } from "../types/state-machine.js";
 import { encodeClose, encodeOpen, encodeSessionCommand } from "./envelope.js";
 import { PendingCommands } from "./pending-commands.js";

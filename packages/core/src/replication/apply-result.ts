@@ -1,9 +1,11 @@
 import { CoreError } from "../types/errors.js";
-import type { Halt } from "../types/halt.js";
-import { haltedError } from "../types/halt.js";
-import { Rejection } from "../types/state-machine.js";
-import type { CachedResult } from "./session-table.js";
-import { maxResultBytes, maxResults, type SessionError } from "./session-table.js";
+import { type Halt, haltedError, Rejection } from "../types/state-machine.js";
+import {
+  type CachedResult,
+  maxResultBytes,
+  maxResults,
+  type SessionError,
+} from "./session-table.js";
 
 /**
  * The outcome of one command: a result, a rejection, a session error, or a halted state machine.

@@ -26,8 +26,8 @@ export interface StoredCheckpoint {
   readonly state: Uint8Array;
 }
 
-/** What a {@link Checkpointer} needs from its node. */
-export interface CheckpointerHost {
+/** The dependencies of {@link Checkpointer}. */
+export interface CheckpointerDependencies {
   readonly scheduler: Scheduler;
   /** Identifies the cluster, the data directory and the log. The checksum covers it. */
   getScope(): string;
@@ -45,7 +45,7 @@ export interface CheckpointerHost {
  */
 export class Checkpointer {
   readonly #persistence: StatePersistence;
-  readonly #host: CheckpointerHost;
+  readonly #host: CheckpointerDependencies;
   readonly #controlIndexes = new Set<Index>();
   #stored: Uint8Array | null = null;
   #hasCheckpoint = false;
@@ -65,7 +65,7 @@ export class Checkpointer {
   #isLogCorrupt = false;
   #isClosed = false;
 
-  constructor(persistence: StatePersistence, host: CheckpointerHost) {
+  constructor(persistence: StatePersistence, host: CheckpointerDependencies) {
     this.#persistence = persistence;
     this.#host = host;
   }

@@ -12,13 +12,11 @@ import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
-import { haltedError } from "../types/halt.js";
 import type { Member, NodeConfig } from "../types/node-options.js";
-import type { StateMachine } from "../types/state-machine.js";
+import { haltedError, type StateMachine } from "../types/state-machine.js";
 import { AddressBook } from "./address-book.js";
 import { Alarms } from "./alarms.js";
-import type { ApplyResult } from "./apply-result.js";
-import { unwrapResult } from "./apply-result.js";
+import { type ApplyResult, unwrapResult } from "./apply-result.js";
 import { Checkpointer } from "./checkpointer.js";
 import { type LogEntriesOptions, type LogEntry, readCommittedEntries } from "./log-entries.js";
 import { ReplicatedStateMachine, type StateMachineObserver } from "./replicated-state-machine.js";
@@ -37,7 +35,7 @@ export type RaftGroupConfig = Pick<
  * The resources that belong to the node and could be shared by several groups. The group does not
  * close them.
  */
-export interface RaftGroupHost {
+export interface RaftGroupDependencies {
   readonly wal: Walrus;
   readonly snapshots: SnapshotStorage;
   readonly network: PeerNetwork;
@@ -96,7 +94,7 @@ export class RaftGroup {
   static async open(
     config: RaftGroupConfig,
     machine: StateMachine,
-    host: RaftGroupHost,
+    host: RaftGroupDependencies,
     observer: RaftGroupObserver,
   ): Promise<RaftGroup> {
     const { snapshots, network, clock, scheduler, random, logger } = host;

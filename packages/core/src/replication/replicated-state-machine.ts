@@ -1,23 +1,33 @@
 import type { Entry, Index, StateMachine as RaftStateMachine } from "@octopii/raft";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
-import { concatChunks } from "../storage/snapshots/concat-chunks.js";
 import { CoreError, validateBytes } from "../types/errors.js";
-import { type Halt, haltedError } from "../types/halt.js";
-import { isRejection, type Restorable, type StateMachine } from "../types/state-machine.js";
+import {
+  type Halt,
+  haltedError,
+  isRejection,
+  type Restorable,
+  type StateMachine,
+} from "../types/state-machine.js";
 import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
-import { captureInitialState } from "./capture-initial-state.js";
 import type { Checkpointer } from "./checkpointer.js";
-import { describeForStatus } from "./describe-for-status.js";
-import { DigestSamples } from "./divergence/digest-samples.js";
+import { DigestSamples, describeForStatus } from "./divergence/digest-samples.js";
 import type { ReplicaHashes } from "./divergence/divergence-detector.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
-import type { History } from "./history.js";
-import { restoreMachine } from "./restore-machine.js";
+import { captureInitialState, concatChunks, restoreMachine } from "./machine-snapshots.js";
 import { RevokedCertificates } from "./revoked-certificates.js";
 import { type CachedResult, SessionTable } from "./session-table.js";
 import { SkippedEntries } from "./skipped-entries.js";
+
+/** The snapshot and log from which a replica's state can be rebuilt. */
+export interface History {
+  /** The index of the newest snapshot; 0 if there is none. */
+  readonly snapshotIndex: Index;
+  snapshot(index: Index): AsyncIterable<Uint8Array>;
+  /** Reads at least one entry of `[from, to]`, or none if `from` has been compacted. */
+  read(from: Index, to: Index): Promise<readonly Entry[]>;
+}
 
 /** Receives state changes of a {@link ReplicatedStateMachine}. */
 export interface StateMachineObserver {

@@ -1,27 +1,49 @@
 import type { Entry, GroupId, Index, ResumePoint, SnapshotStorage, StoredLog } from "@octopii/raft";
+import { decodeEnvelope } from "../protocol/envelope.js";
 import type { LogOutline } from "../storage/log/walrus-log-storage.js";
 import { CoreError } from "../types/errors.js";
 import type { Checkpointer, StoredCheckpoint } from "./checkpointer.js";
-import { LoggedSkips } from "./logged-skips.js";
 import type { ReplicatedStateMachine } from "./replicated-state-machine.js";
 
-interface LoaderHost {
+interface StateLoaderDependencies {
   readonly snapshots: SnapshotStorage;
   recordLog(lastIndex: number): Promise<void>;
+}
+
+/** Collects the skip entries and revocations in a log while it is loaded. */
+class LoggedSkips {
+  readonly revoked: string[] = [];
+  readonly #decisions: { readonly at: Index; readonly skipped: Index }[] = [];
+
+  /** @returns Whether it is a skip entry. */
+  read({ kind, index, data }: Entry): boolean {
+    if (kind !== "command") return false;
+    const envelope = decodeEnvelope(data);
+    if (envelope.kind === "skip") this.#decisions.push({ at: index, skipped: envelope.index });
+    if (envelope.kind === "revoke") this.revoked.push(envelope.serialNumber);
+    return envelope.kind === "skip";
+  }
+
+  /**
+   * Returns the indexes skipped by committed entries. Uncommitted ones may still be overwritten.
+   */
+  committedBy(commitIndex: Index): Index[] {
+    return this.#decisions.filter(({ at }) => at <= commitIndex).map(({ skipped }) => skipped);
+  }
 }
 
 /** Reads the log at startup, and decides whether the state is resumed or rebuilt. */
 export class StateLoader {
   /** Set by {@link load} if the node continues from a persisted state. */
   resumePoint: ResumePoint | null = null;
-  readonly #host: LoaderHost;
+  readonly #host: StateLoaderDependencies;
   readonly #group: GroupId;
   readonly #skips = new LoggedSkips();
   readonly #membershipEntries: Entry[] = [];
   readonly #checkpointer: Checkpointer | null;
   #checkpoint: StoredCheckpoint | null = null;
 
-  constructor(host: LoaderHost, group: GroupId, checkpointer: Checkpointer | null) {
+  constructor(host: StateLoaderDependencies, group: GroupId, checkpointer: Checkpointer | null) {
     this.#checkpointer = checkpointer;
     this.#host = host;
     this.#group = group;

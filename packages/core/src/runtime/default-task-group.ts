@@ -11,20 +11,24 @@ import {
   validateOptions,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
-import { closeRules } from "./close-rules.js";
 import { RuntimeError } from "./errors.js";
-import type { RuntimeConfig } from "./options.js";
-import { closeDeadlineMs, errorPolicies } from "./options.js";
-import type { RuntimeEvent } from "./runtime-events.js";
+import { closeDeadlineMs, errorPolicies, type RuntimeConfig } from "./options.js";
 import {
   FunctionTask,
   type RunningTask,
+  type RuntimeEvent,
   type Task,
   type TaskContext,
   type TaskOptions,
   type TaskOwner,
 } from "./task.js";
-import type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./task-group.js";
+import {
+  type CloseSummary,
+  closeRules,
+  type RuntimeCloseOptions,
+  type TaskGroup,
+  type TaskInfo,
+} from "./task-group.js";
 import { TaskGroupScheduler } from "./task-group-scheduler.js";
 import type { RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
@@ -41,8 +45,8 @@ const aWorkerTask = rule(
   (value) => typeof (value as WorkerTask<never, never> | null)?.module === "string",
 );
 
-/** What a group needs from its runtime. */
-export interface GroupHost {
+/** The dependencies that a runtime gives its groups. */
+export interface TaskGroupDependencies {
   readonly config: RuntimeConfig;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -61,7 +65,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   readonly name: string;
   readonly clock: Clock;
   readonly scheduler: TaskGroupScheduler;
-  readonly #host: GroupHost;
+  readonly #host: TaskGroupDependencies;
   readonly #tasks = new Set<FunctionTask<unknown>>();
   readonly #endOfRuns = new AbortController();
   #runs = 0;
@@ -71,7 +75,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   /** Called when the last task or worker call has finished. */
   #onIdle: (() => void) | null = null;
 
-  constructor(name: string, host: GroupHost) {
+  constructor(name: string, host: TaskGroupDependencies) {
     this.name = name;
     this.#host = host;
     this.clock = host.clock;

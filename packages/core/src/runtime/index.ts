@@ -18,14 +18,20 @@ export {
   type RuntimeDependencies,
   type RuntimeStats,
 } from "./runtime.js";
-export type { RuntimeEvent } from "./runtime-events.js";
-export type { ErrorPolicy, Task, TaskContext, TaskOptions, TaskStatus } from "./task.js";
+export type {
+  ErrorPolicy,
+  RuntimeEvent,
+  Task,
+  TaskContext,
+  TaskOptions,
+  TaskStatus,
+} from "./task.js";
 export type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./task-group.js";
+export type { RunOptions } from "./worker-runs.js";
 export {
   type CreateWorkerPool,
   type WorkerCall,
   WorkerLostError,
   type WorkerPool,
-} from "./worker-pool.js";
-export type { RunOptions } from "./worker-runs.js";
+} from "./worker-runs.js";
 export { defineWorkerTask, type Transferred, transferred, type WorkerTask } from "./worker-task.js";

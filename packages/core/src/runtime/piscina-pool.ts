@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { describeCause } from "@octopii/common";
 import type { Piscina as PiscinaPool } from "piscina";
 import { RuntimeError } from "./errors.js";
-import { type WorkerCall, WorkerLostError, type WorkerPool } from "./worker-pool.js";
+import { type WorkerCall, WorkerLostError, type WorkerPool } from "./worker-runs.js";
 
 /**
  * Idle threads exit after this long. Starting one takes about 50 ms; keeping one costs a few MB.

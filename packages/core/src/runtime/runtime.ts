@@ -10,8 +10,7 @@ import {
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { closeRules } from "./close-rules.js";
-import { DefaultTaskGroup, type GroupHost } from "./default-task-group.js";
+import { DefaultTaskGroup, type TaskGroupDependencies } from "./default-task-group.js";
 import { RuntimeError } from "./errors.js";
 import {
   closeDeadlineMs,
@@ -20,11 +19,15 @@ import {
   resolveRuntimeOptions,
 } from "./options.js";
 import { createPiscinaPool } from "./piscina-pool.js";
-import type { RuntimeEvent } from "./runtime-events.js";
-import type { Task, TaskContext, TaskOptions } from "./task.js";
-import type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./task-group.js";
-import type { CreateWorkerPool } from "./worker-pool.js";
-import { type RunOptions, WorkerRuns } from "./worker-runs.js";
+import type { RuntimeEvent, Task, TaskContext, TaskOptions } from "./task.js";
+import {
+  type CloseSummary,
+  closeRules,
+  type RuntimeCloseOptions,
+  type TaskGroup,
+  type TaskInfo,
+} from "./task-group.js";
+import { type CreateWorkerPool, type RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
 
 /** The objects and callbacks that a runtime uses. */
@@ -101,7 +104,7 @@ class GroupedRuntime implements Runtime {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly closed: Promise<CloseSummary>;
-  readonly #host: GroupHost;
+  readonly #host: TaskGroupDependencies;
   readonly #runs: WorkerRuns;
   /** The group of the tasks spawned directly on the runtime. */
   readonly #own: DefaultTaskGroup;

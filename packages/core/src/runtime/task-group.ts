@@ -1,3 +1,4 @@
+import { between, maxTimerMs, type Rules } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Task, TaskContext, TaskOptions, TaskStatus } from "./task.js";
 import type { RunOptions } from "./worker-runs.js";
@@ -64,3 +65,6 @@ export interface TaskGroup {
    */
   close(options?: RuntimeCloseOptions): Promise<CloseSummary>;
 }
+
+/** The options of `close()`, for a runtime or a task group. */
+export const closeRules: Rules<{ deadlineMs: number }> = { deadlineMs: between(0, maxTimerMs) };

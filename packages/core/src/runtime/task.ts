@@ -3,7 +3,7 @@ import type { Outcome, Scheduler } from "@octopii/interfaces";
 import { RuntimeError } from "./errors.js";
 
 /**
- * What happens when a task fails. A cancelled task does not count as failed.
+ * The reaction to a failed task. A cancelled task does not count as failed.
  * - `report`: log the error and emit an event.
  * - `close-runtime`: report it, then close the runtime gracefully.
  * - `ignore`: only callers of `join` see the error.
@@ -36,7 +36,7 @@ export interface TaskOptions {
   /** Default: the runtime's `onError`. */
   readonly onError?: ErrorPolicy;
   /**
-   * What closing does with this task. `join` waits for half of the deadline before cancelling, for
+   * How closing treats this task. `join` waits for half of the deadline before cancelling, for
    * work that should finish. `cancel` cancels immediately, for endless loops. Default: `join`.
    */
   readonly onClose?: "join" | "cancel";
@@ -194,3 +194,25 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     this.#outerSignal?.removeEventListener("abort", this.#onOuterAbort);
   }
 }
+
+/**
+ * An event of a runtime.
+ * - `taskFailed`: a task threw, and its policy is not `ignore`. With `close-runtime`, the runtime
+ *   then closes.
+ * - `taskAbandoned`: a task did not stop before the close deadline.
+ * - `workersFailed`: an idle worker thread crashed. It is replaced on demand.
+ * - `closing`: no new work is accepted. `cause` is the failure that triggered the close, or null.
+ * - `closed`: all work has settled and all threads have exited.
+ */
+export type RuntimeEvent =
+  | {
+      readonly type: "taskFailed";
+      readonly task: string;
+      readonly group: string;
+      readonly error: unknown;
+      readonly policy: Exclude<ErrorPolicy, "ignore">;
+    }
+  | { readonly type: "taskAbandoned"; readonly task: string; readonly group: string }
+  | { readonly type: "workersFailed"; readonly error: unknown }
+  | { readonly type: "closing"; readonly cause: unknown }
+  | { readonly type: "closed" };

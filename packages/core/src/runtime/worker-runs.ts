@@ -1,6 +1,5 @@
 import { Semaphore } from "@octopii/common";
 import { RuntimeError } from "./errors.js";
-import { type CreateWorkerPool, WorkerLostError, type WorkerPool } from "./worker-pool.js";
 import type { WorkerTask } from "./worker-task.js";
 
 /** Options of `run`. */
@@ -114,3 +113,37 @@ function workerLostError(task: WorkerTask<unknown, unknown>, cause: Error): Runt
   const message = `The worker thread running "${task.name}" exited before returning a result. Check that the function does not call process.exit() or run out of memory.`;
   return new RuntimeError("OCTOPII_RUNTIME_WORKER_LOST", message, { outcome: "unknown", cause });
 }
+
+/** One call for a worker thread. */
+export interface WorkerCall {
+  readonly module: string;
+  readonly name: string;
+  readonly input: unknown;
+  /** Objects to transfer instead of copying. */
+  readonly transfer: readonly object[];
+  /** Aborts the call. A queued call is dropped; a running one has its thread terminated. */
+  readonly signal: AbortSignal;
+}
+
+/** A pool of worker threads. The default implementation uses piscina. */
+export interface WorkerPool {
+  /**
+   * @throws the function's error; {@link WorkerLostError} if the thread exits first; any error once
+   *   `signal` has aborted.
+   */
+  run(call: WorkerCall): Promise<unknown>;
+  /** Terminates all threads and resolves when they have exited. */
+  close(): Promise<void>;
+}
+
+/**
+ * Creates a pool of `workers` threads. Called on the first `run`.
+ * @param onFailure - Called when an idle thread crashes.
+ */
+export type CreateWorkerPool = (
+  workers: number,
+  onFailure: (error: unknown) => void,
+) => Promise<WorkerPool>;
+
+/** A worker thread exited before returning its result. */
+export class WorkerLostError extends Error {}

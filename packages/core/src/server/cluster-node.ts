@@ -23,15 +23,14 @@ import { readIndexForClient } from "../replication/read-index.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
-import type { Instrumentation } from "../types/instrumentation.js";
 import type { NodeConfig, NodeOptions } from "../types/node-options.js";
 import type { Operation } from "../types/operation.js";
-import { validateAddressee } from "../types/state-machine-name.js";
-import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+import { validateAddressee } from "../types/state-machine.js";
+import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runOrForward } from "./admin/run-or-forward.js";
 import { NodeBackups } from "./backup/node-backups.js";
-import type { Admission } from "./bootstrap/admission.js";
+import type { Bootstrapper } from "./bootstrap/bootstrapper.js";
 import { startJoining } from "./bootstrap/start-joining.js";
 import { Handover, serveHandover } from "./lifecycle/handover.js";
 import { openNode } from "./lifecycle/start.js";
@@ -182,9 +181,9 @@ class ClusterNode extends AdminBase implements Node {
     const wasAccepted = this.#isAccepting;
     return this.#createRetryContext(options).run(
       async (attempt) => {
-        const { group, admission } = this.#expectRunning(wasAccepted);
+        const { group, bootstrapper } = this.#expectRunning(wasAccepted);
         const { raft, stateMachine } = group;
-        if (raft.isRecovering && raft.stoppedBy === null) throw createWaitingError(admission);
+        if (raft.isRecovering && raft.stoppedBy === null) throw createWaitingError(bootstrapper);
         group.expectConsistentLog();
         const limits = { lease: consistency === "lease", ...attempt };
         if (consistency !== "stale")
@@ -211,11 +210,11 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   get clusterId(): number {
-    return this.#running?.admission.clusterId ?? 0;
+    return this.#running?.bootstrapper.clusterId ?? 0;
   }
 
   get isRestored(): boolean {
-    return this.#running?.admission.isRestored ?? false;
+    return this.#running?.bootstrapper.isRestored ?? false;
   }
 
   get isLeader(): boolean {
@@ -440,7 +439,7 @@ class ClusterNode extends AdminBase implements Node {
     const running = this.#expectRunning(isAccepted);
     const { raft } = running.group;
     if (raft.isRecovering && raft.leaderId === 0 && raft.stoppedBy === null)
-      throw createWaitingError(running.admission);
+      throw createWaitingError(running.bootstrapper);
     return running;
   }
 
@@ -469,8 +468,8 @@ class ClusterNode extends AdminBase implements Node {
   ];
 }
 
-const createWaitingError = (admission: Admission): CoreError =>
-  new CoreError("OCTOPII_UNAVAILABLE", admission.describeWait());
+const createWaitingError = (bootstrapper: Bootstrapper): CoreError =>
+  new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
 
 const closed = (): CoreError => new CoreError("OCTOPII_CLOSED", "The node is closed.");
 

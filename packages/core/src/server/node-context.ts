@@ -3,12 +3,13 @@ import type { Rpc } from "@octopii/rpc";
 import type { ShippingLane } from "@octopii/shipping-lane";
 import type { Walrus } from "@octopii/walrus";
 import type { Peers } from "../network/peers/peers.js";
+import type { ManagedTransport } from "../network/transport/managed-transport.js";
 import type { MemberCalls } from "../protocol/member-calls.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
 import type { NodeConfig } from "../types/node-options.js";
-import type { Admission } from "./bootstrap/admission.js";
+import type { Bootstrapper } from "./bootstrap/bootstrapper.js";
 import type { DiskMonitor } from "./disk/disk-monitor.js";
 import type { CommitTimer } from "./monitoring/commit-timer.js";
 import type { NodeEventEmitter } from "./monitoring/node-event-emitter.js";
@@ -16,7 +17,6 @@ import type { Recorders } from "./monitoring/recorders.js";
 import type { ResolvedDependencies } from "./options/dependencies.js";
 import type { Permissions } from "./permissions/permissions.js";
 import type { ConnectedPeers } from "./rpc/node-lane.js";
-import type { ManagedTransport } from "./transport/managed-transport.js";
 
 /** The state that a node has from its creation, before it is started. */
 export interface NodeContext {
@@ -42,7 +42,7 @@ export interface RunningNode {
   readonly wal: Pick<Walrus, "status">;
   readonly group: RaftGroup;
   readonly snapshots: FileSnapshotStorage;
-  readonly admission: Admission;
+  readonly bootstrapper: Bootstrapper;
   readonly diskMonitor: DiskMonitor;
   /** Whether a majority of the voters has confirmed this node's state at an applied index. */
   isStateConfirmed(index: number): boolean;

@@ -5,9 +5,8 @@ import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
-import type { Instrumentation } from "../types/instrumentation.js";
 import type { Operation } from "../types/operation.js";
-import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeEvents } from "./monitoring/node-event-emitter.js";
 import type { NodeLane } from "./rpc/node-lane.js";
 

@@ -1,6 +1,6 @@
+import type { NodeId } from "@octopii/interfaces";
 import type { RaftNodeEvent } from "@octopii/raft";
-import type { Alarm } from "./alarm.js";
-import type { Halt } from "./halt.js";
+import type { Halt } from "./state-machine.js";
 
 /**
  * Every internal event of a node's Raft group, in order, for traces and tests. `stopped` occurs
@@ -19,4 +19,55 @@ export interface AlarmChanged {
   readonly type: "alarm";
   readonly alarm: Alarm;
   readonly isActive: boolean;
+}
+
+/**
+ * A condition that needs an operator. A node has at most one alarm of each `type`. More types may
+ * be added.
+ */
+export type Alarm = LogDivergedAlarm | StateDivergedAlarm | DigestFailedAlarm | SpaceAlarm;
+
+/** This node's committed log contradicts the leader's. */
+export interface LogDivergedAlarm {
+  readonly type: "logDiverged";
+  /** The cause and the remedy. */
+  readonly message: string;
+  /** This node's commit index. The logs conflict at or before it. */
+  readonly index: number;
+}
+
+/** Replicas applied the same commands, but their results or digests differ. */
+export interface StateDivergedAlarm {
+  readonly type: "stateDiverged";
+  /** The cause and the remedy. */
+  readonly message: string;
+  /** The first index of the range in which the replicas began to differ. */
+  readonly fromIndex: number;
+  /** The last index of that range. */
+  readonly toIndex: number;
+  /** The members that differ from this node. */
+  readonly differingNodes: readonly NodeId[];
+  /**
+   * The members that this node knows to differ from a majority of the voters, possibly itself.
+   * Empty while no majority is known to agree.
+   */
+  readonly minorityNodes: readonly NodeId[];
+}
+
+/** The state machine's `digest()` threw or returned an invalid value. Clears when it succeeds. */
+export interface DigestFailedAlarm {
+  readonly type: "digestFailed";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/**
+ * Commands that grow the data fail with `NO_SPACE`. `quotaExceeded`: the data has reached
+ * `maxDataBytes`. `diskLow`: this node's file system has less than `minFreeBytes` left. Both clear
+ * within about a second after the cause has ended. `status().disk` has the figures.
+ */
+export interface SpaceAlarm {
+  readonly type: "quotaExceeded" | "diskLow";
+  /** The cause and the remedy. */
+  readonly message: string;
 }

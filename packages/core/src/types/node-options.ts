@@ -1,4 +1,5 @@
 import type { CertificateFiles } from "@octopii/certificates";
+import { parseAddress } from "@octopii/common";
 import type { NodeId, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import type { RaftNodeOptions } from "@octopii/raft";
 import type { ShippingLaneOptions } from "@octopii/shipping-lane";
@@ -221,4 +222,12 @@ export interface NodeConfig extends OwnConfig {
   readonly maxAppendBytes: number;
   readonly maxInflightBytes: number;
   readonly raft: RaftNodeOptions;
+}
+
+/**
+ * Whether `address` is a string of the form `host:port`.
+ * @param minPort - 0 to accept port 0, which picks any free port.
+ */
+export function isAddress(address: unknown, minPort: 0 | 1): boolean {
+  return typeof address === "string" && parseAddress(address, { minPort }) !== null;
 }

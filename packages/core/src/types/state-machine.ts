@@ -1,4 +1,6 @@
 import type { CodedError } from "@octopii/interfaces";
+import type { Index } from "@octopii/raft";
+import { CoreError } from "./errors.js";
 
 /** The log position of the command being applied. It is the same on every replica. */
 export interface ApplyContext {
@@ -142,4 +144,62 @@ export class Rejection extends Error implements CodedError {
 /** Whether `error` is a {@link Rejection}. Works across multiple copies of this package. */
 export function isRejection(error: unknown): error is Rejection {
   return error instanceof Error && (error as Partial<Rejection>).code === "OCTOPII_CORE_REJECTED";
+}
+
+/** Whether `value` is valid as `StateMachine.name`. */
+export const isStateMachineName = (value: unknown): value is string =>
+  typeof value === "string" && /^[\w./@:-]{1,64}$/.test(value);
+
+const describeStateMachine = (name: string | undefined): string =>
+  name === undefined ? "a state machine without a name" : `the state machine "${name}"`;
+
+/**
+ * Builds the error for something that is meant for another state machine than this node's.
+ * @param subject - Starts the message, as in "The call is meant for".
+ */
+export function stateMachineMismatchError(
+  subject: string,
+  expected: string | undefined,
+  actual: string | undefined,
+  remedy: string,
+): CoreError {
+  const message = `${subject} ${describeStateMachine(expected)}, but this node runs ${describeStateMachine(actual)}. ${remedy}.`;
+  return new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
+}
+
+/** Returns an error if a call names another state machine than `actual`, otherwise null. */
+export function validateAddressee(
+  expected: string | undefined,
+  actual: string | undefined,
+): CoreError | null {
+  if (expected === undefined || expected === actual) return null;
+  const remedy = "Use the client of that state machine, or connect to another cluster";
+  return stateMachineMismatchError("The call is meant for", expected, actual, remedy);
+}
+
+/**
+ * The entry at which a state machine threw an error other than a rejection. That entry and later
+ * ones are stored but not applied. The node still votes, replicates and commits.
+ */
+export interface Halt {
+  readonly index: Index;
+  readonly term: number;
+  /** The error message and what the operator should do. */
+  readonly reason: string;
+  /**
+   * The cluster has skipped the entry, but the state machine cannot roll back. Restart the node.
+   */
+  readonly needsRestart: boolean;
+}
+
+/**
+ * Builds the error for callers of a halted replica.
+ * @param outcome - `unknown` if the command is already in the log and may be applied later.
+ */
+export function haltedError(
+  { index, term, reason }: Halt,
+  outcome: "failed" | "unknown",
+): CoreError {
+  const message = `This node's state machine halted at entry ${index} of term ${term}: ${reason}`;
+  return new CoreError("OCTOPII_HALTED", message, { outcome, details: { index, term } });
 }

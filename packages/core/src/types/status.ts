@@ -1,6 +1,6 @@
-import type { NodeId } from "@octopii/interfaces";
-import type { Alarm } from "./alarm.js";
-import type { Halt } from "./halt.js";
+import type { MetricLabels, NodeId } from "@octopii/interfaces";
+import type { Alarm } from "./events.js";
+import type { Halt } from "./state-machine.js";
 
 /** A node's Raft role, or `stopped` if it is not running. */
 export type NodeRole = "follower" | "preCandidate" | "candidate" | "leader" | "stopped";
@@ -106,4 +106,18 @@ export interface NodeStatus {
   readonly commitLatency: CommitLatency;
   /** The membership in effect on this node. Empty while the node waits to be added. */
   readonly members: readonly MemberStatus[];
+}
+
+/** The current value of a gauge, or of a counter if the name ends in `_total`. */
+export type MetricSample = readonly [name: string, value: number, labels?: MetricLabels];
+
+/** The result of `Node.instrument`. */
+export interface Instrumentation {
+  /**
+   * Call it before each scrape. Updates the gauges, and returns the metrics that are read instead
+   * of recorded. A series that is no longer returned has ended, like that of a removed member.
+   */
+  sample(): MetricSample[];
+  /** Stops recording. */
+  close(): void;
 }

@@ -8,7 +8,7 @@ import { systemClock } from "@octopii/system";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterAll, describe, expect, it } from "vitest";
-import { validateCredentials } from "../../src/network/tls/validate-credentials.js";
+import { findCredentialProblems } from "../../src/network/certificates/credentials.js";
 import { resolveNodeOptions } from "../../src/server/options/resolve-options.js";
 import {
   hasOpenssl,
@@ -264,7 +264,7 @@ describe.skipIf(!hasOpenssl)("QUIC and TCP", () => {
       [connected, connected],
       identifyForCluster({ cluster: "reef" }),
     );
-    expect(validateCredentials(credentials, "reef", 1, systemClock)).toEqual([]);
+    expect(findCredentialProblems(credentials, "reef", 1, systemClock)).toEqual([]);
   });
 
   it.each(Object.entries(unsupported))("refuse to load %s", async (_name, [create, reason]) => {
@@ -328,5 +328,5 @@ it("names a node's credentials that are Buffers, at startup and on rotation", ()
   const members = [{ id: 1, address: "127.0.0.1:1" }];
   const options = { cluster: "reef", id: 1, directory, members, credentials };
   expect(() => resolveNodeOptions(options, false)).toThrow(problem);
-  expect(validateCredentials(credentials, "reef", 1, systemClock).join()).toMatch(problem);
+  expect(findCredentialProblems(credentials, "reef", 1, systemClock).join()).toMatch(problem);
 });

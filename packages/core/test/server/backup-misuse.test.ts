@@ -4,7 +4,7 @@ import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { expect, it } from "vitest";
 import { createClient, keyValueStore, restoreBackup } from "../../src/index.js";
-import { encodeBackup } from "../../src/storage/backups/backup-format.js";
+import { encodeBackup } from "../../src/server/backup/backup-format.js";
 import { adminIdentity, createTestNode, members } from "../support/cluster.js";
 import { RestartableCluster } from "../support/restartable-cluster.js";
 

@@ -18,7 +18,7 @@ import {
   keyValueStore,
   type TransportName,
 } from "../../src/index.js";
-import { ConnectionLimit } from "../../src/server/transport/connection-limit.js";
+import { ConnectionLimit } from "../../src/network/transport/connection-limit.js";
 import { bytes, createRecordingLogger, members, startCluster } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());

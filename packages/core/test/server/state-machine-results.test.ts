@@ -1,7 +1,7 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { Node, StateMachine } from "../../src/index.js";
-import { restoreMachine } from "../../src/replication/restore-machine.js";
+import { restoreMachine } from "../../src/replication/machine-snapshots.js";
 import { bytes, createTestNode, startCluster } from "../support/cluster.js";
 import { getOutcome } from "../support/promises.js";
 

@@ -14,7 +14,7 @@ import {
   type Node,
   type NodeEvent,
 } from "../../src/index.js";
-import { hashText } from "../../src/storage/directory/identity-file.js";
+import { hashFnv1a } from "../../src/storage/directory/identity-file.js";
 import { createIdentity, createTestNode } from "../support/cluster.js";
 
 const address = "n1:7000";
@@ -299,7 +299,7 @@ describe("the log recorded in a data directory", () => {
     const harness = new Harness();
     await harness.startWriteAndClose(a);
     const { log, checksum: _, ...older } = harness.recorded;
-    const file = JSON.stringify({ ...older, checksum: hashText(JSON.stringify(older)) });
+    const file = JSON.stringify({ ...older, checksum: hashFnv1a(JSON.stringify(older)) });
     harness.tamper((image) => image.set("/data/node.json", bytes(file)));
     await harness.startWriteAndClose(a);
     expect(harness.recorded.log).toBe(log);

@@ -13,7 +13,7 @@ import { onTestFinished } from "vitest";
 import { steadyTime } from "../../../transport-common/test/support/stalls.js";
 import {
   DualTransport,
-  type DualTransportParts,
+  type DualTransportDependencies,
 } from "../../src/network/transport/dual-transport.js";
 
 const cluster = "reef";
@@ -32,7 +32,7 @@ export const loadMissingEngine = (): Promise<never> => Promise.reject(new Error(
 
 export function createDual(
   options: Partial<TlsTransportOptions> & Pick<TlsTransportOptions, "credentials">,
-  parts: Partial<DualTransportParts> = {},
+  parts: Partial<DualTransportDependencies> = {},
 ): DualTransport {
   const all = { identify: identifyForCluster({ cluster }), ...options };
   return new DualTransport({

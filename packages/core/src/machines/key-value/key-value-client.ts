@@ -1,6 +1,5 @@
 import { anObject, checkArgument, rule } from "@octopii/common";
-import type { CallOptions, QueryOptions } from "../../types/call-options.js";
-import type { Replicated } from "../../types/replicated.js";
+import type { CallOptions, QueryOptions, Replicated } from "../../types/call-options.js";
 import {
   decodeFound,
   decodeKeyPage,

@@ -1,6 +1,5 @@
 import type { Connection, Stream } from "@octopii/interfaces";
-import type { StorageReport } from "../../types/storage-identity.js";
-import type { HandshakeError } from "./known-peers.js";
+import type { HandshakeError, StorageReport } from "./known-peers.js";
 
 /**
  * The protocol name and version of the handshake stream, on which two members agree which

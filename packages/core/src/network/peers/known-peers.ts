@@ -1,5 +1,4 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { StorageIdentity, StorageReport } from "../../types/storage-identity.js";
 
 /**
  * Why a handshake is rejected.
@@ -21,8 +20,8 @@ export const handshakeErrors = [
 /** A node ID and one of its storage IDs. */
 type PeerRecord = readonly [NodeId, number];
 
-/** What {@link KnownPeers} needs from its node. */
-export interface KnownPeersHost {
+/** The dependencies of {@link KnownPeers}. */
+export interface KnownPeersDependencies {
   getIdentity(): StorageIdentity;
   /** See {@link StorageReport.bootstrapStorageId}. */
   getBootstrapStorageId(id: NodeId): number;
@@ -39,11 +38,11 @@ const maxRecords = 1_000;
 
 /** Records each peer's storage IDs, to detect a peer that returns with a replaced directory. */
 export class KnownPeers {
-  readonly #host: KnownPeersHost;
+  readonly #host: KnownPeersDependencies;
   #records: readonly PeerRecord[];
 
   /** @param records - Oldest first. */
-  constructor(records: readonly PeerRecord[], host: KnownPeersHost) {
+  constructor(records: readonly PeerRecord[], host: KnownPeersDependencies) {
     this.#records = records;
     this.#host = host;
   }
@@ -92,4 +91,33 @@ export class KnownPeers {
   #getStorageIds(id: NodeId): number[] {
     return this.#records.filter(([peer]) => peer === id).map(([, storageId]) => storageId);
   }
+}
+
+/**
+ * Identifies a node's data directory and its cluster. Sent in handshakes, in addition to the node
+ * ID that the certificate proves.
+ */
+export interface StorageIdentity {
+  /** A random ID of the data directory; 0 if unknown. */
+  readonly storageId: number;
+  /** A random ID chosen at bootstrap; 0 until the node has learned it. */
+  readonly clusterId: number;
+  /** A hash of the configured initial members' IDs; 0 on a joining node. */
+  readonly membersHash: number;
+  /** A hash of the state machine's name. */
+  readonly stateMachineHash: number;
+  /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
+  readonly hasHistory: boolean;
+  /**
+   * True from a restore until the node has a cluster ID. `membersHash` then covers the backup too.
+   */
+  readonly isRestoring?: boolean;
+}
+
+/** The report that a node sends to one peer in a handshake. */
+export interface StorageReport extends StorageIdentity {
+  /** The first storage ID that the sender recorded for the receiver; 0 for none. */
+  readonly firstStorageId: number;
+  /** The receiver's storage ID when the sender bootstrapped the cluster; otherwise 0. */
+  readonly bootstrapStorageId: number;
 }

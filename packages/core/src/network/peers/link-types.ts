@@ -7,9 +7,10 @@ import type {
   Scheduler,
   Transport,
 } from "@octopii/interfaces";
+import { closeCodes } from "../transport/close-codes.js";
 import { type HandshakeError, handshakeErrors, type KnownPeers } from "./known-peers.js";
 
-/** What a `PeerLink` needs from its node. */
+/** The dependencies of `PeerLink`. */
 export interface LinkDependencies {
   /** If it has `tcp`, each member is watched through an idle TCP connection. */
   readonly transport: Transport & { readonly tcp?: Transport };
@@ -47,17 +48,6 @@ export interface LinkObserver {
   /** The peer rejected this node's handshake. */
   rejected(handshakeError: HandshakeError): void;
 }
-
-/** Close codes of connections between members. */
-export const closeCodes = {
-  gone: 0,
-  wrongNode: 1,
-  superseded: 2,
-  noResponse: 3,
-  storageIdMismatch: 4,
-  clusterIdMismatch: 5,
-  stateMachineMismatch: 6,
-} as const;
 
 /** Returns the rejection that a close code stands for, or null. */
 export function toHandshakeError(code: number): HandshakeError | null {

@@ -1,12 +1,12 @@
 import { getErrorMessage, getIdentityRejection } from "@octopii/common";
 import type { Connection, NodeId, Timer } from "@octopii/interfaces";
+import { closeCodes } from "../transport/close-codes.js";
 import { Backoff, type BackoffOptions } from "./backoff.js";
 import { connectToPeer, isRefused } from "./connect-to-peer.js";
 import { type Handshake, sendHandshake } from "./handshake.js";
 import { IdentityWarnings } from "./identity-warnings.js";
 import { type HandshakeError, handshakeErrors } from "./known-peers.js";
 import {
-  closeCodes,
   type LinkDependencies,
   type LinkObserver,
   type LocalNode,
@@ -19,7 +19,7 @@ import { type Ping, SilenceMonitor } from "./silence-monitor.js";
 /** The handshake timeout. A peer that completed TLS but stalls for longer is treated as down. */
 const handshakeTimeoutMs = 5_000;
 /** Lower bound of the time after which a silent dial, handshake or connection is suspect. */
-const minPatienceMs = 500;
+const minStallTimeoutMs = 500;
 /**
  * A peer that resumes after a pause may complete a dial before it responds on the old connection.
  */
@@ -60,7 +60,7 @@ export class PeerLink {
   readonly #observer: LinkObserver;
   readonly #reachability: Reachability;
   readonly #warnings: IdentityWarnings;
-  readonly #patienceMs: number;
+  readonly #stallTimeoutMs: number;
   #monitor: SilenceMonitor | null = null;
   /** Outlives the connection, which may close before the redial is refused. */
   #liveness: LivenessConnection | null = null;
@@ -89,7 +89,7 @@ export class PeerLink {
     this.#self = self;
     this.#dependencies = dependencies;
     this.#backoff = new Backoff(backoff, dependencies.scheduler, dependencies.random);
-    this.#patienceMs = Math.max(minPatienceMs, backoff.maxMs);
+    this.#stallTimeoutMs = Math.max(minStallTimeoutMs, backoff.maxMs);
     this.#observer = observer;
     const { clock, logger, warnAfterMs } = dependencies;
     this.#reachability = new Reachability(peerId, clock, logger, warnAfterMs);
@@ -133,7 +133,7 @@ export class PeerLink {
       return;
     const attempt: Attempt = { address, abort: new AbortController(), handshake: null };
     this.#attempt = attempt;
-    connectToPeer(this.#dependencies, address, attempt.abort.signal, this.#patienceMs).then(
+    connectToPeer(this.#dependencies, address, attempt.abort.signal, this.#stallTimeoutMs).then(
       (connection) => {
         const dialed = (): void => this.#dialed(attempt, connection);
         if (this.#connection === null) dialed();
@@ -286,7 +286,7 @@ export class PeerLink {
     const own = this.#attempt?.handshake ?? null;
     if (own === null || this.#self.id > this.peerId) return true;
     // An overdue hello probably went to the peer's previous process.
-    const overdueMs = this.#patienceMs + 4 * (own.connection.stats().roundTripMs ?? 0);
+    const overdueMs = this.#stallTimeoutMs + 4 * (own.connection.stats().roundTripMs ?? 0);
     return this.#dependencies.clock.now() - own.sentAt > overdueMs;
   }
 
@@ -394,7 +394,7 @@ export class PeerLink {
     this.#monitor = new SilenceMonitor(
       connection,
       this.#dependencies.scheduler,
-      this.#patienceMs / 2,
+      this.#stallTimeoutMs / 2,
       {
         ping: this.#createPing(connection),
         onSilent: () => this.#startAttempt(),

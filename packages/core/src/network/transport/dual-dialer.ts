@@ -10,7 +10,7 @@ import type {
   Transport,
   TransportErrorCode,
 } from "@octopii/interfaces";
-import { deliverStream } from "./deliver-stream.js";
+import { deliverStream } from "./idle-connections.js";
 
 /**
  * How long QUIC may still take after TCP has connected or been refused (RFC 8305 §5). Twice the
@@ -33,7 +33,7 @@ interface Dependencies {
   readonly logger: Logger;
 }
 
-/** What earlier dials have shown about an address. */
+/** The results of earlier dials of an address. */
 interface Route {
   /** Until this time, TCP is dialed first. */
   tcpUntil: number;

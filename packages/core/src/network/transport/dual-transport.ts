@@ -26,7 +26,7 @@ import { DualDialer } from "./dual-dialer.js";
 import { IdleConnections } from "./idle-connections.js";
 
 /** The parts of a {@link DualTransport}, which closes both transports. */
-export interface DualTransportParts extends TransportDependencies {
+export interface DualTransportDependencies extends TransportDependencies {
   readonly quic: RotatingTransport;
   readonly tcp: RotatingTransport;
   /** Rejects if the native QUIC binary is missing. */
@@ -53,7 +53,7 @@ export class DualTransport implements RotatingTransport {
   #hasQuic = true;
   #closing: Promise<void> | null = null;
 
-  constructor(parts: DualTransportParts) {
+  constructor(parts: DualTransportDependencies) {
     const { quic, tcp, clock = systemClock, scheduler = systemScheduler } = parts;
     this.tcp = tcp;
     this.#quic = quic;

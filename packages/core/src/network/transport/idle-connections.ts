@@ -1,5 +1,4 @@
-import type { Connection, NodeId, Scheduler, Timer } from "@octopii/interfaces";
-import { deliverStream } from "./deliver-stream.js";
+import type { Connection, NodeId, Scheduler, Stream, Timer } from "@octopii/interfaces";
 
 /** Longer than a dialer normally needs to choose between QUIC and TCP. */
 const maxIdleMs = 1_000;
@@ -63,4 +62,11 @@ export class IdleConnections {
     if (count === 0) this.#counts.delete(nodeId);
     else this.#counts.set(nodeId, count);
   }
+}
+
+/** Delivers a stream that arrived before the connection had an owner, as the transport would. */
+export function deliverStream(connection: Connection, stream: Stream): void {
+  if (connection.onStream !== null) return connection.onStream(stream);
+  stream.reset(0);
+  stream.stop(0);
 }

@@ -1,7 +1,7 @@
+import { describeCause } from "@octopii/common";
 import type { Index } from "@octopii/raft";
 import { validateBytes } from "../../types/errors.js";
 import type { StateMachine } from "../../types/state-machine.js";
-import { describeForStatus } from "../describe-for-status.js";
 import { hashBytes, hashText } from "./hash.js";
 import type { Checkpoint } from "./result-hashes.js";
 
@@ -74,4 +74,11 @@ function hashDigest(digest: Uint8Array | string): number {
   const invalid = validateBytes("A digest that is not a string", digest);
   if (invalid !== null) throw invalid;
   return hashBytes(0, digest);
+}
+
+/**
+ * Describes a value that a state machine threw, without the characters that the status RPC rejects.
+ */
+export function describeForStatus(error: unknown): string {
+  return describeCause(error).replace(/^\ufeff|\p{Surrogate}/gu, "\ufffd");
 }

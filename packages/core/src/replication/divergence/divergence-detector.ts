@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Configuration, type Index, listMembers } from "@octopii/raft";
-import type { StateDivergedAlarm } from "../../types/alarm.js";
+import type { StateDivergedAlarm } from "../../types/events.js";
 import type { Alarms } from "../alarms.js";
 import type { Checkpoint } from "./result-hashes.js";
 

@@ -7,7 +7,7 @@ import {
 import type { RetryContext } from "../../protocol/retry.js";
 import type { CallOptions } from "../../types/call-options.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
-import { withReadmission } from "../bootstrap/admit-replicas.js";
+import { withReadmission } from "../bootstrap/promote-replicas.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { type AuditedCall, audit } from "../permissions/audit.js";
 import { revokeOnLeader } from "./revoke-certificate.js";

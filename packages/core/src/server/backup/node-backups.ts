@@ -1,11 +1,11 @@
 import { getErrorCode, getParentDirectory } from "@octopii/common";
 import type { RpcRouter } from "@octopii/rpc";
+import { type BackupMessages, writeBackup } from "../../client/write-backup.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import { backupMethod } from "../../protocol/methods.js";
 import type { RetryContext, RetryOptions } from "../../protocol/retry.js";
 import { readIndexForClient } from "../../replication/read-index.js";
 import type { TaskContext } from "../../runtime/task.js";
-import { type BackupMessages, writeBackup } from "../../storage/backups/write-backup.js";
 import { ifMissing } from "../../storage/directory/identity-file.js";
 import type {
   BackupInfo,
@@ -14,14 +14,14 @@ import type {
   BackupTarget,
 } from "../../types/backup.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
-import { haltedError } from "../../types/halt.js";
+import { haltedError } from "../../types/state-machine.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { expectSpaceForFile, getMissingBytes } from "./backup-space.js";
 import { verifyBackup } from "./restore-backup.js";
 import { takeBackup } from "./take-backup.js";
 
-/** What {@link NodeBackups} needs from its node. */
-interface BackupsHost {
+/** The dependencies of {@link NodeBackups}. */
+interface NodeBackupsDependencies {
   /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` before the node has been admitted. */
   expectReady(): RunningNode;
   attempts(options: RetryOptions): RetryContext;
@@ -33,7 +33,7 @@ const maxRetryDelayMs = 60_000;
 /** Members exchange hashes once a second. */
 const confirmationTimeoutMs = 5_000;
 /**
- * What follows the cluster name and node ID in a file name: the time in milliseconds and the
+ * A file name after the cluster name and node ID: the time in milliseconds and the
  * cluster ID. The ID keeps a cluster that starts empty after a total loss from deleting the backups
  * of its predecessor.
  */
@@ -55,11 +55,11 @@ export class NodeBackups {
   /** When the newest scheduled backup began, in milliseconds since 1970. */
   lastScheduledAt: number | null = null;
   readonly #context: NodeContext;
-  readonly #host: BackupsHost;
+  readonly #host: NodeBackupsDependencies;
   readonly #prefix: string;
   readonly #stopping = new AbortController();
 
-  constructor(context: NodeContext, host: BackupsHost) {
+  constructor(context: NodeContext, host: NodeBackupsDependencies) {
     this.#context = context;
     this.#host = host;
     this.#prefix = `${context.config.cluster}.${context.config.id}.`;
@@ -202,15 +202,15 @@ export class NodeBackups {
     const { fileSystem, logger } = this.#context.dependencies;
     const paths = (await this.#list(directory)).map(({ path }) => path);
     const kept = await this.#findNewestValid(paths);
-    const doomed = [];
+    const obsolete = [];
     let freedBytes = 0;
     for (const path of paths) {
       if (path === kept || freedBytes >= missingBytes) continue;
-      doomed.push(path);
+      obsolete.push(path);
       freedBytes += (await fileSystem.stat(path, { mayHang: true })).size;
     }
     if (kept === null || freedBytes < missingBytes) return false;
-    for (const path of doomed) {
+    for (const path of obsolete) {
       await fileSystem.remove(path);
       logger.warn({ path }, "Deleted a backup early to free space");
     }

@@ -7,6 +7,7 @@ import {
 } from "@octopii/raft";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { Walrus } from "@octopii/walrus";
+import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
 import { WalrusLogStorage } from "../../storage/log/walrus-log-storage.js";
 import { CoreError } from "../../types/errors.js";
@@ -20,7 +21,6 @@ import {
 } from "../disk/open-storage.js";
 import type { NodeDependencies } from "../options/dependencies.js";
 import { resolveNodeOptions } from "../options/resolve-options.js";
-import { loadCertificates } from "../transport/certificate-files.js";
 
 /**
  * The log that {@link recoverCluster} would keep from a stopped node. Among several surviving

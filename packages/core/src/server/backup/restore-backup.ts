@@ -7,11 +7,6 @@ import {
   type SnapshotMetadata,
 } from "@octopii/raft";
 import { AddressBook } from "../../replication/address-book.js";
-import {
-  invalidBackupError,
-  readBackup,
-  type VerifiedBackup,
-} from "../../storage/backups/backup-format.js";
 import { ifMissing } from "../../storage/directory/identity-file.js";
 import { WalrusLogStorage } from "../../storage/log/walrus-log-storage.js";
 import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
@@ -25,6 +20,7 @@ import {
   type StorageContext,
 } from "../disk/open-storage.js";
 import { resolveNodeOptions } from "../options/resolve-options.js";
+import { invalidBackupError, readBackup, type VerifiedBackup } from "./backup-format.js";
 import { resolveStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
 
 /**

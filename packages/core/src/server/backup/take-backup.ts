@@ -1,14 +1,14 @@
 import { getErrorCode, getErrorMessage } from "@octopii/common";
+import type { BackupMessages } from "../../client/write-backup.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
-import { encodeBackup } from "../../storage/backups/backup-format.js";
-import type { BackupMessages } from "../../storage/backups/write-backup.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { encodeBackup } from "./backup-format.js";
 import { expectSpaceForSnapshot } from "./backup-space.js";
 
-/** What a backup needs from its node. */
-interface BackupHost {
+/** The dependencies of {@link takeBackup}. */
+interface BackupDependencies {
   readonly context: NodeContext;
   /** Resolves when the node has applied every write that was acknowledged before the call. */
   catchUp(): Promise<unknown>;
@@ -23,7 +23,7 @@ const maxAttempts = 3;
  * Takes a snapshot and streams its file. A slow consumer therefore holds one file open, but no
  * transaction or memory of the state machine.
  */
-export async function* takeBackup(host: BackupHost, signal?: AbortSignal): BackupMessages {
+export async function* takeBackup(host: BackupDependencies, signal?: AbortSignal): BackupMessages {
   const { config, dependencies } = host.context;
   const manifest = {
     cluster: config.cluster,

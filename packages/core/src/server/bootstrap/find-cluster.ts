@@ -2,44 +2,49 @@ import { getErrorMessage } from "@octopii/common";
 import type { TaskContext } from "../../runtime/task.js";
 import type { DiscoveryConfig } from "../../types/node-options.js";
 import type { NodeStatus } from "../../types/status.js";
-import { validateSeed } from "./join-cluster.js";
-import { type DiscoveryHost, type Sighting, surveyReplicas, withClient } from "./survey.js";
+import { findSeedError } from "./join-cluster.js";
+import {
+  type DiscoveryDependencies,
+  type ProbeResult,
+  probeReplicas,
+  withClient,
+} from "./probe-replicas.js";
 
-/** The first and the longest delay between two surveys. */
-const surveyDelayMs = { initial: 250, max: 2_000 };
+/** The first and the longest delay between two probes. */
+const probeDelayMs = { initial: 250, max: 2_000 };
 /** The delay before the first warning of a replica without a cluster, and between warnings. */
 const warningDelayMs = { first: 10_000, next: 30_000 };
 
 /**
- * Surveys the replicas until a leader contacts this node. Meanwhile it tells `Admission` whether
+ * Probes the replicas until a leader contacts this node. Meanwhile it tells `Bootstrapper` whether
  * the cluster may be new, and asks a leader that does not list this node to add it. It runs once
  * per start, so a replica that is removed while it runs stays removed.
  * @param onFailure - Receives the reason why the node has no cluster yet, and finally null.
  */
 export async function findCluster(
-  host: DiscoveryHost,
+  host: DiscoveryDependencies,
   discovery: DiscoveryConfig,
   sleep: TaskContext["sleep"],
   onFailure: (cause: string | null) => void,
 ): Promise<void> {
   const { clock, logger } = host.context.dependencies;
-  const { admission, group } = host.running;
+  const { bootstrapper, group } = host.running;
   let warnAt = clock.now() + warningDelayMs.first;
-  for (let delayMs = surveyDelayMs.initial; ; delayMs = Math.min(2 * delayMs, surveyDelayMs.max)) {
+  for (let delayMs = probeDelayMs.initial; ; delayMs = Math.min(2 * delayMs, probeDelayMs.max)) {
     await sleep(delayMs);
     if (hasFinished(host)) return onFailure(null);
     let cause: string | null;
     try {
-      const sightings = await surveyReplicas(host, discovery.name);
-      const others = listStatuses(sightings).filter(({ id }) => id !== discovery.id);
-      const isUsed = admission.isRestored || others.some(hasData);
-      cause = isUsed ? null : (findRestored(others) ?? findGap(sightings, discovery));
-      admission.recordSurvey(isUsed ? "used" : cause === null ? "empty" : "incomplete");
+      const results = await probeReplicas(host, discovery.name);
+      const others = listStatuses(results).filter(({ id }) => id !== discovery.id);
+      const isUsed = bootstrapper.isRestored || others.some(hasData);
+      cause = isUsed ? null : (findRestored(others) ?? findGap(results, discovery));
+      bootstrapper.recordProbe(isUsed ? "used" : cause === null ? "empty" : "incomplete");
       // A leader that a restored node finds may belong to the old cluster.
-      if (!admission.isRestoring) await askLeader(host, sightings);
+      if (!bootstrapper.isRestoring) await requestToJoin(host, results);
     } catch (error) {
       if (host.signal.aborted) return;
-      admission.recordSurvey("incomplete");
+      bootstrapper.recordProbe("incomplete");
       cause = `Discovery through ${discovery.name} failed; retrying: ${getErrorMessage(error)}`;
     }
     onFailure(cause);
@@ -61,21 +66,21 @@ function findRestored(statuses: readonly NodeStatus[]): string | null {
   return `No empty cluster is created, because the replica with ordinal ${restored.id - 1} was restored from a backup. Restore each of the first discovery.size replicas from that file.`;
 }
 
-function hasFinished({ context, running }: DiscoveryHost): boolean {
+function hasFinished({ context, running }: DiscoveryDependencies): boolean {
   return context.events.hasSeenLeader || running.group.raft.stoppedBy !== null;
 }
 
-function listStatuses(sightings: readonly Sighting[]): NodeStatus[] {
-  return sightings.flatMap(({ response }) => (typeof response === "string" ? [] : [response]));
+function listStatuses(results: readonly ProbeResult[]): NodeStatus[] {
+  return results.flatMap(({ response }) => (typeof response === "string" ? [] : [response]));
 }
 
 /**
- * Explains why the survey may have missed a replica that has data, or returns null. One complete
+ * Explains why the probe may have missed a replica that has data, or returns null. One complete
  * address family is enough, because a node may listen on only one.
  */
-function findGap(sightings: readonly Sighting[], { name, size }: DiscoveryConfig): string | null {
-  const gaps = [...new Set(sightings.map(({ family }) => family))].sort().map((family) => {
-    const records = sightings.filter((one) => one.family === family);
+function findGap(results: readonly ProbeResult[], { name, size }: DiscoveryConfig): string | null {
+  const gaps = [...new Set(results.map(({ family }) => family))].sort().map((family) => {
+    const records = results.filter((one) => one.family === family);
     for (const { address, response } of records)
       if (typeof response === "string")
         return `No cluster is created until ${address}, an address of ${name}, responds. Start that replica or remove its record. Cause: ${response}`;
@@ -89,16 +94,19 @@ function findGap(sightings: readonly Sighting[], { name, size }: DiscoveryConfig
 }
 
 /** Asks the newest leader to add this node as a learner, unless it is a member. */
-async function askLeader(host: DiscoveryHost, sightings: readonly Sighting[]): Promise<void> {
+async function requestToJoin(
+  host: DiscoveryDependencies,
+  results: readonly ProbeResult[],
+): Promise<void> {
   const { config, dependencies } = host.context;
-  const [leader] = sightings
+  const [leader] = results
     .flatMap(({ address, response }) =>
       typeof response !== "string" && response.role === "leader" ? [{ ...response, address }] : [],
     )
     .sort((a, b) => b.term - a.term);
   if (leader === undefined || hasFinished(host)) return;
   if (leader.members.some(({ id }) => id === config.id)) return;
-  const mismatch = validateSeed(leader, dependencies.stateMachine.name);
+  const mismatch = findSeedError(leader, dependencies.stateMachine.name);
   if (mismatch !== null) return host.running.group.raft.fail(mismatch);
   await withClient(host, leader.address, (client) =>
     client.addLearner(config.id, config.address, { signal: host.signal }),

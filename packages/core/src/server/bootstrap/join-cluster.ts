@@ -4,8 +4,7 @@ import { listMembers, type RaftStatus } from "@octopii/raft";
 import { type Client, createClient } from "../../client/client.js";
 import type { TaskContext } from "../../runtime/task.js";
 import { isCoreError } from "../../types/errors.js";
-import type { Halt } from "../../types/halt.js";
-import { stateMachineMismatchError } from "../../types/state-machine-name.js";
+import { type Halt, stateMachineMismatchError } from "../../types/state-machine.js";
 import type { NodeStatus } from "../../types/status.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 
@@ -51,7 +50,7 @@ export async function joinCluster(
       try {
         const status = await client.status(seedAddress, { signal });
         onFailure(null);
-        const mismatch = validateSeed(status, dependencies.stateMachine.name);
+        const mismatch = findSeedError(status, dependencies.stateMachine.name);
         if (mismatch !== null) return raft.fail(mismatch);
         if (status.halted !== null && !wasHalted)
           logger.warn({ seedAddress }, haltedMessage(seedAddress, status.halted));
@@ -171,7 +170,7 @@ function notContactedMessage({
 }
 
 /** Returns an error if a member runs another state machine than `own`. */
-export function validateSeed(
+export function findSeedError(
   { address, stateMachine }: NodeStatus,
   own: string | undefined,
 ): Error | null {

@@ -1,8 +1,8 @@
 import type { TaskContext } from "../../runtime/task.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
-import { promoteReplicas } from "./admit-replicas.js";
 import { findCluster } from "./find-cluster.js";
 import { joinCluster } from "./join-cluster.js";
+import { promoteReplicas } from "./promote-replicas.js";
 
 /**
  * Starts the background task of the `join` or `discovery` option, if one is set.

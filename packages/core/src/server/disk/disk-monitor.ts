@@ -1,11 +1,10 @@
-import type { NodeId } from "@octopii/interfaces";
+import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod, type Rpc } from "@octopii/rpc";
 import type { Walrus } from "@octopii/walrus";
 import { decodeEnvelope } from "../../protocol/envelope.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
-import { measureDirectory } from "../../storage/directory/measure-directory.js";
 import { CoreError } from "../../types/errors.js";
 import type { StateMachine } from "../../types/state-machine.js";
 import type { DiskUsage } from "../../types/status.js";
@@ -150,3 +149,32 @@ export const getMinFreeBytes = (config: Context["config"], totalBytes: number): 
 
 const describeLowDisk = (id: NodeId): string =>
   `Node ${id} has less free disk space than minFreeBytes, so writes that grow the data are rejected. Free or add space on that node, or delete data.`;
+
+/** These limits end the walk if the directory contains a symbolic link loop or foreign files. */
+const maxDepth = 4;
+const maxEntries = 10_000;
+
+/**
+ * Returns the total size of the files below `root`. Runs one operation at a time, so that it never
+ * delays the log in the thread pool. Skips entries that are removed meanwhile or are unreadable.
+ * @throws the file system's error if `root` cannot be listed.
+ */
+async function measureDirectory(fileSystem: FileSystem, root: string): Promise<number> {
+  let entries = 0;
+  const measure = async (directory: string, depth: number): Promise<number> => {
+    let bytes = 0;
+    for (const name of await fileSystem.readDirectory(directory)) {
+      if (++entries > maxEntries) break;
+      const path = `${directory}/${name}`;
+      try {
+        const { isFile, size } = await fileSystem.stat(path);
+        if (isFile) bytes += size;
+        else if (depth < maxDepth) bytes += await measure(path, depth + 1);
+      } catch {
+        // Also a socket, which is neither a file nor a directory.
+      }
+    }
+    return bytes;
+  };
+  return measure(root, 1);
+}

@@ -1,14 +1,14 @@
 import { getErrorCode } from "@octopii/common";
-import { isRaftError } from "@octopii/raft";
+import { isRaftError, type RaftNode } from "@octopii/raft";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
-import { getAuthorityFingerprints } from "../../network/tls/authorities.js";
+import { getAuthorityFingerprints } from "../../network/certificates/credentials.js";
 import { DataDirectory } from "../../storage/directory/data-directory.js";
 import { getLogLimits } from "../../storage/log/log-limits.js";
 import { FileSnapshotStorage } from "../../storage/snapshots/file-snapshot-storage.js";
 import type { NodeConfig } from "../../types/node-options.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 
-/** What is needed to open a node's storage. */
+/** The options and dependencies for opening a node's storage. */
 export interface StorageContext {
   readonly config: NodeConfig;
   readonly dependencies: Pick<
@@ -104,4 +104,29 @@ export async function openLog(
     if (allowDataLoss && (lostData || isRestored)) return open(options);
     throw directory.logMissingError(error, lostData);
   }
+}
+
+const appliedIndexIntervalMs = 100;
+
+/** Periodically records the applied index in the data directory, until Raft stops. */
+export function trackAppliedIndex(
+  { dependencies: { scheduler, logger } }: StorageContext,
+  directory: DataDirectory,
+  raft: RaftNode<unknown>,
+): void {
+  // Replaying the log after a restart must not lower the recorded index.
+  let recorded = directory.appliedIndex;
+  const run = async (): Promise<void> => {
+    if (raft.stoppedBy !== null) return;
+    const { appliedIndex, durableIndex } = raft.status();
+    const index = Math.min(appliedIndex, durableIndex);
+    if (index > recorded) {
+      recorded = index;
+      await directory
+        .recordAppliedIndex(index)
+        .catch((error: unknown) => logger.debug({ error }, "Failed to record the applied index"));
+    }
+    if (raft.stoppedBy === null) scheduler.setTimer(appliedIndexIntervalMs, () => void run());
+  };
+  scheduler.setTimer(appliedIndexIntervalMs, () => void run());
 }

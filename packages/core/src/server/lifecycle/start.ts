@@ -3,10 +3,13 @@ import type { Connection, NodeId, Transport } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
 import { createRpc, type Rpc } from "@octopii/rpc";
 import type { Walrus } from "@octopii/walrus";
+import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import { Peers } from "../../network/peers/peers.js";
-import { FaultyNetwork } from "../../network/raft/network-faults.js";
-import { tapNetwork } from "../../network/raft/tap-network.js";
+import { FaultyNetwork, tapNetwork } from "../../network/raft/network-faults.js";
 import { TransportPeerNetwork } from "../../network/raft/transport-peer-network.js";
+import { ConnectionLimit } from "../../network/transport/connection-limit.js";
+import { listen } from "../../network/transport/listen.js";
+import { ManagedTransport } from "../../network/transport/managed-transport.js";
 import { adminMethod } from "../../protocol/admin-request.js";
 import { MemberCalls } from "../../protocol/member-calls.js";
 import { leaderMethod, snapshotMethod, statusMethod } from "../../protocol/methods.js";
@@ -14,7 +17,7 @@ import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import { RaftGroup } from "../../replication/raft-group.js";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
 import type { FileSnapshotStorage } from "../../storage/snapshots/file-snapshot-storage.js";
-import { Admission } from "../bootstrap/admission.js";
+import { Bootstrapper } from "../bootstrap/bootstrapper.js";
 import { pinInitialMembers } from "../bootstrap/replica.js";
 import { DiskMonitor } from "../disk/disk-monitor.js";
 import {
@@ -22,16 +25,12 @@ import {
   createSnapshotStorage,
   isDamage,
   openLog,
+  trackAppliedIndex,
 } from "../disk/open-storage.js";
-import { trackAppliedIndex } from "../disk/track-applied-index.js";
 import { exchangeHashes } from "../monitoring/exchange-hashes.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { type FetchStatus, guardNetwork } from "../permissions/guard-network.js";
 import { createNodeRouter } from "../rpc/node-router.js";
-import { loadCertificates } from "../transport/certificate-files.js";
-import { ConnectionLimit } from "../transport/connection-limit.js";
-import { listen } from "../transport/listen.js";
-import { ManagedTransport } from "../transport/managed-transport.js";
 
 /** Extra space for the headers around a command in an RPC context or a Raft message. */
 const envelopeBytes = 64 * 1024;
@@ -48,19 +47,19 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const loaded = { ...context, config: await loadCertificates(config, dependencies.fileSystem) };
     const directory = createDataDirectory(loaded, dependencies.stateMachine.name ?? "");
     const damage = await directory.check();
-    const { managedTransport, transport } = await openTransport(loaded);
+    const { managedTransport, transport } = openTransport(loaded);
     closers.push(() => (managedTransport ?? transport).close());
     const rpc = openRpc(context);
     closers.push(() => rpc.close({ timeoutMs: 0 }));
     const { peers, network } = openPeers(context, transport, rpc);
     closers.push(() => peers.close());
     const limit = new ConnectionLimit(config, dependencies.logger);
-    const listener = await listen(context, transport, (connection) => {
+    const listener = await listen(config, dependencies, transport, (connection) => {
       if (peers.admit(connection) && limit.admit(connection)) peers.accept(connection);
     });
     closers.push(() => directory.drain());
-    let admission: Admission | null = null;
-    const onDataLost = (): void => admission?.watch();
+    let bootstrapper: Bootstrapper | null = null;
+    const onDataLost = (): void => bootstrapper?.watch();
     const connectionTo = createConnectionLookup(context, peers);
     const memberCalls = new MemberCalls(rpc, connectionTo);
     const fetchStatus: FetchStatus = (member) =>
@@ -72,17 +71,17 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     peers.isRemoved = (id) => context.permissions.getNodeRole(id) === "removed";
     if (managedTransport !== null)
       managedTransport.onRotated = (authorities) => directory.recordAuthorities(authorities);
-    admission = new Admission(pinned, directory, peers, group);
+    bootstrapper = new Bootstrapper(pinned, directory, peers, group);
     closers.push(
       () => wal.close(),
       () => group.close(),
     );
-    admission.start();
+    bootstrapper.start();
     const isStateConfirmed = exchangeHashes(context, { rpc, memberCalls, group });
     trackAppliedIndex(context, directory, group.raft);
     const links = [peers, managedTransport ?? transport];
     const closeOrder = [
-      admission,
+      bootstrapper,
       listener,
       { close: () => closeGroupAndNetwork(config, group, rpc, links) },
       wal,
@@ -99,7 +98,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       wal,
       group,
       snapshots,
-      admission,
+      bootstrapper,
       isStateConfirmed,
       diskMonitor: new DiskMonitor(context, { rpc, memberCalls, group, wal }),
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
@@ -230,13 +229,13 @@ async function openGroup(
   });
 }
 
-async function openTransport({
+function openTransport({
   config,
   dependencies,
-}: NodeContext): Promise<Pick<RunningNode, "managedTransport" | "transport">> {
+}: NodeContext): Pick<RunningNode, "managedTransport" | "transport"> {
   if (dependencies.transport !== null)
     return { managedTransport: null, transport: dependencies.transport };
-  const managedTransport = await ManagedTransport.load(config, dependencies);
+  const managedTransport = new ManagedTransport(config, dependencies);
   return { managedTransport, transport: managedTransport.transport };
 }
 

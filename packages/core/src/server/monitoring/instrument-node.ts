@@ -3,10 +3,9 @@ import { checkArgument, withMethods } from "@octopii/common";
 import type { Metrics, TlsCredentials } from "@octopii/interfaces";
 import type { RpcStats } from "@octopii/rpc";
 import type { WalrusStatus } from "@octopii/walrus";
-import { parseAuthorities } from "../../network/tls/authorities.js";
-import type { Alarm } from "../../types/alarm.js";
-import type { Instrumentation, MetricSample } from "../../types/instrumentation.js";
-import type { DiskUsage, NodeStatus } from "../../types/status.js";
+import { parseAuthorities } from "../../network/certificates/credentials.js";
+import type { Alarm } from "../../types/events.js";
+import type { DiskUsage, Instrumentation, MetricSample, NodeStatus } from "../../types/status.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 
 /** Every type has a series from the start. The compiler rejects an incomplete list. */

@@ -1,8 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { Logger, NodeId, Scheduler } from "@octopii/interfaces";
 import type { Index, Role, Term } from "@octopii/raft";
-import type { Alarm } from "../../types/alarm.js";
-import type { NodeEvent, ReplicaHalted } from "../../types/events.js";
+import type { Alarm, NodeEvent, ReplicaHalted } from "../../types/events.js";
 
 /** The events of {@link Node.events}. Each has at most one argument. */
 export interface NodeEventMap {

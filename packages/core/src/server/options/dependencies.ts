@@ -28,15 +28,13 @@ import {
   systemResolveHost,
   systemScheduler,
 } from "@octopii/system";
-import type { NetworkFaults } from "../../network/raft/network-faults.js";
-import type { MessageTap } from "../../network/raft/tap-network.js";
+import type { MessageTap, NetworkFaults } from "../../network/raft/network-faults.js";
 import { createRuntime, type Runtime } from "../../runtime/runtime.js";
 import type { TaskGroup } from "../../runtime/task-group.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeEvent } from "../../types/events.js";
 import type { Authorize } from "../../types/operation.js";
-import type { StateMachine } from "../../types/state-machine.js";
-import { isStateMachineName } from "../../types/state-machine-name.js";
+import { isStateMachineName, type StateMachine } from "../../types/state-machine.js";
 
 /** The objects and callbacks that a node uses. Only `stateMachine` is required. */
 export interface NodeDependencies {

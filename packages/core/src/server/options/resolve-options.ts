@@ -16,12 +16,12 @@ import { type RaftNodeOptions, raftDefaults, resolveRaftNodeOptions } from "@oct
 import { rpcDefaults } from "@octopii/rpc";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
-import { findNonTextFields, pemTextReason } from "../../network/tls/validate-credentials.js";
+import { findNonTextFields, pemTextReason } from "../../network/certificates/credentials.js";
 import { maxEnvelopeOverheadBytes } from "../../protocol/envelope.js";
-import { isAddress } from "../../types/address.js";
 import type { BackupSchedule } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import {
+  isAddress,
   type Member,
   type NodeConfig,
   type NodeOptions,

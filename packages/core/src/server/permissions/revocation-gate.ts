@@ -1,5 +1,5 @@
 import type { Connection, Logger } from "@octopii/interfaces";
-import { revokedCode, revokedWhileOpenCode } from "../../protocol/close-codes.js";
+import { revokedCode, revokedWhileOpenCode } from "../../network/transport/close-codes.js";
 import type { RevokedCertificates } from "../../replication/revoked-certificates.js";
 
 /** Closes the connections of revoked certificates, whichever side dialed. */

@@ -1,6 +1,6 @@
 import { readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import { hashText, ifMissing } from "./identity-file.js";
+import { hashFnv1a, ifMissing } from "./identity-file.js";
 
 /** `index u64, checksum u32`, little-endian. */
 const markerBytes = 12;
@@ -34,13 +34,13 @@ export class AppliedMarker {
       await file.close();
     }
     const index = readU64(bytes, 0);
-    return readU32(bytes, 8) === hashText(`${scope} ${index}`) ? index : 0;
+    return readU32(bytes, 8) === hashFnv1a(`${scope} ${index}`) ? index : 0;
   }
 
   async write(scope: string, index: number): Promise<void> {
     const bytes = new Uint8Array(markerBytes);
     writeU64(bytes, 0, index);
-    writeU32(bytes, 8, hashText(`${scope} ${index}`));
+    writeU32(bytes, 8, hashFnv1a(`${scope} ${index}`));
     const file =
       (await this.#fileSystem.open(this.#path, { mode: "readWrite" }).catch(ifMissing(null))) ??
       (await this.#fileSystem.open(this.#path, { mode: "create" }));

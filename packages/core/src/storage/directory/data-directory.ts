@@ -1,7 +1,7 @@
 import { getErrorMessage } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../../types/errors.js";
-import { stateMachineMismatchError } from "../../types/state-machine-name.js";
+import { stateMachineMismatchError } from "../../types/state-machine.js";
 import { AppliedMarker } from "./applied-marker.js";
 import {
   type DirectoryIdentity,

@@ -50,7 +50,7 @@ export async function readIdentity(
   const { checksum, ...value } = parse(text) ?? {};
   // Verify the checksum first, so that a flipped bit is not mistaken for another owner or format.
   // A later format must keep this checksum or omit the field.
-  const isIntact = checksum === hashText(JSON.stringify(value));
+  const isIntact = checksum === hashFnv1a(JSON.stringify(value));
   const isOtherFormat = typeof value.format === "number" && value.format !== formatVersion;
   if (isOtherFormat && (isIntact || checksum === undefined)) {
     throw mismatchError(
@@ -63,7 +63,7 @@ export async function readIdentity(
 }
 
 /** Returns the 32-bit FNV-1a hash of a string. Never returns 0. */
-export function hashText(text: string): number {
+export function hashFnv1a(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
   return hash >>> 0 || 1;
@@ -80,7 +80,7 @@ export async function writeIdentity(
   const file = await fileSystem.open(temporary, { mode: "create" });
   try {
     const value = { format: formatVersion, ...identity };
-    const text = JSON.stringify({ ...value, checksum: hashText(JSON.stringify(value)) });
+    const text = JSON.stringify({ ...value, checksum: hashFnv1a(JSON.stringify(value)) });
     await file.write([new TextEncoder().encode(`${text}\n`)], 0);
     await file.sync();
   } finally {

@@ -8,7 +8,7 @@ import type {
   SnapshotWriter,
 } from "@octopii/raft";
 import { SnapshotDirectory, type SnapshotEntry } from "./snapshot-directory.js";
-import { SnapshotError } from "./snapshot-error.js";
+import { SnapshotError } from "./snapshot-format.js";
 import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.js";
 import { createSnapshotWriter } from "./snapshot-writer.js";
 

@@ -2,7 +2,7 @@ import { getErrorCode, getParentDirectory } from "@octopii/common";
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
 import type { GroupId, Index, SnapshotMetadata } from "@octopii/raft";
 import { ifMissing } from "../directory/identity-file.js";
-import { formatSnapshotName, parseSnapshotName, type SnapshotName } from "./snapshot-name.js";
+import { formatSnapshotName, parseSnapshotName, type SnapshotName } from "./snapshot-format.js";
 
 /** Error codes from fsyncing a directory without permission or file system support. */
 const ignorableSyncErrors: ReadonlySet<unknown> = new Set([

@@ -1,13 +1,15 @@
 import { createHash } from "node:crypto";
-import { toDataView } from "@octopii/common";
+import { defineError, toDataView } from "@octopii/common";
+import type { CodedError, CodedErrorClass } from "@octopii/interfaces";
 import {
   decodeConfiguration,
   encodeConfiguration,
   type GroupId,
+  type Index,
   maxConfigurationMembers,
   type SnapshotMetadata,
+  type Term,
 } from "@octopii/raft";
-import { corruptionError, unknownVersionError } from "./snapshot-error.js";
 
 /**
  * The snapshot file format, version 1: a header, chunks and a footer. Numbers are little-endian.
@@ -172,4 +174,86 @@ export function decodeFooter(footer: Uint8Array, checksum: Uint8Array): Snapshot
   const chunks = Number(view.getBigUint64(chunkLengthBytes, true));
   const bytes = Number(view.getBigUint64(chunkLengthBytes + 8, true));
   return { chunks, bytes };
+}
+
+/**
+ * The codes of {@link SnapshotError}:
+ * - `SNAPSHOT_CORRUPT`: the file at `details.path` is corrupt at `details.offset`. It was not
+ *   modified.
+ * - `SNAPSHOT_VERSION_UNKNOWN`: the file at `details.path` was written by another release.
+ * - `SNAPSHOT_MISSING`: the snapshot does not exist.
+ */
+export type SnapshotErrorCode =
+  | "OCTOPII_CORE_SNAPSHOT_CORRUPT"
+  | "OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN"
+  | "OCTOPII_CORE_SNAPSHOT_MISSING";
+
+/** A failure to read a snapshot. */
+export interface SnapshotError extends CodedError {
+  readonly code: SnapshotErrorCode;
+  readonly details: Readonly<Record<string, unknown>>;
+}
+
+/** The class of {@link SnapshotError}. */
+export const SnapshotError: CodedErrorClass<SnapshotError> = defineError("SnapshotError", {
+  details: {},
+});
+
+export function corruptionError(path: string, offset: number, problem: string): SnapshotError {
+  const message = `Snapshot ${path} is corrupt at offset ${offset}: ${problem}. Restore the file from a backup, or replace this node.`;
+  return new SnapshotError("OCTOPII_CORE_SNAPSHOT_CORRUPT", message, {
+    details: { path, offset, problem },
+  });
+}
+
+export function unknownVersionError(path: string, found: number, known: number): SnapshotError {
+  const message = `Snapshot ${path} has format ${found}, but this release reads format ${known}. Run the release that wrote it, or a newer one.`;
+  return new SnapshotError("OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN", message, {
+    details: {
+      path,
+      version: found,
+    },
+  });
+}
+
+/** The fields of a snapshot's file name. */
+export interface SnapshotName {
+  readonly group: GroupId;
+  readonly index: Index;
+  readonly term: Term;
+  /** Distinguishes files of the same snapshot. The highest is the newest. */
+  readonly sequence: number;
+  /** The file is still being written, or was left unfinished. */
+  readonly isTemporary: boolean;
+}
+
+const pattern = /^(\d+)-(\d{16})-(\d+)-(\d+)\.snapshot(\.new)?$/;
+
+/**
+ * Formats `<group>-<index>-<term>-<sequence>.snapshot`, plus `.new` for a temporary file. The index
+ * is zero-padded so that listings sort by it.
+ */
+export function formatSnapshotName({
+  group,
+  index,
+  term,
+  sequence,
+  isTemporary,
+}: SnapshotName): string {
+  return `${group}-${String(index).padStart(16, "0")}-${term}-${sequence}.snapshot${isTemporary ? ".new" : ""}`;
+}
+
+/** Parses a snapshot's file name. Returns null for any other file. */
+export function parseSnapshotName(text: string): SnapshotName | null {
+  const match = pattern.exec(text);
+  if (match === null) return null;
+  const [group, index, term, sequence] = match.slice(1, 5).map(Number) as [
+    number,
+    number,
+    number,
+    number,
+  ];
+  const name = { group, index, term, sequence, isTemporary: match[5] !== undefined };
+  const isSafe = [group, index, term, sequence].every((number) => Number.isSafeInteger(number));
+  return isSafe && formatSnapshotName(name) === text ? name : null;
 }

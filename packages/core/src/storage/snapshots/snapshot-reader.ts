@@ -1,20 +1,21 @@
 import type { File } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "@octopii/raft";
-import { corruptionError } from "./snapshot-error.js";
 import {
   bytesEqual,
   checksumBytes,
   chunkLengthBytes,
   chunkOverheadBytes,
   computeChecksum,
+  corruptionError,
   decodeFooter,
   decodeHeader,
   footerBytes,
+  formatSnapshotName,
   maxChunkBytes,
   maxHeaderBytes,
   type SnapshotHeader,
+  type SnapshotName,
 } from "./snapshot-format.js";
-import { formatSnapshotName, type SnapshotName } from "./snapshot-name.js";
 
 /**
  * Verifies a snapshot's header, footer and file size, but not its data.

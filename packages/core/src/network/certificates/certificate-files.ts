@@ -1,19 +1,31 @@
-import { readCertificateDirectory, readCertificateFiles } from "@octopii/certificates";
-import { getErrorMessage } from "@octopii/common";
-import type { FileSystem, Logger, TlsCredentials } from "@octopii/interfaces";
-import type { Task } from "../../runtime/task.js";
-import type { TaskGroup } from "../../runtime/task-group.js";
+import {
+  checkValidity,
+  readCertificateDirectory,
+  readCertificateFiles,
+} from "@octopii/certificates";
+import { getErrorMessage, sleep } from "@octopii/common";
+import type {
+  Clock,
+  FileSystem,
+  Logger,
+  Scheduler,
+  Timer,
+  TlsCredentials,
+} from "@octopii/interfaces";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
 
 /** Polling, unlike a file watch, follows the symbolic link that the kubelet swaps. */
-const intervalMs = 2_000;
+const reloadIntervalMs = 2_000;
+/** Certificates are valid for days at least, so this warns in time without flooding the log. */
+const expiryIntervalMs = 12 * 60 * 60 * 1000;
 
-/** What {@link reloadCertificates} needs from its node. */
-export interface ReloadDependencies {
+/** The dependencies of the functions that watch a node's certificate. */
+export interface WatchDependencies {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly fileSystem: FileSystem;
   readonly logger: Logger;
-  readonly tasks: TaskGroup;
 }
 
 /**
@@ -40,15 +52,18 @@ export async function loadCertificates(
  * only one file of a pair may have been replaced so far. Each cause is logged once.
  * @param config - The result of {@link loadCertificates}.
  */
-export function reloadCertificates(
+export async function reloadCertificates(
   config: NodeConfig,
-  { fileSystem, logger, tasks }: ReloadDependencies,
+  { scheduler, fileSystem, logger }: WatchDependencies,
   replace: (credentials: TlsCredentials) => Promise<void>,
-): Task<never> {
+  signal: AbortSignal,
+): Promise<void> {
   const { certificates } = config;
   let current = JSON.stringify(config.credentials);
   let lastError: string | null = null;
-  const poll = async (signal: AbortSignal): Promise<void> => {
+  for (;;) {
+    await sleep(scheduler, reloadIntervalMs, signal);
+    if (signal.aborted) return;
     try {
       const { credentials } = await loadCertificates(config, fileSystem);
       if (credentials !== null && !signal.aborted && JSON.stringify(credentials) !== current) {
@@ -66,14 +81,24 @@ export function reloadCertificates(
         );
       lastError = error;
     }
+  }
+}
+
+/** Checks a certificate now and then periodically, and warns before and after it expires. */
+export function watchExpiry(
+  certificate: string,
+  { clock, scheduler, logger }: Omit<WatchDependencies, "fileSystem">,
+): Timer {
+  let timer: Timer;
+  const check = (): void => {
+    const { state, message, remainingMs } = checkValidity(certificate, { clock });
+    if (state !== "valid")
+      logger.warn(
+        { state, remainingMs },
+        `${message.replace(/\.$/, "")}. Run "octopii certs rotate".`,
+      );
+    timer = scheduler.setTimer(expiryIntervalMs, check);
   };
-  return tasks.spawn(
-    async ({ sleep, signal }) => {
-      for (;;) {
-        await sleep(intervalMs);
-        await poll(signal);
-      }
-    },
-    { name: "certificate reload", onClose: "cancel" },
-  );
+  check();
+  return { cancel: () => timer.cancel() };
 }

@@ -1,7 +1,14 @@
 import { formatAddress, hasTransportCode, isLoopback, parseAddress } from "@octopii/common";
-import type { Connection, Listener, ResolvedHost, Transport } from "@octopii/interfaces";
+import type {
+  Connection,
+  Listener,
+  Logger,
+  ResolvedHost,
+  ResolveHost,
+  Transport,
+} from "@octopii/interfaces";
 import { CoreError } from "../../types/errors.js";
-import type { NodeContext } from "../node-context.js";
+import type { NodeConfig } from "../../types/node-options.js";
 
 /** An IP address, or a name that is meant to be local. */
 const literalHostPattern = /^[\d.]+$|:|localhost|loopback/i;
@@ -12,23 +19,24 @@ const literalHostPattern = /^[\d.]+$|:|localhost|loopback/i;
  * @throws {CoreError} `ADDRESS_IN_USE`; or the transport's error.
  */
 export async function listen(
-  context: NodeContext,
+  config: NodeConfig,
+  { resolveHost, logger }: { readonly resolveHost: ResolveHost; readonly logger: Logger },
   transport: Transport,
   onConnection: (connection: Connection) => void,
 ): Promise<Listener> {
-  const { address, listenAddress } = context.config;
+  const { address, listenAddress } = config;
   const listener = await bind(transport, listenAddress, onConnection);
   const bound = parseAddress(listener.address, { minPort: 1 });
   if (bound === null || !isLoopback(bound.host)) return listener;
   if (listenAddress !== address || literalHostPattern.test(getHost(address))) return listener;
-  const others = await resolveOthers(context);
+  const others = await resolveOthers(config, resolveHost);
   const remotes = others.filter((hosts) => hosts.some(({ host }) => !isLoopback(host)));
   // The whole cluster runs on this machine.
   if (others.length > 0 && remotes.length === 0) return listener;
   await listener.close();
   const hasIpv6 = remotes.some((hosts) => hosts.every(({ family }) => family === 6));
   const wildcard = formatAddress(hasIpv6 ? "::" : "0.0.0.0", bound.port);
-  context.dependencies.logger.warn(
+  logger.warn(
     { address, resolved: bound.host, listenAddress: wildcard },
     "This node's host name resolves to a loopback address, so it listens on all interfaces. Set listenAddress to choose one",
   );
@@ -38,10 +46,10 @@ export async function listen(
 const getHost = (address: string): string => parseAddress(address, { minPort: 1 })?.host ?? "";
 
 /** Returns the IP addresses of each other member that resolves. Dials report those that do not. */
-async function resolveOthers({
-  config: { id, members, seedAddress },
-  dependencies: { resolveHost },
-}: NodeContext): Promise<(readonly ResolvedHost[])[]> {
+async function resolveOthers(
+  { id, members, seedAddress }: NodeConfig,
+  resolveHost: ResolveHost,
+): Promise<(readonly ResolvedHost[])[]> {
   const addresses = members.filter((one) => one.id !== id).map((one) => one.address);
   if (seedAddress !== null) addresses.push(seedAddress);
   const results = await Promise.allSettled(addresses.map((one) => resolveHost(getHost(one))));

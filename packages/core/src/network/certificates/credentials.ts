@@ -1,8 +1,8 @@
-import { createPrivateKey, type X509Certificate } from "node:crypto";
+import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { checkValidity, readCertificate } from "@octopii/certificates";
-import { findPemPrivateKey } from "@octopii/common";
+import { findPemCertificates, findPemPrivateKey } from "@octopii/common";
 import type { Clock, NodeId, TlsCredentials } from "@octopii/interfaces";
-import { parseAuthorities, parseCertificate } from "./authorities.js";
+import { configurationError } from "../../types/errors.js";
 
 /** Completes a sentence that starts with the name of a field that is not a string. */
 export const pemTextReason: string = 'must be a string (read PEM files with the "utf8" encoding)';
@@ -17,7 +17,7 @@ export function findNonTextFields(credentials: TlsCredentials): string[] {
  * Validates a node's own credentials. Returns one clause per problem, without a final period. Peers
  * would reject invalid credentials in the TLS handshake, but only this node can explain why.
  */
-export function validateCredentials(
+export function findCredentialProblems(
   credentials: TlsCredentials,
   cluster: string,
   nodeId: NodeId,
@@ -32,14 +32,14 @@ export function validateCredentials(
       "the certificate is not valid PEM (use the one that the cluster's CA issued for this node)",
     ];
   return [
-    ...validateIdentity(credentials.certificate, cluster, nodeId),
-    ...validateKey(certificate, credentials.privateKey),
-    ...validateIssuer(certificate, credentials),
-    ...validateExpiry(credentials.certificate, clock),
+    ...findIdentityProblems(credentials.certificate, cluster, nodeId),
+    ...findKeyProblems(certificate, credentials.privateKey),
+    ...findIssuerProblems(certificate, credentials),
+    ...findExpiryProblems(credentials.certificate, clock),
   ];
 }
 
-function validateIdentity(pem: string, cluster: string, nodeId: NodeId): string[] {
+function findIdentityProblems(pem: string, cluster: string, nodeId: NodeId): string[] {
   const info = readCertificate(pem);
   if (info.kind !== "node")
     return [
@@ -57,7 +57,7 @@ function validateIdentity(pem: string, cluster: string, nodeId: NodeId): string[
   return problems;
 }
 
-function validateKey(certificate: X509Certificate, privateKey: string): string[] {
+function findKeyProblems(certificate: X509Certificate, privateKey: string): string[] {
   try {
     return certificate.checkPrivateKey(createPrivateKey(findPemPrivateKey(privateKey)))
       ? []
@@ -69,7 +69,7 @@ function validateKey(certificate: X509Certificate, privateKey: string): string[]
   }
 }
 
-function validateIssuer(certificate: X509Certificate, credentials: TlsCredentials): string[] {
+function findIssuerProblems(certificate: X509Certificate, credentials: TlsCredentials): string[] {
   const known = parseAuthorities(credentials.authorities);
   if (known.length === 0)
     return ["authorities contains no valid PEM certificate (add the cluster's CA certificate)"];
@@ -85,7 +85,46 @@ function validateIssuer(certificate: X509Certificate, credentials: TlsCredential
       ];
 }
 
-function validateExpiry(pem: string, clock: Clock): string[] {
+function findExpiryProblems(pem: string, clock: Clock): string[] {
   const { state, message } = checkValidity(pem, { clock });
   return state === "valid" || state === "expiring" ? [] : [message.replace(/\.$/, "")];
+}
+
+/** Far more than a CA rotation needs. The limit exists because `node.json` records them all. */
+const maxAuthorities = 256;
+
+/** Parses the certificates in a PEM string, ignoring any that are invalid. */
+export function parseAuthorities(pem: string): X509Certificate[] {
+  return findPemCertificates(pem)
+    .map(parseCertificate)
+    .filter((certificate) => certificate !== null);
+}
+
+/** Parses the first certificate in a PEM string. Returns null if it is invalid. */
+function parseCertificate(pem: string): X509Certificate | null {
+  try {
+    return new X509Certificate(findPemCertificates(pem)[0] ?? "");
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Returns the sorted hex SHA-256 of each authority's public key (SPKI, RFC 5280 §4.1), which stays
+ * the same when its certificate is renewed. Returns null if there are no certificates.
+ * @throws {CoreError} `CONFIGURATION_INVALID` if there are too many to record.
+ */
+export function getAuthorityFingerprints(pem: string): readonly string[] | null {
+  const authorities = parseAuthorities(pem);
+  if (authorities.length > maxAuthorities) {
+    throw configurationError([
+      `authorities contains ${authorities.length} certificates, but the limit is ${maxAuthorities}`,
+    ]);
+  }
+  const fingerprints = authorities.map(({ publicKey }) =>
+    createHash("sha256")
+      .update(publicKey.export({ type: "spki", format: "der" }))
+      .digest("hex"),
+  );
+  return fingerprints.length === 0 ? null : [...new Set(fingerprints)].sort();
 }

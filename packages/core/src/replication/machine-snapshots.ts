@@ -1,4 +1,60 @@
-import { validateBytes } from "../../types/errors.js";
+import { validateBytes } from "../types/errors.js";
+import type { StateMachine } from "../types/state-machine.js";
+
+/**
+ * Calls a state machine's `restore()`, and rejects if it reports success without having restored.
+ * The replica would otherwise continue with a partial state, and write it to its next snapshot.
+ */
+export async function restoreMachine(
+  machine: Pick<StateMachine, "restore">,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<void> {
+  const readErrors: unknown[] = [];
+  let hasRead = false;
+  async function* watchChunks(): AsyncGenerator<Uint8Array, void, void> {
+    hasRead = true;
+    try {
+      yield* chunks;
+    } catch (error) {
+      readErrors.push(error);
+      throw error;
+    }
+  }
+  const watched = watchChunks();
+  const restored = machine.restore?.(watched);
+  // Only an empty snapshot can be restored synchronously.
+  if (typeof restored?.then !== "function" && (hasRead || (await watched.next()).done !== true)) {
+    throw new TypeError(
+      "restore() must return a Promise that resolves after it has read the snapshot. Make it an async function that uses for await.",
+    );
+  }
+  await restored;
+  if (readErrors.length > 0) throw readErrors[0];
+}
+
+/**
+ * Captures the state of a new state machine, so that it can be reset later.
+ * @param maxBytes - The largest state to keep.
+ * @returns A function that restores it; null if it is too large or the state machine has no
+ *   snapshots.
+ */
+export async function captureInitialState(
+  machine: StateMachine,
+  maxBytes: number,
+): Promise<(() => Promise<void>) | null> {
+  if (machine.snapshot === undefined || machine.restore === undefined) return null;
+  const kept: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of concatChunks([], machine.snapshot())) {
+    size += chunk.length;
+    if (size > maxBytes) return null;
+    kept.push(new Uint8Array(chunk));
+  }
+  async function* chunks(): AsyncGenerator<Uint8Array, void, void> {
+    for (const chunk of kept) yield chunk.slice();
+  }
+  return async () => machine.restore?.(chunks());
+}
 
 /**
  * Yields `head`, then `rest`. Starts `rest` immediately: a generator would otherwise run only after

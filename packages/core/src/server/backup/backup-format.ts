@@ -9,9 +9,6 @@ import {
 } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "@octopii/raft";
-import type { BackupInfo } from "../../types/backup.js";
-import { CoreError } from "../../types/errors.js";
-import type { SnapshotError } from "../snapshots/snapshot-error.js";
 import {
   checksumBytes,
   chunkLengthBytes,
@@ -19,8 +16,11 @@ import {
   computeChecksum,
   encodeFooter,
   encodeHeader,
-} from "../snapshots/snapshot-format.js";
-import { readHeader, readSnapshotChunks } from "../snapshots/snapshot-reader.js";
+  type SnapshotError,
+} from "../../storage/snapshots/snapshot-format.js";
+import { readHeader, readSnapshotChunks } from "../../storage/snapshots/snapshot-reader.js";
+import type { BackupInfo } from "../../types/backup.js";
+import { CoreError } from "../../types/errors.js";
 
 /**
  * A backup is a snapshot file (see snapshot-format.ts) with one more chunk at the start:

@@ -8,15 +8,15 @@ import { createNodeClient } from "./join-cluster.js";
 /** The deadline of one status request, including the dial. */
 const statusTimeoutMs = 3_000;
 
-/** What the functions of discovery need from their node. */
-export interface DiscoveryHost {
+/** The dependencies of the discovery functions. */
+export interface DiscoveryDependencies {
   readonly context: NodeContext;
   readonly running: RunningNode;
   readonly signal: AbortSignal;
 }
 
 /** One address record of the service name, and the response from that address. */
-export interface Sighting {
+export interface ProbeResult {
   readonly address: string;
   readonly family: ResolvedHost["family"];
   /** The replica's status, or the reason why there is none. */
@@ -27,7 +27,10 @@ export interface Sighting {
  * Requests the status from every address of the service name.
  * @throws the resolver's error.
  */
-export async function surveyReplicas(host: DiscoveryHost, name: string): Promise<Sighting[]> {
+export async function probeReplicas(
+  host: DiscoveryDependencies,
+  name: string,
+): Promise<ProbeResult[]> {
   const service = parseAddress(name, { minPort: 1 }) ?? { host: name, port: 0 };
   // A lookup cannot be cancelled, and must not delay `close()`.
   const records = await orAborted(host.context.dependencies.resolveHost(service.host), host.signal);
@@ -43,7 +46,10 @@ export async function surveyReplicas(host: DiscoveryHost, name: string): Promise
  * Dials `address` and returns the status of the node there, or the reason why there is none. The
  * `id` in a returned status is the one in the node's certificate.
  */
-export function fetchStatus(host: DiscoveryHost, address: string): Promise<NodeStatus | string> {
+export function fetchStatus(
+  host: DiscoveryDependencies,
+  address: string,
+): Promise<NodeStatus | string> {
   const options = { signal: host.signal, timeoutMs: statusTimeoutMs };
   const { cluster } = host.context.config;
   const dialed: PeerIdentity[] = [];
@@ -60,7 +66,7 @@ export function fetchStatus(host: DiscoveryHost, address: string): Promise<NodeS
 
 /** Calls `use` with a client of one address, and closes the client afterwards. */
 export async function withClient<Result>(
-  { context, running }: DiscoveryHost,
+  { context, running }: DiscoveryDependencies,
   address: string,
   use: (client: Client) => Promise<Result>,
   onDialed?: (peer: PeerIdentity) => void,

@@ -1,6 +1,6 @@
 import type { Connection, Logger, NodeId } from "@octopii/interfaces";
-import { tooManyClientsCode } from "../../protocol/close-codes.js";
 import type { NodeConfig } from "../../types/node-options.js";
+import { tooManyClientsCode } from "./close-codes.js";
 
 /** How many connections administrators may open beyond `maxClients`. */
 const adminConnections = 64;

@@ -1,17 +1,20 @@
 import type { NodeId, Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
-import { KnownPeers } from "../../network/peers/known-peers.js";
+import {
+  KnownPeers,
+  type StorageIdentity,
+  type StorageReport,
+} from "../../network/peers/known-peers.js";
 import type { Peers } from "../../network/peers/peers.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import type { DataDirectory, DirectoryState } from "../../storage/directory/data-directory.js";
-import { hashText } from "../../storage/directory/identity-file.js";
+import { hashFnv1a } from "../../storage/directory/identity-file.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
-import type { StorageIdentity, StorageReport } from "../../types/storage-identity.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 
-/** What {@link Admission} needs from its node. */
-interface AdmissionContext {
+/** The dependencies of {@link Bootstrapper}. */
+interface BootstrapperDependencies {
   readonly config: NodeConfig;
   readonly dependencies: Pick<
     ResolvedDependencies,
@@ -33,13 +36,13 @@ const warningDelayMs = { first: 5_000, next: 30_000 };
  * 3. Each initial member bootstraps once the coordinator reports its storage ID as one of those.
  *
  * Only one member counts the reports, because a report could otherwise be outdated by another
- * member's bootstrap. With `discovery`, the coordinator also needs a survey in which every replica
+ * member's bootstrap. With `discovery`, the coordinator also needs a probe in which every replica
  * is empty, because a replica that joined later may hold the only data.
  *
- * Directories that were restored from a backup bootstrap in the same way, but without a survey.
+ * Directories that were restored from a backup bootstrap in the same way, but without a probe.
  */
-export class Admission {
-  readonly #context: AdmissionContext;
+export class Bootstrapper {
+  readonly #context: BootstrapperDependencies;
   readonly #directory: DataDirectory;
   readonly #peers: Peers;
   readonly #group: RaftGroup;
@@ -52,14 +55,19 @@ export class Admission {
   /** The time before which the coordinator does not bootstrap. */
   #listenUntil: number;
   /** Whether discovery cannot rule out that a replica has data. */
-  #needsSurvey: boolean;
+  #needsProbe: boolean;
   #warnAt = 0;
   /** A bootstrap or a change of the storage ID is in progress. */
   #isBusy = false;
   #isClosed = false;
   #timer: Timer | null = null;
 
-  constructor(context: AdmissionContext, directory: DataDirectory, peers: Peers, group: RaftGroup) {
+  constructor(
+    context: BootstrapperDependencies,
+    directory: DataDirectory,
+    peers: Peers,
+    group: RaftGroup,
+  ) {
     const { join, members, clientRetryMs: twoElectionTimeoutsMs } = context.config;
     this.#context = context;
     this.#directory = directory;
@@ -68,8 +76,8 @@ export class Admission {
     this.#raft = group.raft;
     this.#initialIds = join ? [] : members.map(({ id }) => id).sort((a, b) => a - b);
     const { storageId, clusterId, hasHistory, backup } = directory.state;
-    const stateMachineHash = hashText(context.dependencies.stateMachine.name ?? "");
-    const membersHash = join ? 0 : hashText(this.#initialIds.join(" ") + (backup ?? ""));
+    const stateMachineHash = hashFnv1a(context.dependencies.stateMachine.name ?? "");
+    const membersHash = join ? 0 : hashFnv1a(this.#initialIds.join(" ") + (backup ?? ""));
     // A joining node forgets its cluster until it has entries, so that its seed can be corrected.
     const isUnbound = join && !hasHistory && group.isLogEmpty;
     this.#identity = {
@@ -81,8 +89,8 @@ export class Admission {
     };
     // A single initial member has no reports to wait for. Members added since will dial it.
     // They also dial a replica whose DNS server does not list them yet.
-    this.#needsSurvey = context.config.discovery !== null && backup === undefined;
-    const listenMs = this.#initialIds.length === 1 || this.#needsSurvey ? twoElectionTimeoutsMs : 0;
+    this.#needsProbe = context.config.discovery !== null && backup === undefined;
+    const listenMs = this.#initialIds.length === 1 || this.#needsProbe ? twoElectionTimeoutsMs : 0;
     this.#listenUntil = context.dependencies.clock.now() + listenMs;
   }
 
@@ -136,12 +144,12 @@ export class Admission {
   }
 
   /** Records whether the replicas that DNS lists have data. `incomplete` means unknown. */
-  recordSurvey(result: "empty" | "used" | "incomplete"): void {
+  recordProbe(result: "empty" | "used" | "incomplete"): void {
     if (this.isRestored) return;
-    this.#needsSurvey = result !== "empty";
+    this.#needsProbe = result !== "empty";
     const isCoordinator = this.#initialIds[0] === this.#context.config.id;
     if (result !== "used" || !isCoordinator || !this.#isNew || this.#isBusy) return;
-    // The replica with the data may be gone at the next survey, so the finding must be durable.
+    // The replica with the data may be gone at the next probe, so the finding must be durable.
     if (this.#identity.clusterId === 0) this.#beginRepair({});
   }
 
@@ -278,7 +286,7 @@ export class Admission {
   #isClusterNew(): boolean {
     const { config, dependencies } = this.#context;
     const { clusterId, membersHash } = this.#identity;
-    if (clusterId !== 0 || this.#needsSurvey || dependencies.clock.now() < this.#listenUntil)
+    if (clusterId !== 0 || this.#needsProbe || dependencies.clock.now() < this.#listenUntil)
       return false;
     return this.#initialIds.every((id) => {
       const report = id === config.id ? this.#identity : this.#reports.get(id);
@@ -293,7 +301,7 @@ export class Admission {
     );
     // Copies of restored directories have the same storage IDs, but each set is another cluster.
     const salt = this.isRestored ? ` ${this.#context.dependencies.clock.wallTime()}` : "";
-    const clusterId = hashText(bootstrapStorageIds.join(" ") + salt);
+    const clusterId = hashFnv1a(bootstrapStorageIds.join(" ") + salt);
     await this.#directory.update({
       clusterId,
       bootstrapStorageIds,
@@ -318,7 +326,7 @@ export class Admission {
   /** Handles a peer that has seen this node with a newer directory. */
   async #replaceStorageId(): Promise<void> {
     await this.#raft.beginRecovery();
-    const storageId = hashText(
+    const storageId = hashFnv1a(
       `${this.#identity.storageId} ${this.#context.dependencies.clock.wallTime()}`,
     );
     await this.#directory.update({ storageId });

@@ -10,10 +10,10 @@ import {
   rule,
 } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
-import type { BackupInfo, BackupOptions, BackupTarget } from "../../types/backup.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import { ifMissing } from "../directory/identity-file.js";
-import { maxUnsyncedBytes } from "../snapshots/snapshot-writer.js";
+import { ifMissing } from "../storage/directory/identity-file.js";
+import { maxUnsyncedBytes } from "../storage/snapshots/snapshot-writer.js";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
+import { CoreError, isCoreError } from "../types/errors.js";
 
 /** A backup's description, followed by its bytes. */
 export type BackupMessages = AsyncIterable<BackupInfo | Uint8Array>;

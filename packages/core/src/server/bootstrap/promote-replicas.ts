@@ -3,12 +3,12 @@ import type { AdminRequest } from "../../protocol/admin-request.js";
 import type { TaskContext } from "../../runtime/task.js";
 import { CoreError } from "../../types/errors.js";
 import type { DiscoveryConfig } from "../../types/node-options.js";
+import { type DiscoveryDependencies, fetchStatus } from "./probe-replicas.js";
 import { getReplica } from "./replica.js";
-import { type DiscoveryHost, fetchStatus } from "./survey.js";
 
 /** While this node leads, promotes each replica that is a learner once it has caught up. */
 export async function promoteReplicas(
-  host: DiscoveryHost,
+  host: DiscoveryDependencies,
   discovery: DiscoveryConfig,
   sleep: TaskContext["sleep"],
 ): Promise<void> {
@@ -38,7 +38,7 @@ export async function promoteReplicas(
  * itself again if it runs at its replica's address.
  */
 export async function withReadmission(
-  host: DiscoveryHost,
+  host: DiscoveryDependencies,
   { nodeId }: PeerIdentity,
   request: AdminRequest,
   operate: () => Promise<void>,
@@ -63,7 +63,7 @@ export async function withReadmission(
  * undo a removal.
  */
 async function verifyReplica(
-  host: DiscoveryHost,
+  host: DiscoveryDependencies,
   discovery: DiscoveryConfig,
   id: NodeId,
 ): Promise<void> {

@@ -1,15 +1,11 @@
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { createManualTime } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { createRuntime } from "../../src/index.js";
-import { ExpiryWatch } from "../../src/server/transport/expiry-watch.js";
+import { watchExpiry } from "../../src/network/certificates/certificate-files.js";
 
 const dayMs = 24 * 60 * 60 * 1000;
-const settle = async (): Promise<void> => {
-  for (let i = 0; i < 20; i++) await Promise.resolve();
-};
 
-it("warns twice a day until the certificate is replaced, and stops with its task group", async () => {
+it("warns twice a day about an expiring certificate only, until it is cancelled", async () => {
   const startWallTime = Date.now();
   const time = createManualTime({ startWallTime });
   const warnings: string[] = [];
@@ -21,8 +17,6 @@ it("warns twice a day until the certificate is replaced, and stops with its task
     error: noop,
     warn: (_: unknown, text: string) => warnings.push(text),
   };
-  const runtime = createRuntime({}, time);
-  const tasks = runtime.group("node 1");
   const authority = await createAuthority({ cluster: "reef" });
   const issue = async (validityDays: number) => {
     const issued = await issueNodeCertificate(authority, {
@@ -31,28 +25,18 @@ it("warns twice a day until the certificate is replaced, and stops with its task
       name: "one",
       validityDays,
     });
-    return { ...issued, authorities: authority.certificate };
+    return issued.certificate;
   };
-  const watch = new ExpiryWatch(await issue(1), {
-    clock: time.clock,
-    logger,
-    tasks,
-  });
-  await settle();
-  expect(runtime.tasks()).toEqual([
-    { group: "node 1", name: "certificate watch", status: "running" },
-  ]);
+  const dependencies = { clock: time.clock, scheduler: time.scheduler, logger };
+  const watch = watchExpiry(await issue(1), dependencies);
   expect(warnings).toHaveLength(1);
   time.advance(dayMs / 2);
-  await settle();
   expect(warnings).toHaveLength(2);
   expect(warnings[0]).toMatch(/octopii certs rotate/);
-  watch.replace(await issue(900));
-  await settle();
+  watch.cancel();
+  const next = watchExpiry(await issue(900), dependencies);
   time.advance(dayMs);
-  await settle();
   expect(warnings).toHaveLength(2);
-  expect(runtime.tasks()).toHaveLength(1);
-  await tasks.close();
-  expect(runtime.stats()).toMatchObject({ tasks: 0, timers: 0 });
+  next.cancel();
+  expect(time.pending).toBe(0);
 });
