@@ -1,13 +1,5 @@
 import { createPrivateKey } from "node:crypto";
-import {
-  anObject,
-  anything,
-  checkArgument,
-  checkDependencies,
-  checkOptions,
-  type Rules,
-  rule,
-} from "@octopii/common";
+import { checkArgument, checkDependencies, resolveOptions, rule } from "@octopii/common";
 import type { Clock, Random } from "@octopii/interfaces";
 import { systemClock, systemRandom } from "@octopii/system";
 import {
@@ -21,30 +13,17 @@ import { CertificatesError } from "./errors.js";
 import { formatSubject, nodeServerName } from "./names.js";
 import {
   type AuthorityOptions,
-  authorityValidityDays,
+  authorityTable,
   type ClientCertificateOptions,
-  checkValues,
-  leafValidityDays,
+  clientTable,
   type NodeCertificateOptions,
+  nodeTable,
 } from "./options.js";
 
 const anAuthority = rule("an object with the PEM strings certificate and privateKey", (value) => {
   const { certificate, privateKey } = Object(value) as Partial<IssuedCertificate>;
   return typeof certificate === "string" && typeof privateKey === "string";
 });
-
-// These tables reject unknown keys. `checkValues` reports all invalid values at once.
-const authorityKeys: Rules<AuthorityOptions> = { cluster: anything, validityDays: anything };
-const nodeKeys: Rules<NodeCertificateOptions> = {
-  ...authorityKeys,
-  name: anything,
-  nodeId: anything,
-};
-const clientKeys: Rules<ClientCertificateOptions> = {
-  ...authorityKeys,
-  name: anything,
-  role: anything,
-};
 
 /**
  * Injectable dependencies for issuing certificates. Keys always come from the system's
@@ -83,11 +62,8 @@ export async function createAuthority(
   options: AuthorityOptions,
   dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
-  checkArgument("createAuthority()", "options", options, anObject);
-  checkOptions("createAuthority()", options, authorityKeys);
   checkDependencies("createAuthority()", dependencies);
-  const { cluster, validityDays = authorityValidityDays } = options;
-  checkValues("authority", { cluster, validityDays });
+  const { cluster, validityDays } = resolveOptions("authority", authorityTable, options);
   return issueSelfSigned({
     commonName: `${cluster} authority`.slice(0, 64),
     uri: formatSubject({ kind: "authority", cluster }),
@@ -112,11 +88,12 @@ export async function issueNodeCertificate(
   dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
   checkArgument("issueNodeCertificate()", "authority", authority, anAuthority);
-  checkArgument("issueNodeCertificate()", "options", options, anObject);
-  checkOptions("issueNodeCertificate()", options, nodeKeys);
   checkDependencies("issueNodeCertificate()", dependencies);
-  const { cluster, nodeId, name, validityDays = leafValidityDays } = options;
-  checkValues("node certificate", { cluster, nodeId, name, validityDays });
+  const { cluster, nodeId, name, validityDays } = resolveOptions(
+    "node certificate",
+    nodeTable,
+    options,
+  );
   const period = checkAuthority(
     authority,
     cluster,
@@ -150,11 +127,12 @@ export async function issueClientCertificate(
   dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
   checkArgument("issueClientCertificate()", "authority", authority, anAuthority);
-  checkArgument("issueClientCertificate()", "options", options, anObject);
-  checkOptions("issueClientCertificate()", options, clientKeys);
   checkDependencies("issueClientCertificate()", dependencies);
-  const { cluster, name, role = "read-write", validityDays = leafValidityDays } = options;
-  checkValues("client certificate", { cluster, name, role, validityDays });
+  const { cluster, name, role, validityDays } = resolveOptions(
+    "client certificate",
+    clientTable,
+    options,
+  );
   const period = checkAuthority(
     authority,
     cluster,

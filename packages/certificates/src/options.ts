@@ -1,4 +1,4 @@
-import { integer, OptionValidator, positive, rule } from "@octopii/common";
+import { integer, type OptionTable, positive, rule } from "@octopii/common";
 import type { ClientRole } from "@octopii/interfaces";
 import { isClientRole, isClusterName, isName } from "./names.js";
 
@@ -37,33 +37,28 @@ export interface ClientCertificateOptions {
   readonly validityDays?: number;
 }
 
-/** Long, because replacing an authority requires reconfiguring every node. */
-export const authorityValidityDays = 3_650;
-/** The default for nodes and clients. It limits how long a leaked key is usable. */
-export const leafValidityDays = 365;
+const ends = "with a letter or digit at both ends";
+const aCluster = rule(`1 to 63 of a-z, 0-9 and '-', ${ends}`, isClusterName);
+const aName = rule(`1 to 63 letters, digits, '.', '_' or '-', ${ends}`, isName);
+const days = positive(36_500);
 
-const maxValidityDays = 36_500;
+export const authorityTable: OptionTable<Required<AuthorityOptions>> = {
+  cluster: [undefined, aCluster],
+  // Long, because replacing an authority requires reconfiguring every node.
+  validityDays: [3_650, days],
+};
 
-interface CertificateOptions {
-  readonly cluster: string;
-  readonly name?: string;
-  readonly nodeId?: number;
-  readonly role?: ClientRole;
-  readonly validityDays: number;
-}
+export const nodeTable: OptionTable<Required<NodeCertificateOptions>> = {
+  cluster: [undefined, aCluster],
+  name: [undefined, aName],
+  nodeId: [undefined, integer(1)],
+  // Limits how long a leaked key is usable.
+  validityDays: [365, days],
+};
 
-/** @throws {RangeError} listing every invalid option. */
-export function checkValues(subject: string, options: CertificateOptions): void {
-  const ends = "with a letter or digit at both ends";
-  new OptionValidator()
-    .check(options, {
-      cluster: rule(`1 to 63 of a-z, 0-9 and '-', ${ends}`, isClusterName),
-      ...("name" in options && {
-        name: rule(`1 to 63 letters, digits, '.', '_' or '-', ${ends}`, isName),
-      }),
-      ...("nodeId" in options && { nodeId: integer(1) }),
-      ...("role" in options && { role: rule("admin, read-write or read-only", isClientRole) }),
-      validityDays: positive(maxValidityDays),
-    })
-    .throwIfInvalid(subject);
-}
+export const clientTable: OptionTable<Required<ClientCertificateOptions>> = {
+  cluster: [undefined, aCluster],
+  name: [undefined, aName],
+  role: ["read-write", rule("admin, read-write or read-only", isClientRole)],
+  validityDays: nodeTable.validityDays,
+};

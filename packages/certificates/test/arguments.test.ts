@@ -12,7 +12,7 @@ const wrong = (value: unknown): never => value as never;
 
 test.each<[string, () => unknown]>([
   ["options must be an object", () => createAuthority(wrong("c"))],
-  ["options.days is unknown", () => createAuthority(wrong({ cluster: "c", days: 1 }))],
+  ["days is not an option", () => createAuthority(wrong({ cluster: "c", days: 1 }))],
   [
     "is an await missing?",
     () => issueNodeCertificate(wrong(Promise.resolve()), { cluster: "c", nodeId: 1, name: "n" }),

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { toHex } from "@octopii/common";
+import { aFunction, checkDependencies, toHex } from "@octopii/common";
 import type { FileLock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import {
   blockingFileSystem,
@@ -11,12 +11,7 @@ import {
 import { asWalrusError, wrongLogError } from "./errors.js";
 import { logIdBytes, segmentName, shutdownMarkerName } from "./format/format.js";
 import { type Hasher, openHasher } from "./format/hasher.js";
-import {
-  resolveWalrusOptions,
-  validateDependencies,
-  type WalrusConfig,
-  type WalrusOptions,
-} from "./options.js";
+import { resolveWalrusOptions, type WalrusConfig, type WalrusOptions } from "./options.js";
 import { classifyFiles, type DirectoryContents } from "./recovery/directory-contents.js";
 import { lockLog } from "./recovery/lock-log.js";
 import { type LogIdentity, readLogIdentity } from "./recovery/log-identity.js";
@@ -52,7 +47,7 @@ export async function openWalrus(
   dependencies: WalrusDependencies = {},
 ): Promise<Walrus> {
   const given = resolveWalrusOptions(options);
-  validateDependencies(dependencies);
+  checkDependencies("openWalrus()", dependencies, { onSync: aFunction });
   const fileSystem =
     dependencies.fileSystem ?? (given.blocking ? blockingFileSystem : nodeFileSystem);
   // Resolve the path now, because the working directory may change before later segments are

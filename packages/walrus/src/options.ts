@@ -1,7 +1,5 @@
 import {
-  aFunction,
   boolean,
-  checkDependencies,
   getDefaults,
   integer,
   nullable,
@@ -12,7 +10,6 @@ import {
 } from "@octopii/common";
 import { WalrusError } from "./errors.js";
 import { logIdBytes } from "./format/format.js";
-import type { WalrusDependencies } from "./types.js";
 
 const kib = 1024;
 const mib = 1024 * kib;
@@ -165,17 +162,11 @@ export const walrusDefaults: Omit<WalrusConfig, "directory"> = getDefaults(table
  * @throws {WalrusError} `OCTOPII_WALRUS_INVALID_OPTIONS`, listing every invalid option.
  */
 export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
-  if (typeof options !== "object" || options === null) {
-    const example = JSON.stringify(typeof options === "string" ? options : "data/log");
-    new OptionValidator()
-      .add("options", `must be an object, such as { directory: ${example} }`)
-      .throwIfInvalid("log", createOptionsError);
-  }
   const validator = new OptionValidator();
   const given = validator.resolve(table, options);
   const { maxRecordBytes, maxDiskBytes, segmentBytes } = given;
   const maxQueuedBytes =
-    options.maxQueuedBytes ??
+    options?.maxQueuedBytes ??
     Math.max(walrusDefaults.maxQueuedBytes, maxRecordBytes + walrusDefaults.maxRecordBytes);
   if (maxQueuedBytes < maxRecordBytes + recordOverheadBytes)
     validator.add(
@@ -186,23 +177,6 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
     validator.add("maxDiskBytes", `must be at least ${4 * segmentBytes} (four segments)`);
   validator.throwIfInvalid("log", createOptionsError);
   return { ...given, maxQueuedBytes };
-}
-
-const dependencyNames: Record<keyof WalrusDependencies, true> = {
-  fileSystem: true,
-  logger: true,
-  clock: true,
-  scheduler: true,
-  random: true,
-  onSync: true,
-};
-
-/** Rejects unknown keys, such as an option that was passed in the wrong argument. */
-export function validateDependencies(dependencies: WalrusDependencies): void {
-  new OptionValidator()
-    .rejectUnknown(dependencies, dependencyNames, "dependencies.")
-    .throwIfInvalid("log", createOptionsError);
-  checkDependencies("openWalrus()", dependencies, { onSync: aFunction });
 }
 
 function createOptionsError(message: string, details: Record<string, unknown>): WalrusError {
