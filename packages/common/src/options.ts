@@ -92,25 +92,6 @@ export function optional({ expected, accepts }: Rule): Rule {
   return rule(expected, (value) => value === undefined || accepts(value));
 }
 
-/**
- * Returns a copy of `defaults` with the values that `options` sets. Other keys are dropped.
- * `undefined` selects the default, and so does `null` if `nullIsDefault` is set.
- */
-export function withDefaults<Config extends object>(
-  defaults: Config,
-  options: { readonly [Name in keyof Config]?: unknown },
-  { nullIsDefault = false }: { readonly nullIsDefault?: boolean } = {},
-): Config {
-  const config = { ...defaults };
-  for (const name of Object.keys(defaults) as (keyof Config)[]) {
-    // `rejectUnknown` reports options that are not an object.
-    const value = options?.[name];
-    if (value === undefined || (value === null && nullIsDefault)) continue;
-    config[name] = value as Config[keyof Config];
-  }
-  return config;
-}
-
 /** Returns the default of every option in `table`. */
 export function getDefaults<Config>(table: OptionTable<Config>): Config {
   return Object.freeze(new OptionValidator().applyDefaults(table, {}));
@@ -130,6 +111,17 @@ export function resolveOptions<Config>(
   const config = validator.resolve(table, options);
   validator.throwIfInvalid(subject, createError);
   return config;
+}
+
+/** Returns `table` with other defaults, so that options can amend an earlier configuration. */
+export function withDefaults<Config>(
+  table: OptionTable<Config>,
+  defaults: Config,
+): OptionTable<Config> {
+  const entries = Object.entries<readonly [unknown, Rule]>(table);
+  return Object.fromEntries(
+    entries.map(([name, [, expects]]) => [name, [defaults[name as keyof Config], expects]]),
+  ) as unknown as OptionTable<Config>;
 }
 
 /** The `details` of an error thrown by {@link OptionValidator.throwIfInvalid}. */

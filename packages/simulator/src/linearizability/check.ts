@@ -1,11 +1,4 @@
-import {
-  anArray,
-  checkArgument,
-  checkOptions,
-  integer,
-  withDefaults,
-  withMethods,
-} from "@octopii/common";
+import { anArray, checkArgument, checkOptions, integer, withMethods } from "@octopii/common";
 import { explainViolation } from "./explain.js";
 import { type HistoryEvent, toOperations } from "./history.js";
 import type { HistoryOperation, Model } from "./model.js";
@@ -29,11 +22,6 @@ export interface LinearizabilityOptions {
    */
   readonly maxCacheBytes?: number;
 }
-
-const defaults = {
-  maxStepsPerPartition: 5_000_000,
-  maxCacheBytes: 256 * 1024 * 1024,
-};
 
 /** Counts included in every result. */
 export interface CheckCounts {
@@ -89,7 +77,7 @@ export function checkLinearizability<State, Input, Output>(
     maxStepsPerPartition: integer(1),
     maxCacheBytes: integer(0, 2 ** 31),
   });
-  const config = withDefaults(defaults, options);
+  const { maxStepsPerPartition = 5_000_000, maxCacheBytes = 256 * 1024 * 1024 } = options;
   history.forEach(assertSpan);
   // Object.is would never match two states, so the search could take hours.
   if (model.equal === undefined && typeof model.init() === "object")
@@ -97,7 +85,7 @@ export function checkLinearizability<State, Input, Output>(
       `Model "${model.name}" has object states, so it needs an equal() function, such as isDeepStrictEqual from node:util.`,
     );
   const partitions = splitHistory(model, history);
-  const limits = { maxSteps: config.maxStepsPerPartition, maxCacheBytes: config.maxCacheBytes };
+  const limits = { maxSteps: maxStepsPerPartition, maxCacheBytes };
   const unknownPartitions: string[] = [];
   let steps = 0;
   for (const [partition, operations] of partitions) {

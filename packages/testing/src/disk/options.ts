@@ -1,4 +1,12 @@
-import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
+import {
+  between,
+  getDefaults,
+  integer,
+  type OptionTable,
+  resolveOptions,
+  rule,
+  withDefaults,
+} from "@octopii/common";
 import { createOptionsError } from "../errors.js";
 
 /** The latency of an operation: `minMs` plus a roughly exponential delay with mean `meanMs`. */
@@ -32,34 +40,25 @@ export interface DiskOptions {
 /** {@link DiskOptions} with all defaults applied. */
 export type DiskConfig = Required<DiskOptions>;
 
+const aLatency = rule("{ minMs, meanMs }, each from 0 to 3600000", (value) => {
+  const { minMs, meanMs } = Object(value) as Partial<Latency>;
+  return [minMs, meanMs].every(between(0, 3_600_000).accepts);
+});
+
+export const diskTable: OptionTable<DiskConfig> = {
+  readLatency: [{ minMs: 0.02, meanMs: 0.06 }, aLatency],
+  writeLatency: [{ minMs: 0.01, meanMs: 0.03 }, aLatency],
+  syncLatency: [{ minMs: 0.05, meanMs: 0.15 }, aLatency],
+  metadataLatency: [{ minMs: 0.01, meanMs: 0.05 }, aLatency],
+  capacityBytes: [2 ** 40, integer(0)],
+  maxOpenFiles: [1024, integer(1, 2 ** 31)],
+};
+
 /** The defaults of {@link DiskOptions}. */
-export const diskDefaults: DiskConfig = {
-  readLatency: { minMs: 0.02, meanMs: 0.06 },
-  writeLatency: { minMs: 0.01, meanMs: 0.03 },
-  syncLatency: { minMs: 0.05, meanMs: 0.15 },
-  metadataLatency: { minMs: 0.01, meanMs: 0.05 },
-  capacityBytes: 2 ** 40,
-  maxOpenFiles: 1024,
-};
+export const diskDefaults: DiskConfig = getDefaults(diskTable);
 
-const latencyRules: Rules<Latency> = {
-  minMs: between(0, 3_600_000),
-  meanMs: between(0, 3_600_000),
-};
-
-/**
- * Applies the defaults and validates the options.
- * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
- */
-export function resolveDiskOptions(
-  options: DiskOptions,
-  base: DiskConfig = diskDefaults,
-): DiskConfig {
-  const config = withDefaults(base, options, { nullIsDefault: true });
-  const validator = new OptionValidator().rejectUnknown(options, config);
-  for (const name of ["readLatency", "writeLatency", "syncLatency", "metadataLatency"] as const)
-    validator.check(config[name], latencyRules, `${name}.`);
-  validator.check(config, { capacityBytes: integer(0), maxOpenFiles: integer(1, 2 ** 31) });
-  validator.throwIfInvalid("disk", createOptionsError);
-  return config;
+/** Validates the options. Omitted ones keep their value in `base`, or else take their default. */
+export function resolveDiskOptions(options: DiskOptions, base?: DiskConfig): DiskConfig {
+  const table = base === undefined ? diskTable : withDefaults(diskTable, base);
+  return resolveOptions("disk", table, options, createOptionsError);
 }

@@ -2,6 +2,7 @@ import {
   anObject,
   checkArgument,
   formatAddress,
+  resolveOptions,
   TransportError,
   withMethods,
 } from "@octopii/common";
@@ -13,11 +14,12 @@ import type {
   ListenOptions,
   Transport,
 } from "@octopii/interfaces";
+import { createOptionsError } from "../errors.js";
 import { parseAddress } from "./address.js";
 import { Dial } from "./dial.js";
 import { MemoryListener } from "./memory-listener.js";
 import type { MemoryNetwork, NetworkRegistry } from "./memory-network.js";
-import { type MemoryTransportOptions, resolveMemoryTransportOptions } from "./options.js";
+import { type MemoryTransportOptions, transportTable } from "./options.js";
 import { TransportCore } from "./transport-core.js";
 
 class MemoryTransport implements Transport {
@@ -129,10 +131,9 @@ export function openTransport(
   network: NetworkRegistry,
   options: MemoryTransportOptions,
 ): Transport {
-  const config = resolveMemoryTransportOptions(options);
-  const chain = [new TextEncoder().encode(JSON.stringify(options.identity))];
-  const endpoint = network.endpoint(options.host ?? "localhost");
-  return new MemoryTransport(
-    new TransportCore(network, endpoint, config, chain, options.identify ?? acceptAnyPeer),
-  );
+  const { identity, host = "localhost", identify = acceptAnyPeer, ...limits } = options;
+  const config = resolveOptions("memory transport", transportTable, limits, createOptionsError);
+  const chain = [new TextEncoder().encode(JSON.stringify(identity))];
+  const endpoint = network.endpoint(host);
+  return new MemoryTransport(new TransportCore(network, endpoint, config, chain, identify));
 }

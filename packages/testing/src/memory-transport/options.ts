@@ -1,6 +1,5 @@
-import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
+import { between, integer, type OptionTable } from "@octopii/common";
 import type { Identify, PeerIdentity } from "@octopii/interfaces";
-import { createOptionsError } from "../errors.js";
 
 /** The limits of the in-memory transport. */
 export interface MemoryTransportLimits {
@@ -22,8 +21,6 @@ export interface MemoryTransportLimits {
   readonly sendBufferBytes?: number;
   /** The maximum number of concurrent streams that a peer may open. Default: 1,024. */
   readonly maxStreams?: number;
-  /** The maximum number of local streams waiting for credit from the peer. Default: 16,384. */
-  readonly maxWaitingStreams?: number;
   /** The maximum number of concurrent connections. Default: 3,072. */
   readonly maxConnections?: number;
 }
@@ -47,37 +44,12 @@ export interface ConnectionLimits {
   readonly peer: MemoryTransportConfig;
 }
 
-/** The defaults of {@link MemoryTransportLimits}. */
-export const memoryTransportDefaults: MemoryTransportConfig = {
-  connectTimeoutMs: 5_000,
-  idleTimeoutMs: 10_000,
-  streamWindowBytes: 256 * 1024,
-  connectionWindowBytes: 4 * 1024 * 1024,
-  sendBufferBytes: 256 * 1024,
-  maxStreams: 1_024,
-  maxWaitingStreams: 16_384,
-  maxConnections: 3_072,
+export const transportTable: OptionTable<MemoryTransportConfig> = {
+  connectTimeoutMs: [5_000, between(1, 3_600_000)],
+  idleTimeoutMs: [10_000, between(4, 3_600_000)],
+  streamWindowBytes: [256 * 1024, integer(1, 2 ** 30)],
+  connectionWindowBytes: [4 * 1024 * 1024, integer(1, 2 ** 32)],
+  sendBufferBytes: [256 * 1024, integer(1, 2 ** 30)],
+  maxStreams: [1_024, integer(1, 1_000_000)],
+  maxConnections: [3_072, integer(1, 1_000_000)],
 };
-
-const rules: Rules<MemoryTransportConfig> = {
-  connectTimeoutMs: between(1, 3_600_000),
-  idleTimeoutMs: between(4, 3_600_000),
-  streamWindowBytes: integer(1, 2 ** 30),
-  connectionWindowBytes: integer(1, 2 ** 32),
-  sendBufferBytes: integer(1, 2 ** 30),
-  maxStreams: integer(1, 1_000_000),
-  maxWaitingStreams: integer(0, 1_000_000),
-  maxConnections: integer(1, 1_000_000),
-};
-
-/**
- * Applies the defaults and validates the options.
- * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
- */
-export function resolveMemoryTransportOptions(
-  options: MemoryTransportLimits,
-): MemoryTransportConfig {
-  const config = withDefaults(memoryTransportDefaults, options, { nullIsDefault: true });
-  new OptionValidator().check(config, rules).throwIfInvalid("memory transport", createOptionsError);
-  return config;
-}

@@ -3,6 +3,9 @@ import type { StreamOpening } from "./frames.js";
 import { MemoryStream, type StreamSession } from "./memory-stream.js";
 import type { ConnectionLimits } from "./options.js";
 
+/** How many local streams may wait for the peer's credit. */
+const maxWaitingStreams = 16_384;
+
 /**
  * The streams of one end of a connection. The dialer uses even IDs and the listener uses odd IDs,
  * so they need no coordination (as in RFC 9000 §2.1).
@@ -49,10 +52,10 @@ export class StreamTable {
    */
   open(opening: StreamOpening): MemoryStream {
     const waits = this.#announced >= this.#mayAnnounce;
-    if (waits && this.#waiting.size >= this.#limits.own.maxWaitingStreams) {
+    if (waits && this.#waiting.size >= maxWaitingStreams) {
       throw new TransportError(
         "OCTOPII_TRANSPORT_LIMIT_EXCEEDED",
-        `Cannot open a stream: ${this.#waiting.size} streams are already waiting for credit (maxWaitingStreams). Close some streams first.`,
+        `Cannot open a stream: ${this.#waiting.size} streams are already waiting for credit. Close some streams first.`,
       );
     }
     const stream = new MemoryStream(this.#session, -1, true, opening, this.#limits);

@@ -1,4 +1,4 @@
-import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
+import { between, integer, type OptionTable, resolveOptions, withDefaults } from "@octopii/common";
 import { createOptionsError } from "../errors.js";
 
 /** The behaviour of a link, which is one direction between two hosts. */
@@ -26,37 +26,17 @@ export interface LinkOptions {
 /** {@link LinkOptions} with all defaults applied. */
 export type LinkConfig = Required<LinkOptions>;
 
-/** The defaults of {@link LinkOptions}. */
-export const linkDefaults: LinkConfig = {
-  minDelayMs: 0.1,
-  meanDelayMs: 0.2,
-  lossPerMillion: 0,
-  duplicatePerMillion: 0,
-  maxPacketBytes: Number.MAX_SAFE_INTEGER,
-  bytesPerSecond: 0,
+export const linkTable: OptionTable<LinkConfig> = {
+  minDelayMs: [0.1, between(0, 3_600_000)],
+  meanDelayMs: [0.2, between(0, 3_600_000)],
+  lossPerMillion: [0, integer(0, 1_000_000)],
+  duplicatePerMillion: [0, integer(0, 1_000_000)],
+  maxPacketBytes: [Number.MAX_SAFE_INTEGER, integer(0)],
+  bytesPerSecond: [0, integer(0)],
 };
 
-const rules: Rules<LinkConfig> = {
-  minDelayMs: between(0, 3_600_000),
-  meanDelayMs: between(0, 3_600_000),
-  lossPerMillion: integer(0, 1_000_000),
-  duplicatePerMillion: integer(0, 1_000_000),
-  maxPacketBytes: integer(0),
-  bytesPerSecond: integer(0),
-};
-
-/**
- * Applies the defaults and validates the options.
- * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
- */
-export function resolveLinkOptions(
-  options: LinkOptions,
-  base: LinkConfig = linkDefaults,
-): LinkConfig {
-  const config = withDefaults(base, options, { nullIsDefault: true });
-  new OptionValidator()
-    .rejectUnknown(options, config)
-    .check(config, rules)
-    .throwIfInvalid("link", createOptionsError);
-  return config;
+/** Validates the options. Omitted ones keep their value in `base`, or else take their default. */
+export function resolveLinkOptions(options: LinkOptions, base?: LinkConfig): LinkConfig {
+  const table = base === undefined ? linkTable : withDefaults(linkTable, base);
+  return resolveOptions("link", table, options, createOptionsError);
 }

@@ -4,6 +4,9 @@ import type { CaseTable, Harness, Pair } from "./harness.js";
 import { withCode } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
+/** `openStream()` must throw before more than this many streams are open. */
+const maxOpenStreams = 20_000;
+
 const piece = 16 * 1024;
 
 /** Ways to finish a stream. Each must return the stream's credit. */
@@ -123,7 +126,6 @@ export const creditCases: CaseTable = {
   async "throws when too many streams wait for credit"(harness) {
     const pair = await harness.pair();
     const probes: StreamProbe[] = [];
-    const { maxOpenStreams } = harness.config;
     assert.throws(
       () => {
         while (probes.length <= maxOpenStreams)

@@ -1,16 +1,20 @@
 import assert from "node:assert/strict";
 import type { CaseTable, Harness, Pair, StreamPair } from "./harness.js";
 import { withCode } from "./harness.js";
+import { maxBufferedBytes } from "./options.js";
 import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
+
+/** `write()` must throw before it accepts this much from a writer that ignores back-pressure. */
+const maxOverrunBytes = 64 * 1024 * 1024;
 
 const chunkBytes = 64 * 1024;
 
 /** Writes until `write()` returns false, and returns the number of bytes written. */
-function fill(harness: Harness, probe: StreamProbe): number {
+function fill(probe: StreamProbe): number {
   const piece = new Uint8Array(chunkBytes).fill(1);
   for (let taken = chunkBytes; ; taken += chunkBytes) {
     assert.ok(
-      taken <= harness.config.maxBufferedBytes,
+      taken <= maxBufferedBytes,
       `write() never returned false in ${taken} bytes, although the peer is not reading`,
     );
     if (!probe.stream.write(piece)) return taken;
@@ -21,9 +25,9 @@ function fill(harness: Harness, probe: StreamProbe): number {
 async function saturate(harness: Harness, probe: StreamProbe): Promise<number> {
   let total = 0;
   for (;;) {
-    total += fill(harness, probe);
+    total += fill(probe);
     assert.ok(
-      total <= harness.config.maxBufferedBytes,
+      total <= maxBufferedBytes,
       `the stream accepted ${total} bytes, although the peer is not reading`,
     );
     const drains = probe.drains;
@@ -107,11 +111,11 @@ export const flowCases: CaseTable = {
     const piece = new Uint8Array(chunkBytes);
     assert.throws(
       () => {
-        for (let written = 0; written <= harness.config.maxOverrunBytes; written += chunkBytes)
+        for (let written = 0; written <= maxOverrunBytes; written += chunkBytes)
           opener.stream.write(piece);
       },
       withCode("OCTOPII_TRANSPORT_LIMIT_EXCEEDED"),
-      `write() accepted more than ${harness.config.maxOverrunBytes} bytes from a writer that ignored back-pressure`,
+      `write() accepted more than ${maxOverrunBytes} bytes from a writer that ignored back-pressure`,
     );
   },
 

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-import { withDefaults } from "@octopii/common";
+import { resolveOptions } from "@octopii/common";
 import { type CreateTransport, expectRejection, wrongCalls } from "./argument-cases.js";
 import { callbackCases } from "./callback-cases.js";
 import { connectionCases } from "./connection-cases.js";
@@ -15,7 +15,7 @@ import { identityCases } from "./identity-cases.js";
 import { idleTimeoutCases, idleTimeoutMs } from "./idle-timeout-cases.js";
 import { interruptionCases } from "./interruption-cases.js";
 import { lateCallbackCases } from "./late-callback-cases.js";
-import { suiteDefaults, type TransportFactory, type TransportSuiteOptions } from "./options.js";
+import { suiteTable, type TransportFactory, type TransportSuiteOptions } from "./options.js";
 import { randomOperationCases } from "./random-operation-cases.js";
 import { streamCases } from "./stream-cases.js";
 
@@ -49,7 +49,7 @@ export function testTransport(
   factory: TransportFactory,
   options: TransportSuiteOptions,
 ): readonly TransportCase[] {
-  const config = { ...withDefaults(suiteDefaults, options), scheduler: options.scheduler };
+  const config = resolveOptions("transport suite", suiteTable, options);
   const tables = [
     connectionCases,
     streamCases,

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { CaseTable } from "./harness.js";
+import { maxBufferedBytes } from "./options.js";
 import { StreamProbe } from "./stream-probe.js";
 
 /** Cases for late or misordered callbacks. */
@@ -75,7 +76,7 @@ export const lateCallbackCases: CaseTable = {
     const { opener, acceptor } = await harness.open(await harness.pair(), { acceptorReads: false });
     const piece = new Uint8Array(64 * 1024);
     for (let taken = 0; opener.stream.write(piece); taken += piece.length) {
-      assert.ok(taken <= harness.config.maxBufferedBytes, "write() never returned false");
+      assert.ok(taken <= maxBufferedBytes, "write() never returned false");
     }
     opener.stream.reset(1);
     const { drains } = opener;

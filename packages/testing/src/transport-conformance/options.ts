@@ -1,3 +1,4 @@
+import { aNumber, type OptionTable, systemRules } from "@octopii/common";
 import type { PeerIdentity, Scheduler, Transport } from "@octopii/interfaces";
 
 /**
@@ -53,13 +54,6 @@ export interface TransportSuiteOptions {
   readonly quietMs?: number;
   /** The `timeoutMs` for connecting to an unreachable address. Default: 300 ms. */
   readonly connectTimeoutMs?: number;
-  /** `write()` must return false before a stream has this many unread bytes. Default: 16 MiB. */
-  readonly maxBufferedBytes?: number;
-  /**
-   * `write()` must throw before it has accepted this many bytes from a writer that ignores
-   * back-pressure. Default: 64 MiB.
-   */
-  readonly maxOverrunBytes?: number;
   /** The size of large transfers. Default: 8 MiB. */
   readonly largeBytes?: number;
   /** The number of concurrent streams to test. Default: 1,200. */
@@ -75,23 +69,21 @@ export interface TransportSuiteOptions {
    * connection's flow control window. Default: 80 MiB.
    */
   readonly connectionBytes?: number;
-  /** `openStream()` must throw before more than this many streams are open. Default: 20,000. */
-  readonly maxOpenStreams?: number;
 }
 
 /** {@link TransportSuiteOptions} with all defaults applied. */
 export type TransportSuiteConfig = Required<TransportSuiteOptions>;
 
-/** The defaults of {@link TransportSuiteOptions}. */
-export const suiteDefaults: Omit<TransportSuiteConfig, "scheduler"> = {
-  waitMs: 10_000,
-  quietMs: 50,
-  connectTimeoutMs: 300,
-  maxBufferedBytes: 16 * 1024 * 1024,
-  maxOverrunBytes: 64 * 1024 * 1024,
-  largeBytes: 8 * 1024 * 1024,
-  streamCount: 1_200,
-  streamTotal: 5_000,
-  connectionBytes: 80 * 1024 * 1024,
-  maxOpenStreams: 20_000,
+export const suiteTable: OptionTable<TransportSuiteConfig> = {
+  scheduler: [undefined, systemRules.scheduler],
+  waitMs: [10_000, aNumber],
+  quietMs: [50, aNumber],
+  connectTimeoutMs: [300, aNumber],
+  largeBytes: [8 * 1024 * 1024, aNumber],
+  streamCount: [1_200, aNumber],
+  streamTotal: [5_000, aNumber],
+  connectionBytes: [80 * 1024 * 1024, aNumber],
 };
+
+/** `write()` must return false before a stream has this many unread bytes. */
+export const maxBufferedBytes: number = 16 * 1024 * 1024;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
 import type { CaseTable } from "./harness.js";
 import { watchStreams, withCode } from "./harness.js";
+import { maxBufferedBytes } from "./options.js";
 import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
 
 /** Cases for single streams. */
@@ -217,7 +218,7 @@ export const streamCases: CaseTable = {
     let taken = 0;
     while (opener.stream.write(piece)) {
       taken += piece.length;
-      assert.ok(taken <= harness.config.maxBufferedBytes, "write() never returned false");
+      assert.ok(taken <= maxBufferedBytes, "write() never returned false");
     }
     acceptor.stream.stop(3);
     await harness.expectClose(opener, { by: "stopped", code: 3 });

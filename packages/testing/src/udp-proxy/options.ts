@@ -1,4 +1,4 @@
-import { integer, OptionValidator, withDefaults } from "@octopii/common";
+import { integer, type OptionTable, OptionValidator, withDefaults } from "@octopii/common";
 import { createOptionsError } from "../errors.js";
 import type { Seed } from "../random/seeded-random.js";
 
@@ -17,13 +17,14 @@ export interface UdpFaults {
   readonly maxDelayMs: number;
 }
 
-/** A perfect network. */
-export const udpFaultDefaults: UdpFaults = {
-  lossPerMillion: 0,
-  duplicatePerMillion: 0,
-  corruptPerMillion: 0,
-  minDelayMs: 0,
-  maxDelayMs: 0,
+const perMillion = integer(0, 1_000_000);
+
+const table: OptionTable<UdpFaults> = {
+  lossPerMillion: [0, perMillion],
+  duplicatePerMillion: [0, perMillion],
+  corruptPerMillion: [0, perMillion],
+  minDelayMs: [0, integer(0, 60_000)],
+  maxDelayMs: [0, integer(0, 60_000)],
 };
 
 /** Options of {@link openUdpProxy}. */
@@ -40,20 +41,11 @@ export interface UdpProxyOptions extends Partial<UdpFaults> {
  * Applies the defaults and validates the options.
  * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
  */
-export function resolveUdpFaults(
-  given: Partial<UdpFaults>,
-  before: UdpFaults = udpFaultDefaults,
-): UdpFaults {
-  const faults = withDefaults(before, given, { nullIsDefault: true });
-  const perMillion = integer(0, 1_000_000);
-  new OptionValidator()
-    .check(faults, {
-      lossPerMillion: perMillion,
-      duplicatePerMillion: perMillion,
-      corruptPerMillion: perMillion,
-      minDelayMs: integer(0, 60_000),
-      maxDelayMs: integer(faults.minDelayMs, 60_000),
-    })
-    .throwIfInvalid("UDP proxy", createOptionsError);
+export function resolveUdpFaults(given: Partial<UdpFaults>, before?: UdpFaults): UdpFaults {
+  const validator = new OptionValidator();
+  const faults = validator.applyDefaults(before ? withDefaults(table, before) : table, given);
+  if (faults.maxDelayMs < faults.minDelayMs)
+    validator.add("maxDelayMs", "must be at least minDelayMs");
+  validator.throwIfInvalid("UDP proxy", createOptionsError);
   return faults;
 }

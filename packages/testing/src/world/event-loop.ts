@@ -4,6 +4,9 @@ import type { Lifetime } from "./simulated-event.js";
 import { createEventKind, type EventKind, SimulatedEvent } from "./simulated-event.js";
 import type { Trace } from "./trace.js";
 
+/** More events than this at one virtual instant are reported as a livelock. */
+const maxEventsPerInstant = 1_000_000;
+
 const ranksPerPhase = 2 ** 32;
 const delivery = createEventKind("delivery");
 
@@ -35,14 +38,12 @@ export class EventLoop {
   readonly trace: Trace;
   readonly #heap = new EventHeap();
   readonly #order: SeededRandom;
-  readonly #maxEventsPerInstant: number;
   #phase = 0;
   #eventsAtInstant = 0;
 
-  constructor(order: SeededRandom, trace: Trace, maxEventsPerInstant: number) {
+  constructor(order: SeededRandom, trace: Trace) {
     this.#order = order;
     this.trace = trace;
-    this.#maxEventsPerInstant = maxEventsPerInstant;
   }
 
   /** True if all queued events are cancelled or belong to dead processes. */
@@ -152,7 +153,7 @@ export class EventLoop {
     this.advanceTo(time);
     this.#phase = Math.floor(rank / ranksPerPhase);
     this.#eventsAtInstant += 1;
-    if (this.#eventsAtInstant <= this.#maxEventsPerInstant) return;
+    if (this.#eventsAtInstant <= maxEventsPerInstant) return;
     const message = `Livelock: ${this.#eventsAtInstant} events ran without time advancing. Check for a callback that reschedules itself with no delay.`;
     this.#fail("OCTOPII_TESTING_LIVELOCK", new Error(message), event);
   }

@@ -1,20 +1,17 @@
 import {
+  aFunction,
+  anything,
   between,
-  integer,
+  type OptionTable,
   OptionValidator,
   oneOf,
-  type Rules,
+  optional,
   rule,
-  withDefaults,
 } from "@octopii/common";
-import { type DiskOptions, resolveDiskOptions } from "../disk/options.js";
+import { type DiskOptions, diskTable } from "../disk/options.js";
 import { createOptionsError } from "../errors.js";
-import {
-  type MemoryTransportLimits,
-  memoryTransportDefaults,
-  resolveMemoryTransportOptions,
-} from "../memory-transport/options.js";
-import { type LinkOptions, resolveLinkOptions } from "../network/options.js";
+import { type MemoryTransportLimits, transportTable } from "../memory-transport/options.js";
+import { type LinkOptions, linkTable } from "../network/options.js";
 import type { Seed } from "../random/seeded-random.js";
 import type { MicrotaskMode } from "./runner.js";
 import type { TraceRecord } from "./trace.js";
@@ -39,34 +36,24 @@ export interface SimulationOptions {
    * Both produce the same run. Default: `auto`.
    */
   readonly microtasks?: MicrotaskMode;
-  /**
-   * More events than this at one virtual instant are reported as a livelock. Default: 1,000,000.
-   */
-  readonly maxEventsPerInstant?: number;
 }
 
-/** The scalar {@link SimulationOptions}, with defaults applied. */
-export interface SimulationConfig {
-  readonly startWallTime: number;
-  readonly microtasks: MicrotaskMode;
-  readonly maxEventsPerInstant: number;
-}
+const aSeed = rule(
+  "a finite number or a string",
+  (seed) => typeof seed === "string" || Number.isFinite(seed),
+);
 
-/** The defaults of {@link SimulationOptions}. */
-export const simulationDefaults: SimulationConfig = {
-  startWallTime: 1_767_225_600_000,
-  microtasks: "auto",
-  maxEventsPerInstant: 1_000_000,
-};
+type SimulationConfig = Required<Omit<SimulationOptions, "traceSink">> &
+  Pick<SimulationOptions, "traceSink">;
 
-const rules: Rules<SimulationConfig & { seed: Seed }> = {
-  seed: rule(
-    "a finite number or a string",
-    (seed) => typeof seed === "string" || Number.isFinite(seed),
-  ),
-  startWallTime: between(0, 8.64e15),
-  microtasks: oneOf("auto", "portable"),
-  maxEventsPerInstant: integer(1, 2 ** 21),
+const table: OptionTable<SimulationConfig> = {
+  seed: [undefined, aSeed],
+  network: [{}, anything],
+  disk: [{}, anything],
+  transport: [{}, anything],
+  startWallTime: [1_767_225_600_000, between(0, 8.64e15)],
+  traceSink: [undefined, optional(aFunction)],
+  microtasks: ["auto", oneOf("auto", "portable")],
 };
 
 /**
@@ -74,24 +61,11 @@ const rules: Rules<SimulationConfig & { seed: Seed }> = {
  * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
  */
 export function resolveSimulationOptions(options: SimulationOptions): SimulationConfig {
-  const config = withDefaults(simulationDefaults, options, { nullIsDefault: true });
-  const { seed, network, disk, transport, traceSink } = options;
-  new OptionValidator()
-    .check({ seed, ...config }, rules)
-    .rejectUnknown(options, { seed, network, disk, transport, traceSink, ...config })
-    .include(
-      () => resolveLinkOptions(network ?? {}),
-      (name) => `network.${name}`,
-    )
-    .include(
-      () => resolveDiskOptions(disk ?? {}),
-      (name) => `disk.${name}`,
-    )
-    .include(
-      () => resolveMemoryTransportOptions(transport ?? {}),
-      (name) => `transport.${name}`,
-    )
-    .rejectUnknown(transport ?? {}, memoryTransportDefaults, "transport.")
-    .throwIfInvalid("simulation", createOptionsError);
+  const validator = new OptionValidator();
+  const config = validator.resolve(table, options);
+  validator.resolve(linkTable, config.network, "network.");
+  validator.resolve(diskTable, config.disk, "disk.");
+  validator.resolve(transportTable, config.transport, "transport.");
+  validator.throwIfInvalid("simulation", createOptionsError);
   return config;
 }

@@ -72,7 +72,7 @@ export class World {
     this.#startWallTime = config.startWallTime;
     this.random = createRandom(options.seed);
     const trace = new Trace(options.traceSink ?? null);
-    this.#loop = new EventLoop(this.random.fork("order"), trace, config.maxEventsPerInstant);
+    this.#loop = new EventLoop(this.random.fork("order"), trace);
     this.#runner = new Runner(this.#loop, config.microtasks, this.seed);
     this.network = new SimulatedNetwork(
       this.#loop,

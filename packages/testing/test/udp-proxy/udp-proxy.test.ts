@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import { createRandom } from "../../src/index.js";
 import { applyCorruption, applyFaults } from "../../src/udp-proxy/apply-faults.js";
 import { openUdpProxy, type UdpFaults, type UdpProxy } from "../../src/udp-proxy/index.js";
-import { udpFaultDefaults } from "../../src/udp-proxy/options.js";
+import { resolveUdpFaults } from "../../src/udp-proxy/options.js";
 
 const sockets: Socket[] = [];
 let proxy: UdpProxy | null = null;
@@ -87,11 +87,7 @@ describe("applyFaults", () => {
     const random = createRandom(3);
     const datagram = new Uint8Array(50);
     for (let i = 0; i < 100; i += 1) {
-      const [arrival] = applyFaults(
-        50,
-        { ...udpFaultDefaults, corruptPerMillion: 1_000_000 },
-        random,
-      );
+      const [arrival] = applyFaults(50, resolveUdpFaults({ corruptPerMillion: 1_000_000 }), random);
       if (arrival === undefined) throw new Error("lost");
       expect(applyCorruption(datagram, arrival).filter((byte) => byte !== 0)).toHaveLength(1);
     }

@@ -139,7 +139,7 @@ describe("runs", () => {
   });
 
   test("fails when idle, at an event or time limit, and on livelock", async () => {
-    const world = createSimulation({ seed: 9, maxEventsPerInstant: 1_000 });
+    const world = createSimulation({ seed: 9 });
     const { scheduler } = world.process("n");
     await expect(world.runUntil(() => false)).rejects.toMatchObject({
       code: "OCTOPII_TESTING_IDLE",
@@ -173,9 +173,8 @@ describe("runs", () => {
   });
 
   test("reports all invalid options together", () => {
-    const make = () =>
-      createSimulation({ seed: Number.NaN, maxEventsPerInstant: 0, startWallTime: -1 });
-    expect(make).toThrow(/seed must.*startWallTime must.*maxEventsPerInstant must/);
+    const make = () => createSimulation({ seed: Number.NaN, startWallTime: -1 });
+    expect(make).toThrow(/seed must.*startWallTime must/);
     expect(() =>
       createSimulation({ seed: 1, network: { lossPerMillion: 0.5, minDelayMs: -1 } }),
     ).toThrow(/minDelayMs.*lossPerMillion/);
