@@ -13,4 +13,3 @@ export type { ProcessState } from "./dev/node-process.js";
 export type { NodeReport } from "./dev/node-watch.js";
 export { CliError, type CliErrorCode, isCliError } from "./errors.js";
 export { run } from "./program.js";
-export { type RetryOptions, retry } from "./retry.js";

@@ -1,8 +1,7 @@
-import { getErrorMessage } from "@octopii/common";
-import { CoreError, isCoreError } from "@octopii/core";
+import { getErrorCode, getErrorMessage } from "@octopii/common";
+import { CoreError, isCoreError, RetryState } from "@octopii/core";
 import { isStoreError, StoreError } from "@octopii/store";
 import { CliError } from "./errors.js";
-import { type RetryOptions, retry } from "./retry.js";
 
 /** The default timeout of a command. Long enough to include an election. */
 export const defaultTimeoutMs = 10_000;
@@ -36,28 +35,51 @@ export interface ChangeOptions<Value = unknown> {
   readonly signal?: AbortSignal | undefined;
 }
 
-type ReadOptions = Pick<ChangeOptions, "timeoutMs" | "signal"> &
-  Partial<Pick<RetryOptions, "attemptTimeoutMs">>;
+/** A shorter attempt would only replace the cause of the failure with a timeout. */
+const minAttemptMs = 50;
+
+/** Repeats an idempotent request to chosen members, which the client sends only once. */
+async function retry<Value>(
+  call: (timeoutMs: number) => Promise<Value>,
+  deadline: number,
+  firstAttemptMs: number,
+): Promise<Value> {
+  const state = new RetryState(true);
+  for (let attemptMs = firstAttemptMs; ; ) {
+    const startedAt = performance.now();
+    try {
+      return await call(Math.max(1, Math.min(attemptMs, deadline - startedAt)));
+    } catch (error) {
+      const delayMs = state.recordFailure(error);
+      // Members time out slightly early so that their response arrives. If this attempt had all the
+      // remaining time, that time is used up.
+      const isTimeout = isCoreError(error, "OCTOPII_TIMEOUT");
+      if (delayMs === null || (isTimeout && startedAt + attemptMs >= deadline)) throw error;
+      if (performance.now() + delayMs + minAttemptMs >= deadline) throw error;
+      if (performance.now() - startedAt >= attemptMs / 2) attemptMs *= 2;
+      await new Promise((resolve) => setTimeout(resolve, delayMs));
+    }
+  }
+}
 
 /**
- * Runs a read-only request, retrying until the timeout.
+ * Runs a read-only request to chosen members, retrying until the timeout.
  * @throws `OCTOPII_CLI_NO_QUORUM` if the cluster did not respond in time.
  */
-export async function runRead<Value>(
+export function runRead<Value>(
   call: (timeoutMs: number) => Promise<Value>,
-  {
-    timeoutMs = defaultTimeoutMs,
-    signal,
-    attemptTimeoutMs = firstAttemptTimeoutMs,
-  }: ReadOptions = {},
+  options: Pick<ChangeOptions, "timeoutMs"> = {},
+): Promise<Value> {
+  return runQuery((ms) => retry(call, performance.now() + ms, firstAttemptTimeoutMs), options);
+}
+
+/** Like {@link runRead}, for a query of the store, whose client retries by itself. */
+export async function runQuery<Value>(
+  call: (timeoutMs: number) => Promise<Value>,
+  { timeoutMs = defaultTimeoutMs }: Pick<ChangeOptions, "timeoutMs">,
 ): Promise<Value> {
   try {
-    return await retry(call, {
-      timeoutMs,
-      attemptTimeoutMs,
-      effect: "none",
-      ...(signal && { signal }),
-    });
+    return await call(timeoutMs);
   } catch (error) {
     throw isTimeoutOrUnavailable(error)
       ? createNoQuorumError(error, "did not respond", "", timeoutMs)
@@ -65,17 +87,8 @@ export async function runRead<Value>(
   }
 }
 
-/** Like {@link runRead}, for a query of the store, whose client retries by itself. */
-export function runQuery<Value>(
-  call: (timeoutMs: number) => Promise<Value>,
-  options: Pick<ChangeOptions, "timeoutMs" | "signal">,
-): Promise<Value> {
-  return runRead(call, { ...options, attemptTimeoutMs: Number.POSITIVE_INFINITY });
-}
-
 /**
- * Runs a request that changes state. Without `resume`, it is retried only while it has definitely
- * not been applied.
+ * Runs a request that changes state. Its client retries it while that is safe.
  * @throws `OCTOPII_CLI_NO_QUORUM` if the request timed out and was not applied.
  * @throws An error with the outcome `unknown` if the request may have been applied.
  */
@@ -84,20 +97,17 @@ export async function runChange<Value>(
   change: ChangeOptions<Value>,
 ): Promise<Value> {
   const { what, check, waitsForCatchUp, resume, timeoutMs = defaultTimeoutMs, signal } = change;
-  let attempt = call;
-  // The client fails over by itself while nothing has been applied. A shorter attempt timeout would
-  // only cause more unknown outcomes.
-  const options: RetryOptions = {
-    timeoutMs,
-    attemptTimeoutMs: timeoutMs,
-    effect: resume === undefined ? "once" : "idempotent",
-    onUnknown: () => {
-      attempt = resume ?? call;
-    },
-    ...(signal && { signal }),
-  };
+  const deadline = performance.now() + timeoutMs;
   try {
-    return await retry((limit) => attempt(limit), options);
+    return await call(timeoutMs).catch((first: unknown) => {
+      const isLost = hasUnknownOutcome(first) && first.code === "OCTOPII_UNAVAILABLE";
+      if (resume === undefined || !isLost) throw first;
+      // A failure to resume says nothing about the first attempt, whose outcome stays unknown.
+      return retry(resume, deadline, timeoutMs).catch((last: unknown) => {
+        const message = `${first.message} The last attempt failed: ${getErrorMessage(last)}`;
+        throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "unknown", cause: last });
+      });
+    });
   } catch (error) {
     if (signal?.aborted) throw signal.reason;
     if (hasUnknownOutcome(error)) {
@@ -124,12 +134,8 @@ export async function runChange<Value>(
 
 /** Whether the error means that the cluster did not respond. */
 export function isTimeoutOrUnavailable(error: unknown): boolean {
-  return (
-    isCoreError(error, "OCTOPII_TIMEOUT") ||
-    isCoreError(error, "OCTOPII_UNAVAILABLE") ||
-    isStoreError(error, "OCTOPII_TIMEOUT") ||
-    isStoreError(error, "OCTOPII_UNAVAILABLE")
-  );
+  const code = getErrorCode(error);
+  return code === "OCTOPII_TIMEOUT" || code === "OCTOPII_UNAVAILABLE";
 }
 
 /** Whether the request that failed with this error may have been applied. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { connect, openDevCluster, retry, run } from "../src/index.js";
+import { connect, openDevCluster, run } from "../src/index.js";
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;
@@ -9,10 +9,6 @@ test.each<[string, () => unknown]>([
   ["io.stdout must be a stream", () => run([], wrong(undefined))],
   ["config.transport must be one of", () => connect(wrong({ transport: "TCP" }))],
   ["options.directory must be a path", () => openDevCluster(wrong({}))],
-  [
-    "options.attemptTimeoutMs must be a number",
-    () => retry(() => Promise.resolve(), wrong({ timeoutMs: 1 })),
-  ],
 ])("rejects a wrong argument with: %s", async (message, call) => {
   await expect(async () => call()).rejects.toThrow(message);
 });

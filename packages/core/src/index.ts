@@ -36,7 +36,13 @@ export {
   createTransport,
 } from "./network/transport/create-transport.js";
 export type { ClusterAdmin } from "./protocol/cluster-admin.js";
-export { isRetryable, toRpcError } from "./protocol/error-mapping.js";
+export {
+  isCallErrorCode,
+  isRetryable,
+  toCallerError,
+  toRpcError,
+} from "./protocol/error-mapping.js";
+export { RetryState } from "./protocol/retry.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntriesOptions, LogEntry } from "./replication/log-entries.js";
 export * from "./runtime/index.js";
@@ -52,7 +58,7 @@ export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
 export { identifyReplica } from "./server/bootstrap/replica.js";
 export { createNode } from "./server/cluster-node.js";
 export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
-export type { Node } from "./server/node.js";
+export type { LeaderCallOptions, Node } from "./server/node.js";
 export type { NodeDependencies } from "./server/options/dependencies.js";
 export { nodeOptionNames } from "./server/options/resolve-options.js";
 export type { NodeLane, NodeSendOptions } from "./server/rpc/node-lane.js";

@@ -19,7 +19,6 @@ export type {
   ChannelCallOptions,
   ChannelDependencies,
   ChannelOptions,
-  ChannelStreamOptions,
 } from "./channel/types.js";
 export { type CborCodecOptions, cborCodec } from "./codecs/cbor-codec.js";
 export { bytesCodec, type Codec, textCodec, voidCodec } from "./codecs/codec.js";

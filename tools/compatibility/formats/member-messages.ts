@@ -23,10 +23,14 @@ import {
 import { diskLowMethod } from "../../../packages/core/src/server/disk/disk-monitor.js";
 import { handoverMethod } from "../../../packages/core/src/server/lifecycle/handover.js";
 import { hashesMethod } from "../../../packages/core/src/server/monitoring/exchange-hashes.js";
+import {
+  encodeForwarded,
+  getForwardedCaller,
+} from "../../../packages/core/src/server/rpc/forwarder.js";
 import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
 import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
 import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
-import { forwardMethod, inputLimitMethod } from "../../../packages/store/src/rpc/protocol.js";
+import { inputLimitMethod, queryMethod } from "../../../packages/store/src/rpc/protocol.js";
 import { reportMethod } from "../../../packages/store/src/schema/schema-keeper.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
@@ -118,9 +122,16 @@ export const memberMessages: Format = defineSamples({
     { encode: ({ index }) => encodeSkip(index), decode: decodeEnvelope },
   ),
   [adminMethod.name]: createSample(
-    { request: { type: "replace", id: 1, newId: 4, address: "n4:7000" }, forwarded: true, caller },
+    { type: "replace", id: 1, newId: 4, address: "n4:7000" },
     adminMethod.request,
   ),
+  "forwarded caller": createSample(caller, {
+    encode: (peer) => encodeText(JSON.stringify(encodeForwarded(peer))),
+    decode: (bytes) =>
+      getForwardedCaller({
+        metadata: JSON.parse(Buffer.from(bytes).toString()),
+      } as never) as typeof caller,
+  }),
   [leaderMethod.name]: createSample(
     { id: 1, term: 2, leaderId: 3, leaderAddress: "n3:7000" },
     leaderMethod.response,
@@ -129,10 +140,7 @@ export const memberMessages: Format = defineSamples({
     { own: "A1", caller: null },
     serialNumbersMethod.response,
   ),
-  [handoverMethod.name]: createSample(
-    { canLead: true, dependsOnCaller: false },
-    handoverMethod.response,
-  ),
+  [handoverMethod.name]: createSample(true, handoverMethod.response),
   [diskLowMethod.name]: createSample(true, diskLowMethod.message),
   [hashesMethod.name]: createSample(
     { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
@@ -143,15 +151,14 @@ export const memberMessages: Format = defineSamples({
     reportMethod.response,
   ),
   [inputLimitMethod.name]: createSample(1_048_576, inputLimitMethod.response),
-  [forwardMethod.name]: createSample(
+  [queryMethod.name]: createSample(
     {
       id: "batch",
       time: 1_700_000_000_000,
       calls: [["add", 1.5, "key"]],
       store: "ledger",
       consistency: "lease",
-      caller,
     },
-    forwardMethod.request,
+    queryMethod.request,
   ),
 });

@@ -28,7 +28,7 @@ export async function watchKeys(
     // A watch retries forever, so a read first reports an unreachable cluster.
     const { revision } = await runQuery(
       (ms) => kv.range({ lt: "", limit: 1 }, { timeoutMs: ms, signal }),
-      { timeoutMs, signal },
+      { timeoutMs },
     );
     const start = afterRevision ?? revision;
     if (!json) io.stderr.write(`Watching after revision ${start}.\n`);

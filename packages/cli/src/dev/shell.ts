@@ -163,7 +163,7 @@ export class Shell {
     const signal = this.#signal;
     const entry = await runQuery(
       (timeoutMs) => this.#cluster.store.queries.kvGet(key, { timeoutMs, signal }),
-      { signal },
+      {},
     );
     if (entry === undefined)
       this.#printResult(`key "${this.#show(key)}" not found`, started, "warning");

@@ -25,14 +25,13 @@ export function classifyAttempt(attempt: FailedAttempt): Failure {
   if (isApplicationError(error, method)) return { kind: "request" };
   const own = toCallerError(error);
   if (isRejection(own) || getErrorKind(own) === "request") return { kind: "request" };
-  const wasQueryRunning =
-    isQuery(method) && attempt.isSlow && !attempt.isHedged && !attempt.isPinned;
+  const wasQueryRunning = isQuery(method) && attempt.isSlow;
   if (
     wasQueryRunning &&
     isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") &&
     error.outcome !== "failed"
   ) {
-    const message = `The query was not repeated on another member, because it may be expensive. Set the hedge option if it is cheap. Cause: ${error.message}`;
+    const message = `The query was not repeated on another member, because it may be expensive. Cause: ${error.message}`;
     return {
       kind: "server",
       error: new CoreError("OCTOPII_TIMEOUT", message, { cause: error }),

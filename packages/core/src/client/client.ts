@@ -17,13 +17,17 @@ import {
   type Channel,
   type ChannelCallOptions,
   type ChannelPolicy,
-  type ChannelStreamOptions,
   createChannel,
   type Method,
   type StreamMethod,
 } from "@octopii/rpc";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { type AdminRequest, adminMethod, validateAdminRequest } from "../protocol/admin-request.js";
+import {
+  type AdminRequest,
+  adminMethod,
+  isIdempotent,
+  validateAdminRequest,
+} from "../protocol/admin-request.js";
 import { AdminBase, type ClusterAdmin } from "../protocol/cluster-admin.js";
 import { encodePlain } from "../protocol/envelope.js";
 import {
@@ -66,8 +70,8 @@ export interface ClientOptions {
   readonly requestTimeoutMs?: number;
   /**
    * The timeout for dialing one member; the next member is dialed in parallel well before that.
-   * When a call has had no response for this long, later calls go to the next member, and a query
-   * with the `hedge` option is also sent there. Default: 2,000, about the duration of an election.
+   * When a call has had no response for this long, later calls go to the next member. Default:
+   * 2,000, about the duration of an election.
    */
   readonly connectTimeoutMs?: number;
   /**
@@ -97,7 +101,7 @@ export interface ClientDependencies {
  * `CoreError`: `UNAVAILABLE` or `TIMEOUT`, also if the handler returned the equivalent status;
  * `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `CLOSED`.
  */
-export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions, ChannelStreamOptions> {
+export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions, ChannelCallOptions> {
   /**
    * Like `Node.propose`. Retries automatically only if the command was certainly not applied.
    * @throws {CoreError} also `IDENTITY_REJECTED`, without retrying, if authentication fails in
@@ -110,14 +114,12 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions, Cha
    */
   openSession(options?: CallOptions): Promise<Session>;
   /**
-   * Like `Node.query`, served by any reachable member. Without the `hedge` option, a query that has
-   * run for `connectTimeoutMs` is not repeated on another member.
+   * Like `Node.query`, served by any reachable member. A query that has run for `connectTimeoutMs`
+   * is not repeated on another member, which it might stall too.
    */
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
   /** Returns the status of the member at `address`. */
   status(address: string, options?: CallOptions): Promise<NodeStatus>;
-  /** Like `query`, but served only by the member at `address`. */
-  queryAt(address: string, request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
   /**
    * Makes the member at `address` take a snapshot and compact its log.
    * @returns The last index included in the snapshot.
@@ -230,15 +232,14 @@ class ClusterClient extends AdminBase implements Client {
   }
 
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    return this.#query(request, options, { idempotent: true, hedge: options?.hedge === true });
+    const invalid = validateCommand(request, this.#maxEntryBytes, "The query");
+    if (invalid !== null) return Promise.reject(invalid);
+    const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
+    return this.#call(method, request, options, { idempotent: true });
   }
 
   status(address: string, options: CallOptions = {}): Promise<NodeStatus> {
     return this.#call(statusMethod, undefined, options, pinTo(address));
-  }
-
-  queryAt(address: string, request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    return this.#query(request, options, pinTo(address));
   }
 
   snapshotAt(address: string, options: CallOptions = {}): Promise<number> {
@@ -262,7 +263,7 @@ class ClusterClient extends AdminBase implements Client {
   stream<Request, Response>(
     method: StreamMethod<Request, Response>,
     requests: Iterable<Request> | AsyncIterable<Request>,
-    options?: ChannelStreamOptions,
+    options?: ChannelCallOptions,
   ): AsyncIterable<Response> {
     return this.#channel.stream(method, requests, options);
   }
@@ -275,9 +276,7 @@ class ClusterClient extends AdminBase implements Client {
     const problem = validateAdminRequest(request);
     if (problem !== null)
       return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem));
-    // A member whose certificate is revoked loses its peers before it can confirm the revocation.
-    const idempotent = request.type === "revoke";
-    return this.#call(adminMethod, { request, forwarded: false }, options, { idempotent });
+    return this.#call(adminMethod, request, options, { idempotent: isIdempotent(request) });
   }
 
   close(): Promise<void> {
@@ -290,17 +289,6 @@ class ClusterClient extends AdminBase implements Client {
     return this.close();
   }
 
-  #query(
-    request: Uint8Array,
-    options: QueryOptions,
-    routing: ChannelCallOptions,
-  ): Promise<Uint8Array> {
-    const invalid = validateCommand(request, this.#maxEntryBytes, "The query");
-    if (invalid !== null) return Promise.reject(invalid);
-    const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
-    return this.#call(method, request, options, routing);
-  }
-
   #call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
@@ -309,10 +297,11 @@ class ClusterClient extends AdminBase implements Client {
   ): Promise<Response> {
     const invalid = validateCallOptions(options);
     if (invalid !== null) return Promise.reject(invalid);
-    const { signal, stateMachine } = options;
+    const { signal, stateMachine, retry } = options;
     return this.#channel.call(method, request, {
       timeoutMs: Math.min(options.timeoutMs ?? this.#requestTimeoutMs, maxCallTimeoutMs),
       signal,
+      retry,
       metadata: stateMachine === undefined ? undefined : { stateMachine },
       ...routing,
     } as ChannelCallOptions);
@@ -331,9 +320,9 @@ class ClusterClient extends AdminBase implements Client {
         if (method !== staleQueryMethod.name) this.#tracker.onResponse(address);
       },
       onSlow: (address, requestBytes) => this.#tracker.onSlow(address, requestBytes),
-      isPatient,
-      // Once a patient call is sent, a dead member looks like a busy one.
-      getProbe: (method) => (isPatient(method) ? statusMethod.name : undefined),
+      waitsForSilentServer,
+      // Check an idle connection first, because these calls do not leave a dead member once sent.
+      getProbe: (method) => (waitsForSilentServer(method) ? statusMethod.name : undefined),
     };
   }
 }
@@ -342,7 +331,8 @@ class ClusterClient extends AdminBase implements Client {
  * Whether a call waits for a silent member. A repeated query would stall the next member too, and
  * an abandoned admin operation would leave the operator with an unknown outcome.
  */
-const isPatient = (method: string): boolean => isQuery(method) || method === adminMethod.name;
+const waitsForSilentServer = (method: string): boolean =>
+  isQuery(method) || method === adminMethod.name;
 
 /** A missing address must fail the channel's check instead of selecting any member. */
 const pinTo = (address: string): ChannelCallOptions => ({ address: address ?? null });

@@ -18,7 +18,13 @@ export {
   createTransport,
 } from "../network/transport/create-transport.js";
 export type { ClusterAdmin } from "../protocol/cluster-admin.js";
-export { isRetryable, toRpcError } from "../protocol/error-mapping.js";
+export {
+  isCallErrorCode,
+  isRetryable,
+  toCallerError,
+  toRpcError,
+} from "../protocol/error-mapping.js";
+export { RetryState } from "../protocol/retry.js";
 export type { Session, SessionCallOptions } from "../protocol/session.js";
 export type { BackupInfo, BackupOptions, BackupProgress, BackupTarget } from "../types/backup.js";
 export type { CallOptions, Consistency, QueryOptions, Replicated } from "../types/call-options.js";

@@ -56,7 +56,7 @@ export class LeaderTracker {
   readonly #timeoutMs: number;
   readonly #members: readonly Member[];
   /** The member that last reported the leader of the newest term. */
-  #witness: Member | null = null;
+  #reporter: Member | null = null;
   #term = 0;
   #checkAt: number = never;
   /** When calls were last abandoned, unless a call has succeeded since. */
@@ -96,11 +96,11 @@ export class LeaderTracker {
     if (slow.isPinging) slow.silentMs += tickMs;
     if (now - slow.pingedAt >= quietMs || this.#isReplaced(slow)) void this.#ping(slow);
     // A silent follower causes no election, so polls would report nothing.
-    const needsWitness = slow.silentMs > 0 && slow.ledTerm === 0;
+    const needsReport = slow.silentMs > 0 && slow.ledTerm === 0;
     for (const other of this.#members) {
       if (other === slow) continue;
       void this.#poll(other);
-      if (needsWitness && now - other.pingedAt >= quietMs) void this.#ping(other);
+      if (needsReport && now - other.pingedAt >= quietMs) void this.#ping(other);
     }
     this.#abandonIfLost(slow);
   }
@@ -150,14 +150,14 @@ export class LeaderTracker {
   #learn(member: Member, view: LeaderView): void {
     const now = this.#clock.now();
     const isCurrent =
-      view.term >= this.#term || now - (this.#witness?.viewedAt ?? never) >= memoryMs;
+      view.term >= this.#term || now - (this.#reporter?.viewedAt ?? never) >= memoryMs;
     member.view = view;
     member.viewedAt = now;
     if (view.term > member.ledTerm) member.ledTerm = 0;
     if (view.leaderId === view.id) member.ledTerm = view.term;
     if (view.leaderId !== 0 && isCurrent) {
       this.#term = view.term;
-      this.#witness = member;
+      this.#reporter = member;
       const leader = view.leaderId === view.id ? member : this.#find(view.leaderAddress);
       // Move only to a leader that has responded itself: this client may be unable to reach it.
       if (leader === member) this.#channel.preferredAddress = member.address;
@@ -172,25 +172,25 @@ export class LeaderTracker {
     return ledTerm !== 0 && ledTerm < this.#term;
   }
 
-  /** Whether `member` is cut off from the leader that `witness` reports. */
-  #isLost(member: Member, witness: Member): boolean {
+  /** Whether `member` is cut off from the leader that `reporter` reports. */
+  #isLost(member: Member, reporter: Member): boolean {
     const { view, silentMs, roundTripMs } = member;
-    const { leaderId = 0, leaderAddress } = witness.view ?? {};
+    const { leaderId = 0, leaderAddress } = reporter.view ?? {};
     if (leaderId === 0 || leaderId === view?.id || leaderAddress === member.address) return false;
     // A member that responds in the newest term finishes its calls, as a leader does that closes.
     if (view !== null && view.term < Math.min(member.expectedTerm, this.#term)) return true;
     const travelMs = Number.isFinite(roundTripMs) ? 2 * roundTripMs : 0;
     if (silentMs <= travelMs) return false;
     if (this.#isReplaced(member)) return true;
-    const isWitnessFresh = this.#clock.now() - witness.viewedAt <= 2 * quietMs;
-    return isWitnessFresh && silentMs >= followerSilenceMs + member.requestBytes / bytesPerMs;
+    const isReportFresh = this.#clock.now() - reporter.viewedAt <= 2 * quietMs;
+    return isReportFresh && silentMs >= followerSilenceMs + member.requestBytes / bytesPerMs;
   }
 
   #abandonIfLost(member: Member): void {
-    const witness = this.#witness;
-    if (witness === null || witness === member || !this.#isLost(member, witness)) return;
+    const reporter = this.#reporter;
+    if (reporter === null || reporter === member || !this.#isLost(member, reporter)) return;
     if (this.#channel.preferredAddress === member.address)
-      this.#channel.preferredAddress = witness.address;
+      this.#channel.preferredAddress = reporter.address;
     // A request that blocks a member's event loop must not bring down one member after another.
     const now = this.#clock.now();
     if (now - this.#abandonedAt < memoryMs) return;

@@ -1,5 +1,5 @@
 import { formatValue } from "@octopii/common";
-import type { NodeId, PeerIdentity } from "@octopii/interfaces";
+import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, RpcError, voidCodec } from "@octopii/rpc";
 import { isAddress } from "../types/node-options.js";
 import { parseSerialNumber } from "./serial-number.js";
@@ -20,16 +20,6 @@ export type AdminRequest =
       readonly newId: NodeId;
       readonly address: string;
     };
-
-/** An admin request. If `forwarded` is set, the receiver must run it and not forward it again. */
-export interface AdminMessage {
-  readonly request: AdminRequest;
-  readonly forwarded: boolean;
-  /**
-   * The peer on whose behalf a member forwards the request. Absent for the sender's own request.
-   */
-  readonly caller?: PeerIdentity;
-}
 
 const withAddress: readonly unknown[] = [
   "addLearner",
@@ -75,19 +65,21 @@ export function validateAdminRequest(request: AdminRequest): string | null {
 const isPositiveInteger = (value: unknown): boolean =>
   Number.isSafeInteger(value) && (value as number) > 0;
 
-function checkMessage(value: unknown): AdminMessage {
-  const { request, forwarded, caller } = (value ?? {}) as Partial<AdminMessage>;
-  const problem = validateAdminRequest(request as AdminRequest);
+/**
+ * Whether the operation is retried after a lost response. Changing an address or revoking a
+ * certificate may close the connection that carries the response.
+ */
+export const isIdempotent = ({ type }: AdminRequest): boolean =>
+  type === "updateAddress" || type === "revoke";
+
+function checkRequest(value: unknown): AdminRequest {
+  const problem = validateAdminRequest(value as AdminRequest);
   if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem, { outcome: "failed" });
-  return {
-    request: request as AdminRequest,
-    forwarded: forwarded === true,
-    ...(caller && { caller }),
-  };
+  return value as AdminRequest;
 }
 
 /** Runs an admin operation through any member. */
-export const adminMethod: Method<AdminMessage, void> = defineMethod("octopii.operate", {
-  request: cborCodec<AdminMessage>({ check: checkMessage }),
+export const adminMethod: Method<AdminRequest, void> = defineMethod("octopii.operate", {
+  request: cborCodec({ check: checkRequest }),
   response: voidCodec,
 });

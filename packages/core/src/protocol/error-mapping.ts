@@ -2,7 +2,7 @@ import { getErrorCode, getMessageWithCause } from "@octopii/common";
 import type { CodedError, Outcome } from "@octopii/interfaces";
 import { isRaftError, type RaftErrorCode } from "@octopii/raft";
 import { isRpcError, RpcError, type RpcStatus, rpcStreamCodes } from "@octopii/rpc";
-import { CoreError, type CoreErrorCode } from "../types/errors.js";
+import { type CallErrorCode, CoreError, type CoreErrorCode } from "../types/errors.js";
 import { isRejection, Rejection } from "../types/state-machine.js";
 
 /**
@@ -16,7 +16,7 @@ import { isRejection, Rejection } from "../types/state-machine.js";
 type ErrorKind = "request" | "final" | "node" | "overload" | "unavailable";
 
 /** The kind and the RPC status (as in gRPC) of each code. Every retry loop follows this table. */
-const errorTable: Record<CoreErrorCode, readonly [ErrorKind, RpcStatus]> = {
+const callErrors: Record<CallErrorCode, readonly [ErrorKind, RpcStatus]> = {
   OCTOPII_UNAVAILABLE: ["unavailable", "UNAVAILABLE"],
   OCTOPII_TIMEOUT: ["overload", "DEADLINE_EXCEEDED"],
   OCTOPII_BUSY: ["overload", "RESOURCE_EXHAUSTED"],
@@ -30,6 +30,10 @@ const errorTable: Record<CoreErrorCode, readonly [ErrorKind, RpcStatus]> = {
   OCTOPII_TOO_MANY_CLIENTS: ["final", "RESOURCE_EXHAUSTED"],
   OCTOPII_STATE_MACHINE_MISMATCH: ["final", "FAILED_PRECONDITION"],
   OCTOPII_INTERNAL: ["final", "INTERNAL"],
+};
+
+const errorTable: Record<CoreErrorCode, readonly [ErrorKind, RpcStatus]> = {
+  ...callErrors,
   OCTOPII_CORE_CONFIGURATION_INVALID: ["final", "INVALID_ARGUMENT"],
   OCTOPII_CORE_DATA_DIRECTORY_MISMATCH: ["final", "FAILED_PRECONDITION"],
   OCTOPII_CORE_DIRECTORY_UNUSABLE: ["final", "FAILED_PRECONDITION"],
@@ -46,6 +50,10 @@ const errorTable: Record<CoreErrorCode, readonly [ErrorKind, RpcStatus]> = {
 /** Whether `code` is one of core's. The errors of a store share some of them. */
 export const isCoreErrorCode = (code: unknown): code is CoreErrorCode =>
   typeof code === "string" && Object.hasOwn(errorTable, code);
+
+/** Whether `code` is one that core shares with the store. */
+export const isCallErrorCode = (code: unknown): code is CallErrorCode =>
+  typeof code === "string" && Object.hasOwn(callErrors, code);
 
 /** Returns null for an error without one of core's codes. */
 export function getErrorKind(error: unknown): ErrorKind | null {

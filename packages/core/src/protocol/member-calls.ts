@@ -30,7 +30,7 @@ export class MemberCalls {
     options: Pick<RpcCallOptions, "metadata">,
   ): Promise<Response> {
     const client = await attempts.run(async () => this.#requireClient(member));
-    return client.call(method, request, { ...options, ...attempts.options });
+    return client.call(method, request, { ...options, ...attempts.limits });
   }
 
   /**

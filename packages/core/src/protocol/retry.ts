@@ -1,9 +1,9 @@
 import {
-  aNumber,
   anything,
   aSignal,
   boolean,
   formatValue,
+  getErrorMessage,
   oneOf,
   type PendingWork,
   type Rules,
@@ -13,147 +13,144 @@ import type { Clock, Outcome } from "@octopii/interfaces";
 import { isRaftError } from "@octopii/raft";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
-import { isRetryable, toCallerError } from "./error-mapping.js";
+import { getErrorKind, getOutcome, isRetryable, toCallerError } from "./error-mapping.js";
 import type { RetryTimers } from "./retry-timers.js";
 
 const callRules: Rules<QueryOptions> = {
   signal: aSignal,
   timeoutMs: anything,
   consistency: oneOf("linearizable", "lease", "stale"),
-  hedge: boolean,
+  retry: boolean,
   stateMachine: anything,
 };
-const retryRules = { ...callRules, retryMs: aNumber };
 
-/** The delay between attempts, unless a leader is elected sooner. Long compared with a call. */
-const retryDelayMs = 50;
+/** The longest delay between attempts. Short compared with an election. */
+export const maxRetryDelayMs = 50;
 
 /** The longest possible deadline, about 24 days, which is the limit of Node.js timers. */
 export const maxCallTimeoutMs: number = 2 ** 31 - 1;
-
-/** Options of a call that may be retried. */
-export interface RetryOptions extends CallOptions {
-  /**
-   * Start no new attempt after this long, so that a remote caller can try another member. Default:
-   * the call's deadline.
-   */
-  readonly retryMs?: number;
-}
 
 /** The default options of a frequent call. They need no validation. */
 export const noOptions: CallOptions = Object.freeze({});
 
 /** Returns the error that a call with these options rejects with, or null if they are valid. */
-export function validateCallOptions(options: RetryOptions): Error | null {
+export function validateCallOptions(options: CallOptions): Error | null {
   if (options === noOptions) return null;
-  // The second check leaves the internal option out of the message.
-  const wrong =
-    validateOptions("Invalid call", options, retryRules) &&
-    validateOptions("Invalid call", options, callRules);
+  const wrong = validateOptions("Invalid call", options, callRules);
   if (wrong !== null || isDuration(options.timeoutMs ?? 0)) return wrong;
   return new RangeError(
     `timeoutMs must be a finite number of at least 0, got ${formatValue(options.timeoutMs)}.`,
   );
 }
 
-/** Tracks the deadline and cancellation of one call across its attempts. */
+/**
+ * Decides, for one call, whether a failed attempt is retried and whether the call's outcome is
+ * `failed` or `unknown`. Only the node or client where a call was made can know that, because
+ * only it sees every attempt.
+ */
+export class RetryState {
+  /** Whether an earlier attempt may have taken effect, or may still do so. */
+  mayHaveRun = false;
+  /** The error of the last attempt that was retried. */
+  lastError: unknown;
+  readonly #isIdempotent: boolean;
+  #delayMs = 1;
+
+  /** @param isIdempotent - Whether the call may run twice, or is deduplicated. */
+  constructor(isIdempotent: boolean) {
+    this.#isIdempotent = isIdempotent;
+  }
+
+  /** Records a failed attempt. Returns the delay before the next one, or null if there is none. */
+  recordFailure(error: unknown): number | null {
+    this.mayHaveRun ||= getOutcome(error) === "unknown";
+    if (!isRetryable(error, this.#isIdempotent)) return null;
+    this.lastError = error;
+    // The first retries are quick, because another member or the next leader may be ready.
+    const delayMs = getErrorKind(error) === "overload" ? maxRetryDelayMs : this.#delayMs;
+    this.#delayMs = Math.min(2 * delayMs, maxRetryDelayMs);
+    return delayMs;
+  }
+
+  /** The outcome of the call if it fails now, with no attempt in flight. */
+  get outcome(): Outcome {
+    return this.mayHaveRun ? "unknown" : "failed";
+  }
+}
+
+/** The remaining time and the signal of one attempt. */
+export interface AttemptLimits {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+}
+
+/** The retry loop of a node's own calls and of sessions, with one call's deadline and signal. */
 export class RetryContext {
-  /** The call's `stateMachine` option. */
-  readonly stateMachine: string | undefined;
   readonly #clock: Clock;
   readonly #retryTimers: RetryTimers;
   readonly #deadline: number;
-  readonly #retryUntil: number;
+  readonly #options: CallOptions;
   readonly #invalid: Error | null;
-  readonly #signal: AbortSignal | undefined;
   readonly #describeCauses: (() => readonly string[]) | undefined;
 
   /** @param describeCauses - Returns sentences that explain why the cluster may be unavailable. */
   constructor(
     clock: Clock,
     retryTimers: RetryTimers,
-    provided: RetryOptions,
+    options: CallOptions,
     defaultTimeoutMs: number,
     describeCauses?: () => readonly string[],
   ) {
     this.#describeCauses = describeCauses;
     this.#clock = clock;
     this.#retryTimers = retryTimers;
-    this.#invalid = validateCallOptions(provided);
-    const options = this.#invalid === null ? provided : { timeoutMs: 0 };
-    this.#signal = options.signal;
-    this.stateMachine = options.stateMachine;
-    const timeoutMs = Math.min(options.timeoutMs ?? defaultTimeoutMs, maxCallTimeoutMs);
-    this.#deadline = clock.now() + timeoutMs;
-    this.#retryUntil = Math.min(this.#deadline, clock.now() + (options.retryMs ?? timeoutMs));
+    this.#invalid = validateCallOptions(options);
+    this.#options = this.#invalid === null ? options : { timeoutMs: 0 };
+    const { timeoutMs = defaultTimeoutMs } = this.#options;
+    this.#deadline = clock.now() + Math.min(timeoutMs, maxCallTimeoutMs);
   }
 
-  /** The remaining time and the signal, for the next attempt. */
-  get options(): { timeoutMs: number; signal?: AbortSignal } {
+  /** The limits of the next attempt. */
+  get limits(): AttemptLimits {
     const timeoutMs = Math.max(0, this.#deadline - this.#clock.now());
-    return this.#signal === undefined ? { timeoutMs } : { timeoutMs, signal: this.#signal };
+    const { signal } = this.#options;
+    return signal === undefined ? { timeoutMs } : { timeoutMs, signal };
   }
 
   /**
-   * Like {@link options}.
-   * @throws {RangeError} if `timeoutMs` is invalid; or the signal's reason if it has aborted.
-   */
-  checked(): { timeoutMs: number; signal?: AbortSignal } {
-    this.#check();
-    return this.options;
-  }
-
-  /**
-   * Waits for the retry delay.
-   * @returns False, immediately, if there is no time for another attempt.
-   */
-  async sleepIfTimeRemains(): Promise<boolean> {
-    if (this.#clock.now() + retryDelayMs >= this.#deadline) return false;
-    await this.#retryTimers.sleep(retryDelayMs, this.#signal);
-    return true;
-  }
-
-  /** Runs `attempt` once and converts its error with `toCallerError`. */
-  async once<Value>(
-    attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>,
-  ): Promise<Value> {
-    this.#check();
-    try {
-      return await attempt(this.options);
-    } catch (error) {
-      throw this.#explain(toCallerError(error), null);
-    }
-  }
-
-  /**
-   * Retries `attempt` until it succeeds, fails permanently, or runs out of time.
-   * @param idempotent - Also retry after an unknown outcome.
+   * Runs `attempt` until it succeeds, fails permanently, or runs out of time.
    * @param pending - Counts the call until it settles.
+   * @throws the error of invalid options, the signal's reason, or the last attempt's error as
+   *   `toCallerError` converts it, with the outcome of the whole call.
    */
   async run<Value>(
-    attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>,
-    idempotent = false,
+    attempt: (limits: AttemptLimits) => Promise<Value>,
+    state: RetryState = new RetryState(false),
     pending?: PendingWork,
   ): Promise<Value> {
-    let previous: CoreError | null = null;
+    if (this.#invalid !== null) throw this.#invalid;
+    const { signal, retry } = this.#options;
     pending?.begin();
     try {
       for (;;) {
-        this.#check();
+        signal?.throwIfAborted();
         const { wakeCount } = this.#retryTimers;
         try {
-          return await attempt(this.options);
-        } catch (error) {
-          const callerError = toCallerError(error);
-          if (!isRetryable(callerError, idempotent)) throw this.#explain(callerError, previous);
-          if (this.#clock.now() + retryDelayMs >= this.#retryUntil)
-            throw this.#explain(deadlineError(callerError), previous);
-          previous = callerError as CoreError;
+          return await attempt(this.limits);
+        } catch (cause) {
+          const error = toCallerError(cause);
+          const previous = state.lastError;
+          const delayMs = state.recordFailure(error);
+          if (delayMs === null || retry === false) throw this.#explain(error, previous);
+          if (this.#clock.now() + maxRetryDelayMs >= this.#deadline)
+            throw this.#explain(deadlineError(error), previous);
+          // The old leader's rejection may arrive after the new leader is known.
+          if (wakeCount === this.#retryTimers.wakeCount)
+            await this.#retryTimers.sleep(delayMs, signal);
         }
-        // The old leader's rejection may arrive after the new leader is known.
-        if (wakeCount === this.#retryTimers.wakeCount)
-          await this.#retryTimers.sleep(retryDelayMs, this.#signal);
       }
+    } catch (error) {
+      throw isCoreError(error) ? withOutcome(error, state.outcome) : error;
     } finally {
       pending?.end();
     }
@@ -163,21 +160,16 @@ export class RetryContext {
    * Appends the known causes to an error that an unreachable member can produce. The last attempt
    * may have had too little time to learn them, so a timeout also reports the previous attempt.
    */
-  #explain(error: unknown, previous: CoreError | null): unknown {
+  #explain(error: unknown, previous: unknown): unknown {
     if (!isCoreError(error)) return error;
     const { code, message, outcome, cause, details } = error;
     if (!networkCodes.includes(code) && !isRaftError(cause, "OCTOPII_RAFT_CATCH_UP_FAILED"))
       return error;
     const causes = (this.#describeCauses?.() ?? []).filter((one) => !message.includes(one));
-    if (code === "OCTOPII_TIMEOUT" && previous !== null)
+    if (code === "OCTOPII_TIMEOUT" && isCoreError(previous))
       causes.unshift(`The previous attempt failed: ${previous.message}`);
     if (causes.length === 0) return error;
     return new CoreError(code, [message, ...causes].join(" "), { outcome, cause, details });
-  }
-
-  #check(): void {
-    if (this.#invalid !== null) throw this.#invalid;
-    this.#signal?.throwIfAborted();
   }
 }
 
@@ -190,12 +182,15 @@ const networkCodes: readonly CoreErrorCode[] = [
 const isDuration = (value: unknown): boolean =>
   typeof value === "number" && Number.isFinite(value) && value >= 0;
 
-const deadlinePrefix = "The cluster was unavailable until the deadline: ";
-
-/** Creates the error of a call whose retries ran out of time. */
-export function deadlineError(last: unknown, outcome: Outcome = "failed"): CoreError {
-  const why = isCoreError(last) ? last.message : String(last);
-  // A remote member may have added the prefix already.
-  const message = why.startsWith(deadlinePrefix) ? why : `${deadlinePrefix}${why}`;
+/** Returns the error of a call whose retries ran out of time. */
+export function deadlineError(last: unknown, outcome: Outcome = "failed"): unknown {
+  if (getErrorKind(last) === "overload") return last;
+  const message = `The cluster was unavailable until the deadline: ${getErrorMessage(last)}`;
   return new CoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause: last });
+}
+
+function withOutcome(error: CoreError, outcome: Outcome): CoreError {
+  const { code, message, details } = error;
+  if (outcome === "failed" || error.outcome === outcome) return error;
+  return new CoreError(code, message, { outcome, cause: error, details });
 }

@@ -5,17 +5,17 @@ import { CoreError, isCoreError } from "../types/errors.js";
 import { isRejection } from "../types/state-machine.js";
 import { encodeClose, encodeOpen, encodeSessionCommand } from "./envelope.js";
 import { PendingCommands } from "./pending-commands.js";
-import { RetryContext } from "./retry.js";
+import { RetryContext, RetryState } from "./retry.js";
 import type { RetryTimers } from "./retry-timers.js";
 
-/** The timeout of the first attempt. It doubles with each retry, up to the call's deadline. */
+/** The timeout of the first attempt. It doubles each time it expires, up to the call's deadline. */
 const firstAttemptMs = 1_000;
 /**
  * Extends the timeout by the session's bytes in flight, at the speed of a slow disk. Large commands
  * that are retried too early delay each other.
  */
 const bytesPerMs = 1_000;
-const transientCodes = ["OCTOPII_UNAVAILABLE", "OCTOPII_TIMEOUT", "OCTOPII_BUSY"] as const;
+
 /** Whether a retry cannot produce another result, although the outcome is unknown. */
 const isFinal = ({ code, details }: CoreError): boolean =>
   code === "OCTOPII_CORE_SESSION_EXPIRED" || details.limit === "response";
@@ -109,10 +109,10 @@ class OpenSession implements Session {
     try {
       const send = (limits: CallOptions): Promise<Uint8Array> =>
         this.#send(sequence, command, limits);
-      const result = await sendUntilDone(this.#host, send, callOptions, {
-        wasOutcomeUnknown: !isNew,
-        bytes: () => this.#bytesInFlight,
-      });
+      const state = new RetryState(true);
+      state.mayHaveRun = !isNew;
+      const getBytes = (): number => this.#bytesInFlight;
+      const result = await sendUntilDone(this.#host, send, callOptions, state, getBytes);
       this.#commands.end(sequence);
       return result;
     } catch (error) {
@@ -157,54 +157,27 @@ class OpenSession implements Session {
 
 /**
  * Retries until there is a result or the deadline passes. This is safe because sessions
- * deduplicate. In the last argument, `wasOutcomeUnknown` means that an earlier call may have
- * applied the command, and `bytes` returns the session's bytes in flight.
+ * deduplicate.
+ * @param getBytes - Returns the session's bytes in flight.
  */
-async function sendUntilDone(
+function sendUntilDone(
   host: SessionHost,
   send: (limits: CallOptions) => Promise<Uint8Array>,
   options: CallOptions,
-  { wasOutcomeUnknown, bytes } = { wasOutcomeUnknown: false, bytes: () => 0 },
+  state = new RetryState(true),
+  getBytes = () => 0,
 ): Promise<Uint8Array> {
   const { clock, retryTimers, requestTimeoutMs } = host;
-  const attempts = new RetryContext(clock, retryTimers, options, requestTimeoutMs);
-  const { stateMachine } = attempts;
   let attemptMs = firstAttemptMs;
-  let isOutcomeUnknown = wasOutcomeUnknown;
-  for (;;) {
-    const { timeoutMs, ...rest } = attempts.checked();
+  return new RetryContext(clock, retryTimers, options, requestTimeoutMs).run(async (limits) => {
+    const timeoutMs = Math.min(limits.timeoutMs, attemptMs + getBytes() / bytesPerMs);
+    const startedAt = clock.now();
     try {
-      return await send({
-        ...rest,
-        ...(stateMachine !== undefined && { stateMachine }),
-        timeoutMs: Math.min(timeoutMs, attemptMs + bytes() / bytesPerMs),
-      });
-    } catch (error) {
-      isOutcomeUnknown ||= isCoreError(error) && error.outcome === "unknown";
-      const isTransient = transientCodes.some((code) => isCoreError(error, code));
-      const last = isTransient
-        ? await attempts.sleepIfTimeRemains().then((hasTime) => (hasTime ? null : error), ended)
-        : error;
-      if (last !== null) throw isOutcomeUnknown ? withUnknownOutcome(last) : last;
-      attemptMs *= 2;
+      return await send({ ...options, timeoutMs, retry: false });
+    } finally {
+      if (clock.now() - startedAt >= 0.75 * timeoutMs) attemptMs *= 2;
     }
-  }
-}
-
-/** A retry delay interrupted by an abort or a close ends the call with that reason. */
-const ended = (reason: unknown): unknown => reason;
-
-/**
- * Marks the last error's outcome as unknown, because an earlier attempt may have applied the
- * command. A `Rejection` is final and stays as it is.
- */
-function withUnknownOutcome(last: unknown): unknown {
-  if (!isCoreError(last) || last.outcome === "unknown") return last;
-  return new CoreError(last.code, last.message, {
-    outcome: "unknown",
-    cause: last,
-    details: last.details,
-  });
+  }, state);
 }
 
 /** Adds the session and sequence to an error, so that it can be passed as `again`. */

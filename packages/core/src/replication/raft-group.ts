@@ -142,7 +142,7 @@ export class RaftGroup {
     raft = await openRaftNode(
       { id: config.id, configuration: createInitialConfiguration(config), recoverIfEmpty: true },
       { storage, snapshots, network, stateMachine, clock, scheduler, random, logger },
-      config.raft,
+      { ...config.raft, forwardProposals: false },
       onEvent,
     ).catch(async (error: unknown) => {
       // Report the original error, not a failure to close.
@@ -164,10 +164,15 @@ export class RaftGroup {
 
   /** Proposes an encoded envelope once and resolves with the state machine's result. */
   async propose(data: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    this.expectWorking();
+    return unwrapResult(await this.raft.propose(data, options));
+  }
+
+  /** @throws {CoreError} `HALTED`, or as {@link expectConsistentLog}. */
+  expectWorking(): void {
     const { halt } = this.stateMachine;
     if (halt !== null) throw haltedError(halt, "failed");
     this.expectConsistentLog();
-    return unwrapResult(await this.raft.propose(data, options));
   }
 
   /** @throws {CoreError} `UNAVAILABLE` if this node's committed log contradicts the leader's. */

@@ -8,14 +8,15 @@ import {
   rule,
   settlesWithin,
 } from "@octopii/common";
-import type { Metrics, NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
+import type { Metrics, NodeId, Outcome, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
-import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
+import type { AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
-import { decodeEnvelope, encodeOpenInCluster, encodePlain, isOpen } from "../protocol/envelope.js";
+import { encodePlain } from "../protocol/envelope.js";
+import { toCallerError } from "../protocol/error-mapping.js";
 import { leaderMethod, statusMethod } from "../protocol/methods.js";
-import { noOptions, RetryContext, type RetryOptions } from "../protocol/retry.js";
+import { type AttemptLimits, noOptions, RetryContext, RetryState } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
@@ -28,7 +29,7 @@ import type { Operation } from "../types/operation.js";
 import { validateAddressee } from "../types/state-machine.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { serveSerialNumbers } from "./admin/revoke-certificate.js";
-import { runOrForward } from "./admin/run-or-forward.js";
+import { runAdminRequest } from "./admin/run-admin-request.js";
 import { NodeBackups } from "./backup/node-backups.js";
 import type { Bootstrapper } from "./bootstrap/bootstrapper.js";
 import { startJoining } from "./bootstrap/start-joining.js";
@@ -39,7 +40,7 @@ import { instrumentNode } from "./monitoring/instrument-node.js";
 import { NodeEventEmitter, type NodeEvents } from "./monitoring/node-event-emitter.js";
 import { getPeerProgress, getStatus } from "./monitoring/node-status.js";
 import { Recorders } from "./monitoring/recorders.js";
-import type { Node } from "./node.js";
+import type { LeaderCallOptions, Node } from "./node.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import {
   type NodeDependencies,
@@ -49,10 +50,14 @@ import {
 import { resolveNodeOptions } from "./options/resolve-options.js";
 import { audit } from "./permissions/audit.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
+import { Forwarder } from "./rpc/forwarder.js";
 import { LeaderPolls } from "./rpc/leader-polls.js";
 import { MemberLane, type NodeLane } from "./rpc/node-lane.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
+import { proposeOnce, validateRemoteEntry } from "./rpc/propose-once.js";
 import { QueryRunner } from "./rpc/query-runner.js";
+
+type StartedNode = RunningNode & { readonly forwarder: Forwarder };
 
 const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 
@@ -81,7 +86,7 @@ class ClusterNode extends AdminBase implements Node {
   readonly #pending = new PendingWork();
   readonly #leaderPolls: LeaderPolls;
   readonly #backups: NodeBackups;
-  #running: RunningNode | null = null;
+  #running: StartedNode | null = null;
   #isAccepting = true;
   #isElectionEnabled = true;
   #joinFailure: string | null = null;
@@ -151,6 +156,38 @@ class ClusterNode extends AdminBase implements Node {
       : Promise.reject(rejection);
   }
 
+  async proposeAsLeader(command: Uint8Array): Promise<Uint8Array> {
+    const { maxEntryBytes, requestTimeoutMs } = this.#context.config;
+    const rejection = validateCommand(command, maxEntryBytes);
+    if (rejection !== null) throw rejection;
+    const { group } = this.#expectRunning();
+    this.#pending.begin();
+    try {
+      return await group.propose(encodePlain(command), { timeoutMs: requestTimeoutMs });
+    } catch (error) {
+      throw toCallerError(error);
+    } finally {
+      this.#pending.end();
+    }
+  }
+
+  async runOnLeader<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    runHere: (limits: AttemptLimits) => Promise<Response>,
+    options: LeaderCallOptions = {},
+  ): Promise<Response> {
+    checkArgument("runOnLeader()", "options", options, anObject);
+    const { context, idempotent, ...limits } = options;
+    const onLeaderChange = idempotent ? "abandon" : "drain";
+    const call = { method, request, runHere, context, onLeaderChange } as const;
+    return this.#createRetryContext({ ...limits, retry: false }).run(
+      (attempt) => this.#expectRunning().forwarder.run(call, attempt),
+      undefined,
+      this.#pending,
+    );
+  }
+
   openSession(options: CallOptions = {}): Promise<Session> {
     const { clock } = this.#context.dependencies;
     const { maxEntryBytes, requestTimeoutMs } = this.#context.config;
@@ -172,26 +209,32 @@ class ClusterNode extends AdminBase implements Node {
   /** @param remote - The call, if the query came from another process. */
   async #query(
     request: Uint8Array,
-    options: QueryOptions & RetryOptions,
+    options: QueryOptions,
     remote?: RpcContext,
   ): Promise<Uint8Array> {
-    const { consistency, retryMs } = options ?? {};
+    const { consistency } = options ?? {};
     const invalid = validateBytes("The query", request) ?? this.#validateAddressee(options);
     if (invalid !== null) throw invalid;
     const wasAccepted = this.#isAccepting;
     return this.#createRetryContext(options).run(
       async (attempt) => {
-        const { group, bootstrapper } = this.#expectRunning(wasAccepted);
+        const { group, bootstrapper, forwarder } = this.#expectRunning(wasAccepted);
         const { raft, stateMachine } = group;
         if (raft.isRecovering && raft.stoppedBy === null) throw createWaitingError(bootstrapper);
         group.expectConsistentLog();
-        const limits = { lease: consistency === "lease", ...attempt };
-        if (consistency !== "stale")
-          await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
-        if (remote === undefined) return stateMachine.query(request);
+        if (remote === undefined) {
+          if (consistency !== "stale")
+            await raft.readIndex({ lease: consistency === "lease", ...attempt });
+          return stateMachine.query(request);
+        }
+        if (consistency !== "stale") {
+          const left =
+            raft.leaderId === 0 ? await forwarder.waitForLeader(attempt, remote) : attempt;
+          await readIndexForClient(raft, left);
+        }
         return this.#queries.run(() => stateMachine.query(request), remote);
       },
-      false,
+      undefined,
       this.#pending,
     );
   }
@@ -239,11 +282,11 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
-    return this.#operate({ request, forwarded: false }, options);
+    return this.#operate(request, options);
   }
 
   snapshot(options: CallOptions = {}): Promise<number> {
-    return this.#createRetryContext(options).once(
+    return this.#createRetryContext(options).run(
       async (attempt) => (await this.#expectRunning().group.raft.snapshot(attempt)).index,
     );
   }
@@ -330,24 +373,16 @@ class ClusterNode extends AdminBase implements Node {
 
   async #start(): Promise<void> {
     const running = await openNode(this.#context);
-    this.#running = running;
-    const { clientRetryMs, maxEntryBytes } = this.#context.config;
-    // A client abandons a node that is in an old term, and the outcome of a held call is then
-    // unknown. Until the node's first leader wakes the timers, it therefore rejects immediately.
-    const withRetry = <Options>(options: Options): Options & RetryOptions => ({
-      ...options,
-      retryMs: this.#retryTimers.wakeCount === 0 ? 0 : clientRetryMs,
-    });
+    this.#running = { ...running, forwarder: new Forwarder(this.#context, running) };
+    const { maxEntryBytes } = this.#context.config;
     const served: ServedNode = {
-      propose: async (data, options) => {
-        if (!this.#context.dependencies.remoteProposals) throw remoteProposalError();
-        const rejection = validateEntry(data, maxEntryBytes);
-        if (rejection !== null) throw rejection;
-        return this.#proposeEntry(data, withRetry(options));
+      propose: async (data, options, context) => {
+        validateRemoteEntry(this.#context, data, context);
+        return this.#proposeEntry(data, options, context);
       },
-      query: (request, options, context) => this.#query(request, withRetry(options), context),
-      operate: (message, options, sender) => this.#operate(message, withRetry(options), sender),
-      listRevoked: (options) => this.#listRevoked(withRetry(options)),
+      query: (request, options, context) => this.#query(request, options, context),
+      operate: (request, options, context) => this.#operate(request, options, context),
+      listRevoked: (options) => this.#listRevoked(options),
       snapshot: (options) => this.snapshot(options),
       status: () => this.status(),
     };
@@ -367,42 +402,35 @@ class ClusterNode extends AdminBase implements Node {
     );
   }
 
-  /** @param data - The entry's bytes, already encoded as an envelope. */
-  #proposeEntry(data: Uint8Array, options: RetryOptions): Promise<Uint8Array> {
+  /**
+   * @param data - The entry's bytes, already encoded as an envelope.
+   * @param context - The call, if the entry came from another process.
+   */
+  #proposeEntry(data: Uint8Array, options: CallOptions, context?: RpcContext): Promise<Uint8Array> {
     const mismatch = this.#validateAddressee(options);
     if (mismatch !== null) return Promise.reject(mismatch);
     const wasAccepted = this.#isAccepting;
-    return this.#createRetryContext(options).run(
-      (attempt) => {
-        const { group, diskMonitor } = this.#expectReady(wasAccepted);
-        diskMonitor.checkEntry(data);
-        if (!isOpen(data)) return group.propose(data, attempt);
-        if (this.clusterId === 0 && group.raft.leaderId === 0)
-          throw new CoreError("OCTOPII_UNAVAILABLE", "No leader is known to open a session.");
-        return group.propose(encodeOpenInCluster(this.clusterId), attempt);
-      },
-      false,
-      this.#pending,
-    );
+    const attempt = (limits: AttemptLimits): Promise<Uint8Array> =>
+      proposeOnce(this.#context, this.#expectReady(wasAccepted), data, limits, context);
+    return this.#createRetryContext(options).run(attempt, undefined, this.#pending);
   }
 
   #validateAddressee(options: CallOptions | null): CoreError | null {
     return validateAddressee(options?.stateMachine, this.#context.dependencies.stateMachine.name);
   }
 
-  #operate(message: AdminMessage, options: RetryOptions, sender?: PeerIdentity): Promise<void> {
-    const expectRunning = (): RunningNode => this.#expectReady();
-    const attempts = (one: RetryOptions): RetryContext => this.#createRetryContext(one);
-    const host = { node: this.#context, running: this.#running, expectRunning, attempts };
-    return runOrForward(host, message, options, sender);
+  #operate(request: AdminRequest, options: CallOptions, context?: RpcContext): Promise<void> {
+    const expectReady = (): StartedNode => this.#expectReady();
+    const dependencies = { node: this.#context, running: this.#running, expectReady };
+    return runAdminRequest(dependencies, request, this.#createRetryContext(options), context);
   }
 
-  #listRevoked(options: RetryOptions): Promise<readonly string[]> {
+  #listRevoked(options: CallOptions): Promise<readonly string[]> {
     return this.#createRetryContext(options).run(async (attempt) => {
       const { raft, stateMachine } = this.#expectReady().group;
       await raft.readIndex(attempt);
       return stateMachine.revoked.list();
-    }, true);
+    }, new RetryState(true));
   }
 
   async #close(): Promise<void> {
@@ -427,6 +455,7 @@ class ClusterNode extends AdminBase implements Node {
       await handover.drain(this.#pending.waitUntilIdle());
     }
     this.#retryTimers.close(closed());
+    this.#running?.forwarder.close(closed("unknown"));
     // Let a start in progress finish, or fail and clean up, before closing anything.
     await this.#starting?.catch(() => undefined);
     const { lane, dependencies } = this.#context;
@@ -435,7 +464,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   /** A node that may not vote yet still forwards requests, if it knows a leader. */
-  #expectReady(isAccepted?: boolean): RunningNode {
+  #expectReady(isAccepted?: boolean): StartedNode {
     const running = this.#expectRunning(isAccepted);
     const { raft } = running.group;
     if (raft.isRecovering && raft.leaderId === 0 && raft.stoppedBy === null)
@@ -444,14 +473,14 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   /** @param isAccepted - Stays true for the retries of a call that began before `close()`. */
-  #expectRunning(isAccepted = this.#isAccepting): RunningNode {
+  #expectRunning(isAccepted = this.#isAccepting): StartedNode {
     if (this.#running !== null && isAccepted) return this.#running;
     throw this.#closing === null
       ? new CoreError("OCTOPII_CLOSED", "The node has not been started. Await start() first.")
       : closed();
   }
 
-  #createRetryContext(options: RetryOptions): RetryContext {
+  #createRetryContext(options: CallOptions): RetryContext {
     const { dependencies, config } = this.#context;
     return new RetryContext(
       dependencies.clock,
@@ -471,23 +500,5 @@ class ClusterNode extends AdminBase implements Node {
 const createWaitingError = (bootstrapper: Bootstrapper): CoreError =>
   new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
 
-const closed = (): CoreError => new CoreError("OCTOPII_CLOSED", "The node is closed.");
-
-const remoteProposalError = (): CoreError =>
-  new CoreError(
-    "OCTOPII_PERMISSION_DENIED",
-    "Permission denied: this node accepts no proposals from clients. Use the client of the application that it runs.",
-  );
-
-/** Validates an entry proposed by a client. Returns the error, or null if it may be appended. */
-function validateEntry(data: Uint8Array, maxEntryBytes: number): Error | null {
-  const envelope = decodeEnvelope(data);
-  if ("command" in envelope) return validateCommand(envelope.command, maxEntryBytes);
-  const { kind } = envelope;
-  if (kind === "open" || kind === "close" || kind === "malformed") return null;
-  // Every other kind is internal, and would bypass the permission and checks of its operation.
-  return new CoreError(
-    "OCTOPII_CORE_CHANGE_REJECTED",
-    `A ${kind} entry cannot be proposed directly. Use an admin operation, such as skipEntry().`,
-  );
-}
+const closed = (outcome: Outcome = "failed"): CoreError =>
+  new CoreError("OCTOPII_CLOSED", "The node is closed.", { outcome });

@@ -1,5 +1,5 @@
 import type { Metrics, NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
-import type { Method, NotifyOptions, OneWayMethod, RpcMetadata } from "@octopii/rpc";
+import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
 import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
@@ -9,6 +9,14 @@ import type { Operation } from "../types/operation.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeEvents } from "./monitoring/node-event-emitter.js";
 import type { NodeLane } from "./rpc/node-lane.js";
+
+/** Options of {@link Node.runOnLeader}. */
+export interface LeaderCallOptions extends Pick<CallOptions, "timeoutMs" | "signal"> {
+  /** The RPC that is being served, if any. The leader checks the permission of its peer again. */
+  readonly context?: RpcContext | undefined;
+  /** Whether a forwarded call fails as soon as the leader changes, for a retry. Default: false. */
+  readonly idempotent?: boolean;
+}
 
 /** A cluster member that runs inside your process. Create one with `createNode`. */
 export interface Node extends ClusterAdmin {
@@ -29,7 +37,8 @@ export interface Node extends ClusterAdmin {
   start(): Promise<void>;
   /**
    * Replicates a command and resolves with the state machine's result once a quorum has persisted
-   * it. Any node accepts it and forwards it to the leader, waiting for an election if necessary.
+   * it. Any node accepts it, and waits for an election if necessary. A follower forwards it to the
+   * leader, then catches up so that its stale queries see the command, unless it loses the leader.
    *
    * If an error's `outcome` is `failed`, the command was not applied. If it is `unknown`, the
    * command may have been applied: retry only if it is idempotent, or use a session.
@@ -39,6 +48,26 @@ export interface Node extends ClusterAdmin {
    *   `TIMEOUT`.
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
+  /**
+   * Like {@link propose}, for an application that builds its commands on the leader, as
+   * `@octopii/store` does. It makes one attempt, forwards nothing and does not check for space.
+   * @throws {CoreError} `UNAVAILABLE` with the outcome `failed` if this node is not the leader.
+   */
+  proposeAsLeader(command: Uint8Array): Promise<Uint8Array>;
+  /**
+   * Makes one attempt to run an application method (see `services`) on the leader. On a follower it
+   * sends the request to the leader's handler of `method`, which must call `runOnLeader` with its
+   * `context` in turn. Waits up to 200 ms for a leader.
+   * @param runHere - Runs the request on this node, with the remaining time. It is also called if
+   *   no leader is known or the call was forwarded, and must reject unless this node can serve it.
+   * @throws the error of `runHere`, or a `CoreError` if the forwarded call failed.
+   */
+  runOnLeader<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    runHere: (limits: { readonly timeoutMs: number }) => Promise<Response>,
+    options?: LeaderCallOptions,
+  ): Promise<Response>;
   /**
    * Opens a session, in which a command is applied only once even if it is retried.
    * @throws {CoreError} as {@link Node.propose}.
@@ -113,7 +142,7 @@ export interface Node extends ClusterAdmin {
   ): boolean;
   /**
    * Checks the role of `peer` and calls `authorize`, as the node does for its built-in methods. Use
-   * it in a handler of `services`, with `context.peer`.
+   * it in a handler of `services` that `serviceOperations` cannot cover, such as a long stream.
    * @param operation - `internal` permits only voters and learners, and skips `authorize`.
    * @throws {CoreError} `PERMISSION_DENIED`, or `CLOSED` while the membership is unknown.
    */

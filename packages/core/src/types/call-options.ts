@@ -7,6 +7,8 @@ export interface CallOptions {
    * the call rejects with a `RangeError`. Default: `requestTimeoutMs` of the node or client.
    */
   readonly timeoutMs?: number;
+  /** Set it to false to make a single attempt, in a retry loop of your own. Default: true. */
+  readonly retry?: boolean;
   /**
    * For `propose`, `query` and `openSession`: the name of the state machine that the call is meant
    * for. If the node runs another one, or one without a name, the call fails with
@@ -29,12 +31,6 @@ export type Consistency = "linearizable" | "lease" | "stale";
 export interface QueryOptions extends CallOptions {
   /** Default: `linearizable`. */
   readonly consistency?: Consistency;
-  /**
-   * Lets a client also send the query to another member if the first is silent for
-   * `connectTimeoutMs`. Set it only for cheap queries: a member that is running an expensive one is
-   * silent too. Default: false; true in `keyValueClient`.
-   */
-  readonly hedge?: boolean;
 }
 
 /**

@@ -172,7 +172,7 @@ describe("a client whose identity is rejected", () => {
     expect((await outcome(kv.put("k", bytes("v")))).error).toBeNull();
     faultyTransport.rejectIdentity(["n3:7000"]);
     for (const address of ["n1:7000", "n2:7000"]) crash(address);
-    const { error, tookMs } = await outcome(kv.get("k", { timeoutMs: 5_000 }));
+    const { error, tookMs } = await outcome(client.listRevokedCertificates({ timeoutMs: 5_000 }));
     expect(error).toMatchObject({ code: "OCTOPII_UNAVAILABLE" });
     expect(tookMs).toBeGreaterThan(4_000);
     faultyTransport.rejectIdentity(addresses);

@@ -84,14 +84,6 @@ describe("a client whose leader stops responding", () => {
     return made;
   }
 
-  it("sends a pending query to another member", async () => {
-    const { world, followers, client } = await setUpIsolatedLeader();
-    const [id] = await world.runUntilSettled(
-      client.query(bytes(""), { timeoutMs: 3_000, hedge: true }),
-    );
-    expect(followers.map((node) => node.id)).toContain(id);
-  });
-
   it("sends later commands to another member, but does not resend the pending one", async () => {
     const { world, client } = await setUpIsolatedLeader();
     const waiting = client

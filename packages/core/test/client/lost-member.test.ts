@@ -67,10 +67,9 @@ describe.each(["killed", "frozen", "partitioned"])("a client whose leader is %s"
   /** Allows for one retry delay. A leader that still responds is pinged up to 100 ms later. */
   const maxLagMs = fault === "partitioned" ? 200 : 100;
 
-  it("completes a session command and a read right after the election", async () => {
-    const { client, session, measure } = await setUpFault(1);
-    const calls = Promise.all([put(session), keyValueClient(client).get("k")]);
-    const { result, lagMs } = await measure(calls);
+  it("completes a session command right after the election", async () => {
+    const { session, measure } = await setUpFault(1);
+    const { result, lagMs } = await measure(put(session));
     expect(result).toBe("ok");
     expect(lagMs).toBeLessThan(maxLagMs);
   });
@@ -89,7 +88,7 @@ describe("an idle client whose leader is frozen", () => {
     const { world, client, leader, measure } = await setUp(6);
     await world.runFor(3_000);
     world.process(`n${leader.id}`).pause();
-    const { result, lagMs } = await measure(keyValueClient(client).get("k", { hedge: false }));
+    const { result, lagMs } = await measure(keyValueClient(client).get("k"));
     expect(result).toBe("ok");
     expect(lagMs).toBeLessThan(100);
   });

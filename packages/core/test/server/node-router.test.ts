@@ -6,7 +6,10 @@ import { createNodeRouter } from "../../src/server/rpc/node-router.js";
 
 it("drops an internal report from a non-member without an error", () => {
   const permissions = new Permissions("test", null, noopLogger);
-  const router = createNodeRouter(createRouter(), permissions, noopLogger);
+  const router = createNodeRouter(
+    { services: createRouter(), serviceOperations: new Map(), logger: noopLogger },
+    permissions,
+  );
   const handler = vi.fn();
   router.onOneWay("octopii.hashes", handler);
   const context = { peer: { name: "node-9", nodeId: 9 } } as RpcContext;

@@ -126,7 +126,7 @@ describe("close()", () => {
     // A client call that is in flight fails when its connection closes.
     for (const end of ends)
       expect(end).toMatchObject({
-        code: expect.stringMatching(/^OCTOPII_(CORE_NOT_RUNNING|CORE_UNAVAILABLE|LANE_CLOSED)$/),
+        code: expect.stringMatching(/^OCTOPII_(CLOSED|UNAVAILABLE|LANE_CLOSED)$/),
       });
   });
 });

@@ -100,7 +100,7 @@ describe("Octopii's cluster scenarios", () => {
       timeoutMs: 3_000,
     });
     await expect(cluster.run(rejected)).rejects.toMatchObject({
-      code: expect.stringMatching(/^OCTOPII_CORE_(TIMEOUT|UNAVAILABLE)$/),
+      code: expect.stringMatching(/^OCTOPII_(TIMEOUT|UNAVAILABLE)$/),
     });
     cluster.crash(4, 5);
     await cluster.restart(1, 2, 3, 4, 5);

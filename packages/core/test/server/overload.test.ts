@@ -90,23 +90,15 @@ describe("maxRpcMemoryBytes", () => {
 });
 
 describe("a query that may be expensive", () => {
-  it.each([
-    { hedge: false, runs: 1, result: { code: "OCTOPII_TIMEOUT" } },
-    { hedge: true, runs: 2, result: new Uint8Array(1) },
-  ])(
-    "runs $runs time(s) if its member goes silent and hedge is $hedge",
-    async ({ hedge, runs, result }) => {
-      const { world, seen, connect, settle } = await open(1);
-      seen.onQuery = (id) => {
-        if (seen.queries === 1) world.network.partition([`n${id}`], ["client1"]);
-      };
-      const [response] = await settle([
-        connect({ connectTimeoutMs: 500 }).query(request, { hedge }),
-      ]);
-      expect(response).toMatchObject(result);
-      expect(seen.queries).toBe(runs);
-    },
-  );
+  it("runs once if its member goes silent", async () => {
+    const { world, seen, connect, settle } = await open(1);
+    seen.onQuery = (id) => {
+      if (seen.queries === 1) world.network.partition([`n${id}`], ["client1"]);
+    };
+    const [response] = await settle([connect({ connectTimeoutMs: 500 }).query(request)]);
+    expect(response).toMatchObject({ code: "OCTOPII_TIMEOUT" });
+    expect(seen.queries).toBe(1);
+  });
 
   it("fails over if its member went silent while the connection was idle", async () => {
     const { world, seen, connect, settle, leader } = await open(1);
@@ -129,7 +121,7 @@ describe("a query that may be expensive", () => {
     seen.onQuery = (id) => void servers.push(id);
     const client = connect(own);
     for (let i = 0; i < 3; i++)
-      expect(await settle([client.query(request, { hedge: true })])).toMatchObject([{ code }]);
+      expect(await settle([client.query(request)])).toMatchObject([{ code }]);
     expect(servers).toEqual([servers[0], servers[0], servers[0]]);
   });
 

@@ -24,6 +24,7 @@ import { raftProtocol } from "../../src/network/raft/transport-peer-network.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
+import { encodeForwarded } from "../../src/server/rpc/forwarder.js";
 import {
   bytes,
   createIdentity,
@@ -225,9 +226,11 @@ describe("forwarding", () => {
     async (peer) => {
       const { world, leader, run } = await start();
       const { rpc } = await dial(world, peer, leader().id);
-      const message = { request: { type: "remove", id: 3 }, forwarded: true } as const;
-      for (const one of [message, { ...message, caller: asClient("admin") }])
-        expect(await run(rpc.call(adminMethod, one))).toMatchObject({ outcome: "failed" });
+      for (const caller of [undefined, asClient("admin")]) {
+        const options = { metadata: encodeForwarded(caller) };
+        const call = rpc.call(adminMethod, { type: "remove", id: 3 }, options);
+        expect(await run(call)).toMatchObject({ outcome: "failed" });
+      }
       expect(leader().membership()).toHaveLength(4);
     },
   );

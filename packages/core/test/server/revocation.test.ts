@@ -12,6 +12,7 @@ import {
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeRevoke } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
+import { encodeForwarded } from "../../src/server/rpc/forwarder.js";
 import { bytes, createRecordingLogger, createTestNode } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -177,7 +178,7 @@ describe("revokeCertificate", () => {
     const request = { type: "transfer", id: leader } as const;
     const member = connect({ name: "n", cluster: "test", nodeId: follower }, [leader]);
     await expect(
-      run(member.call(adminMethod, { request, forwarded: true, caller: admin })),
+      run(member.call(adminMethod, request, { metadata: encodeForwarded(admin) })),
     ).rejects.toMatchObject({
       code: "OCTOPII_PERMISSION_DENIED",
       details: { role: "revoked" },
@@ -242,13 +243,7 @@ describe("the audit log", () => {
   it("names the original caller on the follower and on the leader", async () => {
     const { run, connect, node, take, leader, follower } = await startAudit();
     const request = { type: "transfer", id: leader } as const;
-    await run(
-      connect(admin).call(
-        adminMethod,
-        { request, forwarded: false },
-        { address: address(follower) },
-      ),
-    );
+    await run(connect(admin).call(adminMethod, request, { address: address(follower) }));
     const record = {
       message: allowed,
       operation: "transfer",
@@ -274,7 +269,9 @@ describe("the audit log", () => {
     const request = { type: "remove", id: 3 } as const;
     await run(client.remove(3).catch(() => undefined));
     await run(
-      client.call(adminMethod, { request, forwarded: true, caller: admin }).catch(() => undefined),
+      client
+        .call(adminMethod, request, { metadata: encodeForwarded(admin) })
+        .catch(() => undefined),
     );
     const record = { message: denied, operation: "remove", caller: "ada", role: "read-write" };
     expect(take()).toMatchObject([record, record]);

@@ -67,7 +67,8 @@ export class Attempts {
   /** Returns a connection. Dials, with backoff, until the deadline. */
   protected async connect(): Promise<Link> {
     const { pool } = this.channel;
-    const { address } = this.options;
+    const { address, retry } = this.options;
+    const mayRetry = address === undefined && retry !== false;
     for (;;) {
       this.#checkActive();
       const link = pool.find(address);
@@ -77,7 +78,7 @@ export class Attempts {
         if (dialed !== null) return dialed;
       } catch (error) {
         this.#checkActive();
-        if (address !== undefined || !isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) throw error;
+        if (!mayRetry || !isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) throw error;
         await this.#backOff(error);
       }
     }
@@ -94,7 +95,7 @@ export class Attempts {
     canResend = true,
   ): Promise<void> {
     const { pool, addresses } = this.channel;
-    const { address, idempotent, hedge } = this.options;
+    const { address, idempotent, retry } = this.options;
     const failure = await this.#classify(error, link, sentAt);
     const reported = failure.error ?? error;
     this.isRequestError = failure.kind === "request";
@@ -103,7 +104,9 @@ export class Attempts {
     this.#refusals = failure.kind === "refused" ? this.#refusals + 1 : 0;
     if (failure.kind === "server" || this.#refusals >= addresses.length) throw reported;
     const mayHaveRun = (reported as CodedError | null)?.outcome !== "failed";
-    if (!canResend || (mayHaveRun && !idempotent && !hedge)) throw error;
+    if (!canResend || (mayHaveRun && !idempotent)) throw error;
+    // A server that refuses every call is skipped like one that cannot be dialed.
+    if (retry === false && failure.kind !== "refused") throw reported;
     this.#mayHaveRun ||= mayHaveRun;
     // Only a server that this call has already tried needs time to recover.
     if (this.#failovers++ < addresses.length - 1 && this.getRemainingMs() > minBackoffMs)
@@ -149,7 +152,6 @@ export class Attempts {
       method: this.method,
       address: link.address,
       isPinned: this.options.address !== undefined,
-      isHedged: this.options.hedge === true,
       isSlow: clock.now() - sentAt >= connectTimeoutMs,
       close: link.close,
     });

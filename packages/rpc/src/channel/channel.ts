@@ -29,15 +29,8 @@ import type { ChannelState } from "./attempts.js";
 import { ConnectionPool } from "./connection-pool.js";
 import { SlowCalls } from "./slow-calls.js";
 import { StreamingCall } from "./streaming-call.js";
-import type {
-  Channel,
-  ChannelCallOptions,
-  ChannelDependencies,
-  ChannelOptions,
-  ChannelStreamOptions,
-} from "./types.js";
+import type { Channel, ChannelCallOptions, ChannelDependencies, ChannelOptions } from "./types.js";
 import { UnaryCall } from "./unary-call.js";
-import { withHedging } from "./with-hedging.js";
 
 const aTransport = withMethods("a transport", "connect", "close");
 const anAddress = rule(
@@ -52,14 +45,14 @@ const optionRules = {
   connectTimeoutMs: between(1, maxTimerMs),
   maxBackoffMs: between(1, maxTimerMs),
 };
-const streamRules: Rules<ChannelStreamOptions> = {
+const callRules: Rules<ChannelCallOptions> = {
   signal: aSignal,
   timeoutMs: aNumber,
   metadata: anObject,
   idempotent: boolean,
+  retry: boolean,
   address: anAddress,
 };
-const callRules: Rules<ChannelCallOptions> = { ...streamRules, hedge: boolean };
 
 /**
  * Creates a channel. It connects on the first call.
@@ -151,7 +144,6 @@ class FailoverChannel implements Channel {
           : encodeArgument(() => method.request.encode(request), method.name);
       const now = this.#state.clock.now();
       const target = method as string | Method<never, Response>;
-      if (options.hedge) return this.#hedge(target, payload, options, now + timeoutMs);
       return new UnaryCall(this.#state, target, payload, options, now + timeoutMs).start(
         now,
         timeoutMs,
@@ -164,11 +156,11 @@ class FailoverChannel implements Channel {
   stream<Request, Response>(
     method: StreamMethod<Request, Response>,
     requests: Iterable<Request> | AsyncIterable<Request>,
-    options: ChannelStreamOptions = {},
+    options: ChannelCallOptions = {},
   ): AsyncIterable<Response> {
     checkArgument("stream()", "method", method, aStreamMethod);
     checkArgument("stream()", "requests", requests, anIterable);
-    checkOptions("stream()", options, streamRules);
+    checkOptions("stream()", options, callRules);
     this.#getTimeoutMs(options);
     return new StreamingCall(this.#state, method, requests, options);
   }
@@ -185,22 +177,6 @@ class FailoverChannel implements Channel {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  #hedge<Response>(
-    method: string | Method<never, Response>,
-    payload: Uint8Array,
-    options: ChannelCallOptions,
-    deadline: number,
-  ): Promise<Response> {
-    let latest: UnaryCall<Response>;
-    const send = (onHedgeDelay: () => void): Promise<Response> => {
-      const now = this.#state.clock.now();
-      latest = new UnaryCall(this.#state, method, payload, options, deadline);
-      latest.onSilent = onHedgeDelay;
-      return latest.start(now, Math.min(deadline - now, this.#state.maxTimeoutMs));
-    };
-    return withHedging(send, () => latest.isRequestError);
   }
 
   #getTimeoutMs({ timeoutMs = this.#state.defaultTimeoutMs }: ChannelCallOptions): number {

@@ -15,7 +15,7 @@ export interface Link {
   readonly address: string;
   readonly client: ConnectionClient;
   /** The responses of the calls that `abandon` leaves running. */
-  readonly patient: WeakSet<object>;
+  readonly keptCalls: WeakSet<object>;
   isAbandoned: boolean;
   /** When the last successful call was sent, or null if there was none. */
   usedAt: number | null;
@@ -104,10 +104,10 @@ export class ConnectionPool {
     if (link === undefined) return;
     this.#links.delete(address);
     link.isAbandoned = true;
-    const { client, patient } = link;
+    const { client, keptCalls } = link;
     const remaining: Promise<unknown>[] = [];
     for (const call of [...client.pendingCalls]) {
-      if (patient.has(call.response)) remaining.push(call.response);
+      if (keptCalls.has(call.response)) remaining.push(call.response);
       else client.abandon(call, reason);
     }
     void Promise.allSettled(remaining).then(() => client.connection.close(0, "abandoned"));
@@ -171,7 +171,7 @@ export class ConnectionPool {
       const link: Link = {
         address,
         client: rpc.client(connection) as ConnectionClient,
-        patient: new WeakSet(),
+        keptCalls: new WeakSet(),
         isAbandoned: false,
         usedAt: null,
         close: null,

@@ -8,8 +8,6 @@ export interface FailedAttempt {
   readonly address: string;
   /** Whether the call has the `address` option. */
   readonly isPinned: boolean;
-  /** Whether the call has the `hedge` option. */
-  readonly isHedged: boolean;
   /** Whether the attempt took at least `connectTimeoutMs`. */
   readonly isSlow: boolean;
   /** Why the connection closed, or null if it is still open. */
@@ -39,7 +37,7 @@ export interface ChannelPolicy {
   onResponse?(address: string, method: string): void;
   /**
    * Returns a method to call, with an empty request, before a connection that was idle for
-   * `connectTimeoutMs` carries an unhedged call to `method`. If that probe times out, the call
+   * `connectTimeoutMs` carries a call to `method`. If that probe times out, the call
    * fails over without having been sent.
    */
   getProbe?(method: string): string | undefined;
@@ -50,10 +48,10 @@ export interface ChannelPolicy {
    */
   onSlow?(address: string, requestBytes: number): void;
   /**
-   * Whether unhedged calls to `method` are exempt from `onSlow` and `Channel.abandon`, as unary
+   * Whether calls to `method` are exempt from `onSlow` and `Channel.abandon`, as unary
    * calls with the `address` option are.
    */
-  isPatient?(method: string): boolean;
+  waitsForSilentServer?(method: string): boolean;
 }
 
 /** The default classification. */

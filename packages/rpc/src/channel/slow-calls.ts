@@ -49,7 +49,7 @@ export class SlowCalls {
     let ageMs = -1;
     let requestBytes = 0;
     for (const call of link.client.pendingCalls) {
-      if (link.patient.has(call.response)) continue;
+      if (link.keptCalls.has(call.response)) continue;
       if (ageMs < 0) ageMs = call.duplex === null ? now - call.deadline + call.timeoutMs : slowMs;
       if (ageMs < slowMs) return Math.max(0, ageMs);
       requestBytes += call.requestBytes;

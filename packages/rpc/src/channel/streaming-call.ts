@@ -3,7 +3,7 @@ import type { CallOptions } from "../connection/client.js";
 import type { StreamMethod } from "../method.js";
 import { Attempts, type ChannelState } from "./attempts.js";
 import type { Link } from "./connection-pool.js";
-import type { ChannelStreamOptions } from "./types.js";
+import type { ChannelCallOptions } from "./types.js";
 
 type Messages<Message> = Iterable<Message> | AsyncIterable<Message>;
 
@@ -32,7 +32,7 @@ export class StreamingCall<Request, Response>
     channel: ChannelState,
     method: StreamMethod<Request, Response>,
     requests: Messages<Request>,
-    options: ChannelStreamOptions,
+    options: ChannelCallOptions,
   ) {
     super(channel, method.name, options, 0);
     this.#method = method;

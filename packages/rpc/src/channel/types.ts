@@ -36,16 +36,13 @@ export interface ChannelCallOptions extends CallOptions {
   /** Allows a retry even if the handler may already have run. Default: false. */
   readonly idempotent?: boolean;
   /**
-   * Also sends the call to the next server if the first is silent for `connectTimeoutMs`. Implies
-   * `idempotent`. Use it only for cheap reads. Default: false.
+   * Set it to false if the caller has its own retry loop. The call then fails after one round of
+   * dials or one request, and the next call goes to the next server. Default: true.
    */
-  readonly hedge?: boolean;
+  readonly retry?: boolean;
   /** Makes a single attempt on this `host:port`, which need not be one of `addresses`. */
   readonly address?: string;
 }
-
-/** Options of a streaming call on a {@link Channel}. */
-export type ChannelStreamOptions = Omit<ChannelCallOptions, "hedge">;
 
 /**
  * A client that connects on demand, reconnects, and fails over between equivalent servers.
@@ -58,7 +55,7 @@ export type ChannelStreamOptions = Omit<ChannelCallOptions, "hedge">;
  * an array or has not been read. Without `timeoutMs`, a stream has no deadline, but connecting is
  * limited to `defaultTimeoutMs`.
  */
-export interface Channel extends RawCallTarget<ChannelCallOptions, ChannelStreamOptions> {
+export interface Channel extends RawCallTarget<ChannelCallOptions, ChannelCallOptions> {
   /**
    * The address that the next call tries first. Assign one of `addresses` to move later calls
    * there, and the calls that are waiting to connect or retry.

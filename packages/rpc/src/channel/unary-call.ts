@@ -21,7 +21,6 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   /** When to check for silence next. */
   deadline = 0;
   heapIndex = -1;
-  onSilent: (() => void) | null = null;
   readonly #typed: Method<never, Response> | null;
   readonly #payload: Uint8Array;
   #link: Link | null = null;
@@ -63,7 +62,6 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
       return;
     }
     this.channel.pool.failOverFrom(address);
-    this.onSilent?.();
   }
 
   /** The slow path: connects, probes and retries. */
@@ -92,7 +90,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   }
 
   #send(link: Link, now: number, timeoutMs: number): Promise<Uint8Array> {
-    const { signal, metadata, address, hedge } = this.options;
+    const { signal, metadata, address } = this.options;
     if (address === undefined && this.channel.addresses.length > 1) {
       this.#link = link;
       this.#bytesReceived = null;
@@ -103,8 +101,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
       signal,
       metadata,
     } as CallOptions);
-    if (address !== undefined || (!hedge && this.channel.policy.isPatient?.(this.method)))
-      link.patient.add(response);
+    if (address !== undefined || this.channel.policy.waitsForSilentServer?.(this.method))
+      link.keptCalls.add(response);
     else this.channel.slowCalls.watch();
     return response;
   }
@@ -135,8 +133,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   #getProbe(link: Link, now: number): string | undefined {
     const { connectTimeoutMs, addresses, policy } = this.channel;
     if (now - (link.usedAt ?? now) < connectTimeoutMs || addresses.length === 1) return undefined;
-    const { hedge, address } = this.options;
-    return hedge || address !== undefined ? undefined : policy.getProbe?.(this.method);
+    return this.options.address === undefined ? policy.getProbe?.(this.method) : undefined;
   }
 
   /**

@@ -35,7 +35,7 @@ describe("abandon()", () => {
     const slow: string[] = [];
     const { world, channel, settle } = await start({
       getProbe: () => "ping",
-      isPatient: () => true,
+      waitsForSilentServer: () => true,
       onSlow: (address) => void slow.push(address),
     });
     await world.runFor(3_000);

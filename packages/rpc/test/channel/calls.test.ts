@@ -166,12 +166,12 @@ describe("retrying", () => {
 });
 
 describe("a silent server", () => {
-  it("loses later calls and a hedged call to the next server, but no other call", async () => {
+  it("loses later calls to the next server, but not the pending one", async () => {
     const { world, channel, settle } = await startServers();
     await settle(channel.call(ask, ""));
     world.network.isolate("a");
     const plain = channel.call(ask, "").catch((error: unknown) => error);
-    expect(await settle(channel.call(ask, "", { hedge: true, timeoutMs: 2_500 }))).toBe("b");
+    await world.runFor(2_500);
     expect(channel.preferredAddress).toBe("b:1");
     expect(await settle(plain)).toMatchObject({ status: "DEADLINE_EXCEEDED", outcome: "unknown" });
   });

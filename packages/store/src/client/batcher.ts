@@ -1,7 +1,7 @@
-import { getErrorCode, getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
-import { CoreError, isCoreError } from "@octopii/core/client";
-import type { Clock, CodedError, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
-import { isStoreError, StoreError } from "../definition/errors.js";
+import { getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
+import { RetryState } from "@octopii/core/client";
+import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
+import { isStoreError, StoreError, toStoreError } from "../definition/errors.js";
 import {
   type Batch,
   type BatchResponse,
@@ -13,7 +13,6 @@ import {
   unpack,
 } from "../requests/batch.js";
 import { decodeError } from "../requests/wire-error.js";
-import { isTransient } from "../rpc/protocol.js";
 
 /**
  * Makes one attempt. An error's `outcome` is `failed` only if the batch can no longer run.
@@ -47,21 +46,23 @@ interface Group {
   /** Null until `calls` have been sent. */
   batch: Batch | null;
   isSending: boolean;
-  /** Whether an earlier attempt of `batch` may have run, or may still run. */
-  mayHaveRun: boolean;
+  /** The history of the attempts to send `batch`. */
+  retries: RetryState;
   /** Doubles when it expires, so that a slow batch can finish. */
   attemptTimeoutMs: number;
-  lastError: unknown;
 }
 
 const maxPendingCalls = 100_000;
 const maxPendingBytes = 256 * 1024 * 1024;
-/** Short compared with an election. Nodes hold a batch during a leadership transfer. */
-const retryDelayMs = 50;
+/** The delay before a batch whose time the leader did not accept is sent with the store time. */
+const correctedTimeDelayMs = 50;
 /** About one election. A node that has lost power closes no connections. */
 const firstAttemptTimeoutMs = 2_000;
 
-/** Sends the calls of each event-loop turn in batches, and retries a batch until its deadline. */
+/**
+ * Sends the calls of each event-loop turn in batches, and retries a batch until its deadline. This
+ * is the only retry loop of a store call. It is safe because the leader deduplicates batches.
+ */
 export class Batcher {
   readonly #send: SendBatch;
   readonly #isReadOnly: boolean;
@@ -142,9 +143,8 @@ export class Batcher {
       retryTimer: null,
       batch: null,
       isSending: false,
-      mayHaveRun: false,
+      retries: new RetryState(true),
       attemptTimeoutMs: firstAttemptTimeoutMs,
-      lastError: undefined,
     };
     this.#open.set(timeoutMs, group);
     this.#groups.add(group);
@@ -170,13 +170,12 @@ export class Batcher {
     } catch (error) {
       group.isSending = false;
       if (!this.#groups.has(group)) return;
-      group.mayHaveRun ||= (error as CodedError | null)?.outcome !== "failed";
-      if (!group.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
+      const delayMs = group.retries.recordFailure(error);
+      if (!group.retries.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
         return this.#rejectFirst(group, error);
-      if (!isTransient(error)) return this.#end(group, withOutcome(error, this.#getOutcome(group)));
+      if (delayMs === null) return this.#end(group, toStoreError(error, this.#getOutcome(group)));
       if (this.#clock.now() - startedAt >= 0.75 * timeoutMs) group.attemptTimeoutMs *= 2;
-      group.lastError = error;
-      this.#retry(group);
+      this.#retry(group, delayMs);
     }
   }
 
@@ -188,10 +187,10 @@ export class Batcher {
     void this.#attempt(group);
   }
 
-  #retry(group: Group): void {
+  #retry(group: Group, delayMs: number): void {
     // A batch that cannot have run is replaced, which drops aborted calls and renews its time.
-    if (!group.mayHaveRun) group.batch = null;
-    group.retryTimer = this.#scheduler.setTimer(retryDelayMs, () => void this.#attempt(group));
+    if (!group.retries.mayHaveRun) group.batch = null;
+    group.retryTimer = this.#scheduler.setTimer(delayMs, () => void this.#attempt(group));
   }
 
   #createBatch(group: Group, now: number): Batch {
@@ -206,21 +205,21 @@ export class Batcher {
   #receive(group: Group, { time, results }: BatchResponse): void {
     this.#timeOffset = time - this.#clock.now();
     if (results === null) {
-      if (group.mayHaveRun) this.#end(group, createExpiredError(group.lastError));
-      else this.#retry(group);
+      if (group.retries.mayHaveRun) this.#end(group, createExpiredError(group.retries.lastError));
+      else this.#retry(group, correctedTimeDelayMs);
       return;
     }
     for (const [index, pending] of group.calls.splice(0, results.length).entries())
       settle(pending, results[index]);
     group.batch = null;
-    group.mayHaveRun = false;
-    if (group.calls.length === 0) this.#end(group, null);
-    else void this.#attempt(group);
+    if (group.calls.length === 0) return this.#end(group, null);
+    group.retries = new RetryState(true);
+    void this.#attempt(group);
   }
 
   #timeOut(group: Group, timeoutMs: number): void {
     if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
-    const { lastError: cause } = group;
+    const { lastError: cause } = group.retries;
     const outcome = this.#getOutcome(group);
     const why = cause === undefined ? "" : ` The last attempt failed: ${getErrorMessage(cause)}`;
     const remedy = outcome === "failed" ? "Nothing was changed." : mayHaveRunRemedy;
@@ -228,8 +227,9 @@ export class Batcher {
     this.#end(group, new StoreError("OCTOPII_TIMEOUT", message, { outcome, cause }));
   }
 
-  #getOutcome({ isSending, mayHaveRun }: Group): Outcome {
-    return !this.#isReadOnly && (isSending || mayHaveRun) ? "unknown" : "failed";
+  #getOutcome({ isSending, retries }: Group): Outcome {
+    if (this.#isReadOnly) return "failed";
+    return isSending ? "unknown" : retries.outcome;
   }
 
   /** Rejects the calls that are left with `error`. */
@@ -249,23 +249,11 @@ export class Batcher {
 function settle({ resolve, reject, stopListening }: PendingCall, result: Result): void {
   stopListening?.();
   try {
-    if (isFailure(result)) reject(decodeError(result[0]));
+    if (isFailure(result)) reject(result[1] ?? decodeError(result[0]));
     else resolve(unpack(result));
   } catch (error) {
     reject(error);
   }
-}
-
-/** The last attempt's error must also account for the earlier attempts. */
-function withOutcome(error: unknown, outcome: Outcome): unknown {
-  if ((error as CodedError | null)?.outcome === outcome) return error;
-  const options = { outcome, cause: error };
-  if (isStoreError(error))
-    return new StoreError(error.code, error.message, { ...options, details: error.details });
-  if (isCoreError(error))
-    return new CoreError(error.code, error.message, { ...options, details: error.details });
-  const message = `The call failed with ${String(getErrorCode(error) ?? "an error")}: ${getErrorMessage(error)}`;
-  return new StoreError("OCTOPII_UNAVAILABLE", message, options);
 }
 
 const mayHaveRunRemedy =

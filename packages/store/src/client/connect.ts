@@ -7,6 +7,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  getErrorMessage,
   integer,
   maxTimerMs,
   oneOf,
@@ -25,18 +26,23 @@ import {
   type TransportName,
 } from "@octopii/core/client";
 import type { Clock, TlsCredentials } from "@octopii/interfaces";
-import { isRpcError } from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { ModuleDefinition } from "../definition/definition.js";
-import { StoreError } from "../definition/errors.js";
+import { StoreError, toStoreError } from "../definition/errors.js";
 import type { Store } from "../definition/store.js";
 import { watch } from "../feed/watch.js";
 import type { BatchResponse } from "../requests/batch.js";
-import { type BatchRequest, callMethod, fromReply, inputLimitMethod } from "../rpc/protocol.js";
+import {
+  type BatchRequest,
+  commandMethod,
+  fromReply,
+  inputLimitMethod,
+  queryMethod,
+} from "../rpc/protocol.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
 import { Caller } from "./caller.js";
 import { isSmall, takeFitting } from "./input-limit.js";
-import { createRemoteFeed } from "./remote-feed.js";
+import { createRemoteFeed, toAttemptError } from "./remote-feed.js";
 
 /**
  * Options of {@link connect}. One of `certificates`, `dev` and `credentials` is required, unless a
@@ -135,8 +141,9 @@ async function openClient(
         { ...(dependencies.logger && { logger: dependencies.logger }) },
       );
     return createClient(rest, { ...dependencies, transport });
-  } catch (error) {
-    throw Object.assign(error as Error, { outcome: "failed" });
+  } catch (cause) {
+    const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
+    throw new StoreError("OCTOPII_IDENTITY_REJECTED", message, { cause });
   }
 }
 
@@ -148,24 +155,25 @@ function createSender(opening: Promise<Client>, store: string | undefined, clock
     const deadline = clock.now() + timeoutMs;
     try {
       if (!isSmall(calls)) {
-        nodeLimit ??= await client.call(inputLimitMethod, null, { timeoutMs, idempotent: true });
+        nodeLimit ??= await fetchInputLimit(client, timeoutMs);
         calls = takeFitting(calls, nodeLimit);
       }
-      const limits = { timeoutMs: Math.max(1, deadline - clock.now()) };
-      return fromReply(await client.call(callMethod, { ...request, calls, store }, limits));
+      const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false };
+      const method = request.consistency === undefined ? commandMethod : queryMethod;
+      return fromReply(await client.call(method, { ...request, calls, store }, limits));
     } catch (error) {
       // The next node may have another limit.
       nodeLimit = null;
-      return explainMissingMethod(error);
+      throw toAttemptError(error);
     }
   };
 }
 
-function explainMissingMethod(cause: unknown): never {
-  if (!isRpcError(cause, "OCTOPII_RPC_UNIMPLEMENTED")) throw cause;
-  const message = "The node does not run a store. Check the addresses.";
-  throw new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message, { cause });
-}
+/** The batch has not been sent yet, so a failure leaves it `failed`. */
+const fetchInputLimit = (client: Client, timeoutMs: number): Promise<number> =>
+  client.call(inputLimitMethod, null, { timeoutMs, retry: false }).catch((error: unknown) => {
+    throw toStoreError(toAttemptError(error), "failed");
+  });
 
 /** The client does not know the names of the handlers, so every property is one. */
 function createCallers(call: (name: string, input: unknown, options: never) => unknown): object {

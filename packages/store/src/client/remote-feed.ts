@@ -1,8 +1,9 @@
-import type { Client } from "@octopii/core/client";
+import { type Client, toCallerError } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
+import { isRpcError } from "@octopii/rpc";
 import { StoreError } from "../definition/errors.js";
 import type { WatchSource } from "../feed/watch.js";
-import { fromReply, isTransient } from "../rpc/protocol.js";
+import { fromReply } from "../rpc/protocol.js";
 import { watchMethod } from "../rpc/serve-feed.js";
 import { defaultRequestTimeoutMs } from "./caller.js";
 
@@ -25,11 +26,21 @@ export function createRemoteFeed(
       const client = await opening;
       const replies = client.stream(watchMethod, [{ ...request, store: name }], {
         signal,
-        idempotent: true,
+        retry: false,
       });
-      for await (const reply of replies) yield fromReply(reply);
+      try {
+        for await (const reply of replies) yield fromReply(reply);
+      } catch (error) {
+        throw toAttemptError(error);
+      }
     },
-    isTransient,
     close: () => closed.abort(new StoreError("OCTOPII_CLOSED", "The client is closed.")),
   };
+}
+
+/** Gives an error of the RPC layer, which a client passes on for a store's methods, a shared code. */
+export function toAttemptError(cause: unknown): unknown {
+  if (!isRpcError(cause, "OCTOPII_RPC_UNIMPLEMENTED")) return toCallerError(cause);
+  const message = "The node does not run a store. Check the addresses.";
+  return new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message, { cause });
 }

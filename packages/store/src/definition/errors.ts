@@ -1,5 +1,5 @@
-import { defineError, defineErrorGuard } from "@octopii/common";
-import type { CallErrorCode } from "@octopii/core/client";
+import { defineError, defineErrorGuard, getErrorMessage } from "@octopii/common";
+import { type CallErrorCode, isCallErrorCode } from "@octopii/core/client";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
 /**
@@ -44,6 +44,26 @@ export const StoreError: CodedErrorClass<StoreError> = defineError("StoreError",
 
 /** Tests for a {@link StoreError}, optionally with a given code. Works across package copies. */
 export const isStoreError: CodedErrorGuard<StoreError> = defineErrorGuard({ name: "StoreError" });
+
+/**
+ * Converts the error that ends a call or a watch. An error of core keeps its code, if the store
+ * shares it.
+ * @param outcome - The outcome of the whole call, which accounts for its earlier attempts.
+ */
+export function toStoreError(cause: unknown, outcome: Outcome): StoreError {
+  if (isStoreError(cause) && cause.outcome === outcome) return cause;
+  const { code, details } = Object(cause) as Partial<StoreError>;
+  const isKnown = isStoreError(cause) || isCallErrorCode(code);
+  return new StoreError(
+    isKnown ? (code as StoreErrorCode) : "OCTOPII_INTERNAL",
+    getErrorMessage(cause),
+    {
+      outcome,
+      cause,
+      ...(details && { details }),
+    },
+  );
+}
 
 /** A handler's refusal, created by `reject(code, data)`. The command changed nothing. */
 export class StoreRejection<Code extends string = string, Data = unknown> extends Error {

@@ -10,8 +10,9 @@ import {
   sleep,
   text,
 } from "@octopii/common";
+import { isRetryable } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { StoreError } from "../definition/errors.js";
+import { StoreError, toStoreError } from "../definition/errors.js";
 import type { Key } from "../definition/table.js";
 import type { Change, WatchOptions } from "../definition/watch.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
@@ -28,8 +29,6 @@ export interface WatchSource {
   /** How long a watch retries without getting a page. */
   readonly timeoutMs: number;
   open(request: FeedRequest, signal: AbortSignal): AsyncIterable<ChangePage>;
-  /** Whether opening the feed again may succeed. */
-  isTransient(error: unknown): boolean;
 }
 
 const optionRules: Rules<WatchOptions> = {
@@ -125,7 +124,7 @@ async function* readWithRetries(
       }
     } catch (cause) {
       signal.throwIfAborted();
-      if (!source.isTransient(cause)) throw cause;
+      if (!isRetryable(cause, true)) throw toStoreError(cause, "failed");
       failingSince ??= clock.now();
       if (clock.now() - failingSince >= timeoutMs) {
         const message = `The watch of table ${request.table} failed for ${timeoutMs} ms. Check that a majority of the nodes is reachable, then resume after the last change. Cause: ${getErrorMessage(cause)}`;

@@ -14,7 +14,6 @@ import type { Logger } from "@octopii/interfaces";
 import { createRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
-import type { QueryOptions } from "../definition/store.js";
 import { memoryEngine } from "../engine/memory-engine.js";
 import { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
@@ -25,8 +24,9 @@ import { skipLostRevisions } from "../feed/recovery.js";
 import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
 import { addServices } from "../rpc/add-services.js";
-import { LeaderWait } from "../rpc/leader-wait.js";
-import { SchemaKeeper } from "../schema/schema-keeper.js";
+import { commandMethod, queryMethod } from "../rpc/protocol.js";
+import { watchMethod } from "../rpc/serve-feed.js";
+import { reportMethod, SchemaKeeper } from "../schema/schema-keeper.js";
 import { resolveTaskOptions } from "../tasks/options.js";
 import { TaskRunner } from "../tasks/task-runner.js";
 import { createHandlers } from "./create-handlers.js";
@@ -36,6 +36,14 @@ import { serveCalls } from "./serve-calls.js";
 import { Shutdown } from "./shutdown.js";
 import { StoreMetrics } from "./store-metrics.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
+
+/** The permission that each of the store's RPC methods needs. */
+const serviceOperations = [
+  [commandMethod.name, "propose"],
+  [queryMethod.name, "query"],
+  [watchMethod.name, "query"],
+  [reportMethod.name, "internal"],
+] as const;
 
 /**
  * Creates a node without starting it.
@@ -47,25 +55,10 @@ export function createStoreNode<D extends StoreDefinition>(
   dependencies: StoreNodeDependencies = {},
 ): StoreNode<D> {
   const parts = createParts(definition, options, dependencies, (signal) => shutdown.drain(signal));
-  const { cluster, handlers, reads, leadership } = parts;
+  const { cluster, leadership } = parts;
   const storeMetrics = new StoreMetrics(parts);
   const caller = serveCalls(definition, options, { ...parts, metrics: storeMetrics });
   const shutdown: Shutdown = new Shutdown({ ...parts, caller }, options.closeTimeoutMs);
-  const query = async (name: string, input: unknown, limits?: QueryOptions): Promise<unknown> => {
-    // A closed caller rejects with `CLOSED`.
-    if (shutdown.hasBegun) return caller.query(name, input, limits);
-    shutdown.queries.begin();
-    try {
-      await reads.barrier(limits);
-    } catch (error) {
-      if (!shutdown.hasBegun) throw error;
-      return caller.query(name, input, limits);
-    } finally {
-      shutdown.queries.end();
-    }
-    if (!parts.schema.isMatching) return caller.query(name, input, limits);
-    return reads.read((tx) => handlers.runQuery(tx, name, input));
-  };
   const close = (): Promise<void> => shutdown.close();
   return {
     cluster,
@@ -73,7 +66,7 @@ export function createStoreNode<D extends StoreDefinition>(
       return leadership.isExecuting;
     },
     commands: bindAll(definition.commands, caller.command.bind(caller)),
-    queries: bindAll(definition.queries, query),
+    queries: bindAll(definition.queries, caller.query.bind(caller)),
     watch: watch.bind(null, parts.feed) as StoreNode<D>["watch"],
     instrument: (metrics) => storeMetrics.instrument(metrics),
     start: () => cluster.start(),
@@ -104,6 +97,7 @@ function createParts(
     ...coreDependencies,
     stateMachine: wrapStateMachine?.(machine) ?? machine,
     services: addServices(router, dependencies.services),
+    serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),
     // A raw entry would bypass the handlers.
     remoteProposals: false,
     beforeClose,
@@ -115,7 +109,7 @@ function createParts(
   const random = (dependencies.random ?? systemRandom).fork("store");
   const executor = new Executor({
     machine,
-    propose: (entry) => cluster.propose(entry),
+    propose: (entry) => cluster.proposeAsLeader(entry),
     getSpaceShortage: (pendingBytes) => cluster.getSpaceShortage(pendingBytes),
     hasQuota: options.maxDataBytes !== undefined,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
@@ -124,7 +118,7 @@ function createParts(
     random,
   });
   const handlers = createHandlers(definition, random);
-  const reads = new Reads(machine, cluster, scheduler);
+  const reads = new Reads(machine, cluster);
   const taskHost = { definition, machine, executor, handlers, reads, scheduler, random, logger };
   const feed = createLocalFeed(
     definition,
@@ -134,14 +128,8 @@ function createParts(
     options.requestTimeoutMs,
   );
   const schema = new SchemaKeeper({ ...taskHost, cluster, engine }, router);
-  const leaderWait = new LeaderWait(clock, scheduler);
-  const leadership: Leadership = createLeadership(
-    { ...taskHost, leaderWait },
-    taskOptions,
-    schema,
-    cluster,
-  );
-  return { ...taskHost, feed, schema, cluster, leadership, leaderWait, router, clock };
+  const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
+  return { ...taskHost, feed, schema, cluster, leadership, router, clock };
 }
 
 /** Defines what a new leader does before its first command, and in the background afterwards. */
@@ -149,7 +137,6 @@ function createLeadership(
   host: ConstructorParameters<typeof TaskRunner>[0] & {
     definition: StoreDefinition;
     executor: Executor;
-    leaderWait: LeaderWait;
   },
   taskOptions: ReturnType<typeof resolveTaskOptions>,
   schema: SchemaKeeper,
@@ -171,7 +158,6 @@ function createLeadership(
       });
     },
     lead(signal) {
-      host.leaderWait.notify();
       new TaskRunner(host, taskOptions, signal).start();
       void schema.awaitUpgrade(signal);
     },

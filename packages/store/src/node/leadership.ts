@@ -1,8 +1,11 @@
+import { sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import type { Executor } from "../executor/executor.js";
 
 const retryDelayMs = 100;
+/** How long a command waits for this new leader. A migration takes longer, so callers retry. */
+const maxHoldMs = 200;
 
 /** What {@link Leadership} uses. */
 export interface LeadershipDependencies {
@@ -21,6 +24,8 @@ export interface LeadershipDependencies {
 export class Leadership {
   readonly #dependencies: LeadershipDependencies;
   #controller: AbortController | null = null;
+  /** Aborts when this leader has become ready for commands, or has resigned. */
+  #takingOver: AbortController | null = null;
   #isExecuting = false;
   #isClosed = false;
 
@@ -33,11 +38,19 @@ export class Leadership {
     return this.#isExecuting;
   }
 
+  /** Resolves when this new leader is ready for commands, or after a short time. */
+  async waitUntilExecuting(timeoutMs: number): Promise<void> {
+    const { signal } = this.#takingOver ?? {};
+    if (signal !== undefined)
+      await sleep(this.#dependencies.scheduler, Math.min(maxHoldMs, timeoutMs / 2), signal);
+  }
+
   observe(event: NodeEvent): void {
     if (event.type !== "role" && event.type !== "stopped") return;
     this.#resign();
     if (event.type !== "role" || event.role !== "leader" || this.#isClosed) return;
     this.#controller = new AbortController();
+    this.#takingOver = new AbortController();
     const { signal } = this.#controller;
     // Raft emits the event in the middle of a step, and must not be called from it.
     this.#dependencies.scheduler.nextTurn(() => void this.#takeOver(event.term, signal));
@@ -51,6 +64,7 @@ export class Leadership {
 
   #resign(): void {
     this.#isExecuting = false;
+    this.#takingOver?.abort();
     this.#controller?.abort();
     this.#controller = null;
     this.#dependencies.executor.stop();
@@ -76,6 +90,7 @@ export class Leadership {
     }
     if (signal.aborted) return;
     this.#isExecuting = true;
+    this.#takingOver?.abort();
     lead(signal);
   }
 }

@@ -2,7 +2,7 @@ import type { Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { defaultRequestTimeoutMs } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { isStoreError, StoreError } from "../definition/errors.js";
+import { StoreError } from "../definition/errors.js";
 import { Feed } from "../feed/feed.js";
 import { recordChanges } from "../feed/history.js";
 import type { WatchSource } from "../feed/watch.js";
@@ -40,7 +40,6 @@ export function createLocalFeed(
       const message = `This node has no table named "${request.table}". Check the name, or finish deploying the code that defines it.`;
       throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
     },
-    isTransient: (error) => isStoreError(error, "OCTOPII_UNAVAILABLE"),
     close: () => closed.abort(new StoreError("OCTOPII_CLOSED", "The node is closed.")),
   };
 }

@@ -11,7 +11,6 @@ import type { Submitter } from "../executor/transaction.js";
 import type { WatchSource } from "../feed/watch.js";
 import { runBatch } from "../requests/run-batch.js";
 import { Gateway, type LocalStore } from "../rpc/gateway.js";
-import type { LeaderWait } from "../rpc/leader-wait.js";
 import { serveFeed } from "../rpc/serve-feed.js";
 import type { SchemaKeeper } from "../schema/schema-keeper.js";
 import type { Leadership } from "./leadership.js";
@@ -24,7 +23,6 @@ interface Parts extends BatcherDependencies {
   readonly handlers: Handlers;
   readonly reads: Reads;
   readonly leadership: Leadership;
-  readonly leaderWait: LeaderWait;
   readonly schema: SchemaKeeper;
   readonly feed: WatchSource;
   readonly metrics: StoreMetrics;
@@ -41,13 +39,14 @@ export function serveCalls(
   const local: LocalStore = {
     name,
     cluster,
-    leaderWait: parts.leaderWait,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
+    isExecuting: () => leadership.isExecuting,
+    waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
     execute: (batch) =>
       leadership.isExecuting
         ? parts.metrics.measure(executor.submit((tx) => runBatch(tx, batch, runCommand, clock)))
         : Promise.reject(schema.explain() ?? createNotLeaderError()),
-    barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs }),
+    barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner() {
       if (schema.isMatching)
         return (query, input) => reads.read((tx) => handlers.runQuery(tx, query, input));
@@ -56,6 +55,6 @@ export function serveCalls(
     },
   };
   const gateway = new Gateway(local, parts.router);
-  serveFeed(parts.router, parts.feed, (peer, store) => gateway.authorize(peer, "query", store));
+  serveFeed(parts.router, parts.feed, local);
   return new Caller((request, timeoutMs) => gateway.send(request, timeoutMs), options, parts);
 }

@@ -1,4 +1,4 @@
-import { onAbort, PendingWork, settlesWithin } from "@octopii/common";
+import { onAbort, settlesWithin } from "@octopii/common";
 import { CoreError, isCoreError, type Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Caller } from "../client/caller.js";
@@ -22,20 +22,14 @@ interface Parts {
 
 /** Closes the components of a store node in an order that lets pending calls finish. */
 export class Shutdown {
-  /** The queries that read this node's rows directly. */
-  readonly queries: PendingWork = new PendingWork();
   readonly #parts: Parts;
   readonly #timeoutMs: number;
-  #hasBegun = false;
+  #isDraining = false;
   #closing: Promise<void> | null = null;
 
   constructor(parts: Parts, timeoutMs: number = defaultCloseTimeoutMs) {
     this.#parts = parts;
     this.#timeoutMs = timeoutMs;
-  }
-
-  get hasBegun(): boolean {
-    return this.#hasBegun;
   }
 
   close(): Promise<void> {
@@ -46,8 +40,8 @@ export class Shutdown {
   /** Core's `beforeClose`. The node's own calls need it to execute or forward until they finish. */
   async drain(signal: AbortSignal): Promise<void> {
     onAbort(signal, () => this.#stopCalls());
-    this.#hasBegun = true;
-    await Promise.all([this.#parts.caller.drain(), this.queries.waitUntilIdle()]);
+    this.#isDraining = true;
+    await this.#parts.caller.drain();
   }
 
   #stopCalls(): void {
@@ -61,8 +55,7 @@ export class Shutdown {
     feed.close();
     const closed = cluster.close();
     // A node that has not started does not call `drain`.
-    if (!this.#hasBegun) this.#stopCalls();
-    this.#hasBegun = true;
+    if (!this.#isDraining) this.#stopCalls();
     try {
       await closed.finally(() => executor.close());
     } catch (error) {

@@ -6,8 +6,11 @@ export type Packed = Uint8Array | number | boolean | null | undefined;
 /** A command or a query. Inputs are encoded one by one, so that a bad one fails only its call. */
 export type Call = readonly [name: string, input: Packed, idempotencyKey?: string];
 
-/** The value that a call returned, or its encoded error in an array. */
-export type Result = Packed | readonly [error: Uint8Array];
+/** A call's encoded error. Only a caller in the same process gets the original, with its stack. */
+export type Failure = readonly [error: Uint8Array, original?: unknown];
+
+/** The value that a call returned, or its error. */
+export type Result = Packed | Failure;
 
 /** The calls that one caller made in one event-loop turn. */
 export interface Batch {
@@ -48,7 +51,7 @@ export function pack(value: unknown, subject: string): Packed {
 export const unpack = (packed: Packed): unknown =>
   packed instanceof Uint8Array ? decodeValue(packed) : packed;
 
-export const isFailure = (result: Result): result is readonly [Uint8Array] => Array.isArray(result);
+export const isFailure = (result: Result): result is Failure => Array.isArray(result);
 
 /** Returns an upper bound of the encoded size. A character takes up to 3 bytes. */
 export const getCallSize = (call: Call): number =>

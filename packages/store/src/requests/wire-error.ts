@@ -1,5 +1,4 @@
 import { describeCause } from "@octopii/common";
-import { CoreError, type CoreErrorCode } from "@octopii/core/client";
 import type { Outcome } from "@octopii/interfaces";
 import { StoreError, type StoreErrorCode, StoreRejection } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
@@ -60,8 +59,6 @@ function fromWireError({ name, message, cause: wireCause, ...fields }: WireError
   const cause = wireCause && { cause: fromWireError(wireCause) };
   if (name === "StoreError")
     return new StoreError(fields.code as StoreErrorCode, message, { ...fields, ...cause });
-  if (name === "CoreError")
-    return new CoreError(fields.code as CoreErrorCode, message, { ...fields, ...cause });
   const Class = (Object.hasOwn(builtInErrors, name) && builtInErrors[name]) || Error;
   return Object.assign(new Class(message, cause), fields, name !== Class.name && { name });
 }

@@ -1,7 +1,6 @@
-import { getErrorCode, getErrorMessage } from "@octopii/common";
-import type { Consistency } from "@octopii/core/client";
-import type { CodedError, PeerIdentity } from "@octopii/interfaces";
-import { cborCodec, defineMethod, isRpcError, type Method, RpcError } from "@octopii/rpc";
+import { type Consistency, toRpcError } from "@octopii/core/client";
+import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
+import { StoreError } from "../definition/errors.js";
 import {
   type Batch,
   type BatchResponse,
@@ -19,29 +18,23 @@ export interface BatchRequest extends Batch {
   readonly store?: string | undefined;
   /** Set if the calls are queries. */
   readonly consistency?: Consistency | undefined;
-  /** In a forwarded batch, the client that sent it. */
-  readonly caller?: PeerIdentity | undefined;
 }
 
 /** A response, or the encoded error of the whole batch. */
 export type BatchReply = BatchResponse | Uint8Array;
 
-const codecs = {
-  request: { encode: encodeRequest, decode: decodeRequest },
-  response: { encode: encodeReply, decode: decodeReply },
-};
+/** The permission depends on the method, so a batch of the other kind is malformed. */
+const defineBatchMethod = (name: string, isQuery: boolean): Method<BatchRequest, BatchReply> =>
+  defineMethod(`octopii-store.v1.${name}`, {
+    request: { encode: encodeRequest, decode: (message) => decodeRequest(message, isQuery) },
+    response: { encode: encodeReply, decode: decodeReply },
+  });
 
-/** Runs a client's batch. The node forwards it to the leader if necessary. */
-export const callMethod: Method<BatchRequest, BatchReply> = defineMethod(
-  "octopii-store.v1.call",
-  codecs,
-);
+/** Runs a batch of commands. A follower forwards it to the leader. */
+export const commandMethod: Method<BatchRequest, BatchReply> = defineBatchMethod("command", false);
 
-/** Runs a batch that a member has authorized. It is never forwarded again. */
-export const forwardMethod: Method<BatchRequest, BatchReply> = defineMethod(
-  "octopii-store.v1.forward",
-  codecs,
-);
+/** Runs a batch of queries. A node whose code does not match its rows forwards it. */
+export const queryMethod: Method<BatchRequest, BatchReply> = defineBatchMethod("query", true);
 
 /** Returns the node's `maxEntryBytes`. */
 export const inputLimitMethod: Method<null, number> = defineMethod("octopii-store.v1.input-limit", {
@@ -49,36 +42,21 @@ export const inputLimitMethod: Method<null, number> = defineMethod("octopii-stor
   response: cborCodec<number>(),
 });
 
-const transientCodes: ReadonlySet<unknown> = new Set([
-  "OCTOPII_UNAVAILABLE",
-  "OCTOPII_BUSY",
-  "OCTOPII_TIMEOUT",
-  "OCTOPII_RPC_UNAVAILABLE",
-  "OCTOPII_RPC_DEADLINE_EXCEEDED",
-  "OCTOPII_RPC_RESOURCE_EXHAUSTED",
-  "OCTOPII_RPC_CANCELLED",
-]);
-
-/** Errors that are final on one node, while a remote caller can use another. */
-const nodeLocalCodes: ReadonlySet<unknown> = new Set([
-  "OCTOPII_CLOSED",
-  "OCTOPII_CLOSED",
-  "OCTOPII_NOT_MEMBER",
-  "OCTOPII_HALTED",
-]);
-
-/** Whether a later attempt may succeed. */
-export const isTransient = (error: unknown): boolean => transientCodes.has(getErrorCode(error));
+/** @throws {StoreError} `STATE_MACHINE_MISMATCH` if the caller expects another store. */
+export function checkStoreName(expected: string | undefined, name: string): void {
+  if (expected === undefined || expected === name) return;
+  const message = `The call is meant for the store "${expected}", but this node runs "${name}". Check the addresses.`;
+  throw new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
+}
 
 /**
- * Encodes an error for a remote caller.
- * @throws {RpcError} `UNAVAILABLE`, on which a client fails over, if another node may succeed.
+ * Encodes one of the store's own errors for a remote caller, with its details and causes.
+ * @throws {RpcError} for an error that the store shares with core, so that a client can fail over.
  */
 export function toErrorReply(error: unknown): Uint8Array {
-  if (isRpcError(error, "OCTOPII_RPC_PERMISSION_DENIED")) throw error;
-  if (!isTransient(error) && !nodeLocalCodes.has(getErrorCode(error))) return encodeError(error);
-  const { outcome = "unknown" } = error as CodedError;
-  throw new RpcError("UNAVAILABLE", getErrorMessage(error), { outcome, cause: error });
+  const converted = toRpcError(error);
+  if (converted !== error) throw converted;
+  return encodeError(error);
 }
 
 /** Returns the response, or throws the error in the reply. */
@@ -102,14 +80,16 @@ function encodeRequest({ calls, ...rest }: BatchRequest): Uint8Array {
   );
 }
 
-function decodeRequest(message: Uint8Array): BatchRequest {
+function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   const [header, inputs] = decodeMessage(message, maxBatchCalls);
-  const { id, time, labels, store, consistency, caller } = Object(header);
+  const { id, time, labels, store, consistency } = Object(header);
   const isValid =
     isText(id, 64) &&
     Number.isSafeInteger(time) &&
     (store === undefined || isText(store, 64)) &&
-    [undefined, "linearizable", "lease", "stale"].includes(consistency) &&
+    (isQuery
+      ? ["linearizable", "lease", "stale"].includes(consistency)
+      : consistency === undefined) &&
     Array.isArray(labels) &&
     labels.every(isLabel) &&
     labels[0]?.[0] === 0 &&
@@ -121,7 +101,7 @@ function decodeRequest(message: Uint8Array): BatchRequest {
     const key = labels[next]?.[0] === index ? labels[next++][2] : undefined;
     return [labels[next - 1][1], input, key] as Call;
   });
-  return { id, time, calls, store, consistency, caller };
+  return { id, time, calls, store, consistency };
 }
 
 function encodeReply(reply: BatchReply): Uint8Array {

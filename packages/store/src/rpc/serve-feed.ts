@@ -1,9 +1,9 @@
-import type { PeerIdentity } from "@octopii/interfaces";
+import type { Node } from "@octopii/core";
 import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
 import type { FeedRequest } from "../feed/feed.js";
 import type { ChangePage } from "../feed/history.js";
 import type { WatchSource } from "../feed/watch.js";
-import { toErrorReply } from "./protocol.js";
+import { checkStoreName, toErrorReply } from "./protocol.js";
 
 /** A watch on the wire, with the name of the store that the caller expects. */
 type WatchRequest = FeedRequest & { readonly store?: string | undefined };
@@ -21,15 +21,15 @@ export const watchMethod: StreamMethod<WatchRequest, ChangePage | Uint8Array> = 
 export function serveFeed(
   router: RpcRouter,
   source: WatchSource,
-  authorize: (peer: PeerIdentity, store: string | undefined) => void,
+  { name, cluster }: { readonly name: string; readonly cluster: Node },
 ): void {
   router.handleStream(watchMethod, async function* (requests, { peer, signal }) {
     try {
       for await (const request of requests) {
-        authorize(peer, request.store);
+        checkStoreName(request.store, name);
         for await (const page of source.open(request, signal)) {
           // A watch can outlive the caller's permission.
-          authorize(peer, request.store);
+          cluster.checkPermission(peer, "query");
           yield page;
         }
       }

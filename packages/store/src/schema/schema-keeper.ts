@@ -52,14 +52,11 @@ export class SchemaKeeper {
 
   constructor(dependencies: SchemaDependencies, router: RpcRouter) {
     this.#dependencies = dependencies;
-    const { definition, cluster } = dependencies;
+    const { definition } = dependencies;
     this.#version = definition.version;
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;
-    router.handle(reportMethod, (_, { peer }) => {
-      cluster.checkPermission(peer, "internal");
-      return this.#report();
-    });
+    router.handle(reportMethod, () => this.#report());
   }
 
   /** Whether this node's handlers may read its rows. */

@@ -3,7 +3,7 @@ import { createRouter, defineMethod, textCodec } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { connect, StoreError, StoreRejection } from "../../src/index.js";
-import { callMethod, forwardMethod, fromReply } from "../../src/rpc/protocol.js";
+import { commandMethod, queryMethod } from "../../src/rpc/protocol.js";
 import { toErrorCode } from "../support/error-code.js";
 import { asClient, asNode, getSystem, startCounter } from "./support.js";
 
@@ -173,7 +173,9 @@ describe("calls", () => {
     const { any } = client.commands as { any(input: null, options?: object): Promise<void> };
     await expect(any(null, { idempotencyKey: "" })).rejects.toThrow("idempotencyKey");
     await expect(any(null)).rejects.toMatchObject({
-      code: "OCTOPII_CERTIFICATES_UNREADABLE",
+      name: "StoreError",
+      code: "OCTOPII_IDENTITY_REJECTED",
+      cause: { name: "CertificateError" },
       outcome: "failed",
     });
     await client.close();
@@ -231,16 +233,19 @@ describe("permissions", () => {
       createClient({ addresses: [`n${leader.id}:7000`] }, getSystem(createHost(asClient(role))));
     const { lastIndex } = leader.node.cluster.status();
     const time = Math.round(leader.process.clock.wallTime());
-    const batch = { id: "a", time, calls: [["mark", null]] as const, caller: asNode(1) };
+    const batch = { id: "a", time, calls: [["mark", null]] as const };
     expect(await run(dial("admin").propose(new Uint8Array(8)))).toMatchObject(denied);
-    expect(await run(dial("admin").call(forwardMethod, batch))).toMatchObject({
-      status: "PERMISSION_DENIED",
+    const reader = dial("read-only");
+    expect(await run(reader.call(commandMethod, batch))).toMatchObject(denied);
+    for (const caller of ["", JSON.stringify(asNode(1))]) {
+      const metadata = { "octopii.forwarded": caller };
+      expect(await run(reader.call(commandMethod, batch, { metadata }))).toMatchObject(denied);
+    }
+    expect(await run(reader.call(queryMethod, batch))).toMatchObject({
+      status: "INVALID_ARGUMENT",
     });
-    expect(await run(dial("read-only").call(callMethod, batch).then(fromReply))).toMatchObject(
-      denied,
-    );
     expect(
-      await run(dial("admin").call(callMethod, { ...batch, calls: [7 as never] })),
+      await run(dial("admin").call(commandMethod, { ...batch, calls: [7 as never] })),
     ).toMatchObject({ status: "INVALID_ARGUMENT" });
     expect(leader.node.cluster.status().lastIndex).toBe(lastIndex);
   });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { type Call, maxBatchCalls } from "../../src/requests/batch.js";
 import { encodeMessage } from "../../src/rpc/batch-codec.js";
-import { callMethod } from "../../src/rpc/protocol.js";
+import { commandMethod } from "../../src/rpc/protocol.js";
 
-const { request, response } = callMethod;
+const { request, response } = commandMethod;
 const header = { id: "a", time: 1, labels: [[0, "put"]] };
 
 describe("the batch format", () => {
@@ -31,6 +31,7 @@ describe("the batch format", () => {
   it.each([
     ["no calls", encodeMessage(header, [])],
     ["too many calls", encodeMessage(header, Array(maxBatchCalls + 1).fill(1))],
+    ["a consistency level", encodeMessage({ ...header, consistency: "stale" }, [1])],
     ["no name", encodeMessage({ ...header, labels: [[1, "put"]] }, [1, 2])],
     ["an error as input", encodeMessage(header, [[Uint8Array.of(1)]])],
     ["a truncated input", encodeMessage(header, [Uint8Array.of(1, 2)]).slice(0, -1)],

@@ -49,7 +49,7 @@ export function createManualLog(maxEntryBytes = 1 << 20) {
       await Promise.resolve();
     } while (turns.length + proposals.length > 0);
   };
-  const reads = new Reads(machine, { query: async (request) => request }, scheduler);
+  const reads = new Reads(machine, { query: async (request) => request });
   return {
     machine,
     executor: createExecutor(),

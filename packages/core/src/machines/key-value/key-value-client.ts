@@ -60,7 +60,7 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
     checkArgument("keyPage()", "options", options, anObject);
     const { after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
     const request = encodeKeyValueRequest({ operation: "keys", key: prefix, after, limit });
-    return decodeKeyPage(await named.query(request, { hedge: true, ...rest }));
+    return decodeKeyPage(await named.query(request, rest));
   };
   return {
     async put(key, value, options) {
@@ -70,10 +70,7 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
     },
     async get(key, options) {
       return decodeFound(
-        await named.query(encodeKeyValueRequest({ operation: "get", key }), {
-          hedge: true,
-          ...options,
-        }),
+        await named.query(encodeKeyValueRequest({ operation: "get", key }), options),
       );
     },
     async delete(key, options) {

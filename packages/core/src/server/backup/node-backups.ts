@@ -3,7 +3,7 @@ import type { RpcRouter } from "@octopii/rpc";
 import { type BackupMessages, writeBackup } from "../../client/write-backup.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import { backupMethod } from "../../protocol/methods.js";
-import type { RetryContext, RetryOptions } from "../../protocol/retry.js";
+import { type RetryContext, RetryState } from "../../protocol/retry.js";
 import { readIndexForClient } from "../../replication/read-index.js";
 import type { TaskContext } from "../../runtime/task.js";
 import { ifMissing } from "../../storage/directory/identity-file.js";
@@ -13,6 +13,7 @@ import type {
   BackupSchedule,
   BackupTarget,
 } from "../../types/backup.js";
+import type { CallOptions } from "../../types/call-options.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { haltedError } from "../../types/state-machine.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
@@ -24,7 +25,7 @@ import { takeBackup } from "./take-backup.js";
 interface NodeBackupsDependencies {
   /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` before the node has been admitted. */
   expectReady(): RunningNode;
-  attempts(options: RetryOptions): RetryContext;
+  attempts(options: CallOptions): RetryContext;
   /** Returns 0 until the node knows its cluster. */
   getClusterId(): number;
 }
@@ -105,7 +106,7 @@ export class NodeBackups {
   /** @param isRemote - Fail quickly without a leader, so that the client tries another member. */
   #take(signal: AbortSignal | undefined, isRemote: boolean): BackupMessages {
     const expectRunning = (): RunningNode => this.#host.expectReady();
-    const limits = isRemote ? { timeoutMs: this.#context.config.clientRetryMs, retryMs: 0 } : {};
+    const limits = isRemote ? { timeoutMs: this.#context.config.clientRetryMs, retry: false } : {};
     const catchUp = (): Promise<void> =>
       this.#host.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
         const { group } = expectRunning();
@@ -113,7 +114,7 @@ export class NodeBackups {
         expectMajorityState(group, this.#context.config.id);
         await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
         if (group.stateMachine.halt !== null) throw haltedError(group.stateMachine.halt, "failed");
-      }, true);
+      }, new RetryState(true));
     return takeBackup({ context: this.#context, catchUp, expectRunning }, signal);
   }
 

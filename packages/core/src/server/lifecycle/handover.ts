@@ -1,19 +1,12 @@
 import { settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { listMembers } from "@octopii/raft";
 import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
 import type { NodeContext, RunningNode } from "../node-context.js";
 
-/** What a closing leader needs to know about another member. */
-interface HandoverReport {
-  readonly canLead: boolean;
-  /** Whether the member follows the caller, or awaits its response to forwarded proposals. */
-  readonly dependsOnCaller: boolean;
-}
-
-export const handoverMethod: Method<void, HandoverReport> = defineMethod("octopii.handover", {
+/** Returns whether the receiving member can take over from a closing leader. */
+export const handoverMethod: Method<void, boolean> = defineMethod("octopii.handover", {
   request: voidCodec,
-  response: cborCodec<HandoverReport>(),
+  response: cborCodec<boolean>(),
 });
 
 /** How often a wait checks whether it can still succeed. Success itself ends it immediately. */
@@ -24,11 +17,11 @@ const maxPreferenceMs = 20;
 /** @param isWilling - Whether this node stays up and has elections enabled. */
 export function serveHandover({ rpc, group }: RunningNode, isWilling: () => boolean): void {
   const { raft, stateMachine } = group;
-  rpc.router.handle(handoverMethod, (_, { peer }) => ({
-    canLead:
+  rpc.router.handle(
+    handoverMethod,
+    () =>
       isWilling() && !raft.isRecovering && !raft.status().isDiverged && stateMachine.halt === null,
-    dependsOnCaller: raft.stoppedBy === null && raft.dependsOn(peer.nodeId ?? 0),
-  }));
+  );
 }
 
 /**
@@ -84,7 +77,6 @@ export class Handover {
       );
       await this.#wait(transfer, () => this.#hasQuorum() && this.#isConnected(target));
     }
-    if (tried.size > 0 && raft.leaderId !== this.#context.config.id) await this.#releaseMembers();
   }
 
   /** Returns the most up-to-date voter that responds and can lead. A connection proves neither. */
@@ -97,7 +89,7 @@ export class Handover {
     if (candidates.length === 0) return null;
     const able = new Set<NodeId>();
     const probes = candidates.map(async ({ id, matchIndex }) => {
-      if (!(await this.#fetchReport(id))?.canLead) return;
+      if (!(await this.#canLead(id))) return;
       able.add(id);
       return matchIndex;
     });
@@ -117,30 +109,15 @@ export class Handover {
     return candidates.find(({ id }) => able.has(id))?.id ?? null;
   }
 
-  /** Closing the connection would leave a member's forwarded proposals with an unknown outcome. */
-  async #releaseMembers(): Promise<void> {
-    const { configuration } = this.#running.group.raft.status();
-    let isWaiting = true;
-    const releases = listMembers(configuration)
-      .filter((id) => this.#isConnected(id))
-      .map(async (id) => {
-        let dependsOnCaller = true;
-        while (isWaiting && dependsOnCaller)
-          dependsOnCaller = (await this.#fetchReport(id))?.dependsOnCaller === true;
-      });
-    await this.#wait(Promise.all(releases), () => this.#hasQuorum());
-    isWaiting = false;
-  }
-
-  /** Returns null if the member does not respond. */
-  async #fetchReport(member: NodeId): Promise<HandoverReport | null> {
+  /** Returns false if the member does not respond. */
+  async #canLead(member: NodeId): Promise<boolean> {
     const timeoutMs = this.#context.config.electionTimeoutMs / 2;
     try {
       return await this.#running.memberCalls.callNow(member, handoverMethod, undefined, {
         timeoutMs,
       });
     } catch {
-      return null;
+      return false;
     }
   }
 

@@ -239,14 +239,11 @@ function openTransport({
   return { managedTransport, transport: managedTransport.transport };
 }
 
-function openRpc({
-  config,
-  permissions,
-  dependencies: { clock, scheduler, logger, services },
-}: NodeContext): Rpc {
+function openRpc({ config, permissions, dependencies }: NodeContext): Rpc {
+  const { clock, scheduler, logger } = dependencies;
   const maxFrameBytes = config.maxEntryBytes + envelopeBytes;
   const maxQueuedBytes = Math.max(4 * maxFrameBytes, 64 * 1024 * 1024);
-  const router = createNodeRouter(services, permissions, logger);
+  const router = createNodeRouter(dependencies, permissions);
   const limits = {
     maxFrameBytes,
     maxQueuedBytes,

@@ -65,6 +65,11 @@ export interface NodeDependencies {
    */
   readonly services?: RpcRouter;
   /**
+   * Names, by method, the operation that a method of `services` performs. The node then checks the
+   * caller's role and calls `authorize` before the handler runs. Default: none.
+   */
+  readonly serviceOperations?: ReadonlyMap<string, "query" | "propose" | "internal">;
+  /**
    * Accepts (`offer.saveTo`, `offer.toMemory`) or rejects files and bytes offered by members and
    * clients, based on `offer.peer`, `name`, `size` and `metadata`. Default: rejects every offer.
    */
@@ -75,7 +80,8 @@ export interface NodeDependencies {
    * forwarded admin operation, the leader calls it too, with the original caller. Default: the role
    * alone decides.
    *
-   * It is not called for Raft traffic, `services`, or this node's own methods.
+   * It is not called for Raft traffic, this node's own methods, or methods of `services` that are
+   * not in `serviceOperations`.
    */
   readonly authorize?: Authorize;
   /**
@@ -114,6 +120,7 @@ export interface ResolvedDependencies {
   readonly onEvent: ((event: NodeEvent) => void) | null;
   readonly onMessage: MessageTap | null;
   readonly services: RpcRouter | null;
+  readonly serviceOperations: NonNullable<NodeDependencies["serviceOperations"]>;
   readonly onOffer: OfferHandler | null;
   readonly authorize: Authorize | null;
   readonly remoteProposals: boolean;
@@ -137,6 +144,7 @@ const dependencyNames: Record<keyof NodeDependencies, true> = {
   onEvent: true,
   onMessage: true,
   services: true,
+  serviceOperations: true,
   onOffer: true,
   authorize: true,
   remoteProposals: true,
@@ -177,6 +185,7 @@ export function validateDependencies(dependencies: NodeDependencies, hasQuota: b
     onMessage: aFunction,
     onOffer: aFunction,
     authorize: aFunction,
+    serviceOperations: withMethods("a Map", "get"),
     remoteProposals: boolean,
     beforeClose: aFunction,
     faults: withMethods("a fault table", "of"),
@@ -240,6 +249,7 @@ export function resolveDependencies(
     onEvent: provided.onEvent ?? null,
     onMessage: provided.onMessage ?? null,
     services: provided.services ?? null,
+    serviceOperations: provided.serviceOperations ?? new Map(),
     onOffer: provided.onOffer ?? null,
     authorize: provided.authorize ?? null,
     remoteProposals: provided.remoteProposals ?? true,

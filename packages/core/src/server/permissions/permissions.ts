@@ -1,7 +1,7 @@
 import { oneOf, type Rule } from "@octopii/common";
 import type { ClientRole, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { OfferHandler } from "@octopii/shipping-lane";
-import type { AdminMessage, AdminRequest } from "../../protocol/admin-request.js";
+import type { AdminRequest } from "../../protocol/admin-request.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 import type { Authorize, Operation } from "../../types/operation.js";
@@ -132,7 +132,7 @@ export class Permissions {
    * @throws {CoreError} `PERMISSION_DENIED`, or `NOT_MEMBER` so that the client of a learner or
    *   removed node tries another member.
    */
-  getCaller(sender: PeerIdentity, { caller }: AdminMessage): PeerIdentity {
+  getCaller(sender: PeerIdentity, caller: PeerIdentity | undefined): PeerIdentity {
     if (caller === undefined) return sender;
     const denial = this.validate(sender, "internal");
     if (denial === null && (!this.#isLearner(sender) || this.#getRole(caller) === "non-member"))

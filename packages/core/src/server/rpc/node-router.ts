@@ -1,4 +1,3 @@
-import type { Logger } from "@octopii/interfaces";
 import { createRouter, type RpcContext, type RpcHandler, type RpcRouter } from "@octopii/rpc";
 import { adminMethod } from "../../protocol/admin-request.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
@@ -13,12 +12,14 @@ import {
   staleQueryMethod,
   statusMethod,
 } from "../../protocol/methods.js";
+import type { ResolvedDependencies } from "../options/dependencies.js";
 import { audit } from "../permissions/audit.js";
 import {
   type AnyOperation,
   isAdministrative,
   type Permissions,
 } from "../permissions/permissions.js";
+import { getForwardedCaller, isForwarded } from "./forwarder.js";
 
 /** The operation of each built-in method. Only members may call a method that is not listed. */
 const operations = new Map<string, AnyOperation>([
@@ -36,12 +37,15 @@ type Handler<Input, Result> = (input: Input, context: RpcContext) => Result;
 
 /**
  * Creates the router for a node's port, which checks the caller's permission before each handler.
- * @param application - Handlers may be added and removed while the node runs.
+ * The application may add and remove handlers while the node runs.
  */
 export function createNodeRouter(
-  application: RpcRouter | null,
+  {
+    services: application,
+    serviceOperations,
+    logger,
+  }: Pick<ResolvedDependencies, "services" | "serviceOperations" | "logger">,
   permissions: Permissions,
-  logger: Logger,
 ): RpcRouter {
   const own = createRouter();
   const guarded = new WeakMap<Handler<never, unknown>, Handler<never, unknown>>();
@@ -49,10 +53,12 @@ export function createNodeRouter(
     if (handler === undefined) return undefined;
     const known = guarded.get(handler);
     if (known !== undefined) return known as Handler<Input, Result>;
-    const operation = isOwnMethod(method) ? (operations.get(method) ?? "internal") : "service";
+    const operation = isOwnMethod(method)
+      ? (operations.get(method) ?? "internal")
+      : (serviceOperations.get(method) ?? "service");
     const isAudited = isAdministrative(operation);
     const wrapped: Handler<Input, Result> = (input, context) => {
-      const denial = permissions.validate(context.peer, operation);
+      const denial = findDenial(permissions, context, operation);
       if (isAudited) {
         const call = { operation, caller: context.peer };
         audit(logger, denial === null ? "allowed" : "denied", call, denial ?? undefined);
@@ -81,7 +87,7 @@ export function createNodeRouter(
     remove: (method) => own.remove(method),
     find: (method) => {
       const handler = getRouter(method)?.find(method);
-      // The operation of an admin call is in its request, so `runOrForward` checks it.
+      // The operation of an admin call is in its request, so `runAdminRequest` checks it.
       return method === adminMethod.name ? handler : guard(handler, method);
     },
     findOneWay: (method) => {
@@ -99,4 +105,16 @@ export function createNodeRouter(
       return route && handler && { method: route.method, handler };
     },
   };
+}
+
+/**
+ * Only a member may forward a call. The leader also checks the caller that the member names,
+ * because the member's view of the membership and the revocations may be older.
+ */
+function findDenial(permissions: Permissions, context: RpcContext, operation: AnyOperation) {
+  if (!isForwarded(context) || isAdministrative(operation))
+    return permissions.validate(context.peer, operation);
+  const denial = permissions.validate(context.peer, "internal");
+  const caller = denial === null ? getForwardedCaller(context) : undefined;
+  return caller === undefined ? denial : permissions.validate(caller, operation);
 }

@@ -1,6 +1,6 @@
-import type { Outcome, PeerIdentity } from "@octopii/interfaces";
+import type { Outcome } from "@octopii/interfaces";
 import type { RpcContext, RpcRouter } from "@octopii/rpc";
-import { type AdminMessage, adminMethod } from "../../protocol/admin-request.js";
+import { type AdminRequest, adminMethod } from "../../protocol/admin-request.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import {
   proposeMethod,
@@ -14,14 +14,11 @@ import type { CallOptions, QueryOptions } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
 import type { NodeStatus } from "../../types/status.js";
 
-/** The limits of a remote call. */
-type ServedOptions = CallOptions & { readonly signal: AbortSignal };
-
 /** The operations that a node exposes over RPC. */
 export interface ServedNode {
-  propose(command: Uint8Array, options: CallOptions): Promise<Uint8Array>;
+  propose(command: Uint8Array, options: CallOptions, context: RpcContext): Promise<Uint8Array>;
   query(request: Uint8Array, options: QueryOptions, context: RpcContext): Promise<Uint8Array>;
-  operate(message: AdminMessage, options: ServedOptions, sender: PeerIdentity): Promise<void>;
+  operate(request: AdminRequest, options: CallOptions, context: RpcContext): Promise<void>;
   snapshot(options: CallOptions): Promise<number>;
   listRevoked(options: CallOptions): Promise<readonly string[]>;
   status(): NodeStatus;
@@ -42,8 +39,8 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
   };
   router.handle(
     proposeMethod,
-    wrapHandler((command: Uint8Array, options) =>
-      checked(node.propose(command.slice(), options), "unknown"),
+    wrapHandler((command: Uint8Array, options, context) =>
+      checked(node.propose(command.slice(), options, context), "unknown"),
     ),
   );
   router.handle(
@@ -58,10 +55,7 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
       checked(node.query(request.slice(), { ...options, consistency: "stale" }, context), "failed"),
     ),
   );
-  router.handle(
-    adminMethod,
-    wrapHandler((message: AdminMessage, options, { peer }) => node.operate(message, options, peer)),
-  );
+  router.handle(adminMethod, wrapHandler(node.operate));
   router.handle(
     snapshotMethod,
     wrapHandler((_request: unknown, options) => node.snapshot(options)),
@@ -75,19 +69,18 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
 
 /**
  * Wraps a handler: passes on the caller's deadline and cancellation, and converts errors to
- * `RpcError`. Request bytes are views of transport buffers, so handlers copy them before the log
- * retains them.
+ * `RpcError`. The handler makes one attempt, because the caller retries. Request bytes are views of
+ * transport buffers, so handlers copy them before the log retains them.
  */
 function wrapHandler<Request, Response>(
-  handler: (request: Request, options: ServedOptions, context: RpcContext) => Promise<Response>,
+  handler: (request: Request, options: CallOptions, context: RpcContext) => Promise<Response>,
 ) {
   return async (request: Request, context: RpcContext): Promise<Response> => {
     try {
       const timeoutMs = shortenTimeout(context.remainingMs());
       const { signal, metadata } = context;
       const { stateMachine } = metadata;
-      const options =
-        stateMachine === undefined ? { timeoutMs, signal } : { timeoutMs, signal, stateMachine };
+      const options = { timeoutMs, signal, retry: false, ...(stateMachine && { stateMachine }) };
       return await handler(request, options, context);
     } catch (error) {
       throw toRpcError(error);
