@@ -631,9 +631,6 @@ importers:
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
-      '@octopii/transport-quic':
-        specifier: workspace:*
-        version: link:../transport-quic
       playwright-core:
         specifier: 'catalog:'
         version: 1.64.1

@@ -1,13 +1,13 @@
 import { join } from "node:path";
-import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
+import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import {
   createNode,
+  createTransport,
   keyValueClient,
   keyValueStore,
   type Node,
   type StateMachine,
 } from "@octopii/core";
-import { createQuicTransport } from "@octopii/transport-quic";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 import { connect, readClientConfig } from "../src/config/client-config.js";
@@ -38,10 +38,7 @@ beforeAll(async () => {
   for (const { id } of members) {
     const own = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}` });
     const credentials = { ...own, authorities: authority.certificate };
-    const transport = createQuicTransport({
-      credentials,
-      identify: identifyForCluster({ cluster }),
-    });
+    const transport = createTransport({ credentials });
     // The default tick keeps the leader stable on a busy machine.
     const options = { cluster, id, members, directory: join(directory, `node-${id}`) };
     nodes.push(createNode(options, { stateMachine: fragileStore(), transport }));

@@ -9,7 +9,8 @@ import { readNodeConfig } from "../src/config/node-config.js";
 import { octopii } from "./support/in-process.js";
 import { createSingleNode } from "./support/single-node.js";
 
-it("prints why a member is unreachable in the status and in a failed request", async () => {
+it("prints why a member is unreachable in the status and in a failed request", async ({ skip }) => {
+  skip(process.platform !== "linux", "Only Linux routes 127.0.0.2 by default.");
   const directory = mkdtempSync(join(tmpdir(), "octopii-unreachable-"));
   const { port, configure } = await createSingleNode(directory);
   const unused = await reservePort();

@@ -168,7 +168,7 @@ describe("a client of another cluster", () => {
 });
 
 describe("a node among members of another cluster", () => {
-  it("warns once per peer and keeps retrying", async () => {
+  it("warns once per peer and keeps retrying over QUIC", async () => {
     const [first = 0, second = 0] = await reservePorts(2);
     const members = [first, second].map((port, i) => ({ id: i + 1, address: `127.0.0.1:${port}` }));
     const own = await createSingleNode(join(root, "first"));

@@ -2,15 +2,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   createAuthority,
-  identifyForCluster,
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
-import type { Member } from "@octopii/core";
+import { createTransport, type Member } from "@octopii/core";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createStoreNode, type Engine, memoryEngine } from "@octopii/store";
-import { createQuicTransport } from "@octopii/transport-quic";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import type { CoordinationClient } from "../../src/coordination-client.js";
@@ -38,8 +36,7 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
   const credentials = { ...own, authorities: authority.certificate };
   const connections = new Set<Connection>();
   let isGone = false;
-  const quic = createQuicTransport({ credentials, identify: identifyForCluster({ cluster }) });
-  const transport = trackConnections(quic, connections, () => isGone);
+  const transport = trackConnections(createTransport({ credentials }), connections, () => isGone);
   const members: readonly Member[] = [{ id: 1, address: `127.0.0.1:${port}` }];
   let changes = 0;
   let losses = 0;
