@@ -21,9 +21,6 @@ catalogs:
     '@hono/node-server':
       specifier: 2.1.13
       version: 2.1.13
-    '@matrixai/logger':
-      specifier: 4.0.3
-      version: 4.0.3
     '@matrixai/quic':
       specifier: 2.0.9
       version: 2.0.9
@@ -236,12 +233,6 @@ importers:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
-      '@matrixai/logger':
-        specifier: 'catalog:'
-        version: 4.0.3
-      '@matrixai/quic':
-        specifier: 'catalog:'
-        version: 2.0.9
       '@octopii/certificates':
         specifier: workspace:^
         version: link:../packages/certificates
@@ -263,18 +254,12 @@ importers:
       '@octopii/shipping-lane':
         specifier: workspace:^
         version: link:../packages/shipping-lane
-      '@octopii/simulator':
-        specifier: workspace:^
-        version: link:../packages/simulator
       '@octopii/store':
         specifier: workspace:^
         version: link:../packages/store
       '@octopii/store-lmdb':
         specifier: workspace:^
         version: link:../packages/store-lmdb
-      '@octopii/testing':
-        specifier: workspace:^
-        version: link:../packages/testing
       '@octopii/transport-quic':
         specifier: workspace:^
         version: link:../packages/transport-quic
@@ -284,9 +269,6 @@ importers:
       '@octopii/walrus':
         specifier: workspace:^
         version: link:../packages/walrus
-      xxhash-wasm:
-        specifier: 'catalog:'
-        version: 1.1.0
 
   docs:
     devDependencies:

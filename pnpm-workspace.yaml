@@ -11,7 +11,6 @@ catalog:
   "@changesets/cli": 2.31.1
   "@grpc/grpc-js": 1.14.7
   "@hono/node-server": 2.1.13
-  "@matrixai/logger": 4.0.3
   "@matrixai/quic": 2.0.9
   "@microsoft/api-extractor": 7.61.0
   "@opentelemetry/api": 1.9.1

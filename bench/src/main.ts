@@ -7,18 +7,15 @@ import { benchClusterSpeed } from "./cluster/speed.js";
 import { benchClusterSweep } from "./cluster/sweep.js";
 import { benchClusterVariants } from "./cluster/variants.js";
 import { benchFailover } from "./failover/failover.js";
-import { benchRaftAllocations } from "./raft/allocations.js";
 import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
 import { benchRpc } from "./rpc/rpc.js";
 import { describeRun, type Run } from "./run.js";
 import { benchShippingLane } from "./shipping-lane/shipping-lane.js";
-import { benchSimulator } from "./simulator/simulator.js";
 import { benchStoreBlocking } from "./store/blocking.js";
 import { benchStoreLarge } from "./store/large.js";
 import { benchStoreSpeed } from "./store/speed.js";
 import { benchTransport } from "./transport/transport.js";
-import { benchWalrusChoices } from "./walrus/choices.js";
 import { benchWalrusOpening } from "./walrus/open-log.js";
 import { benchWalrusSpeed } from "./walrus/walrus.js";
 
@@ -26,11 +23,9 @@ import { benchWalrusSpeed } from "./walrus/walrus.js";
 const groups: Readonly<Record<string, (progress: (line: string) => void) => Promise<Row[]>>> = {
   failover: benchFailover,
   "raft-speed": benchRaft,
-  "raft-allocations": benchRaftAllocations,
   transport: benchTransport,
   rpc: benchRpc,
   "shipping-lane": benchShippingLane,
-  simulator: benchSimulator,
   // First of its group, because the others grow the heap that it measures.
   "store-large": benchStoreLarge,
   "store-speed": benchStoreSpeed,
@@ -42,7 +37,6 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "cluster-memory": benchClusterMemory,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,
-  "walrus-choices": benchWalrusChoices,
 };
 
 const progress = (line: string): void => void process.stderr.write(`${line}\n`);

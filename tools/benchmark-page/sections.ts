@@ -70,9 +70,4 @@ it is durable. The time of rsync excludes the SSH login.`,
     benchmarks: /^transport$/,
     method: "Both endpoints run in one process, with mutual TLS.",
   },
-  {
-    title: "Simulator",
-    benchmarks: /^simulator$/,
-    method: "Simulated events and seeds on one core.",
-  },
 ];

@@ -2,8 +2,6 @@ import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { createRow, median, type Row } from "../row.js";
 import { createIdentities, type Identities } from "./credentials.js";
-import { openMatrixai } from "./wires/matrixai.js";
-import { openNativeLoop } from "./wires/native-loop.js";
 import { openNodeTls } from "./wires/node-tls.js";
 import { openOctopii } from "./wires/octopii.js";
 import type { Wire } from "./wires/wire.js";
@@ -31,19 +29,6 @@ const contenders = {
     echoes: 4_000,
     calls: 10_000,
   },
-  "native quiche in a bare loop": {
-    open: openNativeLoop,
-    bulkBytes: 64 * mebibyte,
-    echoes: 4_000,
-    calls: 10_000,
-  },
-  // Its bulk throughput varies by a factor of three between short transfers.
-  "the API of @matrixai/quic": {
-    open: openMatrixai,
-    bulkBytes: 8 * mebibyte,
-    echoes: 400,
-    calls: 300,
-  },
   tcp: {
     open: (identities) => openOctopii("tcp", identities),
     bulkBytes: 256 * mebibyte,
@@ -62,31 +47,22 @@ interface Samples {
   readonly calls: number[];
 }
 
-const loop = "native quiche in a bare loop";
-const api = "the API of @matrixai/quic";
 const tls = "node:tls";
 const quic = "quic";
 const tcp = "tcp";
 const inFlight = 32;
 
-/**
- * Compares QUIC and TCP with the layers they are built on, and QUIC with the public API of the same
- * engine. Both ends run in this process.
- */
+/** Measures QUIC, and compares TCP with node:tls. Both ends run in this process. */
 export async function benchTransport(progress: (line: string) => void): Promise<Row[]> {
   const identities = await createIdentities();
   const samples = new Map<Name, Samples>();
   // Measure one transport at a time, as a real program uses only one. Code that has seen both is
   // optimised for neither.
-  for (const names of [
-    [tcp, tls],
-    [quic, loop, api],
-  ] as const)
+  for (const names of [[tcp, tls], [quic]] as const)
     await compare(names, identities, samples, progress);
   const of = (name: Name): Samples => samples.get(name) ?? { bulk: [], echo: [], calls: [] };
   return [
-    ...compareQuicWithApi(of(quic), of(api)),
-    ...compareQuicWithLoop(of(quic), of(loop)),
+    ...describeQuic(of(quic)),
     ...compareTcpWithTls(of(tcp), of(tls)),
     openStreams("quic", progress),
     openStreams("tcp", progress),
@@ -175,19 +151,16 @@ function createComparisonRow(
   });
 }
 
-function compareQuicWithApi(quic: Samples, peer: Samples): Row[] {
+function describeQuic({ bulk, calls, echo }: Samples): Row[] {
   return [
-    createComparisonRow("quic-bulk-vs-api", "MB/s", quic.bulk, api, peer.bulk, 35),
-    createComparisonRow("quic-stream-per-call-vs-api", "1/s", quic.calls, api, peer.calls, 25),
-    createComparisonRow("quic-echo-p50-vs-api", "ms", quic.echo, api, peer.echo, 1 / 5),
-  ];
-}
-
-function compareQuicWithLoop(quic: Samples, peer: Samples): Row[] {
-  return [
-    createComparisonRow("quic-bulk-vs-loop", "MB/s", quic.bulk, loop, peer.bulk, 0.9),
-    createComparisonRow("quic-stream-per-call-vs-loop", "1/s", quic.calls, loop, peer.calls, 0.9),
-    createComparisonRow("quic-echo-p50-vs-loop", "ms", quic.echo, loop, peer.echo, 1 / 0.9),
+    createRow({ name: "transport/quic-bulk", unit: "MB/s", better: "more", samples: bulk }),
+    createRow({
+      name: "transport/quic-stream-per-call",
+      unit: "1/s",
+      better: "more",
+      samples: calls,
+    }),
+    createRow({ name: "transport/quic-echo-p50", unit: "ms", better: "less", samples: echo }),
   ];
 }
 
