@@ -1,20 +1,31 @@
-import { spawnSync } from "node:child_process";
-import { scriptCommand } from "../shared/run.js";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { repositoryRoot } from "../shared/root.js";
+import { createToolEnvironment, toolPath } from "../shared/run.js";
 
-/** Runs `pnpm build --js` silently. If the build fails, prints its output and exits with code 1. */
-export function buildJavaScript(): void {
-  const [command, args] = scriptCommand("tools/build/main.ts", "--js");
-  const isTerminal = process.stderr.isTTY === true;
-  if (isTerminal) process.stderr.write("Building…");
-  const { status, signal, stdout, stderr, error } = spawnSync(command, args, {
+/**
+ * Builds the JavaScript of `target` and its dependencies, or of all packages. Prints a line to
+ * stderr for each package that is not cached. If the build fails, prints its output and exits.
+ */
+export async function buildJavaScript(target?: string): Promise<void> {
+  const filter = target === undefined ? [] : [`--filter=${target}...`];
+  const args = ["run", "build", "--concurrency=100%", "--log-order=stream", ...filter];
+  const turbo = spawn(toolPath("turbo"), args, {
+    cwd: repositoryRoot,
+    env: createToolEnvironment(),
     stdio: ["ignore", "pipe", "pipe"],
-    maxBuffer: 64 * 1024 * 1024,
   });
-  if (isTerminal) process.stderr.write("\r\x1b[K");
-  if (status === 0) return;
-  // Ctrl-C also interrupted the build, so there is no error to print.
-  if (signal === "SIGINT" || status === 130) process.exit(130);
-  process.stderr.write(Buffer.concat([stdout ?? Buffer.alloc(0), stderr ?? Buffer.alloc(0)]));
-  process.stderr.write(`The build failed${error === undefined ? "" : `: ${error.message}`}.\n`);
+  const lines: string[] = [];
+  for (const input of [turbo.stdout, turbo.stderr]) {
+    createInterface({ input }).on("line", (line) => {
+      lines.push(line);
+      const name = /^(\S+):build: cache miss/.exec(line)?.[1];
+      if (name !== undefined) console.error(`Building ${name}`);
+    });
+  }
+  const [code] = await once(turbo, "close");
+  if (code === 0) return;
+  console.error(`${lines.join("\n")}\nThe build failed.`);
   process.exit(1);
 }

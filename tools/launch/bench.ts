@@ -12,9 +12,7 @@ Benchmarks Octopii and its reference implementations in one run. Use an otherwis
 
 Benchmarks (default: all):
   failover            time without a successful write when the leader stops or fails, against etcd
-  raft                three in-memory replicas
-    raft-speed        proposals per second, and heap size over ten million entries
-    raft-allocations  bytes allocated per proposal, by location
+  raft                proposals per second and heap size of three in-memory replicas
   transport           QUIC and TCP: bulk, echo, one stream per call, memory of 10,000 streams
   rpc                 unary calls and a server stream between two processes, against grpc-js
   shipping-lane       a 1 GiB file over TCP and QUIC, compared with rsync over SSH
@@ -31,7 +29,6 @@ Benchmarks (default: all):
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     walrus-speed      appends and reads, compared with bare loops and fio
     walrus-opening    opening, scanning and verifying a long log, and the memory of its index
-    walrus-choices    the alternatives to the chosen file I/O and checksum
 
 Options:
   --json FILE   also write all results and samples to FILE, for "pnpm bench:page"
@@ -42,7 +39,7 @@ The last line counts the goals that were met and missed. The exit code is 0 if a
   true,
 );
 
-buildJavaScript();
+await buildJavaScript();
 const json = typeof values.json === "string" ? ["--json", resolve(values.json)] : [];
 // A separate process gives the benchmarks a clean heap and access to `gc()`.
 const { status } = spawnSync(

@@ -41,7 +41,7 @@ const directory =
     : join(repositoryRoot, ".cache/chaos", new Date().toISOString().replaceAll(":", "-"));
 if (existsSync(directory)) exitWithUsageError(`${directory} exists. Choose a new directory.`);
 
-buildJavaScript();
+await buildJavaScript();
 const [program, args] = createChaosCommand({
   minutes,
   seed: String(values.seed ?? randomInt(2 ** 32)),

@@ -3,7 +3,7 @@ import { buildJavaScript } from "../build/build-javascript.js";
 import { callerDirectory } from "../shared/root.js";
 import { watchLaunchers } from "./launchers.js";
 
-buildJavaScript();
+await buildJavaScript("@octopii/cli");
 process.chdir(callerDirectory);
 // pnpm forwards the `--` in `pnpm octopii -- --option`.
 if (process.argv[2] === "--") process.argv.splice(2, 1);

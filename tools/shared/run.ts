@@ -25,8 +25,8 @@ export interface RunOptions {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-/** Returns an environment that disables telemetry, update checks and colours. */
-function createToolEnvironment(): NodeJS.ProcessEnv {
+/** Returns an environment that disables telemetry, update checks and colors. */
+export function createToolEnvironment(): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = {
     ...process.env,
     // oxlint looks up its type checker in the PATH, which lacks this folder outside pnpm.
