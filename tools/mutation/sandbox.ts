@@ -10,7 +10,13 @@ const generatedFolders = new Set(["node_modules", "dist", ".cache", ".turbo"]);
 /** Copies the packages into `sandbox`, so that mutants never touch the working tree. */
 export function createSandbox(sandbox: string): void {
   mkdirSync(sandbox, { recursive: true });
-  for (const path of ["packages", "package.json", "tsconfig.base.json", "vitest.config.ts"])
+  for (const path of [
+    "packages",
+    "tools",
+    "package.json",
+    "tsconfig.base.json",
+    "vitest.config.ts",
+  ])
     cpSync(join(repositoryRoot, path), join(sandbox, path), {
       recursive: true,
       filter: (source) => !generatedFolders.has(basename(source)),
