@@ -1,6 +1,8 @@
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
+import { checkQuic } from "./tools/suite/check-quic.js";
+import { slowTests } from "./tools/suite/slow-tests.js";
 
 /** Package names resolve to their `src` folders, so tests need no build. */
 const packages = readdirSync(new URL("./packages", import.meta.url)).join("|");
@@ -16,10 +18,17 @@ const resolve = {
   ],
 };
 
-const files = (suffix: string) =>
-  ["packages/*/test", "tools/*/test", "examples/*/test"].map(
-    (folder) => `${folder}/**/*.${suffix}.ts`,
-  );
+/** `pnpm test` sets this to `fast` and `pnpm test:full` to `slow`. Without it, all files run. */
+const tier = process.env.OCTOPII_TEST_TIER;
+const toGlob = (path: string) => (path.endsWith("/") ? `${path}**/*.test.ts` : `${path}.test.ts`);
+const include =
+  tier === "slow" ? slowTests.map(toGlob) : ["{packages,tools,examples}/*/test/**/*.test.ts"];
+const exclude = ["**/node_modules/**", ...(tier === "fast" ? slowTests.map(toGlob) : [])];
+
+// A test that needs the QUIC binary has "QUIC" in its title, or is in one of these folders.
+const hasQuic = await checkQuic();
+if (!hasQuic) exclude.push("packages/transport-quic/test/{*,namespaces/*}.test.ts");
+
 // Loading extra CA certificates adds 100 ms to each Node.js start. Tests start hundreds of
 // processes, which connect only to this machine.
 const env = { NODE_EXTRA_CA_CERTS: "" };
@@ -31,6 +40,7 @@ const shared = {
   hookTimeout: 30_000,
   expect: { poll: { timeout: 20_000 } },
   env,
+  include,
 } as const;
 
 export default defineConfig({
@@ -38,6 +48,7 @@ export default defineConfig({
     // One worker per core, plus one to use the time that tests spend waiting. The default leaves a
     // core idle, which halves the speed on two cores.
     maxWorkers: availableParallelism() + 1,
+    ...(!hasQuic && { testNamePattern: /^(?!.*\bquic\b)/i }),
     projects: [
       // Test files share processes and loaded modules. Isolating them took a third of the run time.
       {
@@ -45,13 +56,15 @@ export default defineConfig({
         test: {
           ...shared,
           name: "tests",
-          include: files("test"),
-          exclude: files("mocked.test"),
+          exclude: [...exclude, "**/*.mocked.test.ts"],
           isolate: false,
         },
       },
       // These tests mock modules, so they must be isolated from the others.
-      { resolve, test: { ...shared, name: "mocked", include: files("mocked.test") } },
+      {
+        resolve,
+        test: { ...shared, name: "mocked", exclude: [...exclude, "**/!(*.mocked).test.ts"] },
+      },
     ],
   },
 });

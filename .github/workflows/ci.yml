@@ -29,6 +29,7 @@ jobs:
           node-version: ${{ matrix.node }}
       # .ci/run installs the programs that the tests need, some of them with micromamba.
       - uses: mamba-org/setup-micromamba@v2
+      # It runs `pnpm test` and `pnpm test:full`, which builds the site and checks the release.
       # The conformance parts are skipped here. They run once, in the job below.
       - run: .ci/run
       - name: Rehearse the StatefulSet, which needs root
@@ -56,27 +57,16 @@ jobs:
       - run: npx -y pnpm@12 conformance etcd-raft .cache/conformance/etcd-raft
       - run: npx -y pnpm@12 conformance porcupine .cache/conformance/porcupine
 
-  release-check:
-    name: Use the packages from a local registry
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
-        with:
-          node-version: "24"
-      - run: npx -y pnpm@12 release:check
-
-  docs:
-    name: Build the documentation site
-    runs-on: ubuntu-latest
+  macos:
+    name: The fast tests on macOS, without QUIC
+    runs-on: macos-latest
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
           node-version: "24"
-      - run: npx -y pnpm@12 docs:build
+      - run: npx -y pnpm@12 test
 
   actionlint:
     name: Lint the workflows

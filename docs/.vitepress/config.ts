@@ -54,10 +54,7 @@ export default defineConfig({
       .flatMap((page) =>
         inspectLinks(join(srcDir, ".."), `docs/${page}`, readFileSync(join(srcDir, page), "utf8")),
       );
-    const problems = [
-      ...findings.map(({ where, message }) => `${where}: ${message}`),
-      ...inspectSite(outDir, site.base),
-    ];
+    const problems = [...findings, ...inspectSite(outDir, site.base)];
     if (problems.length > 0) throw new Error(`The site is broken:\n${problems.join("\n")}`);
   },
 });

@@ -5,8 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
-import { getConformanceDirectory } from "../suite/parts.js";
+import { conformanceDirectory as directory } from "../suite/parts.js";
 
 /** A pinned release of another project. */
 interface Upstream {
@@ -94,7 +93,6 @@ $OCTOPII_CONFORMANCE_DIR (default: .cache/conformance), where "pnpm test" looks 
   {},
 );
 
-const directory = getConformanceDirectory(repositoryRoot, process.env);
 const checkouts = mkdtempSync(join(tmpdir(), "octopii-upstream-"));
 process.once("exit", () => rmSync(checkouts, { recursive: true, force: true }));
 for (const upstream of upstreams)

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
+import { checkQuic } from "../suite/check-quic.js";
 import { syntaxCheckers } from "./check-syntax.js";
 import { checkTypes } from "./check-types.js";
 import { type CodeBlock, type Problem, parseCodeBlocks } from "./code-blocks.js";
@@ -34,6 +35,8 @@ export async function checkPages(
     );
     const work = async () => {
       for (let example = queue.shift(); example !== undefined; example = queue.shift()) {
+        if (example.block.source.includes("@octopii/transport-quic") && !(await checkQuic()))
+          continue;
         const message = await runExample(example, timeoutMs);
         const { block } = example;
         if (message !== null) problems.push({ block, line: block.line, message });

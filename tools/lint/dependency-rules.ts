@@ -1,4 +1,4 @@
-/** The `imports` step of `pnpm check`: enforces the rules in .dependency-cruiser.cjs. */
+/** `pnpm check:imports`: enforces the rules in .dependency-cruiser.cjs. */
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";

@@ -1,18 +1,16 @@
-/** Checks Markdown links and the list of dependencies. */
+/** Checks Markdown links, the width of prose, and the list of dependencies. */
 import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import type { Finding } from "./finding.js";
-import { listProseLines } from "./markdown.js";
+import { parse } from "yaml";
+import { listProseLines, maxLineColumns } from "./markdown.js";
 
 const codeSpan = /(`+)[^`].*?\1/g;
 
 /** Reports relative links whose file or heading does not exist. */
-export function inspectLinks(root: string, path: string, text: string): Finding[] {
+export function inspectLinks(root: string, path: string, text: string): string[] {
   return findLinks(text).flatMap(({ target, line }) => {
     const problem = checkLink(root, path, text, target);
-    return problem === null
-      ? []
-      : [{ where: `${path}:${line}`, rule: "link", message: `${target} ${problem}` }];
+    return problem === null ? [] : [`${path}:${line}: ${target} ${problem}`];
   });
 }
 
@@ -67,34 +65,25 @@ function listAnchors(text: string): Set<string> {
   return anchors;
 }
 
-const dependenciesPage = "docs/dependencies.md";
-
-/** Checks that the pnpm catalog and docs/dependencies.md list the same packages. */
-export function inspectDependencies(root: string): Finding[] {
-  const catalog = listCatalogNames(readFileSync(join(root, "pnpm-workspace.yaml"), "utf8"));
-  const document = existsSync(join(root, dependenciesPage))
-    ? readFileSync(join(root, dependenciesPage), "utf8")
-    : "";
-  const explained = new Set(
-    [...document.matchAll(/^\| `([^`]+)` \| .{10,} \|$/gm)].map((match) => match[1] ?? ""),
-  );
-  const unexplained = catalog
-    .filter((name) => !explained.has(name))
-    .map((name) => `${name} is in the catalog; add a row that explains why`);
-  const gone = [...explained]
-    .filter((name) => !catalog.includes(name))
-    .map((name) => `${name} is not in the catalog; remove its row`);
-  return [...unexplained, ...gone].map((message) => ({
-    where: dependenciesPage,
-    rule: "dependency",
-    message,
-  }));
+/** Reports lines that are too wide. Tables, code, linter directives and lone links are exempt. */
+export function inspectWidth(path: string, text: string): string[] {
+  const canWrap = (content: string) => {
+    const words = content
+      .replace(/\[[^\]]*\]\([^)]*\)|(`+).+?\1/g, "_")
+      .replace(/^\s*(\/\/ |[-*>] |\d+\. |\[[^\]]+\]: )*/, "");
+    return !/^(\||biome-ignore|oxlint-disable)/.test(words) && /\S\s+\S/.test(words);
+  };
+  return listProseLines(text)
+    .filter(({ content }) => [...content].length > maxLineColumns && canWrap(content))
+    .map(({ line }) => `${path}:${line}: wrap the text at ${maxLineColumns} columns`);
 }
 
-/** Lists the names under `catalog:` in pnpm-workspace.yaml. */
-export function listCatalogNames(yaml: string): string[] {
-  const block = /^catalog:\n((?:[ \t]+.*\n|\s*\n|[ \t]*#.*\n)*)/m.exec(yaml)?.[1] ?? "";
-  return [...block.matchAll(/^\s+(?:"([^"]+)"|'([^']+)'|([^\s:#]+)):\s/gm)].map(
-    (match) => match[1] ?? match[2] ?? match[3] ?? "",
-  );
+/** Checks that the pnpm catalog and docs/dependencies.md list the same packages. */
+export function inspectDependencies(workspaceYaml: string, page: string): string[] {
+  const catalog = Object.keys(parse(workspaceYaml).catalog);
+  const rows: string[] = page.match(/(?<=^\| `)[^`]+(?=` \| .{10,} \|$)/gm) ?? [];
+  return [
+    ...catalog.filter((name) => !rows.includes(name)).map((name) => `add a row for ${name}`),
+    ...rows.filter((name) => !catalog.includes(name)).map((name) => `remove the row of ${name}`),
+  ].map((problem) => `docs/dependencies.md: ${problem}`);
 }

@@ -1,27 +1,30 @@
-/** `pnpm lint`: checks the rules that are specific to this repository. */
-import { parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
-import { formatFinding } from "./finding.js";
-import { inspectRepository } from "./inspect.js";
+/** `pnpm check:conventions`: checks the conventions for which Biome and oxlint have no rule. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
+import { repositoryRoot as root } from "../shared/root.js";
+import { slowTests } from "../suite/slow-tests.js";
+import { inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
+import { inspectPackages } from "./packages.js";
 
-parseCommandLine(
-  `Usage: pnpm lint
+const read = (path: string) => readFileSync(join(root, path), "utf8");
+/** Blanks the code, so that the comments can be checked like Markdown. */
+const keepComments = (text: string) => text.replace(/^(?!\s*(\/\/|\/?\*)).*$/gm, "");
 
-Checks the rules that are specific to this repository:
-
-  - Library code outside adapters/ uses no clock, timer, randomness, file, socket or console.
-  - Files have at most 500 lines, and functions outside tests at most 70.
-  - Comments and Markdown prose are at most 100 columns wide.
-  - Limits start with max or min, and constants are camelCase.
-  - There are no unfinished-work markers, suppressed type errors or disabled tests.
-  - Packages have the required manifest fields and files.
-  - Markdown links resolve, and docs/dependencies.md explains every dependency.
-
-Prints one line per finding. The exit code is 0 if there are none, and 1 otherwise.`,
-  {},
-);
-
-const findings = inspectRepository(repositoryRoot);
-for (const finding of findings) console.error(formatFinding(finding));
-process.stdout.write(`${findings.length} findings\n`);
-process.exitCode = findings.length === 0 ? 0 : 1;
+const problems = [
+  ...listFiles(root, ".", isTypeScript).flatMap((path) =>
+    inspectWidth(path, keepComments(read(path))),
+  ),
+  ...listFiles(root, ".", isDocument).flatMap((path) => [
+    ...inspectLinks(root, path, read(path)),
+    ...inspectWidth(path, read(path)),
+  ]),
+  ...inspectPackages(root),
+  ...slowTests
+    .filter((path) => !existsSync(join(root, path.endsWith("/") ? path : `${path}.test.ts`)))
+    .map((path) => `tools/suite/slow-tests.ts: ${path} does not exist`),
+  ...inspectDependencies(read("pnpm-workspace.yaml"), read("docs/dependencies.md")),
+];
+for (const problem of problems) console.error(problem);
+console.log(`${problems.length} problems`);
+process.exitCode = problems.length === 0 ? 0 : 1;

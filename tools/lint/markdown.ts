@@ -7,7 +7,7 @@ export const maxLineColumns = 100;
 export function listProseLines(text: string): { content: string; line: number }[] {
   let fence: string | null = null;
   return text.split("\n").flatMap((content, index) => {
-    const mark = /^\s*(`{3,}|~{3,})/.exec(content)?.[1] ?? null;
+    const mark = /^[\s*]*(`{3,}|~{3,})/.exec(content)?.[1] ?? null;
     if (fence !== null) {
       if (mark?.startsWith(fence)) fence = null;
       return [];
@@ -15,11 +15,6 @@ export function listProseLines(text: string): { content: string; line: number }[
     fence = mark;
     return mark === null ? [{ content, line: index + 1 }] : [];
   });
-}
-
-/** Whether a line is a row of a table. */
-export function isTableRow(content: string): boolean {
-  return /^\s*\|/.test(content);
 }
 
 /**
@@ -35,7 +30,7 @@ export async function formatMarkdown(text: string): Promise<string> {
   });
   const lines = formatted.split("\n");
   for (const { content, line } of listProseLines(formatted)) {
-    if (!isTableRow(content)) continue;
+    if (!/^\s*\|/.test(content)) continue;
     lines[line - 1] = content
       .replace(/(\S) {2,}(?=\|)/g, "$1 ")
       .replace(/\| {2,}/g, "| ")

@@ -1,88 +1,94 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { scriptCommand, toolPath } from "../shared/run.js";
+import { repositoryRoot } from "../shared/root.js";
+import { toolPath } from "../shared/run.js";
+import { readJson } from "../shared/workspace.js";
+import type { Part } from "./run-part.js";
 
-/** A part of `pnpm test`. */
-export interface Part {
-  readonly name: string;
-  /** Returns the command line, given the file that the command writes its counts to. */
-  readonly command: (countsFile: string) => [command: string, args: readonly string[]];
-  /** False if the command writes no counts. It then counts as a single test. */
-  readonly counts: boolean;
-  readonly timeoutMs: number;
-  /** Set if the part cannot run on this machine. Says why, and how to enable it. */
-  readonly skipReason?: string;
-}
+/** The directory that holds the etcd and Porcupine test data. */
+export const conformanceDirectory = resolve(
+  repositoryRoot,
+  process.env.OCTOPII_CONFORMANCE_DIR || ".cache/conformance",
+);
 
-/** The number of clusters that `pnpm test` simulates. */
-const simulationSeeds = 500;
-const minuteMs = 60_000;
+/** The static checks of `pnpm test:full`. `pnpm test` runs the other `check:` scripts. */
+const slowChecks = ["check:imports", "check:unused", "check:api", "check:packages"];
 
-/** Returns the directory that holds the etcd and Porcupine test data. */
-export function getConformanceDirectory(root: string, env: NodeJS.ProcessEnv): string {
-  return resolve(root, env.OCTOPII_CONFORMANCE_DIR || ".cache/conformance");
-}
+/** The tests that run a second time, with the QUIC binary hidden. */
+const testsWithoutQuic = [
+  "transport-quic/",
+  "core/test/network/",
+  "real-transports",
+  "integration/dev",
+];
 
-/** Returns the parts in the order in which they run. */
-export function listParts(conformanceDirectory: string, nowMs: number): Part[] {
-  // Starting at the current time gives every run new seeds.
-  const seeds = ["--seeds", String(simulationSeeds), "--start", String(nowMs)];
+/** Returns the parts of `pnpm test`, in order. They write their counts to `directory`. */
+export function listFastParts(directory: string): Part[] {
+  const { scripts } = readJson<{ scripts: object }>(join(repositoryRoot, "package.json"));
+  const checks = Object.keys(scripts).filter(
+    (name) => name.startsWith("check:") && !slowChecks.includes(name),
+  );
   return [
-    {
-      name: "build",
-      command: () => scriptCommand("tools/build/main.ts"),
-      counts: false,
-      timeoutMs: 10 * minuteMs,
-    },
-    { name: "tests", command: vitestCommand, counts: true, timeoutMs: 35 * minuteMs },
-    createScriptPart("check", "tools/suite/check.ts", [], 10 * minuteMs),
-    createScriptPart("docs", "tools/docs/main.ts", [], 10 * minuteMs),
-    createConformancePart("etcd-raft", conformanceDirectory),
-    createConformancePart("porcupine", conformanceDirectory),
-    createScriptPart(
-      "sim",
-      "tools/launch/sim.ts",
-      ["--report", ".cache/sim-failures", ...seeds],
-      20 * minuteMs,
-    ),
+    createTurboPart(["build", ...checks]),
+    createVitestPart(directory, "tests", { OCTOPII_TEST_TIER: "fast" }),
+    ...["etcd-raft", "porcupine"].map((suite) => createConformancePart(directory, suite)),
+    createSimulationPart(directory, 50),
   ];
 }
 
-const reporter = join(import.meta.dirname, "tally-reporter.ts");
+/** Returns the parts of `pnpm test:full`, which does not repeat those of `pnpm test`. */
+export function listFullParts(directory: string): Part[] {
+  const withoutQuic = {
+    OCTOPII_TEST_TIER: "fast",
+    OCTOPII_REQUIRE_QUIC: "",
+    NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
+  };
+  return [
+    createTurboPart(["build", ...slowChecks]),
+    createVitestPart(directory, "tests", { OCTOPII_TEST_TIER: "slow" }),
+    createVitestPart(directory, "without-quic", withoutQuic, ...testsWithoutQuic),
+    createSimulationPart(directory, 500),
+    createScriptPart(directory, "docs", "docs:build"),
+    { name: "release", command: ["pnpm", "release:check"] },
+  ];
+}
 
 /** Returns the command line that runs Vitest and writes its counts to `countsFile`. */
-export function vitestCommand(countsFile: string): [command: string, args: readonly string[]] {
-  return [
-    toolPath("vitest"),
-    ["run", "--reporter=dot", `--reporter=${reporter}`, `--outputFile.tally=${countsFile}`],
-  ];
+export function createVitestCommand(countsFile: string, ...args: string[]): string[] {
+  const reporter = join(import.meta.dirname, "tally-reporter.ts");
+  const options = ["--reporter=dot", `--reporter=${reporter}`, `--outputFile.tally=${countsFile}`];
+  return [toolPath("vitest"), "run", ...options, ...args];
 }
 
-function createScriptPart(
+function createTurboPart(tasks: readonly string[]): Part {
+  const options = ["--concurrency=100%", "--continue", "--output-logs=new-only"];
+  return { name: "check", command: [toolPath("turbo"), "run", ...tasks, ...options] };
+}
+
+function createVitestPart(
+  directory: string,
   name: string,
-  path: string,
-  args: readonly string[],
-  timeoutMs: number,
+  env: NodeJS.ProcessEnv,
+  ...filters: string[]
 ): Part {
-  return {
-    name,
-    command: (countsFile) => scriptCommand(path, ...args, "--json", countsFile),
-    counts: true,
-    timeoutMs,
-  };
+  const countsFile = join(directory, name);
+  return { name, command: createVitestCommand(countsFile, ...filters), env, countsFile };
 }
 
-function createConformancePart(suite: string, conformanceDirectory: string): Part {
-  const directory = join(conformanceDirectory, suite);
-  const part = createScriptPart(
-    `conformance ${suite}`,
-    "tools/conformance/main.ts",
-    [suite, directory],
-    10 * minuteMs,
-  );
-  if (existsSync(directory)) return part;
-  return {
-    ...part,
-    skipReason: `${directory} does not exist. Run "pnpm conformance:fetch", or set OCTOPII_CONFORMANCE_DIR.`,
-  };
+function createScriptPart(directory: string, name: string, ...script: string[]): Part {
+  const countsFile = join(directory, name);
+  return { name, command: ["pnpm", ...script, "--json", countsFile], countsFile };
+}
+
+function createSimulationPart(directory: string, seeds: number): Part {
+  // Starting at the current time gives every run new seeds.
+  const range = ["--seeds", String(seeds), "--start", String(Date.now())];
+  return createScriptPart(directory, "sim", "sim", ...range, "--report", ".cache/sim-failures");
+}
+
+function createConformancePart(directory: string, suite: string): Part {
+  const data = join(conformanceDirectory, suite);
+  const part = createScriptPart(directory, suite, "conformance", suite, data);
+  const remedy = 'Run "pnpm conformance:fetch", or set OCTOPII_CONFORMANCE_DIR.';
+  return existsSync(data) ? part : { ...part, skipReason: `${data} does not exist. ${remedy}` };
 }

@@ -1,44 +1,35 @@
-import { existsSync, readFileSync } from "node:fs";
-import { describeFailure, type RunResult, run } from "../shared/run.js";
-import { type DetailedTally, parseTally } from "../shared/tally.js";
-import type { Part } from "./parts.js";
+import { existsSync } from "node:fs";
+import { describeFailure, run } from "../shared/run.js";
+import type { Tally } from "../shared/tally.js";
+import { readJson } from "../shared/workspace.js";
 
-/** A part's counts, corrected for how its process exited. */
-export interface Evaluation extends DetailedTally {
-  /** A failure of the part as a whole, such as a crash, or null. */
-  readonly problem: string | null;
-}
-
-/** The result of running a part. */
-export interface PartResult extends Evaluation {
+/** One command of `pnpm test` or `pnpm test:full`. */
+export interface Part {
   readonly name: string;
-  readonly elapsedMs: number;
+  readonly command: readonly string[];
+  readonly env?: NodeJS.ProcessEnv;
+  /** The file to which the command writes its {@link Counts}. Without one, it is a single test. */
+  readonly countsFile?: string;
+  /** Set if the part cannot run on this machine. Says why, and how to enable it. */
+  readonly skipReason?: string;
 }
 
-/** Runs a part and forwards its output to stderr. */
-export async function runPart(part: Part, countsFile: string): Promise<PartResult> {
-  const [command, args] = part.command(countsFile);
-  const result = await run(command, args, { output: "stderr", timeoutMs: part.timeoutMs });
-  const text = existsSync(countsFile) ? readFileSync(countsFile, "utf8") : null;
-  return { name: part.name, elapsedMs: result.elapsedMs, ...evaluatePart(part, result, text) };
+/** A tally with a description of each failure. */
+export interface Counts extends Tally {
+  readonly failures: readonly unknown[];
 }
 
-/** Counts one failure for a part that crashed, wrote no counts or ran no tests. */
-export function evaluatePart(part: Part, result: RunResult, counts: string | null): Evaluation {
+/** Runs a part. One that crashes, writes no counts or runs no tests has at least one failure. */
+export async function runPart({ name, command, env = {}, countsFile }: Part): Promise<Counts> {
+  const [program = "", ...args] = command;
+  const result = await run(program, args, { output: "stderr", timeoutMs: 30 * 60_000, env });
   const problem = describeFailure(result);
-  if (!part.counts)
-    return {
-      passed: problem === null ? 1 : 0,
-      failed: problem === null ? 0 : 1,
-      failures: [],
-      problem,
-    };
-  const tally = counts === null ? null : parseTally(counts);
-  if (tally === null)
-    return { passed: 0, failed: 1, failures: [], problem: problem ?? "wrote no counts" };
-  if (tally.failed > 0) return { ...tally, problem: null };
-  if (problem !== null) return { ...tally, failed: 1, problem };
-  return tally.passed === 0
-    ? { ...tally, failed: 1, problem: "ran no tests" }
-    : { ...tally, problem: null };
+  const counts: Counts = {
+    passed: countsFile === undefined && problem === null ? 1 : 0,
+    failed: 0,
+    failures: [],
+    ...(countsFile !== undefined && existsSync(countsFile) && readJson<object>(countsFile)),
+  };
+  if (counts.failed > 0 || (problem === null && counts.passed > 0)) return counts;
+  return { ...counts, failed: 1, failures: [`${name}: ${problem ?? "ran no tests"}`] };
 }

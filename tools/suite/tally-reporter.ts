@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import type { Reporter, SerializedError, TestModule, Vitest } from "vitest/node";
-import type { DetailedTally } from "../shared/tally.js";
+import type { Counts } from "./run-part.js";
 
 /**
  * A Vitest reporter that writes a tally. Vitest's JSON reporter omits errors thrown outside a test,
@@ -25,7 +25,7 @@ export default class TallyReporter implements Reporter {
 function countResults(
   modules: readonly TestModule[],
   unhandled: readonly SerializedError[],
-): DetailedTally {
+): Counts {
   let passed = 0;
   const failures: string[] = [];
   for (const module of modules) {

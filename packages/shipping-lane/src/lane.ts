@@ -357,6 +357,7 @@ class Lane implements ShippingLane {
       stream,
       inbox: this.#inbox,
       budget: this.#budget,
+      // oxlint-disable-next-line no-restricted-globals -- The platform never changes.
       isWindows: process.platform === "win32",
       guardCallback: (onProgress) => this.#guardCallback(onProgress),
       closing: this.#closing.signal,

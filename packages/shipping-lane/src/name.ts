@@ -80,12 +80,15 @@ export function encodeMetadata(
   return fields;
 }
 
+// oxlint-disable-next-line no-restricted-globals -- The platform never changes.
+const runsOnWindows: boolean = process.platform === "win32";
+
 /** Returns the last component of a path. */
-export function baseName(path: string, isWindows: boolean = process.platform === "win32"): string {
+export function baseName(path: string, isWindows: boolean = runsOnWindows): string {
   return (isWindows ? win32 : posix).basename(path);
 }
 
 /** Returns the parent directory of a path. */
-export function dirName(path: string, isWindows: boolean = process.platform === "win32"): string {
+export function dirName(path: string, isWindows: boolean = runsOnWindows): string {
   return (isWindows ? win32 : posix).dirname(path);
 }

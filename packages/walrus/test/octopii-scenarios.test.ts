@@ -274,7 +274,7 @@ const always: readonly Row[] = [
   [8, 1_200, 0.1],
 ];
 /**
- * `pnpm test:long` runs these in full. `pnpm test` runs one seed of each, with a tenth of the
+ * `pnpm test:long` runs these in full. Otherwise they run one seed of each, with a tenth of the
  * operations.
  */
 const long: readonly Row[] = [

@@ -32,7 +32,7 @@ it("sends datagrams that every QUIC path carries", () => {
   expect(quicTransportDefaults.udpPayloadBytes).toBe(1_200);
 });
 
-it("serves both protocols on one port, and rotates the certificate of both", async () => {
+it("serves QUIC and TCP on one port, and rotates the certificate of both", async () => {
   const server = createTransport({ credentials: first });
   const { address } = await listen(server);
   const getIds = async () => [
@@ -46,7 +46,7 @@ it("serves both protocols on one port, and rotates the certificate of both", asy
   expect(await getIds()).toEqual([2, 2]);
 });
 
-it("passes each option to the transports that have it", async () => {
+it("passes each option to QUIC, TCP or both", async () => {
   const own = { credentials: first, udpPayloadBytes: 1_400, maxFrameBytes: 2_048 };
   const dialer = track(createTransport({ ...own, serverName: "other.example" }));
   for (const transport of ["quic", "tcp"] as const) {
@@ -57,7 +57,7 @@ it("passes each option to the transports that have it", async () => {
     expect(() => createTransport({ ...own, [name]: 1 })).toThrow(name);
 });
 
-it("tries another free port if the first is taken for TCP", async () => {
+it("tries another free port if the first is taken for TCP but not for QUIC", async () => {
   const tcp = createTcpTransport({ credentials: first, identify });
   const inUse = new TransportError("OCTOPII_TRANSPORT_ADDRESS_IN_USE", "in use");
   vi.spyOn(tcp, "listen").mockRejectedValueOnce(inUse);
@@ -65,7 +65,7 @@ it("tries another free port if the first is taken for TCP", async () => {
   await Promise.all([dial("quic", address), dial("tcp", address)]);
 });
 
-it("fails to listen if the port is taken for either protocol", async () => {
+it("fails to listen if the port is taken for QUIC or for TCP", async () => {
   const tcp = await listen(createTransport({ transport: "tcp", credentials: first }));
   for (const address of [tcp.address, await occupyUdpPort()])
     await expect(listen(createTransport({ credentials: first }), address)).rejects.toMatchObject({

@@ -9,7 +9,7 @@ import { FaultyCluster, type NetworkSettings } from "../support/faulty-cluster.j
 beforeAll(() => prepareWalrus());
 
 /**
- * `pnpm test` runs one seed per sweep with `shortWrites` writes; `pnpm test:long` runs them all.
+ * By default a sweep has one seed with `shortWrites` writes; `pnpm test:long` runs them all.
  */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";
 const shortWrites = 30;

@@ -102,6 +102,7 @@ class EncodableChecker {
 
   #checkTagged(value: object, prototype: unknown, depth: number): void {
     this.#checkDepth(depth);
+    // oxlint-disable-next-line no-restricted-globals -- Encoding a Date does not read the clock.
     if (prototype === Date.prototype && types.isDate(value)) {
       // A date is sent as floating-point seconds. The comparison also fails for an invalid date.
       const ms = value.getTime();

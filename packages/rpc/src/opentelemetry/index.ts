@@ -6,6 +6,7 @@
 import {
   context,
   propagation,
+  // oxlint-disable-next-line id-match -- The name belongs to OpenTelemetry.
   ROOT_CONTEXT,
   SpanKind,
   SpanStatusCode,

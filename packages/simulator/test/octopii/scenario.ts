@@ -3,7 +3,7 @@ import { type ClusterPlan, type ClusterRunResult, runCluster } from "../../src/i
 
 /** Long mode uses as many seeds and operations as the simulation tests of Octopii in Rust. */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";
-/** `pnpm test` runs one seed of each scenario, with at most this many operations. */
+/** `pnpm test:full` runs one seed of each scenario, with at most this many operations. */
 const shortOperations = 80;
 
 /** A scenario ported from Octopii in Rust. */

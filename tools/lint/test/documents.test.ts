@@ -1,0 +1,33 @@
+import { expect, it } from "vitest";
+import { repositoryRoot } from "../../shared/root.js";
+import { inspectDependencies, inspectLinks, inspectWidth } from "../documents.js";
+import { formatMarkdown } from "../markdown.js";
+
+it.each([
+  ["[a](./gone.md)", "does not exist"],
+  ["[a]: ./gone.md", "does not exist"],
+  ['[a](../outside.md "title")', "points outside the repository"],
+  ["[a](CONTRIBUTING.md#nowhere)", "refers to a missing heading"],
+  ["[a](/etc/hosts)", "is an absolute path"],
+])("rejects the link %s", (text, problem) => {
+  expect(inspectLinks(repositoryRoot, "a.md", text)).toEqual([expect.stringContaining(problem)]);
+});
+
+it("accepts valid links and ignores links in code", () => {
+  const text = "# A `b()`\n# A b\n[a](#a-b-1) [b](docs) `[c](gone.md)`\n```\n[d](gone.md)\n```";
+  expect(inspectLinks(repositoryRoot, "a.md", text)).toEqual([]);
+});
+
+it("rejects wide prose, which formatMarkdown wraps without padding tables", async () => {
+  const table = `| a | b |\n| --- | --- |\n| ${"cell ".repeat(30)}| c |\n`;
+  const text = `${"word ".repeat(20)}x\n\n${table}`;
+  expect(inspectWidth("a.md", text)).toEqual(["a.md:1: wrap the text at 100 columns"]);
+  expect(await formatMarkdown(text)).toBe(text.replace(" x", "\nx"));
+});
+
+it("requires the catalog and the page of dependencies to match", () => {
+  expect(inspectDependencies("catalog: { a: 1 }", "| `b` | The reason for it. |")).toEqual([
+    "docs/dependencies.md: add a row for a",
+    "docs/dependencies.md: remove the row of b",
+  ]);
+});
