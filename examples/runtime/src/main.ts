@@ -49,7 +49,7 @@ const burst = await Promise.allSettled(
   Array.from({ length: 11 }, () => runtime.run(countPrimes, { from: 0, to: 1_000 })),
 );
 const rejected = burst.filter(
-  (call) => call.status === "rejected" && isRuntimeError(call.reason, "OCTOPII_RUNTIME_QUEUE_FULL"),
+  (call) => call.status === "rejected" && isRuntimeError(call.reason, "OCTOPII_RUNTIME_BUSY"),
 );
 console.log(`${burst.length - rejected.length} of ${burst.length} calls accepted`);
 

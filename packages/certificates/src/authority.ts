@@ -166,11 +166,11 @@ function checkAuthority(
   const info = readCertificate(authority.certificate);
   if (info.kind !== "authority") {
     const message = `The certificate of ${info.subject} is not an Octopii certificate authority. Use one from createAuthority().`;
-    throw new CertificatesError("OCTOPII_CERTIFICATES_NOT_AN_AUTHORITY", message);
+    throw new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message);
   }
   if (info.cluster !== cluster) {
     const message = `This authority signs for cluster '${info.cluster}', not '${cluster}'. Use the authority of '${cluster}'.`;
-    throw new CertificatesError("OCTOPII_CERTIFICATES_WRONG_CLUSTER", message, {
+    throw new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message, {
       details: { cluster: info.cluster },
     });
   }
@@ -197,7 +197,7 @@ function checkKey(authority: IssuedCertificate): void {
   }
   if (matches) return;
   throw new CertificatesError(
-    "OCTOPII_CERTIFICATES_KEY_MISMATCH",
+    "OCTOPII_CERTIFICATES_INVALID",
     "The authority's private key does not match its certificate. Pass the key that was created with it.",
   );
 }
@@ -206,7 +206,7 @@ function checkAuthorityValidity(info: CertificateInfo, now: number): void {
   if (now >= info.notBeforeMs && now <= info.notAfterMs) return;
   const problem = now > info.notAfterMs ? "has expired" : "is not valid yet";
   const message = `The authority of cluster '${info.cluster}' ${problem}. Check this machine's clock, or create a new authority.`;
-  throw new CertificatesError("OCTOPII_CERTIFICATES_AUTHORITY_EXPIRED", message, {
+  throw new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message, {
     details: { notBeforeMs: info.notBeforeMs, notAfterMs: info.notAfterMs },
   });
 }

@@ -4,17 +4,12 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/inte
 /**
  * The codes of {@link CertificatesError}:
  * - `OCTOPII_CERTIFICATES_UNREADABLE`: a certificate or key cannot be read or parsed.
- * - `OCTOPII_CERTIFICATES_KEY_MISMATCH`: a private key does not match its certificate.
- * - `OCTOPII_CERTIFICATES_NOT_AN_AUTHORITY`: the signing certificate is not an Octopii authority.
- * - `OCTOPII_CERTIFICATES_WRONG_CLUSTER`: the authority belongs to a different cluster.
- * - `OCTOPII_CERTIFICATES_AUTHORITY_EXPIRED`: the authority has expired or is not valid yet.
+ * - `OCTOPII_CERTIFICATES_INVALID`: a private key does not match its certificate, or the authority
+ *   is not an Octopii authority, belongs to another cluster or is outside its validity period.
  */
 export type CertificatesErrorCode =
   | "OCTOPII_CERTIFICATES_UNREADABLE"
-  | "OCTOPII_CERTIFICATES_KEY_MISMATCH"
-  | "OCTOPII_CERTIFICATES_NOT_AN_AUTHORITY"
-  | "OCTOPII_CERTIFICATES_WRONG_CLUSTER"
-  | "OCTOPII_CERTIFICATES_AUTHORITY_EXPIRED";
+  | "OCTOPII_CERTIFICATES_INVALID";
 
 /** A certificate could not be read or issued. Check for it with {@link isCertificatesError}. */
 export interface CertificatesError extends CodedError {
@@ -31,6 +26,5 @@ export const CertificatesError: CodedErrorClass<CertificatesError> = defineError
 /**
  * Tests for a {@link CertificatesError}, optionally with a given code. Works across package copies.
  */
-export const isCertificatesError: CodedErrorGuard<CertificatesError> = defineErrorGuard({
-  codePrefix: "OCTOPII_CERTIFICATES_",
-});
+export const isCertificatesError: CodedErrorGuard<CertificatesError> =
+  defineErrorGuard("CertificatesError");

@@ -127,7 +127,7 @@ describe("certificates", () => {
       { cluster: "reef", name: "a" },
       { clock: clockAt(now + 11 * dayMs) },
     );
-    await expect(late).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_AUTHORITY_EXPIRED" });
+    await expect(late).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_INVALID" });
   });
 
   it("rejects an authority that cannot sign the certificate", async () => {
@@ -137,19 +137,19 @@ describe("certificates", () => {
       name: "a",
     });
     await expect(wrongCluster).rejects.toMatchObject({
-      code: "OCTOPII_CERTIFICATES_WRONG_CLUSTER",
+      code: "OCTOPII_CERTIFICATES_INVALID",
     });
     const mixed = { certificate: authority.certificate, privateKey: other.privateKey };
     const mismatch = issueNodeCertificate(mixed, { cluster: "reef", nodeId: 1, name: "a" });
-    await expect(mismatch).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_KEY_MISMATCH" });
+    await expect(mismatch).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_INVALID" });
     const byNode = issueNodeCertificate(node, { cluster: "reef", nodeId: 1, name: "a" });
-    await expect(byNode).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_NOT_AN_AUTHORITY" });
+    await expect(byNode).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_INVALID" });
     const nonsense = await issueClientCertificate(
       { ...authority, privateKey: "x" },
       { cluster: "reef", name: "a" },
     ).catch((e: unknown) => e);
     expect(isCertificatesError(nonsense, "OCTOPII_CERTIFICATES_UNREADABLE")).toBe(true);
-    expect(isCertificatesError(nonsense, "OCTOPII_CERTIFICATES_KEY_MISMATCH")).toBe(false);
+    expect(isCertificatesError(nonsense, "OCTOPII_CERTIFICATES_INVALID")).toBe(false);
     expect(isCertificatesError(new Error("x"))).toBe(false);
   });
 

@@ -15,7 +15,10 @@ export interface CommandContext {
   exitCode: number;
 }
 
-/** Creates an `OCTOPII_CLI_USAGE` error whose message refers the user to `--help`. */
+/** Creates an `OCTOPII_CLI_INVALID_INPUT` error whose message refers the user to `--help`. */
 export function usageError(problem: string): CliError {
-  return new CliError("OCTOPII_CLI_USAGE", `${problem.replace(/\.$/, "")}; add --help for usage.`);
+  return new CliError(
+    "OCTOPII_CLI_INVALID_INPUT",
+    `${problem.replace(/\.$/, "")}; add --help for usage.`,
+  );
 }

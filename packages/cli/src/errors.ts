@@ -4,36 +4,15 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/inte
 /**
  * The codes of {@link CliError}, each prefixed with `OCTOPII_CLI_`:
  *
- * - `USAGE`: the command line is invalid.
- * - `CONFIGURATION_INVALID`: a configuration file is invalid. `details.problems` lists all
- *   problems.
- * - `DIRECTORY_UNUSABLE`: a directory is corrupt, in use or unwritable, or contains a different
- *   cluster.
- * - `ADDRESS_IN_USE`: another program is using a required port.
- * - `NODE_REJECTED`: a node did not start because it rejected its configuration or data directory.
- * - `NODE_FAILED`: a node's process exited unexpectedly.
- * - `NO_LEADER`: the cluster did not elect a leader in time.
- * - `NO_QUORUM`: the cluster did not respond in time.
- * - `NO_SUCH_KEY`: the key does not exist.
- * - `COMPARE_FAILED`: the condition of a write did not hold, so nothing was changed.
- * - `LOCK_LOST`: the lock may have been lost while its command was running.
- * - `UNREACHABLE`: the receiver of a file could not be reached.
- * - `INTERRUPTED`: a signal interrupted the command.
+ * - `INVALID_INPUT`: the command line, a configuration file, a directory or a port cannot be used.
+ * - `UNAVAILABLE`: the cluster or the receiver of a file did not respond in time.
+ * - `FAILED`: the command failed for another reason, such as a missing key, a lost lock or a
+ *   signal.
  */
 export type CliErrorCode =
-  | "OCTOPII_CLI_USAGE"
-  | "OCTOPII_CLI_CONFIGURATION_INVALID"
-  | "OCTOPII_CLI_DIRECTORY_UNUSABLE"
-  | "OCTOPII_CLI_ADDRESS_IN_USE"
-  | "OCTOPII_CLI_NODE_REJECTED"
-  | "OCTOPII_CLI_NODE_FAILED"
-  | "OCTOPII_CLI_NO_LEADER"
-  | "OCTOPII_CLI_NO_QUORUM"
-  | "OCTOPII_CLI_NO_SUCH_KEY"
-  | "OCTOPII_CLI_COMPARE_FAILED"
-  | "OCTOPII_CLI_LOCK_LOST"
-  | "OCTOPII_CLI_UNREACHABLE"
-  | "OCTOPII_CLI_INTERRUPTED";
+  | "OCTOPII_CLI_INVALID_INPUT"
+  | "OCTOPII_CLI_UNAVAILABLE"
+  | "OCTOPII_CLI_FAILED";
 
 /** An error thrown by this package. Test for it with {@link isCliError}. */
 export interface CliError extends CodedError {
@@ -45,9 +24,7 @@ export interface CliError extends CodedError {
 export const CliError: CodedErrorClass<CliError> = defineError("CliError", { details: {} });
 
 /** Tests for a {@link CliError}, optionally with a given code. Works across package copies. */
-export const isCliError: CodedErrorGuard<CliError> = defineErrorGuard({
-  codePrefix: "OCTOPII_CLI_",
-});
+export const isCliError: CodedErrorGuard<CliError> = defineErrorGuard("CliError");
 
 /** Returns the code of an error from any Octopii package, or null for other errors. */
 function getErrorCode(error: unknown): string | null {
@@ -61,14 +38,8 @@ function getErrorCode(error: unknown): string | null {
  * machine is fixed.
  */
 const runtimeCodes: ReadonlySet<string> = new Set([
-  "OCTOPII_CLI_NODE_FAILED",
-  "OCTOPII_CLI_NO_LEADER",
-  "OCTOPII_CLI_NO_QUORUM",
-  "OCTOPII_CLI_NO_SUCH_KEY",
-  "OCTOPII_CLI_COMPARE_FAILED",
-  "OCTOPII_CLI_LOCK_LOST",
-  "OCTOPII_CLI_UNREACHABLE",
-  "OCTOPII_CLI_INTERRUPTED",
+  "OCTOPII_CLI_FAILED",
+  "OCTOPII_CLI_UNAVAILABLE",
   "OCTOPII_COORDINATION_NOT_HELD",
   "OCTOPII_TIMEOUT",
   "OCTOPII_CORE_BACKUP_FAILED",
@@ -89,15 +60,13 @@ const runtimeCodes: ReadonlySet<string> = new Set([
   "OCTOPII_LANE_CANCELLED",
   "OCTOPII_LANE_CLOSED",
   "OCTOPII_LANE_CORRUPT",
-  "OCTOPII_LANE_DISCONNECTED",
+  "OCTOPII_LANE_INTERRUPTED",
   "OCTOPII_LANE_EXISTS",
   "OCTOPII_LANE_PROTOCOL",
   "OCTOPII_LANE_REJECTED",
   "OCTOPII_LANE_SOURCE_CHANGED",
   "OCTOPII_LANE_STORAGE_FAILED",
-  "OCTOPII_LANE_TIMEOUT",
   "OCTOPII_LANE_TOO_LARGE",
-  "OCTOPII_LANE_UNSUPPORTED",
   "OCTOPII_STORE_HANDLER_FAILED",
   "OCTOPII_STORE_REVISION_UNAVAILABLE",
   "OCTOPII_STORE_SCHEMA_MISMATCH",

@@ -24,6 +24,6 @@ export class Interruption {
 
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     if (this.signal.aborted) killProcess(signal);
-    this.#controller.abort(new CliError("OCTOPII_CLI_INTERRUPTED", this.#message));
+    this.#controller.abort(new CliError("OCTOPII_CLI_FAILED", this.#message));
   };
 }

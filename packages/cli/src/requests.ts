@@ -64,7 +64,7 @@ async function retry<Value>(
 
 /**
  * Runs a read-only request to chosen members, retrying until the timeout.
- * @throws `OCTOPII_CLI_NO_QUORUM` if the cluster did not respond in time.
+ * @throws `OCTOPII_CLI_UNAVAILABLE` if the cluster did not respond in time.
  */
 export function runRead<Value>(
   call: (timeoutMs: number) => Promise<Value>,
@@ -89,7 +89,7 @@ export async function runQuery<Value>(
 
 /**
  * Runs a request that changes state. Its client retries it while that is safe.
- * @throws `OCTOPII_CLI_NO_QUORUM` if the request timed out and was not applied.
+ * @throws `OCTOPII_CLI_UNAVAILABLE` if the request timed out and was not applied.
  * @throws An error with the outcome `unknown` if the request may have been applied.
  */
 export async function runChange<Value>(
@@ -150,5 +150,5 @@ function createNoQuorumError(
   timeoutMs: number,
 ): CliError {
   const message = `The cluster ${problem} within ${timeoutMs / 1_000} s${consequence}. Check that a majority of its nodes are up. Cause: ${getErrorMessage(cause)}`;
-  return new CliError("OCTOPII_CLI_NO_QUORUM", message, { cause });
+  return new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause });
 }

@@ -33,7 +33,7 @@ function collectProblems(read: () => unknown): readonly string[] {
     read();
   } catch (error) {
     const { code, details } = error as CliError;
-    expect(code).toBe("OCTOPII_CLI_CONFIGURATION_INVALID");
+    expect(code).toBe("OCTOPII_CLI_INVALID_INPUT");
     return details.problems as readonly string[];
   }
   return [];

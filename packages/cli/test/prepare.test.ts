@@ -96,7 +96,7 @@ describe("prepareCluster on an existing directory", () => {
     onTestFinished(() => void server.close());
     await once(server, "listening");
     await expect(prepareCluster(layout, { ...request, basePort })).rejects.toMatchObject({
-      code: "OCTOPII_CLI_ADDRESS_IN_USE",
+      code: "OCTOPII_CLI_INVALID_INPUT",
     });
   });
 
@@ -127,7 +127,7 @@ describe("prepareCluster on an existing directory", () => {
     const error: unknown = await prepareCluster(layout, { ...request, basePort: "auto" }).catch(
       (reason: unknown) => reason,
     );
-    expect(error).toMatchObject({ code: "OCTOPII_CLI_CONFIGURATION_INVALID" });
+    expect(error).toMatchObject({ code: "OCTOPII_CLI_INVALID_INPUT" });
     expect((error as Error).message).toMatch(expected);
     expect((error as Error).message).toContain(path);
     expect(hashDirectory(directory)).toBe(before);

@@ -60,8 +60,9 @@ const unknown = new StoreError("OCTOPII_TIMEOUT", "No response.", { outcome: "un
 describe("restart", () => {
   it("leaves reporting a failed start to the view", async () => {
     const failure = new CliError(
-      "OCTOPII_CLI_NODE_REJECTED",
+      "OCTOPII_CLI_INVALID_INPUT",
       "Node 2 failed to start: invalid configuration.",
+      { details: { node: 2 } },
     );
     const { shell, rows, view } = open(
       80,

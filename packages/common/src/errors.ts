@@ -27,19 +27,16 @@ export function defineError<Instance extends CodedError>(
 }
 
 /**
- * Creates a type guard that matches errors by name or by code prefix. Unlike `instanceof`, it also
- * matches errors from another copy of the package.
+ * Creates a type guard for the error class called `name`. Unlike `instanceof`, it also matches
+ * errors from another copy of the package.
  */
 export function defineErrorGuard<Instance extends CodedError>(
-  match: { readonly name: string } | { readonly codePrefix: string },
+  name: string,
 ): CodedErrorGuard<Instance> {
-  return (error, code): error is Instance => {
-    if (!(error instanceof Error)) return false;
-    const actual = getErrorCode(error);
-    if (code !== undefined && actual !== code) return false;
-    if ("name" in match) return error.name === match.name;
-    return typeof actual === "string" && actual.startsWith(match.codePrefix);
-  };
+  return (error, code): error is Instance =>
+    error instanceof Error &&
+    error.name === name &&
+    (code === undefined || getErrorCode(error) === code);
 }
 
 /** Returns the `code` property of a thrown value, such as `ENOENT`, or `undefined`. */

@@ -24,8 +24,8 @@ describe("defineError", () => {
 });
 
 describe("defineErrorGuard", () => {
-  it.each([{ name: "PlainError" }, { codePrefix: "A_" }])("matches any copy by %j", (match) => {
-    const guard = defineErrorGuard(match);
+  it("matches any copy by its name", () => {
+    const guard = defineErrorGuard("PlainError");
     const error = new (defineError("PlainError"))("A_B", "");
     expect([guard(error), guard(error, "A_B"), guard(error, "A_C")]).toEqual([true, true, false]);
     for (const other of [new FullError("B_B", ""), new Error(), { ...error }, null])

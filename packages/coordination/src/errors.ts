@@ -27,6 +27,5 @@ export const CoordinationError: CodedErrorClass<CoordinationError> = defineError
 );
 
 /** Tests for a {@link CoordinationError}, optionally with a given code. */
-export const isCoordinationError: CodedErrorGuard<CoordinationError> = defineErrorGuard({
-  name: "CoordinationError",
-});
+export const isCoordinationError: CodedErrorGuard<CoordinationError> =
+  defineErrorGuard("CoordinationError");

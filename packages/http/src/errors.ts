@@ -12,4 +12,4 @@ export const HttpError: CodedErrorClass<HttpError> = defineError("HttpError", {
 });
 
 /** Tests for an {@link HttpError}, optionally with a given code. */
-export const isHttpError: CodedErrorGuard<HttpError> = defineErrorGuard({ name: "HttpError" });
+export const isHttpError: CodedErrorGuard<HttpError> = defineErrorGuard("HttpError");

@@ -66,4 +66,4 @@ export const RaftError: CodedErrorClass<RaftError, [options: RaftErrorOptions]> 
 );
 
 /** Tests for a {@link RaftError}, optionally with a given code. Works across package copies. */
-export const isRaftError: CodedErrorGuard<RaftError> = defineErrorGuard({ name: "RaftError" });
+export const isRaftError: CodedErrorGuard<RaftError> = defineErrorGuard("RaftError");

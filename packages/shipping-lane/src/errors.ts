@@ -10,9 +10,8 @@ import type {
 /**
  * The code of a {@link LaneError}, after the prefix `OCTOPII_LANE_`:
  *
- * - `SOURCE_MISSING`: the file to send does not exist.
- * - `SOURCE_FAILED`: the source could not be read, or is not a regular file. On the sender, `cause`
- *   is the system error.
+ * - `SOURCE_FAILED`: the source is missing, unreadable or not a regular file. On the sender,
+ *   `cause` is the system error.
  * - `SOURCE_CHANGED`: the file was modified or replaced during the transfer. Nothing was published.
  * - `NAME_INVALID`: the name or metadata is invalid or too long, or the name could escape its
  *   directory.
@@ -21,19 +20,15 @@ import type {
  * - `EXISTS`: the destination file exists, is being received, or is not a regular file.
  * - `BUSY`: either side has too many concurrent transfers.
  * - `CORRUPT`: a checksum did not match. Nothing was published.
- * - `STORAGE_FAILED`: the receiver could not write, fsync or rename the file. On the receiver,
- *   `cause` is the system error.
- * - `SINK_FAILED`: the receiver's sink threw or closed early. On the receiver, `cause` is its
- *   error.
- * - `TIMEOUT`: the transfer made no progress for `noProgressTimeoutMs`.
+ * - `STORAGE_FAILED`: the receiver could not write, fsync or rename the file, or its sink failed.
+ *   On the receiver, `cause` is the underlying error.
+ * - `INTERRUPTED`: the stream or its connection was lost, or the transfer made no progress for
+ *   `noProgressTimeoutMs`. Send again to resume.
  * - `CANCELLED`: the peer cancelled the transfer. The side that cancels gets its signal's reason.
- * - `DISCONNECTED`: the stream or its connection was lost.
- * - `PROTOCOL`: the peer violated the protocol.
- * - `UNSUPPORTED`: the sender requires a feature or hash that the receiver does not support.
+ * - `PROTOCOL`: the peer violated the protocol, or requires an unsupported feature or hash.
  * - `CLOSED`: the shipping lane on either side was closed.
  */
 export type LaneErrorCode =
-  | "OCTOPII_LANE_SOURCE_MISSING"
   | "OCTOPII_LANE_SOURCE_FAILED"
   | "OCTOPII_LANE_SOURCE_CHANGED"
   | "OCTOPII_LANE_NAME_INVALID"
@@ -43,12 +38,9 @@ export type LaneErrorCode =
   | "OCTOPII_LANE_BUSY"
   | "OCTOPII_LANE_CORRUPT"
   | "OCTOPII_LANE_STORAGE_FAILED"
-  | "OCTOPII_LANE_SINK_FAILED"
-  | "OCTOPII_LANE_TIMEOUT"
+  | "OCTOPII_LANE_INTERRUPTED"
   | "OCTOPII_LANE_CANCELLED"
-  | "OCTOPII_LANE_DISCONNECTED"
   | "OCTOPII_LANE_PROTOCOL"
-  | "OCTOPII_LANE_UNSUPPORTED"
   | "OCTOPII_LANE_CLOSED";
 
 /** Constructor options of {@link LaneError}. `outcome` defaults to `failed`. */
@@ -73,4 +65,4 @@ export const LaneError: CodedErrorClass<LaneError> = defineError("LaneError", {
 });
 
 /** Tests for a {@link LaneError}, optionally with a given code. Works across package copies. */
-export const isLaneError: CodedErrorGuard<LaneError> = defineErrorGuard({ name: "LaneError" });
+export const isLaneError: CodedErrorGuard<LaneError> = defineErrorGuard("LaneError");

@@ -169,7 +169,7 @@ class Lane implements ShippingLane {
     checkArgument("serve()", "connection", connection, aConnection);
     connection.onStream = (stream) => {
       if (this.acceptStream(stream, connection)) return;
-      const code = toFailureNumber(new LaneError("OCTOPII_LANE_UNSUPPORTED", ""));
+      const code = toFailureNumber(new LaneError("OCTOPII_LANE_PROTOCOL", ""));
       stream.reset(code);
       stream.stop(code);
     };
@@ -401,7 +401,7 @@ function openStream(connection: LaneConnection, name: string): Stream {
     return connection.openStream(laneProtocol);
   } catch (error) {
     const message = `Failed to open a stream to ${connection.peer.name}: ${describeCause(error)}.`;
-    throw withDetails(new LaneError("OCTOPII_LANE_DISCONNECTED", message, { cause: error }), {
+    throw withDetails(new LaneError("OCTOPII_LANE_INTERRUPTED", message, { cause: error }), {
       peer: connection.peer.name,
       name,
       bytes: 0,

@@ -30,7 +30,7 @@ export interface ShippingLane {
   onOffer: OfferHandler | null;
   /**
    * Sends a file in constant memory. Resolves once the peer has verified and published it. After
-   * `DISCONNECTED`, `TIMEOUT`, `CLOSED` or a crash, call it again to resume: chunks that the peer
+   * `INTERRUPTED`, `CLOSED` or a crash, call it again to resume: chunks that the peer
    * has saved are not resent.
    * @throws {LaneError} with one of the codes in `LaneErrorCode`.
    * @throws the signal's reason if it aborts.
@@ -54,8 +54,8 @@ export interface ShippingLane {
    * receives. It cannot be resumed. Otherwise the same as {@link ShippingLane.sendFile}.
    * @param source - Any async iterable of bytes, such as a Node.js or web stream. Chunks are
    *   copied, so it may reuse its buffer. It is closed when the transfer ends.
-   * @throws {LaneError} `SOURCE_FAILED` if the source throws, and `TIMEOUT` if it yields nothing
-   *   for the `noProgressTimeoutMs` of either side.
+   * @throws {LaneError} `SOURCE_FAILED` if the source throws, and `INTERRUPTED` if it yields
+   *   nothing for the `noProgressTimeoutMs` of either side.
    */
   sendStream(
     connection: LaneConnection,

@@ -117,8 +117,8 @@ export interface IncomingOffer {
    * sent. A failed transfer leaves `path` unchanged, unless the error's `outcome` is `unknown`.
    * @param path - Its directory must exist. Do not build it from peer input other than
    *   `offer.name`, which is safe to join to a directory.
-   * @throws {LaneError} `EXISTS`, `TOO_LARGE`, `CORRUPT`, `STORAGE_FAILED`, `TIMEOUT`, `CANCELLED`,
-   *   `DISCONNECTED` and others.
+   * @throws {LaneError} `EXISTS`, `TOO_LARGE`, `CORRUPT`, `STORAGE_FAILED`, `INTERRUPTED`,
+   *   `CANCELLED` and others.
    * @throws the signal's reason if it aborts.
    */
   saveTo(path: string, options?: SaveOptions): Promise<TransferResult & { readonly path: string }>;
@@ -132,8 +132,8 @@ export interface IncomingOffer {
    * each chunk as it arrives, but is ended only after the whole content is verified. On failure it
    * is destroyed or aborted with the error instead. The sender is notified once the sink has
    * finished.
-   * @throws {LaneError} `SINK_FAILED` if the sink throws or closes early, `TIMEOUT` if it hangs,
-   *   and the errors of {@link IncomingOffer.saveTo}. If the sink fails after the end of the
+   * @throws {LaneError} `STORAGE_FAILED` if the sink throws or closes early, `INTERRUPTED` if it
+   *   hangs, and the errors of {@link IncomingOffer.saveTo}. If the sink fails after the end of the
    *   content, the outcome is `unknown`.
    */
   pipeTo(sink: Sink, options?: ReceiveOptions): Promise<TransferResult>;

@@ -140,7 +140,7 @@ describe("an interrupted stream", () => {
         else {
           // After the last write, the sender cannot know how much arrived.
           const outcome = wrote >= 11 ? "unknown" : "failed";
-          const code = "OCTOPII_LANE_DISCONNECTED";
+          const code = "OCTOPII_LANE_INTERRUPTED";
           expect([label, error]).toEqual([label, expect.objectContaining({ code, outcome })]);
           if (received !== null)
             expect([label, received]).toEqual([
@@ -360,7 +360,7 @@ describe("receiver crashes", () => {
     expect(await harness.wait(harness.receiver.cleanUp("/in"))).toBe(1);
     expect(await harness.names()).toEqual([]);
     expect(await harness.wait(sending)).toMatchObject({
-      code: expect.stringMatching(/DISCONNECTED|TIMEOUT/),
+      code: "OCTOPII_LANE_INTERRUPTED",
     });
   });
 });

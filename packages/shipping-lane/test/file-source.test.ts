@@ -39,7 +39,7 @@ describe.each(
     const { harness, lane, connection, release } = await setUp(index);
     const hung = captureError(lane.sendFile(connection, "/out/hung"));
     await harness.wait(lane.sendFile(connection, "/out/fine"));
-    expect(await hung).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT", outcome: "failed" });
+    expect(await hung).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED", outcome: "failed" });
     release();
     await harness.world.runFor(100);
     expect([await harness.published(), harness.a.disk.openFiles]).toEqual([["fine"], 0]);

@@ -142,7 +142,7 @@ describe("frame encoding", () => {
 describe("error numbers", () => {
   it("match docs/reference/lane-format.md and default to REJECTED", () => {
     expect(
-      Array.from({ length: 16 }, (_, at) => toFailureCode(at + 1).replace("OCTOPII_LANE_", "")),
+      Array.from({ length: 13 }, (_, at) => toFailureCode(at + 1).replace("OCTOPII_LANE_", "")),
     ).toEqual([
       ...[
         "REJECTED",
@@ -151,19 +151,10 @@ describe("error numbers", () => {
         "BUSY",
         "CORRUPT",
         "STORAGE_FAILED",
-        "TIMEOUT",
+        "INTERRUPTED",
         "CANCELLED",
       ],
-      ...[
-        "SOURCE_CHANGED",
-        "SOURCE_FAILED",
-        "PROTOCOL",
-        "UNSUPPORTED",
-        "NAME_INVALID",
-        "CLOSED",
-        "DISCONNECTED",
-        "SOURCE_MISSING",
-      ],
+      ...["SOURCE_CHANGED", "SOURCE_FAILED", "PROTOCOL", "CLOSED", "NAME_INVALID"],
     ]);
     expect(toFailureCode(999)).toBe("OCTOPII_LANE_REJECTED");
     expect(toFailureNumber("a caller's abort reason")).toBe(8);

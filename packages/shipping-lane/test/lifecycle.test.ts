@@ -191,11 +191,11 @@ describe("the no-progress timeout", () => {
     const error = await captureError(
       harness.wait(harness.sender.sendBytes(await harness.connect(), content(10), { name: "x" })),
     );
-    expect(error).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT", outcome: "failed" });
+    expect(error).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED", outcome: "failed" });
     expect(harness.world.now() - start).toBeGreaterThanOrEqual(1_000);
     expect(harness.world.now() - start).toBeLessThan(1_200);
     await harness.world.runFor(1_000);
-    expect(aborted).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
+    expect(aborted).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
     expect(harness.receiver.stats().receiving).toBe(0);
   });
 
@@ -221,9 +221,9 @@ describe("the no-progress timeout", () => {
     const error = await captureError(
       harness.wait(harness.sender.sendBytes(connection, content(MiB), { name: "x" })),
     );
-    expect(error).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
+    expect(error).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
     await harness.world.runFor(10_000);
-    expect(received).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
+    expect(received).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
     expect(await harness.published()).toEqual([]);
 
     harness.receiver.onOffer = async (offer) => {
@@ -242,7 +242,7 @@ describe("the no-progress timeout", () => {
     );
     await harness.world.runFor(3);
     harness.world.network.partition(["a"], ["b"]);
-    expect(await harness.wait(sending)).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
+    expect(await harness.wait(sending)).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
     await harness.world.runFor(3_000);
     expect(await harness.published()).toEqual([]);
     expect(harness.receiver.stats().receiving).toBe(0);

@@ -60,7 +60,7 @@ describe("memory use", () => {
     await pair.idle();
     expect(written).toBeLessThan(MiB);
     pair.time.advance(resolveShippingLaneOptions().noProgressTimeoutMs);
-    expect(await pair.settle(stuck)).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
+    expect(await pair.settle(stuck)).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
   });
 });
 

@@ -105,7 +105,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
       expect(
         await captureError(lane.sendBytes(connection, randomView(1, 1), { name: "late" })),
       ).toMatchObject({
-        code: "OCTOPII_LANE_DISCONNECTED",
+        code: "OCTOPII_LANE_INTERRUPTED",
       });
     }
     expect(received.size).toBe(10);
@@ -133,7 +133,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
       if (error === null) results += 1;
       else
         expect(error).toMatchObject({
-          code: "OCTOPII_LANE_DISCONNECTED",
+          code: "OCTOPII_LANE_INTERRUPTED",
           details: { name: `d${i}` },
         });
       connection.close(0, "next");
@@ -156,7 +156,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     ).not.toBeNull();
     expect(performance.now() - startedAt).toBeLessThan(8_000);
     expect(await captureError(lane.sendFile(connection, join(directory, "none")))).toMatchObject({
-      code: "OCTOPII_LANE_SOURCE_MISSING",
+      code: "OCTOPII_LANE_SOURCE_FAILED",
     });
     await writeFile(join(directory, "empty"), "");
     await lane.sendFile(connection, join(directory, "empty"), { name: "empty too" });

@@ -90,7 +90,7 @@ describe.each(Object.entries(sinks))("a %s as sink", (_kind, createSink) => {
 
   it.each([
     ["throws", () => Promise.reject(boom), "SOURCE_FAILED"],
-    ["hangs", never, "TIMEOUT"],
+    ["hangs", never, "INTERRUPTED"],
   ])("gets an error instead of the end if the source %s", async (_what, last, code) => {
     const { events, hooks } = record();
     const error = laneError(code);
@@ -107,10 +107,10 @@ describe.each(Object.entries(sinks))("a %s as sink", (_kind, createSink) => {
   });
 
   it.each([
-    ["throws on a chunk", { write: () => Promise.reject(boom) }, "SINK_FAILED"],
-    ["hangs on a chunk", { write: never }, "TIMEOUT"],
-    ["throws at the end", { end: () => Promise.reject(boom) }, "SINK_FAILED"],
-    ["hangs at the end", { end: never }, "TIMEOUT"],
+    ["throws on a chunk", { write: () => Promise.reject(boom) }, "STORAGE_FAILED"],
+    ["hangs on a chunk", { write: never }, "INTERRUPTED"],
+    ["throws at the end", { end: () => Promise.reject(boom) }, "STORAGE_FAILED"],
+    ["hangs at the end", { end: never }, "INTERRUPTED"],
   ])("fails both sides if it %s", async (_what, fault, code) => {
     const error = laneError(code, "end" in fault ? "unknown" : "failed");
     const sides = await pipe(generate(), createSink({ ...record().hooks, ...fault }));
@@ -181,7 +181,7 @@ describe("a stream as source", () => {
   });
 
   it("fails if a sink function returns early", async () => {
-    const error = { code: "OCTOPII_LANE_SINK_FAILED" };
+    const error = { code: "OCTOPII_LANE_STORAGE_FAILED" };
     expect(await pipe(generate(), async () => undefined)).toMatchObject([error, error]);
   });
 
@@ -191,7 +191,7 @@ describe("a stream as source", () => {
     await harness.wait(harness.sender.sendStream(connection, generate(), { name: "x" }));
     expect(fingerprint(harness.disk.readDurable("/in/x"))).toBe(fingerprint(bytes));
     const hung = harness.sender.sendStream(connection, generate(never), { name: "y" });
-    expect(await captureError(harness.wait(hung))).toMatchObject(laneError("TIMEOUT"));
+    expect(await captureError(harness.wait(hung))).toMatchObject(laneError("INTERRUPTED"));
     await harness.world.runFor(1_000);
     expect(await harness.names()).toEqual(["x"]);
   });

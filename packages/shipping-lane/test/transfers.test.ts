@@ -146,7 +146,7 @@ describe("a transfer", () => {
     expect(
       await captureError(harness.wait(harness.sender.sendFile(connection, "/out/none"))),
     ).toMatchObject({
-      code: "OCTOPII_LANE_SOURCE_MISSING",
+      code: "OCTOPII_LANE_SOURCE_FAILED",
       outcome: "failed",
     });
     await harness.put("/out/bad", content(1_000_000));

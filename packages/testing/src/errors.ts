@@ -4,15 +4,14 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
 /** The error codes of the simulation. */
 export type TestingErrorCode =
   /** Options are invalid. The message lists all problems. */
-  | "OCTOPII_TESTING_INVALID_OPTIONS"
+  | "OCTOPII_INVALID_ARGUMENT"
   /** A callback threw during a run. `cause` is its error, and the message includes the seed. */
   | "OCTOPII_TESTING_EVENT_THREW"
-  /** A run exceeded its event limit or its virtual time limit before reaching its goal. */
-  | "OCTOPII_TESTING_LIMIT"
-  /** Too many events ran at one virtual instant: a callback reschedules itself with no delay. */
-  | "OCTOPII_TESTING_LIVELOCK"
-  /** No events remain, and the run has not reached its goal. */
-  | "OCTOPII_TESTING_IDLE"
+  /**
+   * A run did not reach its goal: no events remain, it exceeded its event limit or virtual time
+   * limit, or a callback keeps rescheduling itself with no delay.
+   */
+  | "OCTOPII_TESTING_STALLED"
   /** The call is invalid in the current state, for example a second concurrent run. */
   | "OCTOPII_TESTING_STATE";
 
@@ -27,14 +26,12 @@ export interface TestingError extends CodedError {
 export const TestingError: CodedErrorClass<TestingError> = defineError("TestingError");
 
 /** Tests for a {@link TestingError}, optionally with a given code. Works across package copies. */
-export const isTestingError: CodedErrorGuard<TestingError> = defineErrorGuard({
-  codePrefix: "OCTOPII_TESTING_",
-});
+export const isTestingError: CodedErrorGuard<TestingError> = defineErrorGuard("TestingError");
 
 /** Creates the error that this package throws for invalid options. */
 export function createOptionsError(
   message: string,
   details: Readonly<Record<string, unknown>>,
 ): TestingError {
-  return new TestingError("OCTOPII_TESTING_INVALID_OPTIONS", message, { details });
+  return new TestingError("OCTOPII_INVALID_ARGUMENT", message, { details });
 }

@@ -31,7 +31,7 @@ export type WalrusErrorCode =
   | "OCTOPII_WALRUS_IO_FAILED"
   /** An earlier write or fsync failed. The log rejects all calls until it is reopened. */
   | "OCTOPII_WALRUS_POISONED"
-  /** The log is closed or closing. */
+  /** The log is closed or closing, or the cursor was dropped. */
   | "OCTOPII_WALRUS_CLOSED"
   /** The call would exceed `maxQueuedBytes`. Retry after some appends have resolved. */
   | "OCTOPII_WALRUS_BUSY"
@@ -41,22 +41,12 @@ export type WalrusErrorCode =
    * it.
    */
   | "OCTOPII_WALRUS_FULL"
-  /** A payload, batch, topic name or cursor name exceeds its limit. */
-  | "OCTOPII_WALRUS_TOO_LARGE"
-  /** The log already has `maxTopics` topics. */
-  | "OCTOPII_WALRUS_TOO_MANY_TOPICS"
-  /** The log already has `maxCursors` cursors. */
-  | "OCTOPII_WALRUS_TOO_MANY_CURSORS"
-  /** The cursor was dropped. A new cursor of the same name starts at the topic's first entry. */
-  | "OCTOPII_WALRUS_CURSOR_DROPPED"
-  /**
-   * A back truncation is below the topic's first index, or the topic has run out of safe integers.
-   */
-  | "OCTOPII_WALRUS_OUT_OF_RANGE"
+  /** A payload, batch or name is too large, or there are too many topics, cursors or indexes. */
+  | "OCTOPII_WALRUS_LIMIT_EXCEEDED"
   /** The entry was removed by front truncation. `details.first` is the lowest remaining index. */
   | "OCTOPII_WALRUS_TRUNCATED"
-  /** The options are invalid. The message lists all problems. */
-  | "OCTOPII_WALRUS_INVALID_OPTIONS";
+  /** The options are invalid, or a back truncation is below the topic's first index. */
+  | "OCTOPII_INVALID_ARGUMENT";
 
 /** Constructor options of {@link WalrusError}. */
 export type WalrusErrorExtras = CodedErrorOptions;
@@ -72,9 +62,7 @@ export interface WalrusError extends CodedError {
 export const WalrusError: CodedErrorClass<WalrusError> = defineError("WalrusError");
 
 /** Tests for a {@link WalrusError}, optionally with a given code. Works across package copies. */
-export const isWalrusError: CodedErrorGuard<WalrusError> = defineErrorGuard({
-  codePrefix: "OCTOPII_WALRUS_",
-});
+export const isWalrusError: CodedErrorGuard<WalrusError> = defineErrorGuard("WalrusError");
 
 const restore =
   "Nothing was changed. Restore the directory from a backup, or rebuild the log from another copy of its data.";

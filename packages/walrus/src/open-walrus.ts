@@ -38,7 +38,7 @@ const deadCorruptionWarning =
  * of the last acknowledged commit looks the same and is also truncated. With a `sync` policy other
  * than `always`, this covers everything in the last fsync. Any other corruption is reported as an
  * error and leaves every file unchanged, including a stale lock file.
- * @throws {WalrusError} `OCTOPII_WALRUS_INVALID_OPTIONS`, `OCTOPII_WALRUS_LOCKED`,
+ * @throws {WalrusError} `OCTOPII_INVALID_ARGUMENT`, `OCTOPII_WALRUS_LOCKED`,
  *   `OCTOPII_WALRUS_WRONG_LOG`, `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`,
  *   `OCTOPII_WALRUS_IO_FAILED`
  */

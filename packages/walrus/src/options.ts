@@ -83,8 +83,8 @@ export interface WalrusOptions {
    * - `wait`: appends wait for space in order, so writers keep pace with truncation or consumers.
    * - `evict`: the entries of the oldest segments are dropped from all topics, as by front
    *   truncation. The log may exceed the limit by a segment plus what is written meanwhile. If
-   *   over half of the log is dead, that is reclaimed first, unless appends push the log more than a
-   *   segment over the limit.
+   *   over half of the log is dead, that is reclaimed first, unless appends push the log more than
+   *   a segment over the limit.
    */
   readonly whenFull?: "reject" | "wait" | "evict" | undefined;
   /**
@@ -159,7 +159,7 @@ export const walrusDefaults: Omit<WalrusConfig, "directory"> = getDefaults(table
 
 /**
  * Applies the defaults and validates the options, as `openWalrus` does.
- * @throws {WalrusError} `OCTOPII_WALRUS_INVALID_OPTIONS`, listing every invalid option.
+ * @throws {WalrusError} `OCTOPII_INVALID_ARGUMENT`, listing every invalid option.
  */
 export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
   const validator = new OptionValidator();
@@ -180,5 +180,5 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
 }
 
 function createOptionsError(message: string, details: Record<string, unknown>): WalrusError {
-  return new WalrusError("OCTOPII_WALRUS_INVALID_OPTIONS", message, { details });
+  return new WalrusError("OCTOPII_INVALID_ARGUMENT", message, { details });
 }

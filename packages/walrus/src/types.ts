@@ -98,7 +98,7 @@ export interface CursorOptions {
 /**
  * A named consumer position in a topic, stored in the log. Truncation clamps it to the topic's
  * bounds. Calls on one cursor run one at a time. Once the cursor is dropped they reject with
- * `OCTOPII_WALRUS_CURSOR_DROPPED`, including a `consume()` that has not yet stored its position.
+ * `OCTOPII_WALRUS_CLOSED`, including a `consume()` that has not yet stored its position.
  */
 export interface Cursor {
   readonly topic: string;
@@ -208,8 +208,8 @@ export interface Walrus {
    * Appends one entry and resolves with its index. The first append creates the topic.
    * @param topic - 1 to 255 bytes of UTF-8.
    * @param payload - may be empty. Do not modify or transfer it until the promise settles.
-   * @throws {WalrusError} `OCTOPII_WALRUS_BUSY`, `_FULL`, `_TOO_LARGE`, `_TOO_MANY_TOPICS`,
-   *   `_OUT_OF_RANGE`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
+   * @throws {WalrusError} `OCTOPII_WALRUS_BUSY`, `_FULL`, `_LIMIT_EXCEEDED`, `_IO_FAILED`,
+   *   `_POISONED`, `_CLOSED`
    */
   append(topic: string, payload: Uint8Array, options?: AppendOptions): Promise<number>;
   /**
@@ -227,7 +227,7 @@ export interface Walrus {
   /**
    * Drops the entries at `index` and above, so that the next append gets `index`. Does nothing if
    * there are none.
-   * @throws {WalrusError} `OCTOPII_WALRUS_OUT_OF_RANGE` if `index` is below the topic's first;
+   * @throws {WalrusError} `OCTOPII_INVALID_ARGUMENT` if `index` is below the topic's first;
    *   otherwise as {@link Walrus.append}
    */
   truncateBack(topic: string, index: number, options?: AppendOptions): Promise<void>;
@@ -282,9 +282,9 @@ export interface Walrus {
   topics(): string[];
   /**
    * Opens a cursor at its stored position, or at the topic's first entry. Repeated calls return the
-   * same object, and throw `OCTOPII_WALRUS_INVALID_OPTIONS` if `options` differ from the first
+   * same object, and throw `OCTOPII_INVALID_ARGUMENT` if `options` differ from the first
    * call. A new cursor is not persistent until its position is first stored.
-   * @throws {WalrusError} `OCTOPII_WALRUS_TOO_MANY_CURSORS`, `_TOO_LARGE`, `_POISONED`, `_CLOSED`
+   * @throws {WalrusError} `OCTOPII_WALRUS_LIMIT_EXCEEDED`, `_POISONED`, `_CLOSED`
    */
   cursor(topic: string, name: string, options?: CursorOptions): Cursor;
   /** Returns the stored cursor positions of a topic, by name. */

@@ -170,7 +170,7 @@ describe("cursor limits", () => {
     await log.append("a", new Uint8Array(1));
     for (const name of ["1", "2", "3"]) await log.cursor("a", name).checkpoint();
     expect(() => log.cursor("a", "4")).toThrow(
-      expect.objectContaining({ code: "OCTOPII_WALRUS_TOO_MANY_CURSORS", outcome: "failed" }),
+      expect.objectContaining({ code: "OCTOPII_WALRUS_LIMIT_EXCEEDED", outcome: "failed" }),
     );
     expect(log.cursor("a", "2").position).toBe(1);
     await log.close();
@@ -212,7 +212,7 @@ describe("a dropped cursor", () => {
     checkpoint: (cursor: Cursor) => cursor.checkpoint(),
     seek: (cursor: Cursor) => cursor.seek(2),
   };
-  const dropped = { code: "OCTOPII_WALRUS_CURSOR_DROPPED", outcome: "failed" };
+  const dropped = { code: "OCTOPII_WALRUS_CLOSED", outcome: "failed" };
 
   test.each(["consume", "checkpoint", "seek"] as const)(
     "is not recreated by a pending %s",

@@ -9,7 +9,7 @@ test.each<[unknown, unknown, string]>([
   [{ directory: "data/x" }, "never", "dependencies must be an object, not a string"],
 ])("rejects openWalrus(%j, %j)", async (options, dependencies, problem) => {
   await expect(openWalrus(options as never, dependencies as never)).rejects.toMatchObject({
-    code: "OCTOPII_WALRUS_INVALID_OPTIONS",
+    code: "OCTOPII_INVALID_ARGUMENT",
     message: expect.stringContaining(problem),
   });
 });

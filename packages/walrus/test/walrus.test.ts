@@ -166,7 +166,7 @@ test("keeps lower entries on truncateBack and reuses the truncated index", async
   expect(log.bounds("a")).toEqual({ first: 1, next: 4 });
   expect(log.topics()).toEqual(["a"]);
   await log.truncateFront("a", 3);
-  const below = { code: "OCTOPII_WALRUS_OUT_OF_RANGE", outcome: "failed", details: { first: 3 } };
+  const below = { code: "OCTOPII_INVALID_ARGUMENT", outcome: "failed", details: { first: 3 } };
   await expect(log.truncateBack("a", 2)).rejects.toMatchObject(below);
   await log.truncateBack("a", 3);
   expect(log.bounds("a")).toEqual({ first: 3, next: 3 });
@@ -232,7 +232,7 @@ test("changes nothing if any operation of a batch is invalid", async () => {
   await expect(
     log.appendBatch([good, { topic: "a", append: [payload("x", 101)] }]),
   ).rejects.toMatchObject({
-    code: "OCTOPII_WALRUS_TOO_LARGE",
+    code: "OCTOPII_WALRUS_LIMIT_EXCEEDED",
     outcome: "failed",
   });
   const wrong = [{ topic: "a", append: new Uint8Array(3) }] as unknown as BatchOperation[];
@@ -275,16 +275,18 @@ test("rejects appends while the queue is full and accepts them once it drains", 
     expect(reason).toMatchObject({ code: "OCTOPII_WALRUS_BUSY", outcome: "failed" });
   expect(await log.append("a", payload("x", 1000))).toBe(4);
   const batch = [{ topic: "a", append: Array.from({ length: 5 }, () => payload("x", 1000)) }];
-  await expect(log.appendBatch(batch)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TOO_LARGE" });
+  await expect(log.appendBatch(batch)).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_LIMIT_EXCEEDED",
+  });
 });
 
 test("enforces the limits on names, payloads and topics", async () => {
   const log = await open({ maxTopics: 2, maxRecordBytes: 10 });
   await expect(log.append("a", payload("", 11))).rejects.toMatchObject({
-    code: "OCTOPII_WALRUS_TOO_LARGE",
+    code: "OCTOPII_WALRUS_LIMIT_EXCEEDED",
   });
   await expect(log.append("ä".repeat(128), payload(""))).rejects.toMatchObject({
-    code: "OCTOPII_WALRUS_TOO_LARGE",
+    code: "OCTOPII_WALRUS_LIMIT_EXCEEDED",
   });
   for (const name of ["", "\ud800"])
     await expect(log.append(name, payload(""))).rejects.toThrow(TypeError);
@@ -293,7 +295,7 @@ test("enforces the limits on names, payloads and topics", async () => {
   expect(log.topics()).toEqual([]);
   await log.append("ä".repeat(127), payload(""));
   await log.append("b", payload(""));
-  const tooMany = { code: "OCTOPII_WALRUS_TOO_MANY_TOPICS", outcome: "failed" };
+  const tooMany = { code: "OCTOPII_WALRUS_LIMIT_EXCEEDED", outcome: "failed" };
   await expect(log.append("c", payload(""))).rejects.toMatchObject(tooMany);
   await expect(log.appendBatch([{ topic: "c", truncateFront: 5 }])).rejects.toMatchObject(tooMany);
 });
@@ -305,7 +307,7 @@ test("stops at the largest safe index and keeps it across a restart", async () =
   await log.truncateFront("a", last);
   expect(await log.append("a", payload("last"))).toBe(last);
   await expect(log.append("a", payload("x"))).rejects.toMatchObject({
-    code: "OCTOPII_WALRUS_OUT_OF_RANGE",
+    code: "OCTOPII_WALRUS_LIMIT_EXCEEDED",
     outcome: "failed",
   });
   await expect(log.truncateFront("a", Number.MAX_SAFE_INTEGER + 1)).rejects.toThrow(RangeError);
@@ -393,12 +395,15 @@ test("rejects invalid options and lists all problems", async () => {
     maxTopics: 0,
   };
   const error: unknown = await openWalrus(wrong).catch((reason: unknown) => reason);
-  expect(isWalrusError(error, "OCTOPII_WALRUS_INVALID_OPTIONS")).toBe(true);
+  expect(isWalrusError(error, "OCTOPII_INVALID_ARGUMENT")).toBe(true);
   for (const name of Object.keys(wrong)) expect(String(error)).toContain(name);
 });
 
 test("recognises errors in isWalrusError by shape instead of class", () => {
-  const foreign = Object.assign(new Error("x"), { code: "OCTOPII_WALRUS_BUSY" });
+  const foreign = Object.assign(new Error("x"), {
+    name: "WalrusError",
+    code: "OCTOPII_WALRUS_BUSY",
+  });
   expect(isWalrusError(foreign)).toBe(true);
   expect(isWalrusError(foreign, "OCTOPII_WALRUS_BUSY")).toBe(true);
   expect(isWalrusError(foreign, "OCTOPII_WALRUS_CLOSED")).toBe(false);

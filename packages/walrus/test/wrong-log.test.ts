@@ -108,7 +108,7 @@ test.each(["", "abc", otherLogId.toUpperCase(), `${otherLogId}0`, 7 as unknown a
   async (expectedLogId) => {
     const opening = openWalrus({ directory: `${root}/log`, expectedLogId });
     await expect(opening).rejects.toMatchObject({
-      code: "OCTOPII_WALRUS_INVALID_OPTIONS",
+      code: "OCTOPII_INVALID_ARGUMENT",
       message: expect.stringContaining("expectedLogId"),
     });
     expect(await readdir(root)).toEqual([]);
@@ -149,7 +149,7 @@ test("rejects a misspelt option instead of creating a new log", async () => {
   const fileSystem = new CrashDisk();
   const options = { directory: "/log", expectedLogID: "0".repeat(32) };
   await expect(openWalrus(options, { fileSystem })).rejects.toMatchObject({
-    code: "OCTOPII_WALRUS_INVALID_OPTIONS",
+    code: "OCTOPII_INVALID_ARGUMENT",
     details: { problems: ["expectedLogID is not an option"] },
   });
   expect(fileSystem.files().size).toBe(0);

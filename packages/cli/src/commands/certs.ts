@@ -163,7 +163,7 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
   const { cluster, name, nodeId, role } = old;
   if (cluster === null || name === null) {
     throw new CliError(
-      "OCTOPII_CLI_CONFIGURATION_INVALID",
+      "OCTOPII_CLI_INVALID_INPUT",
       `${paths.certificate} is not a node or client certificate.`,
     );
   }
@@ -198,7 +198,7 @@ function assertTrusted({ certificate }: IssuedCertificate, authorities: string):
   const { fingerprint } = readCertificate(certificate);
   if (readAll(authorities).some((trusted) => trusted.fingerprint === fingerprint)) return;
   const message = `The authority is not listed in ${authorities}, so nothing was changed. Pass another --authority, or first add this one to that file on every node.`;
-  throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message);
+  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
 }
 
 function printPaths(
@@ -240,7 +240,7 @@ function readAll(path: string): CertificateInfo[] {
   const blocks = readText(path).match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs);
   if (blocks !== null) return blocks.map((block) => readCertificate(block));
   throw new CliError(
-    "OCTOPII_CLI_CONFIGURATION_INVALID",
+    "OCTOPII_CLI_INVALID_INPUT",
     `${path} contains no PEM certificate. Pass the .pem file that was issued.`,
   );
 }
@@ -249,7 +249,7 @@ function readText(path: string): string {
   const text = readIfExists(path);
   if (text === null)
     throw new CliError(
-      "OCTOPII_CLI_CONFIGURATION_INVALID",
+      "OCTOPII_CLI_INVALID_INPUT",
       `${path} does not exist. Pass the path of a certificate.`,
     );
   return text;
@@ -267,7 +267,7 @@ function readAuthority(options: IssueOptions): IssuedCertificate {
   for (const path of Object.values(paths)) {
     if (existsSync(path)) continue;
     const message = `No certificate authority in ${dirname(path)}: ${path} is missing. Run "octopii certs init", or pass --authority.`;
-    throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message);
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
   return {
     certificate: readFileSync(paths.certificate, "utf8"),
@@ -283,7 +283,7 @@ function rejectExisting(paths: readonly string[]): void {
   const existing = paths.find((path) => existsSync(path));
   if (existing === undefined) return;
   throw new CliError(
-    "OCTOPII_CLI_DIRECTORY_UNUSABLE",
+    "OCTOPII_CLI_INVALID_INPUT",
     `${existing} already exists and will not be overwritten. Remove it, or choose another directory.`,
   );
 }
@@ -296,7 +296,7 @@ function writeNew(paths: KeyPairPaths, issued: IssuedCertificate): void {
     const { code = "" } = error as NodeJS.ErrnoException;
     if (!["EEXIST", "ENOTDIR"].includes(code)) throw error;
     const message = `${dirname(paths.certificate)} is not a directory. Pass the path of a directory.`;
-    throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message, { cause: error });
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
   }
 }
 

@@ -143,7 +143,7 @@ async function put(
   }).catch((cause: unknown) => {
     if (!isStoreRejection(cause)) throw cause;
     const message = `The TTL of ${ttl} s passed before the cluster stored the key, so nothing was changed. Retry, or use a longer --ttl.`;
-    throw new CliError("OCTOPII_CLI_NO_QUORUM", message, { cause });
+    throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause });
   });
   if (revision === null) {
     // A script that polls with a long TTL would otherwise pile up leases.
@@ -227,16 +227,16 @@ async function write<Result>(
 
 function createCompareError(key: string): CliError {
   const message = `Key ${JSON.stringify(key)} does not meet the condition, so nothing was changed. "octopii kv get --json" shows its value and revision.`;
-  return new CliError("OCTOPII_CLI_COMPARE_FAILED", message);
+  return new CliError("OCTOPII_CLI_FAILED", message);
 }
 
 function createNoSuchKeyError(key: string): CliError {
-  return new CliError("OCTOPII_CLI_NO_SUCH_KEY", `Key ${JSON.stringify(key)} not found.`);
+  return new CliError("OCTOPII_CLI_FAILED", `Key ${JSON.stringify(key)} not found.`);
 }
 
 /**
  * Reads a value from a file or stdin, and stops as soon as it exceeds the size limit.
- * @throws `OCTOPII_CLI_USAGE` if the input is unreadable or too large.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` if the input is unreadable or too large.
  */
 async function readInput(file: string, { stdin }: Io): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
@@ -249,11 +249,11 @@ async function readInput(file: string, { stdin }: Io): Promise<Uint8Array> {
     }
   } catch (error) {
     const message = `${describeFileError(error, file)}. Pass a readable file to --file.`;
-    throw new CliError("OCTOPII_CLI_USAGE", message, { cause: error });
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
   }
   if (size <= defaultMaxEntryBytes) return Buffer.concat(chunks);
   throw new CliError(
-    "OCTOPII_CLI_USAGE",
+    "OCTOPII_CLI_INVALID_INPUT",
     `The value exceeds the limit of ${defaultMaxEntryBytes} bytes. Split it across several keys.`,
   );
 }

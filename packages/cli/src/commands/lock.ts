@@ -79,7 +79,7 @@ async function runLocked(
   } catch (cause) {
     if (isCoordinationError(cause, "OCTOPII_COORDINATION_NOT_HELD")) {
       const message = `The lock may have been lost before the command finished. Check its work. Cause: ${cause.message}`;
-      throw new CliError("OCTOPII_CLI_LOCK_LOST", message, { cause });
+      throw new CliError("OCTOPII_CLI_FAILED", message, { cause });
     }
     if (!(cause as NodeJS.ErrnoException).syscall?.startsWith("spawn")) throw cause;
     io.stderr.write(`octopii: Cannot run ${JSON.stringify(words[0])}: ${getErrorMessage(cause)}\n`);

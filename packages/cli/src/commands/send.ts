@@ -135,7 +135,7 @@ function isPerFileError(code: string, fileCount: number): boolean {
 
 /**
  * Checks that a file can be sent, so that the command fails before any transfer starts.
- * @throws `OCTOPII_CLI_USAGE` if it is not a readable regular file.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` if it is not a readable regular file.
  */
 function assertRegularFile(path: string): void {
   let stats: Stats;
@@ -144,7 +144,7 @@ function assertRegularFile(path: string): void {
     stats = statSync(path);
   } catch (error) {
     throw new CliError(
-      "OCTOPII_CLI_USAGE",
+      "OCTOPII_CLI_INVALID_INPUT",
       `${describeFileError(error, path)}. Nothing was sent.`,
       {
         cause: error,
@@ -155,7 +155,7 @@ function assertRegularFile(path: string): void {
   const what = stats.isDirectory()
     ? "a directory. Pass the files in it instead"
     : "not a regular file. Send a copy of it instead";
-  throw new CliError("OCTOPII_CLI_USAGE", `${path} is ${what}.`);
+  throw new CliError("OCTOPII_CLI_INVALID_INPUT", `${path} is ${what}.`);
 }
 
 /** Converts a result to the `--json` output of `octopii send` and `octopii receive`. */

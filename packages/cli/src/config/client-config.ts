@@ -68,7 +68,7 @@ const idleTimeoutMs = 5_000;
  * Reads a client configuration: `cluster`, `addresses`, the directory `certificates` or the paths
  * `certificate`, `privateKey` and `authorities`, and optionally `transport`, `transportOptions` and
  * `connectTimeoutMs`.
- * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
+ * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
 export function readClientConfig(path: string): ClientConfig {
   const known = [

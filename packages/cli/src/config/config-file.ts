@@ -19,7 +19,7 @@ export class ConfigFile {
   /**
    * @param path - Undefined if there is no file, and all fields come from `defaults`.
    * @param known - The allowed fields. Null if the caller reports unknown fields.
-   * @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file is unreadable or not a JSON object.
+   * @throws `OCTOPII_CLI_INVALID_INPUT` if the file is unreadable or not a JSON object.
    */
   constructor(
     path: string | undefined,
@@ -65,7 +65,7 @@ export class ConfigFile {
   }
 
   /**
-   * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all recorded problems, if there are any.
+   * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all recorded problems, if there are any.
    */
   check(): void {
     if (this.problems.length > 0) throw createConfigError(this.path, this.problems);
@@ -82,7 +82,7 @@ export function createConfigError(
   remedy?: string,
 ): CliError {
   const message = `Invalid configuration ${path}: ${problems.map(oneLine).join("; ")}.${remedy === undefined ? "" : ` ${remedy}.`}`;
-  return new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message, {
+  return new CliError("OCTOPII_CLI_INVALID_INPUT", message, {
     details: { path, problems },
   });
 }
@@ -111,7 +111,7 @@ export interface Remedies {
 
 /**
  * Reads a file that contains one JSON object.
- * @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file is unreadable or contains anything else.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` if the file is unreadable or contains anything else.
  */
 export function readObject(
   path: string,
@@ -122,7 +122,7 @@ export function readObject(
     text = readSmallFile(path);
   } catch (error) {
     const message = `Cannot read the configuration: ${describeFileError(error, path)}. ${unreadable}.`;
-    throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message, { cause: error });
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
   }
   let value: unknown;
   try {

@@ -23,7 +23,7 @@ export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths
 /**
  * Reads the configuration of `octopii node` from a file, and what that omits from the environment.
  * Changes nothing on disk.
- * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
+ * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
 export function readNodeConfig(path: string | undefined): NodeOptions {
   const file = openNodeConfig(path);

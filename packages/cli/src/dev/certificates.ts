@@ -46,7 +46,7 @@ async function prepareAuthority(
   const found = readPair(layout.authority);
   if (found !== null && isUsable(found, ["valid", "expiring"])) return found;
   const message = `The certificate authority in ${layout.directory}/authority is missing, corrupt or expired. Restore it, or remove ${layout.directory} to start over.`;
-  throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
+  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
 }
 
 async function renew(

@@ -92,7 +92,7 @@ export interface DevCluster {
   leader(): number | null;
   /**
    * Resolves with the leader's ID.
-   * @throws `OCTOPII_CLI_NO_LEADER` if no leader is elected in time.
+   * @throws `OCTOPII_CLI_UNAVAILABLE` if no leader is elected in time.
    */
   waitForLeader(options: {
     readonly timeoutMs: number;
@@ -104,7 +104,7 @@ export interface DevCluster {
   stop(id: number): Promise<void>;
   /**
    * Starts a node that is not running.
-   * @throws `OCTOPII_CLI_NODE_REJECTED` or `OCTOPII_CLI_NODE_FAILED` if it exits during startup.
+   * @throws `OCTOPII_CLI_INVALID_INPUT` or `OCTOPII_CLI_FAILED` if it exits during startup.
    */
   start(id: number): Promise<void>;
   /** Sends SIGKILL to all running nodes, without waiting for them to exit. */
@@ -121,8 +121,7 @@ const pollMs = 50;
 /**
  * Starts a cluster on this machine. Resolves when all nodes have started, which is usually before a
  * leader is elected. If it fails, no node is left running.
- * @throws `OCTOPII_CLI_DIRECTORY_UNUSABLE`, `OCTOPII_CLI_ADDRESS_IN_USE`,
- *   `OCTOPII_CLI_NODE_REJECTED` or `OCTOPII_CLI_NODE_FAILED`.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` or `OCTOPII_CLI_FAILED`.
  */
 export async function openDevCluster(options: DevClusterOptions): Promise<DevCluster> {
   checkOptions("openDevCluster()", options, optionRules);
@@ -179,7 +178,7 @@ async function lockDirectory(directory: string): Promise<FileLock> {
     const message = isLocked
       ? `A cluster is already running from ${directory}. Stop it first, or choose another --directory.`
       : `Cannot use the directory ${directory}: ${oneLine((error as Error).message)}. Choose another --directory.`;
-    throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message, { cause: error });
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
   }
 }
 
@@ -257,7 +256,7 @@ class ProcessCluster implements DevCluster {
       if (leader !== null) return leader;
       if (performance.now() >= deadline) {
         const message = `No leader was elected within ${timeoutMs} ms; see the logs in ${this.directory}/node-*/log.txt.`;
-        throw new CliError("OCTOPII_CLI_NO_LEADER", message);
+        throw new CliError("OCTOPII_CLI_UNAVAILABLE", message);
       }
       await new Promise((next) => setTimeout(next, pollMs));
     }

@@ -14,7 +14,7 @@ export class EditableConfig {
   readonly #found: Fields | null;
 
   /**
-   * @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file exists but cannot be parsed. It is not
+   * @throws `OCTOPII_CLI_INVALID_INPUT` if the file exists but cannot be parsed. It is not
    *   overwritten, because it may contain the user's edits.
    */
   constructor(path: string) {

@@ -15,7 +15,7 @@ const formatVersion = 1;
 
 /**
  * @returns Null if the manifest does not exist.
- * @throws `OCTOPII_CLI_DIRECTORY_UNUSABLE` if it is corrupt or has an unsupported format.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` if it is corrupt or has an unsupported format.
  */
 export function readManifest(path: string): Manifest | null {
   const text = readIfExists(path);
@@ -23,13 +23,13 @@ export function readManifest(path: string): Manifest | null {
   const manifest = parse(text);
   if (manifest === null) {
     throw new CliError(
-      "OCTOPII_CLI_DIRECTORY_UNUSABLE",
+      "OCTOPII_CLI_INVALID_INPUT",
       `${path} is corrupt. Remove its directory to start over, or choose another directory.`,
     );
   }
   if (manifest.format !== formatVersion) {
     const message = `${path} has format ${String(manifest.format)}, but this release supports format ${formatVersion}. Use the release that wrote it, or choose another directory.`;
-    throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
   return manifest;
 }

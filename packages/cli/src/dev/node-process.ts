@@ -87,7 +87,7 @@ export class NodeProcess {
 
   /**
    * Starts the process. Resolves when the node has started.
-   * @throws `OCTOPII_CLI_NODE_REJECTED` or `OCTOPII_CLI_NODE_FAILED`, with the node's last log
+   * @throws `OCTOPII_CLI_INVALID_INPUT` or `OCTOPII_CLI_FAILED`, with the node's last log
    *   line, if it exits first.
    */
   async start(): Promise<void> {
@@ -177,8 +177,7 @@ export class NodeProcess {
       this.lastLogLine?.replace(/^octopii: /, "") ??
       `its process exited (${this.exitCause}). See ${this.paths.log}.`;
     const details = { node: this.id, log: this.paths.log };
-    const kind =
-      this.#state === "rejected" ? "OCTOPII_CLI_NODE_REJECTED" : "OCTOPII_CLI_NODE_FAILED";
+    const kind = this.#state === "rejected" ? "OCTOPII_CLI_INVALID_INPUT" : "OCTOPII_CLI_FAILED";
     return new CliError(kind, `Node ${this.id} failed to start: ${reason}`, { details });
   }
 }

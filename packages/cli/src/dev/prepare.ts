@@ -73,11 +73,11 @@ function checkSameCluster(
   const { cluster, nodes } = found;
   if (cluster !== request.cluster) {
     const message = `${directory} contains the cluster "${cluster}", not "${request.cluster}". Choose another directory.`;
-    throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
   if (request.nodes !== undefined && request.nodes !== nodes.length) {
     const message = `${directory} contains a ${nodes.length}-node cluster, and its size cannot be changed. Omit --nodes, choose another --directory, or remove the directory to start over.`;
-    throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
 }
 
@@ -95,7 +95,7 @@ async function choosePorts(
   for (const [i, port] of ports.entries()) {
     if (await isFree(port)) continue;
     const message = `The address of node ${i + 1}, 127.0.0.1:${port}, is in use. Stop the program that uses it, or pass --base-port auto.`;
-    throw new CliError("OCTOPII_CLI_ADDRESS_IN_USE", message, { details: { port } });
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { details: { port } });
   }
   return ports;
 }

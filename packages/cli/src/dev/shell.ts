@@ -214,11 +214,7 @@ export class Shell {
     } catch (error) {
       // The status change reporter already prints why the node did not start. A second message
       // would look like a second failure.
-      if (
-        !isCliError(error, "OCTOPII_CLI_NODE_REJECTED") &&
-        !isCliError(error, "OCTOPII_CLI_NODE_FAILED")
-      )
-        throw error;
+      if (!isCliError(error) || error.details.node !== id) throw error;
     }
   }
 

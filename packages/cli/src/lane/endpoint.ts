@@ -12,7 +12,7 @@ import { CliError } from "../errors.js";
  * fields.
  * @param mustListen - Requires a node certificate, because peers reject a client certificate on a
  *   listener.
- * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
+ * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
 export function openTransport(
   path: string,
@@ -51,7 +51,7 @@ export function openTransport(
 
 /**
  * Connects to a receiver.
- * @throws `OCTOPII_CLI_UNREACHABLE`, or the transport's error for a rejected identity or an invalid
+ * @throws `OCTOPII_CLI_UNAVAILABLE`, or the transport's error for a rejected identity or an invalid
  *   address.
  */
 export async function connectTo(
@@ -65,11 +65,11 @@ export async function connectTo(
     signal.throwIfAborted();
     if (!isUnreachable(error)) throw error;
     const message = `Cannot connect to ${address}. Check that a node or "octopii receive" is listening there with the same transport. Cause: ${getErrorMessage(error)}`;
-    throw new CliError("OCTOPII_CLI_UNREACHABLE", message, { cause: error });
+    throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause: error });
   }
 }
 
-/** @throws `OCTOPII_CLI_ADDRESS_IN_USE`, or the transport's error for an invalid address. */
+/** @throws `OCTOPII_CLI_INVALID_INPUT`, or the transport's error for an invalid address. */
 export async function listenAt(
   transport: Transport,
   address: string,
@@ -80,7 +80,7 @@ export async function listenAt(
   } catch (error) {
     if (!hasTransportCode(error, "OCTOPII_TRANSPORT_ADDRESS_IN_USE")) throw error;
     const message = `The address ${address} is in use. Stop the program that uses it, or choose another address.`;
-    throw new CliError("OCTOPII_CLI_ADDRESS_IN_USE", message, { cause: error });
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
   }
 }
 

@@ -35,7 +35,7 @@ export interface InboxOptions {
 
 /**
  * Returns a handler that saves every offered file in `directory`, which is created if missing.
- * @throws `OCTOPII_CLI_DIRECTORY_UNUSABLE` if the directory cannot be created or accessed.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` if the directory cannot be created or accessed.
  */
 export async function openInbox(
   directory: string,
@@ -47,7 +47,7 @@ export async function openInbox(
     await access(directory);
   } catch (error) {
     const message = `Cannot receive files into ${directory}: ${describeFileError(error, directory)}. Pass the path of a directory.`;
-    throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message, { cause: error });
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
   }
   return async (offer) => {
     const { name } = offer;

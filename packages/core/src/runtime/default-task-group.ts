@@ -192,7 +192,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     const { maxTasks } = this.#host.config;
     if (this.#host.taskCount() < maxTasks) return;
     const message = `Cannot start task "${name}": ${maxTasks} tasks are already running. Raise maxTasks, or find out why they do not finish.`;
-    throw new RuntimeError("OCTOPII_RUNTIME_TASKS_FULL", message);
+    throw new RuntimeError("OCTOPII_RUNTIME_BUSY", message);
   }
 
   async #close(deadlineMs: number): Promise<CloseSummary> {

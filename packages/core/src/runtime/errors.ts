@@ -9,26 +9,19 @@ import type {
 
 /**
  * The codes of {@link RuntimeError}:
- * - `OPTIONS_INVALID`: an option is invalid. The message lists every problem.
+ * - `INVALID_CONFIGURATION`: an option is invalid, or `run()` has no workers or no piscina.
  * - `CLOSED`: the runtime or group is closing or closed. `outcome` is `unknown` for work that may
- *   have started.
- * - `TASK_CANCELLED`: the task was cancelled and has stopped. `cause` is the reason.
- * - `TASK_ABANDONED`: the task did not stop before the close deadline and may still be running.
- * - `TASKS_FULL`: `maxTasks` tasks are already running.
- * - `QUEUE_FULL`: `maxQueuedRuns` calls are already waiting for a worker. Submit fewer calls, or
- *   add workers.
- * - `WORKERS_MISSING`: the runtime has no workers, or piscina is not installed.
+ *   have started, and for a task that did not stop before the close deadline and may still run.
+ * - `TASK_CANCELLED`: the task was canceled and has stopped. `cause` is the reason.
+ * - `BUSY`: `maxTasks` tasks are running, or `maxQueuedRuns` calls are waiting for a worker.
  * - `WORKER_LOST`: the thread exited before returning a result, because the function called
  *   `process.exit` or ran out of memory.
  */
 export type RuntimeErrorCode =
-  | "OCTOPII_RUNTIME_OPTIONS_INVALID"
+  | "OCTOPII_RUNTIME_INVALID_CONFIGURATION"
   | "OCTOPII_RUNTIME_CLOSED"
   | "OCTOPII_RUNTIME_TASK_CANCELLED"
-  | "OCTOPII_RUNTIME_TASK_ABANDONED"
-  | "OCTOPII_RUNTIME_TASKS_FULL"
-  | "OCTOPII_RUNTIME_QUEUE_FULL"
-  | "OCTOPII_RUNTIME_WORKERS_MISSING"
+  | "OCTOPII_RUNTIME_BUSY"
   | "OCTOPII_RUNTIME_WORKER_LOST";
 
 /** Constructor options of {@link RuntimeError}. `outcome` defaults to `failed`. */
@@ -46,6 +39,4 @@ export const RuntimeError: CodedErrorClass<RuntimeError> = defineError("RuntimeE
 });
 
 /** Tests for a {@link RuntimeError}, optionally with a given code. Works across package copies. */
-export const isRuntimeError: CodedErrorGuard<RuntimeError> = defineErrorGuard({
-  name: "RuntimeError",
-});
+export const isRuntimeError: CodedErrorGuard<RuntimeError> = defineErrorGuard("RuntimeError");

@@ -36,13 +36,14 @@ const table: OptionTable<RuntimeConfig> = {
 
 /**
  * Applies the defaults and validates the options.
- * @throws {RuntimeError} `OPTIONS_INVALID`, listing every invalid option.
+ * @throws {RuntimeError} `INVALID_CONFIGURATION`, listing every invalid option.
  */
 export function resolveRuntimeOptions(options: RuntimeOptions = {}): RuntimeConfig {
   return resolveOptions(
     "runtime",
     table,
     options,
-    (message, details) => new RuntimeError("OCTOPII_RUNTIME_OPTIONS_INVALID", message, { details }),
+    (message, details) =>
+      new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message, { details }),
   );
 }

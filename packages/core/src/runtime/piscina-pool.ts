@@ -22,7 +22,7 @@ type CallOutcome = { readonly value: unknown } | { readonly thrown: Thrown };
 /**
  * Creates a worker pool backed by piscina. It is an optional peer dependency, loaded only when
  * `run` is first called.
- * @throws {RuntimeError} `WORKERS_MISSING` if piscina is not installed.
+ * @throws {RuntimeError} `INVALID_CONFIGURATION` if piscina is not installed.
  */
 export async function createPiscinaPool(
   workers: number,
@@ -30,7 +30,7 @@ export async function createPiscinaPool(
 ): Promise<WorkerPool> {
   const { Piscina } = await import("piscina").catch((cause: unknown) => {
     const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Run "pnpm add piscina".`;
-    throw new RuntimeError("OCTOPII_RUNTIME_WORKERS_MISSING", message, { cause });
+    throw new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message, { cause });
   });
   // `WorkerRuns` does the queueing. In piscina's queue, a call behind an aborted one would stall
   // until the next call.

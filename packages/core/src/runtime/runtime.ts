@@ -86,7 +86,7 @@ export interface Runtime extends TaskGroup {
 
 /**
  * Creates a runtime. It starts no threads and holds no resources until it is given work.
- * @throws {RuntimeError} `OPTIONS_INVALID`, listing every invalid option.
+ * @throws {RuntimeError} `INVALID_CONFIGURATION`, listing every invalid option.
  */
 export function createRuntime(
   options: RuntimeOptions = {},

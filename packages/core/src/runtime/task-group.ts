@@ -39,7 +39,7 @@ export interface TaskGroup {
   readonly scheduler: Scheduler;
   /**
    * Starts a task. The function runs synchronously up to its first `await`.
-   * @throws {RuntimeError} `CLOSED` or `TASKS_FULL`; the function was not called.
+   * @throws {RuntimeError} `CLOSED` or `BUSY`; the function was not called.
    */
   spawn<Value>(
     run: (context: TaskContext) => Value | PromiseLike<Value>,
@@ -49,7 +49,7 @@ export interface TaskGroup {
    * Calls a function on a worker thread. Input and result are copied, unless listed for transfer.
    * @throws a copy of the function's error, with `name`, `code`, `cause` and cloneable fields, but
    *   without a custom class.
-   * @throws {RuntimeError} `CLOSED`, `QUEUE_FULL`, `WORKERS_MISSING` or `WORKER_LOST`; or the
+   * @throws {RuntimeError} `CLOSED`, `BUSY`, `INVALID_CONFIGURATION` or `WORKER_LOST`; or the
    *   reason of `signal`.
    */
   run<Input, Output>(

@@ -50,7 +50,7 @@ export interface Task<Value> {
    * Resolves with the function's result. Any number of callers may join. Aborting `signal` stops
    * the wait, not the task.
    * @throws the function's error.
-   * @throws {RuntimeError} `TASK_CANCELLED` or `TASK_ABANDONED`.
+   * @throws {RuntimeError} `TASK_CANCELLED` or `CLOSED`.
    */
   join(options?: { readonly signal?: AbortSignal }): Promise<Value>;
   /**
@@ -153,9 +153,7 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
   abandon(): void {
     const message = `Task "${this.name}" did not stop before the close deadline and may still be running. Make it observe its signal.`;
     this.#end("abandoned");
-    this.#reject(
-      new RuntimeError("OCTOPII_RUNTIME_TASK_ABANDONED", message, { outcome: "unknown" }),
-    );
+    this.#reject(new RuntimeError("OCTOPII_RUNTIME_CLOSED", message, { outcome: "unknown" }));
   }
 
   #succeeded(value: Value): void {

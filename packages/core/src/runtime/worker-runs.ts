@@ -92,11 +92,11 @@ export class WorkerRuns {
   #admit(task: WorkerTask<unknown, unknown>): void {
     if (this.#workers === 0) {
       const message = "The runtime has no worker threads. Set the workers option above 0.";
-      throw new RuntimeError("OCTOPII_RUNTIME_WORKERS_MISSING", message);
+      throw new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message);
     }
     if (this.#pending < this.#workers + this.#maxQueued) return;
     const message = `Cannot run "${task.name}": ${this.#maxQueued} calls are already waiting for a worker. Submit fewer calls, or add workers.`;
-    throw new RuntimeError("OCTOPII_RUNTIME_QUEUE_FULL", message);
+    throw new RuntimeError("OCTOPII_RUNTIME_BUSY", message);
   }
 
   #open(): Promise<WorkerPool> {

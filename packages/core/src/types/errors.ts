@@ -97,7 +97,7 @@ export const CoreError: CodedErrorClass<CoreError> = defineError("CoreError", {
 });
 
 /** Tests for a {@link CoreError}, optionally with a given code. Works across package copies. */
-export const isCoreError: CodedErrorGuard<CoreError> = defineErrorGuard({ name: "CoreError" });
+export const isCoreError: CodedErrorGuard<CoreError> = defineErrorGuard("CoreError");
 
 /** Creates one `CONFIGURATION_INVALID` error that lists all `problems`. */
 export function configurationError(problems: readonly string[], cause?: unknown): CoreError {

@@ -207,7 +207,7 @@ describe("Runtime.close()", () => {
     await advanceTime(500);
     expect(await closed).toEqual({ abandoned: ["deaf"] });
     expect(await getOutcome(deaf.join())).toMatchObject({
-      code: "OCTOPII_RUNTIME_TASK_ABANDONED",
+      code: "OCTOPII_RUNTIME_CLOSED",
       outcome: "unknown",
     });
     expect(deaf.status).toBe("abandoned");
@@ -290,7 +290,7 @@ describe("runtime limits and validation", () => {
     const { runtime } = createHarness({ maxTasks: 2 });
     const group = runtime.group("other");
     const [task] = [runtime.spawn(untilAborted), group.spawn(never)];
-    const full = expect.objectContaining({ code: "OCTOPII_RUNTIME_TASKS_FULL", outcome: "failed" });
+    const full = expect.objectContaining({ code: "OCTOPII_RUNTIME_BUSY", outcome: "failed" });
     expect(() => runtime.spawn(never)).toThrow(full);
     expect(() => group.spawn(never)).toThrow(full);
     task.cancel();
@@ -306,7 +306,7 @@ describe("runtime limits and validation", () => {
     try {
       createRuntime(wrong);
     } catch (error) {
-      expect(isRuntimeError(error, "OCTOPII_RUNTIME_OPTIONS_INVALID")).toBe(true);
+      expect(isRuntimeError(error, "OCTOPII_RUNTIME_INVALID_CONFIGURATION")).toBe(true);
     }
   });
 

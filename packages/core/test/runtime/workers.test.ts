@@ -150,7 +150,7 @@ describe("Runtime.run()", () => {
     const cells = sharedCells();
     const calls = Array.from({ length: 3 }, () => runtime.run(waitFor, cells));
     expect(await getOutcome(runtime.run(waitFor, cells))).toMatchObject({
-      code: "OCTOPII_RUNTIME_QUEUE_FULL",
+      code: "OCTOPII_RUNTIME_BUSY",
       outcome: "failed",
     });
     expect(runtime.stats().runs).toBe(3);
@@ -209,9 +209,9 @@ describe("worker pool setup", () => {
     await runtime.close();
   });
 
-  it("fails with WORKERS_MISSING if workers is 0", async () => {
+  it("fails with INVALID_CONFIGURATION if workers is 0", async () => {
     expect(await getOutcome(open({ workers: 0 }).run(hash, new Uint8Array(1)))).toMatchObject({
-      code: "OCTOPII_RUNTIME_WORKERS_MISSING",
+      code: "OCTOPII_RUNTIME_INVALID_CONFIGURATION",
     });
   });
 

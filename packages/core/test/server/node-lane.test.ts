@@ -268,7 +268,7 @@ describe("a node's shipping lane", () => {
     expect(node(2).shippingLane.stats().receiving).toBe(1);
     await wait(node(2).close());
     expect(await wait(sending)).toMatchObject({
-      code: expect.stringMatching(/OCTOPII_LANE_(CLOSED|DISCONNECTED)/),
+      code: expect.stringMatching(/OCTOPII_LANE_(CLOSED|INTERRUPTED)/),
     });
     expect(
       await wait(processes[1]?.fileSystem.readDirectory("/inbox") ?? Promise.resolve(null)),

@@ -12,17 +12,13 @@ const numbers: Readonly<Record<LaneErrorCode, number>> = {
   OCTOPII_LANE_BUSY: 4,
   OCTOPII_LANE_CORRUPT: 5,
   OCTOPII_LANE_STORAGE_FAILED: 6,
-  OCTOPII_LANE_TIMEOUT: 7,
+  OCTOPII_LANE_INTERRUPTED: 7,
   OCTOPII_LANE_CANCELLED: 8,
   OCTOPII_LANE_SOURCE_CHANGED: 9,
   OCTOPII_LANE_SOURCE_FAILED: 10,
   OCTOPII_LANE_PROTOCOL: 11,
-  OCTOPII_LANE_UNSUPPORTED: 12,
+  OCTOPII_LANE_CLOSED: 12,
   OCTOPII_LANE_NAME_INVALID: 13,
-  OCTOPII_LANE_CLOSED: 14,
-  OCTOPII_LANE_DISCONNECTED: 15,
-  OCTOPII_LANE_SOURCE_MISSING: 16,
-  OCTOPII_LANE_SINK_FAILED: 17,
 };
 
 const codes = new Map(
@@ -48,7 +44,7 @@ const descriptions: Partial<Record<LaneErrorCode, string>> = {
   OCTOPII_LANE_CANCELLED: "cancelled the transfer",
   OCTOPII_LANE_SOURCE_CHANGED: "aborted the transfer because its file changed",
   OCTOPII_LANE_SOURCE_FAILED: "aborted the transfer because it could not read the source",
-  OCTOPII_LANE_TIMEOUT: "aborted the transfer because it made no progress",
+  OCTOPII_LANE_INTERRUPTED: "aborted the transfer because it made no progress or was interrupted",
   OCTOPII_LANE_CLOSED: "aborted the transfer because its shipping lane was closed",
   OCTOPII_LANE_PROTOCOL: "aborted the transfer because it received an invalid frame",
 };
@@ -68,7 +64,7 @@ export function createStreamError(
     return new LaneError(code, `${peer} ${description}.`, { outcome });
   const how = close === null ? "end of stream" : `${close.by}, code ${close.code}`;
   return new LaneError(
-    "OCTOPII_LANE_DISCONNECTED",
+    "OCTOPII_LANE_INTERRUPTED",
     `The stream with ${peer} closed before the transfer completed (${how}).`,
     { outcome },
   );

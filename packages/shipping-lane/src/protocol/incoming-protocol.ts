@@ -67,7 +67,7 @@ export class IncomingProtocol {
 
   /**
    * Handles the first frame.
-   * @throws `PROTOCOL`, `UNSUPPORTED`, `NAME_INVALID`
+   * @throws `PROTOCOL`, `NAME_INVALID`
    */
   offer(frame: Uint8Array, isWindows: boolean): Offer {
     if (frame[0] !== frameKinds.offer)
@@ -78,14 +78,11 @@ export class IncomingProtocol {
     const unknown = (offer.features & ~featureResume) >>> 0;
     if (unknown !== 0)
       throw this.#error(
-        "OCTOPII_LANE_UNSUPPORTED",
+        "OCTOPII_LANE_PROTOCOL",
         `the offer requires unsupported features (bits ${unknown})`,
       );
     if (offer.hash !== hashSha256)
-      throw this.#error(
-        "OCTOPII_LANE_UNSUPPORTED",
-        `the offer uses unsupported hash ${offer.hash}`,
-      );
+      throw this.#error("OCTOPII_LANE_PROTOCOL", `the offer uses unsupported hash ${offer.hash}`);
     if (offer.chunkBytes < 1 || offer.chunkBytes > maxChunkBytes) {
       throw this.#error("OCTOPII_LANE_PROTOCOL", `invalid chunk size ${offer.chunkBytes}`);
     }

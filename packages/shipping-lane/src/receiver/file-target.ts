@@ -17,11 +17,7 @@ const maxUnsyncedBytes = 8 * 1024 * 1024;
  * Errors after which the partial file is kept: its data is not suspect, and the sender is likely to
  * retry.
  */
-const interruptions: readonly LaneErrorCode[] = [
-  "OCTOPII_LANE_DISCONNECTED",
-  "OCTOPII_LANE_TIMEOUT",
-  "OCTOPII_LANE_CLOSED",
-];
+const interruptions: readonly LaneErrorCode[] = ["OCTOPII_LANE_INTERRUPTED", "OCTOPII_LANE_CLOSED"];
 
 /** The errors of file systems that do not store attributes, such as FAT. */
 const unsupportedCodes: readonly string[] = ["EPERM", "ENOTSUP", "ENOSYS"];

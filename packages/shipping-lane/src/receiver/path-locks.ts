@@ -38,7 +38,7 @@ export class PathLocks {
       const reason = "the sender restarted it on another connection";
       holder.abort(
         createLocalError(
-          "OCTOPII_LANE_DISCONNECTED",
+          "OCTOPII_LANE_INTERRUPTED",
           `The transfer to ${path} was aborted: ${reason}.`,
           reason,
         ),

@@ -373,7 +373,7 @@ export class Receiver {
   #createTimeoutError(): LaneError {
     const { peer, config } = this.#options;
     const message = `The transfer from ${peer.name} made no progress for ${config.noProgressTimeoutMs} ms (noProgressTimeoutMs).`;
-    return new LaneError("OCTOPII_LANE_TIMEOUT", message);
+    return new LaneError("OCTOPII_LANE_INTERRUPTED", message);
   }
 
   #getDetails(offer: Offer): Record<string, unknown> {

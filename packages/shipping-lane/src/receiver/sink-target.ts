@@ -44,7 +44,7 @@ export class SinkTarget implements Target {
     return new Promise((resolve, reject) => {
       const timer = scheduler.setTimer(timeoutMs, () => {
         const message = `The sink did not finish within ${timeoutMs} ms after the end of the content (noProgressTimeoutMs).`;
-        reject(new LaneError("OCTOPII_LANE_TIMEOUT", message, { outcome: "unknown" }));
+        reject(new LaneError("OCTOPII_LANE_INTERRUPTED", message, { outcome: "unknown" }));
       });
       this.#writer
         .close()
@@ -61,7 +61,7 @@ export class SinkTarget implements Target {
 
 function createSinkError(cause: unknown, outcome: Outcome): LaneError {
   const message = `The sink failed: ${describeCause(cause)}.`;
-  return createLocalError("OCTOPII_LANE_SINK_FAILED", message, "its sink failed", {
+  return createLocalError("OCTOPII_LANE_STORAGE_FAILED", message, "its sink failed", {
     cause,
     outcome,
   });

@@ -19,7 +19,7 @@ export interface SourceLimits {
 
 /**
  * Opens a regular file as a source.
- * @throws {LaneError} `SOURCE_MISSING`, `SOURCE_FAILED`, `TIMEOUT`
+ * @throws {LaneError} `SOURCE_FAILED`, `INTERRUPTED`
  * @throws the signal's reason if it aborts.
  */
 export async function openFileSource(
@@ -136,7 +136,7 @@ class FileSource implements Source {
     return new Promise<Value>((resolve, reject) => {
       const timer = this.#dependencies.scheduler.setTimer(timeoutMs, () => {
         const message = `Failed to ${action} ${this.#path} within ${timeoutMs} ms (noProgressTimeoutMs). Check its disk or mount.`;
-        reject(new LaneError("OCTOPII_LANE_TIMEOUT", message));
+        reject(new LaneError("OCTOPII_LANE_INTERRUPTED", message));
       });
       const unsubscribe = onAbort(signal, reject);
       stopWatching = () => {
@@ -152,7 +152,7 @@ class FileSource implements Source {
   #createFileError(action: "open" | "read", cause: unknown): LaneError {
     const code = getSystemCode(cause);
     return new LaneError(
-      `OCTOPII_LANE_SOURCE_${action === "open" && code === "ENOENT" ? "MISSING" : "FAILED"}`,
+      "OCTOPII_LANE_SOURCE_FAILED",
       `Failed to ${action} ${this.#path} (${code}). Check the ${action === "open" ? "path" : "disk"}.`,
       { cause },
     );

@@ -212,7 +212,7 @@ export class Sender {
   #createTimeoutError(): LaneError {
     const { peer, noProgressTimeoutMs, transfer } = this.#options;
     const message = `The transfer of '${transfer.name}' to ${peer.name} made no progress for ${noProgressTimeoutMs} ms (noProgressTimeoutMs).`;
-    return new LaneError("OCTOPII_LANE_TIMEOUT", message, { outcome: this.#protocol.outcome });
+    return new LaneError("OCTOPII_LANE_INTERRUPTED", message, { outcome: this.#protocol.outcome });
   }
 
   #getDetails(): Record<string, unknown> {

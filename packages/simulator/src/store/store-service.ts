@@ -11,6 +11,7 @@ import {
   readTables,
   type Store,
   type StoreDefinition,
+  type StoreErrorCode,
   type TypesOf,
 } from "@octopii/store";
 import type { Calls } from "../cluster/calls.js";
@@ -52,7 +53,14 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
 }
 
 /** Errors that no fault can explain. */
-const bugCodes = /_(INVALID_\w+|UNKNOWN_(COMMAND|QUERY)|UNENCODABLE|TOO_LARGE|\w*HANDLER\w*)$/;
+const bugCodes: readonly StoreErrorCode[] = [
+  "OCTOPII_STORE_INVALID_DEFINITION",
+  "OCTOPII_STORE_INVALID_INPUT",
+  "OCTOPII_STORE_INVALID_VALUE",
+  "OCTOPII_STORE_UNKNOWN_NAME",
+  "OCTOPII_STORE_HANDLER_FAILED",
+  "OCTOPII_TOO_LARGE",
+];
 
 interface Replica<D extends StoreDefinition> {
   readonly definition: D;
@@ -160,7 +168,7 @@ function createEndpoint<D extends StoreDefinition>(store: Store<D>): Endpoint {
 export function toCoreError(error: unknown): unknown {
   if (isStoreRejection(error)) return new Rejection(error.message);
   if (!isStoreError(error)) return error;
-  if (bugCodes.test(error.code))
+  if (bugCodes.includes(error.code))
     return new OracleViolation("store error", `${error.code}: ${getStack(error.cause ?? error)}`);
   const message = `${error.code}: ${error.message}`;
   return new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: error.outcome });

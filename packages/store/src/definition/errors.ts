@@ -43,7 +43,7 @@ export const StoreError: CodedErrorClass<StoreError> = defineError("StoreError",
 });
 
 /** Tests for a {@link StoreError}, optionally with a given code. Works across package copies. */
-export const isStoreError: CodedErrorGuard<StoreError> = defineErrorGuard({ name: "StoreError" });
+export const isStoreError: CodedErrorGuard<StoreError> = defineErrorGuard("StoreError");
 
 /**
  * Converts the error that ends a call or a watch. An error of core keeps its code, if the store

@@ -21,7 +21,7 @@ export interface ManualTime {
    * due time, then of creation. `nextTurn` callbacks run after all timers due at the same instant.
    * `advance(0)` runs the callbacks that are due now. Microtasks do not run between callbacks, so
    * await them separately. Errors thrown by callbacks propagate.
-   * @throws {TestingError} `OCTOPII_TESTING_LIVELOCK` after a million callbacks.
+   * @throws {TestingError} `OCTOPII_TESTING_STALLED` after a million callbacks.
    */
   advance(milliseconds: number): void;
 }
@@ -77,7 +77,7 @@ class ManualTimeSource implements ManualTime {
     for (let callbacks = 0; ; callbacks += 1) {
       if (callbacks > maxCallbacks) {
         throw new TestingError(
-          "OCTOPII_TESTING_LIVELOCK",
+          "OCTOPII_TESTING_STALLED",
           `advance() ran ${maxCallbacks} callbacks without finishing. Check for a callback that reschedules itself.`,
         );
       }

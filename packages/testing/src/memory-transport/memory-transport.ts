@@ -114,7 +114,7 @@ function createAddressInUseError(address: string): Error {
  * Creates a transport that uses no sockets and no cryptography. Peer identities are not
  * authenticated.
  * @param network - The network that it shares with its peers. See {@link createMemoryNetwork}.
- * @throws {TransportError} `OCTOPII_TESTING_INVALID_OPTIONS`.
+ * @throws {TransportError} `OCTOPII_INVALID_ARGUMENT`.
  */
 export function createMemoryTransport(
   network: MemoryNetwork,

@@ -39,7 +39,7 @@ export interface UdpProxyOptions extends Partial<UdpFaults> {
 
 /**
  * Applies the defaults and validates the options.
- * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ * @throws {TestingError} `OCTOPII_INVALID_ARGUMENT`, listing every invalid option.
  */
 export function resolveUdpFaults(given: Partial<UdpFaults>, before?: UdpFaults): UdpFaults {
   const validator = new OptionValidator();

@@ -12,7 +12,7 @@ const delivery = createEventKind("delivery");
 
 /** Describes the event that permanently stopped the loop. */
 export interface EventFailure {
-  readonly code: "OCTOPII_TESTING_EVENT_THREW" | "OCTOPII_TESTING_LIVELOCK";
+  readonly code: "OCTOPII_TESTING_EVENT_THREW" | "OCTOPII_TESTING_STALLED";
   readonly error: unknown;
   readonly node: string;
   readonly kind: string;
@@ -155,7 +155,7 @@ export class EventLoop {
     this.#eventsAtInstant += 1;
     if (this.#eventsAtInstant <= maxEventsPerInstant) return;
     const message = `Livelock: ${this.#eventsAtInstant} events ran without time advancing. Check for a callback that reschedules itself with no delay.`;
-    this.#fail("OCTOPII_TESTING_LIVELOCK", new Error(message), event);
+    this.#fail("OCTOPII_TESTING_STALLED", new Error(message), event);
   }
 
   #execute(event: SimulatedEvent, callback: () => void): void {

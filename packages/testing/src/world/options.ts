@@ -58,7 +58,7 @@ const table: OptionTable<SimulationConfig> = {
 
 /**
  * Applies the defaults and validates the options.
- * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ * @throws {TestingError} `OCTOPII_INVALID_ARGUMENT`, listing every invalid option.
  */
 export function resolveSimulationOptions(options: SimulationOptions): SimulationConfig {
   const validator = new OptionValidator();

@@ -172,9 +172,9 @@ export class World {
    *
    * @throws {TestingError} whose message includes the seed:
    * - `OCTOPII_TESTING_EVENT_THREW` if a callback throws. `cause` is its error.
-   * - `OCTOPII_TESTING_LIMIT` if `maxEvents` or `withinMs` is exceeded.
-   * - `OCTOPII_TESTING_IDLE` if no events remain.
-   * - `OCTOPII_TESTING_LIVELOCK` if events keep running without time advancing.
+   * - `OCTOPII_TESTING_STALLED` if `maxEvents` or `withinMs` is exceeded.
+   * - `OCTOPII_TESTING_STALLED` if no events remain.
+   * - `OCTOPII_TESTING_STALLED` if events keep running without time advancing.
    * - `OCTOPII_TESTING_STATE` if another run is in progress.
    */
   async runUntil(goal: number | (() => boolean), options: RunOptions = {}): Promise<void> {
@@ -183,7 +183,7 @@ export class World {
     if (typeof goal === "number") return this.#runToTime(goal, options);
     if (await this.#runWithin(goal, options)) return;
     const message = `seed ${this.seed}: no events remain at ${this.now()} ms, and the run has not reached its goal.`;
-    throw new TestingError("OCTOPII_TESTING_IDLE", message);
+    throw new TestingError("OCTOPII_TESTING_STALLED", message);
   }
 
   /** Runs until `promise` settles, and returns its result. Throws like {@link World.runUntil}. */
@@ -229,7 +229,7 @@ export class World {
   #limitError(what: string): TestingError {
     const details = { seed: this.seed, timeMs: this.now(), events: this.events };
     const message = `seed ${this.seed}: the run hit ${what} at ${this.now()} ms before reaching its goal.`;
-    return new TestingError("OCTOPII_TESTING_LIMIT", message, { details });
+    return new TestingError("OCTOPII_TESTING_STALLED", message, { details });
   }
 
   #addMachine(name: string, options: ProcessOptions): Machine<SimulatedProcess> {
@@ -266,7 +266,7 @@ export class World {
 
 /**
  * Creates a simulated world.
- * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ * @throws {TestingError} `OCTOPII_INVALID_ARGUMENT`, listing every invalid option.
  */
 export function createSimulation(options: SimulationOptions): World {
   checkArgument("createSimulation()", "options", options, anObject);

@@ -71,7 +71,7 @@ describe("createManualTime", () => {
     expect(() => advance(0)).toThrow(/called from a callback/);
     const spin = (): void => scheduler.nextTurn(spin);
     spin();
-    expect(() => advance(0)).toThrow(expect.objectContaining({ code: "OCTOPII_TESTING_LIVELOCK" }));
+    expect(() => advance(0)).toThrow(expect.objectContaining({ code: "OCTOPII_TESTING_STALLED" }));
   });
 });
 

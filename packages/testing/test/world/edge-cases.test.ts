@@ -33,7 +33,7 @@ test("never settles listen in a dead process", async () => {
   process.crash();
   const listening = transport.listen({ address: "p:1", onConnection: () => undefined });
   await expect(world.runUntilSettled(listening)).rejects.toMatchObject({
-    code: "OCTOPII_TESTING_IDLE",
+    code: "OCTOPII_TESTING_STALLED",
   });
 });
 

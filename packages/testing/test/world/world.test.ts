@@ -142,24 +142,24 @@ describe("runs", () => {
     const world = createSimulation({ seed: 9 });
     const { scheduler } = world.process("n");
     await expect(world.runUntil(() => false)).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_IDLE",
+      code: "OCTOPII_TESTING_STALLED",
     });
     const tick = (): void => void scheduler.setTimer(1, tick);
     tick();
     await expect(world.runUntil(() => false, { maxEvents: 10 })).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_LIMIT",
+      code: "OCTOPII_TESTING_STALLED",
     });
     expect(world.events).toBe(10);
     await expect(world.runUntil(() => false, { withinMs: 100 })).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_LIMIT",
+      code: "OCTOPII_TESTING_STALLED",
     });
     await expect(world.runUntilIdle({ withinMs: 100 })).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_LIMIT",
+      code: "OCTOPII_TESTING_STALLED",
     });
     const spin = (): void => scheduler.nextTurn(spin);
     spin();
     await expect(world.runFor(5)).rejects.toMatchObject({
-      code: "OCTOPII_TESTING_LIVELOCK",
+      code: "OCTOPII_TESTING_STALLED",
       message: expect.stringMatching(/^seed 9: /),
     });
   });

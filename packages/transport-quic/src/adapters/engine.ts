@@ -315,8 +315,7 @@ function importBindingOnce(): ReturnType<typeof importBinding> {
  * Loads the native binding of @matrixai/quic, or else that of @infisical/quic. The binding is
  * loaded on first use, so this package can be imported without it.
  * @param load - replaces the import of the binding.
- * @throws {TransportError} `OCTOPII_TRANSPORT_INVALID_CONFIGURATION` if no binary loads on this platform.
- * @internal
+ * @throws {TransportError} `INVALID_CONFIGURATION` if no binary loads on this platform.
  */
 export async function loadNativeEngine(
   load: () => Promise<{ readonly default: unknown }> = importBindingOnce,

@@ -87,7 +87,7 @@ export class CursorRegistry {
     const known = this.#keys;
     if (!known.has(key) && known.size >= maxCursors) {
       const message = `The log has ${known.size} cursors and maxCursors is ${maxCursors}. Drop unused cursors or raise the limit.`;
-      throw new WalrusError("OCTOPII_WALRUS_TOO_MANY_CURSORS", message, { outcome: "failed" });
+      throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
     }
     known.add(key);
   }
@@ -170,7 +170,7 @@ export class CursorRegistry {
     const { topic, name } = cursor;
     if (this.#open.get(toCursorKey(topic, name)) === cursor) return;
     const message = `Cursor ${name} of topic ${topic} was dropped and its position is gone. Call cursor() to create a new one.`;
-    throw new WalrusError("OCTOPII_WALRUS_CURSOR_DROPPED", message, { outcome: "failed" });
+    throw new WalrusError("OCTOPII_WALRUS_CLOSED", message, { outcome: "failed" });
   }
 
   async #read(cursor: LogCursor, options: ReadOptions, onEntries?: OnEntries): Promise<Entry[]> {
@@ -257,7 +257,7 @@ function createMismatchError(
   const describe = (interval: number): string =>
     interval === 0 ? "at-most-once" : `at-least-once with persistEvery ${interval}`;
   const message = `Cursor ${name} of topic ${topic} is already open as ${describe(persistEvery)}, not ${describe(wanted)}. Pass the same options, or reopen the log to change them.`;
-  return new WalrusError("OCTOPII_WALRUS_INVALID_OPTIONS", message, { outcome: "failed" });
+  return new WalrusError("OCTOPII_INVALID_ARGUMENT", message, { outcome: "failed" });
 }
 
 function toCursorKey(topic: string, name: string): string {
@@ -270,5 +270,5 @@ function checkName(name: string): void {
   const bytes = new TextEncoder().encode(name).length;
   if (bytes <= maxCursorNameBytes) return;
   const message = `A cursor name of ${bytes} bytes is too long; the limit is ${maxCursorNameBytes}.`;
-  throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
+  throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
 }

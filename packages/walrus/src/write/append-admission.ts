@@ -107,7 +107,7 @@ export class AppendAdmission {
     const plan = planBatch(operations, (name) => this.#topics.get(name), this.#config);
     if (plan.bytes > this.#config.maxQueuedBytes) {
       const message = `A batch of ${plan.bytes} bytes exceeds maxQueuedBytes (${this.#config.maxQueuedBytes}). Split it.`;
-      throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
+      throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
     }
     this.#checkLimits(plan.bytes, plan.newTopics);
     // Truncations free space, so they must not wait for it.
@@ -255,7 +255,7 @@ export class AppendAdmission {
     const queued = this.#queue.callersBytes;
     if (newTopics > 0 && this.#topics.size + newTopics > maxTopics) {
       const message = `The log has ${this.#topics.size} topics and maxTopics is ${maxTopics}. Raise the limit or use fewer topics.`;
-      throw new WalrusError("OCTOPII_WALRUS_TOO_MANY_TOPICS", message, { outcome: "failed" });
+      throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
     }
     if (queued + bytes <= maxQueuedBytes) return;
     const message = `${queued} bytes are already queued and maxQueuedBytes is ${maxQueuedBytes}. Wait for some appends to finish and retry.`;

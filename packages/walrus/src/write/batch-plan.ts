@@ -37,7 +37,7 @@ export function checkTopicName(name: string): void {
   const bytes = encoder.encode(name).length;
   if (bytes <= maxTopicNameBytes) return;
   const message = `A topic name of ${bytes} bytes is too long; the limit is ${maxTopicNameBytes}.`;
-  throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
+  throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
 }
 
 /** Validates the type and size of a payload. */
@@ -51,7 +51,7 @@ export function checkPayload(payload: Uint8Array, limits: BatchLimits): void {
     );
   if (payload.length <= limits.maxRecordBytes) return;
   const message = `A payload of ${payload.length} bytes exceeds maxRecordBytes (${limits.maxRecordBytes}). Split it, or log a reference to it.`;
-  throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
+  throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
 }
 
 /** Whether an apparently empty array has a detached buffer. Only reading it reveals that. */
@@ -76,12 +76,12 @@ export function checkIndex(index: number): void {
 export function checkIndexesLeft(name: string, next: number, count: number): void {
   if (count <= Number.MAX_SAFE_INTEGER - next) return;
   const message = `Topic "${name}" has run out of indexes. Start a new topic.`;
-  throw new WalrusError("OCTOPII_WALRUS_OUT_OF_RANGE", message, { outcome: "failed" });
+  throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
 }
 
 function belowFirstError(name: string, index: number, first: number): WalrusError {
   const message = `Topic "${name}" cannot be truncated back to ${index}: it begins at ${first}. Truncate it at ${first} or above.`;
-  return new WalrusError("OCTOPII_WALRUS_OUT_OF_RANGE", message, {
+  return new WalrusError("OCTOPII_INVALID_ARGUMENT", message, {
     outcome: "failed",
     details: { first },
   });

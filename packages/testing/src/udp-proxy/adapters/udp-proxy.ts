@@ -20,7 +20,7 @@ export interface UdpProxy {
   readonly stats: UdpProxyStats;
   /**
    * Changes the given fault options and keeps the others.
-   * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`.
+   * @throws {TestingError} `OCTOPII_INVALID_ARGUMENT`.
    */
   configure(faults: Partial<UdpFaults>): void;
   /**
