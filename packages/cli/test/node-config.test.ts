@@ -91,7 +91,6 @@ describe("readNodeConfig", () => {
       listenAddress: null,
     });
     expect(collectProblems(() => readNodeConfig(path))).toEqual([
-      "listenAddress must not be null (omit it to use the default)",
       "directory must be a path, but it is missing",
       "certificate must be a path, but it is 7",
       `authorities: ${join(directory, "gone.crt")} does not exist`,
@@ -99,6 +98,7 @@ describe("readNodeConfig", () => {
       'unknown option "tickms" (did you mean tickMs?)',
       "id must be a positive integer, not 0",
       "cluster must be 1 to 63 of a-z, 0-9 and -, not undefined",
+      "listenAddress must be host:port, not null",
       "preVote is an unstable option: set it as tuning.preVote",
       'tuning.electionTicks must be a positive integer, not "many"',
     ]);

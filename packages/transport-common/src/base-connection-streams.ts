@@ -58,7 +58,7 @@ export abstract class BaseConnectionStreams<
     for (const stream of this.table.all()) stream.closeWithConnection(code);
   }
 
-  /** @throws `LIMIT_EXCEEDED` if `maxWaitingStreams` streams of this kind already wait for credit. */
+  /** @throws `LIMIT_EXCEEDED` if too many streams of this kind already wait for credit. */
   protected checkWaitingLimit(unidirectional: boolean): void {
     if (this.table.countBeyondCredit(unidirectional) < maxWaitingStreams) return;
     const message = `Cannot open a stream to ${this.host.remoteAddress}: ${maxWaitingStreams} streams are already waiting for credit. Wait for open streams to finish.`;

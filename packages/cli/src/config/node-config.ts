@@ -3,7 +3,6 @@ import {
   createNode,
   isCoreError,
   keyValueStore,
-  type Member,
   type NodeOptions,
   nodeOptionNames,
   readEnvironment,
@@ -12,7 +11,7 @@ import type { InvalidOption } from "@octopii/interfaces";
 import { usageError } from "../command.js";
 import { suggest } from "../suggest.js";
 import { readCertificatesOption } from "./certificate-config.js";
-import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
+import { ConfigFile, createConfigError } from "./config-file.js";
 
 const paths = ["directory", "certificates", "certificate", "privateKey", "authorities"];
 /** All fields allowed in a node configuration. */
@@ -29,15 +28,14 @@ export function readNodeConfig(path: string | undefined): NodeOptions {
   const file = openNodeConfig(path);
   const plain = Object.fromEntries(
     file.names
-      .filter((name) => ![...paths, "members", "credentials"].includes(name))
-      .map((name) => [name, readNonNull(file, name)]),
+      .filter((name) => ![...paths, "credentials"].includes(name))
+      .map((name) => [name, file.get(name)]),
   );
   if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
   const options = {
     ...plain,
     directory: file.filePath("directory"),
     backup: resolveDirectory(dirname(file.path), plain.backup),
-    members: plain.discovery === undefined ? readMembers(file) : file.get("members"),
     certificates: readCertificatesOption(file),
   } as unknown as NodeOptions;
   const problems = [...file.problems, ...validateInCore(options, file.problems)];
@@ -60,25 +58,6 @@ function resolveDirectory(base: string, backup: unknown): unknown {
   const { directory } = Object(backup);
   if (typeof directory !== "string" || directory === "") return backup;
   return { ...(backup as object), directory: resolve(base, directory) };
-}
-
-/** Reads a field, and records `null` as a problem. Only an omitted field selects the default. */
-function readNonNull(file: ConfigFile, name: string): unknown {
-  const value = file.get(name);
-  if (value !== null) return value;
-  file.problems.push(`${name} must not be null (omit it to use the default)`);
-  return undefined;
-}
-
-function readMembers(file: ConfigFile): readonly Member[] {
-  const value = file.get("members");
-  const isMember = (member: unknown): boolean =>
-    typeof member === "object" && member !== null && !Array.isArray(member);
-  if (Array.isArray(value) && value.every(isMember)) return value as Member[];
-  file.problems.push(
-    `members must be a list such as [{ "id": 1, "address": "10.0.0.1:7001" }], but it is ${formatValue(value).slice(0, 80)}`,
-  );
-  return [];
 }
 
 /**

@@ -148,11 +148,11 @@ describe("octopii node rejects", () => {
       members: 3,
     };
     const problems = [
-      "members must be a list such as .*, but it is 3",
       "privateKey: \\S*missing\\.key does not exist",
       'unknown option "maxClient" \\(did you mean maxClients\\?\\)',
       'id must be a positive integer, not "one"',
       'listenAddress must be host:port, not "nowhere"',
+      "members must be a list such as .*",
       "tickMs must be a number above 0 and at most 2147483647, not -1",
     ];
     await expectRejection(

@@ -140,7 +140,7 @@ it("rejects invalid dependencies, and a transfer from a node to itself, immediat
   }
   const misplaced = { stateMachine: keyValueStore(), metrics: {}, tickMs: 5 };
   expect(() => createNode(options, misplaced)).toThrow(
-    /second argument does not accept metrics, tickMs \(its keys are stateMachine, /,
+    /dependencies.metrics is unknown; the known keys are stateMachine, /,
   );
   expect(() => createNode("data" as never, { stateMachine: keyValueStore() })).toThrow(
     /options must be an object with id, cluster/,

@@ -91,7 +91,7 @@ describe("node options", () => {
   it("requires members to include this node", () => {
     expect(getProblems({ ...validOptions, id: 9 })).toEqual(["members must include this node, 9"]);
     expect(getProblems({ ...validOptions, members: [] })).toEqual([
-      "members must list at least this node",
+      expect.stringMatching(/^members must be a list such as /),
     ]);
   });
 

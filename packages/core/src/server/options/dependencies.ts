@@ -1,10 +1,11 @@
 import {
   adaptLogger,
   aFunction,
+  anything,
   boolean,
-  checkArgument,
+  checkOptions,
   createDefaultLogger,
-  optional,
+  rule,
   systemRules,
   withMethods,
 } from "@octopii/common";
@@ -132,28 +133,6 @@ export interface ResolvedDependencies {
   readonly closeTasks: () => Promise<void>;
 }
 
-const dependencyNames: Record<keyof NodeDependencies, true> = {
-  stateMachine: true,
-  transport: true,
-  fileSystem: true,
-  clock: true,
-  scheduler: true,
-  random: true,
-  resolveHost: true,
-  logger: true,
-  onEvent: true,
-  onMessage: true,
-  services: true,
-  serviceOperations: true,
-  onOffer: true,
-  authorize: true,
-  remoteProposals: true,
-  beforeClose: true,
-  faults: true,
-  runtime: true,
-  ownsRuntime: true,
-};
-
 /** @throws {CoreError} `CONFIGURATION_INVALID` */
 export function validateDependencies(dependencies: NodeDependencies, hasQuota: boolean): void {
   const machine: Partial<StateMachine> | undefined = dependencies?.stateMachine;
@@ -166,39 +145,31 @@ export function validateDependencies(dependencies: NodeDependencies, hasQuota: b
   if (hasQuota && machine.getDataBytes === undefined)
     problems.push("maxDataBytes requires a stateMachine with a getDataBytes() method");
   if (problems.length > 0) throw configurationError(problems);
-  if (dependencies.services !== undefined && typeof dependencies.services?.find !== "function") {
-    throw configurationError([
-      "services must be a router created by createRouter() of @octopii/rpc",
-    ]);
-  }
-  const unknown = Object.keys(dependencies).filter((key) => !Object.hasOwn(dependencyNames, key));
-  if (unknown.length > 0) {
-    const known = Object.keys(dependencyNames).join(", ");
-    throw configurationError([
-      `the second argument does not accept ${unknown.join(", ")} (its keys are ${known})`,
-    ]);
-  }
-  const rules = {
-    ...systemRules,
-    transport: withMethods("a transport", "connect", "listen", "close"),
-    onEvent: aFunction,
-    onMessage: aFunction,
-    onOffer: aFunction,
-    authorize: aFunction,
-    serviceOperations: withMethods("a Map", "get"),
-    remoteProposals: boolean,
-    beforeClose: aFunction,
-    faults: withMethods("a fault table", "of"),
-    runtime: withMethods("a runtime", "group"),
-    ownsRuntime: boolean,
-  };
-  for (const [name, expects] of Object.entries(rules))
-    checkArgument(
-      "createNode()",
-      `dependencies.${name}`,
-      dependencies[name as keyof typeof rules],
-      optional(expects),
-    );
+  checkOptions(
+    "createNode()",
+    dependencies,
+    {
+      stateMachine: anything,
+      resolveHost: aFunction,
+      services: rule(
+        "a router created by createRouter() of @octopii/rpc",
+        withMethods("a router", "find").accepts,
+      ),
+      ...systemRules,
+      transport: withMethods("a transport", "connect", "listen", "close"),
+      onEvent: aFunction,
+      onMessage: aFunction,
+      onOffer: aFunction,
+      authorize: aFunction,
+      serviceOperations: withMethods("a Map", "get"),
+      remoteProposals: boolean,
+      beforeClose: aFunction,
+      faults: withMethods("a fault table", "of"),
+      runtime: withMethods("a runtime", "group"),
+      ownsRuntime: boolean,
+    },
+    "dependencies",
+  );
 }
 
 function validateStateMachine(machine: Partial<StateMachine>): string[] {

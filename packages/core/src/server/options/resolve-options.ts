@@ -1,6 +1,7 @@
 import {
   anObject,
   anything,
+  arrayOf,
   integer,
   maxTimerMs,
   type OptionTable,
@@ -79,7 +80,7 @@ const backupTable: OptionTable<Required<BackupSchedule>> = {
   keep: [24, integer(1)],
 };
 
-/** The `tuning` options that are not passed on to Raft. Their own packages validate the first two. */
+/** The `tuning` options that are not Raft's. Their own packages validate the first two. */
 const tuningTable: OptionTable<
   Pick<NodeConfig, "logSegmentBytes" | "shippingLane" | "reconnectMaxMs">
 > = {
@@ -136,6 +137,7 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     seedAddress: typeof own.join === "string" ? own.join : null,
     address,
     listenAddress: options.listenAddress ?? address,
+    transportOptions: { ...own.transportOptions },
     backup,
     requestTimeoutMs: raftConfig.requestTimeoutMs,
     // An election is usually over by then.
@@ -229,18 +231,17 @@ function validateTransportOptions(
   validator.rejectUnknown(transportOptions, allowed, "transportOptions.");
 }
 
-function validateMembers(options: OwnConfig, validator: OptionValidator): void {
-  if (!Array.isArray(options.members) || options.members.length === 0) {
-    validator.add("members", "must list at least this node");
+function validateMembers({ id, members }: OwnConfig, validator: OptionValidator): void {
+  if (!arrayOf(anObject).accepts(members) || members.length === 0) {
+    validator.add("members", 'must be a list such as [{ "id": 1, "address": "10.0.0.1:7001" }]');
     return;
   }
-  const members = options.members.map((member: Partial<Member> | null | undefined) => member ?? {});
   members.forEach((member, i) => {
     validator.check(member, memberRules, `members[${i}].`);
     for (const key of ["id", "address"] as const)
       if (members.findIndex((other) => other[key] === member[key]) !== i)
         validator.add(`members[${i}].${key}`, `${JSON.stringify(member[key])} is listed twice`);
   });
-  if (memberRules.id.accepts(options.id) && !members.some(({ id }) => id === options.id))
-    validator.add("members", `must include this node, ${options.id}`);
+  if (memberRules.id.accepts(id) && !members.some((member) => member.id === id))
+    validator.add("members", `must include this node, ${id}`);
 }
