@@ -22,10 +22,9 @@ import type {
  * - `TRANSFER_FAILED`: the target cannot lead or was not elected in time. Unknown if it was sent
  *   TimeoutNow, since it may still win.
  * - `SNAPSHOT_FAILED`: taking a snapshot failed; see `cause`. The log is unchanged. Failed.
- * - `LEADERSHIP_LOST`: another leader's entry replaced the proposal, contact with the leader was
- *   lost after forwarding, the result could not be matched to the proposal, or a membership change
- *   was applied but not confirmed by a quorum. Failed if another entry was committed instead,
- *   otherwise unknown.
+ * - `LEADERSHIP_LOST`: another leader's entry or snapshot replaced the proposal, or a membership
+ *   change was applied but not confirmed by a quorum. Failed if another entry was committed
+ *   instead, otherwise unknown.
  * - `TIMEOUT`: the deadline passed. Unknown if the proposal was appended.
  * - `STORAGE_INCONSISTENT`: the log and the snapshots do not match, so acknowledged entries are
  *   missing. The node must not start.

@@ -114,15 +114,9 @@ export interface PeerNetwork {
   /**
    * Sends one turn's messages to one peer; use `encodeMessages` to serialize them. Never blocks or
    * throws, and drops messages that exceed its limits. On an ordered transport, send
-   * `AppendEntries` and `ForwardProposals` on a separate stream so that they do not delay
-   * heartbeats.
+   * `AppendEntries` on a separate stream so that it does not delay heartbeats.
    */
   send(to: NodeId, messages: readonly Message[]): void;
-  /**
-   * Returns false if `send` would certainly drop a message to `peer`. A follower then rejects
-   * proposals with the outcome `failed` instead of forwarding them. Default: true.
-   */
-  isConnected?(peer: NodeId): boolean;
   /**
    * Sends a snapshot without delaying other messages, pulling `chunks` no faster than the peer
    * consumes them. Resolves when the peer's `receiveSnapshot` resolves. Rejects if that call

@@ -208,53 +208,8 @@ export interface Wake extends Envelope {
   readonly type: "Wake";
 }
 
-/**
- * Forwards a follower's proposals to the leader. Handled by the driver, not the core. The follower
- * gets the results from its own state machine.
- */
-export interface ForwardProposals extends Envelope {
-  readonly type: "ForwardProposals";
-  readonly requestId: number;
-  readonly commands: readonly Uint8Array[];
-}
-
-/**
- * Limit on forwarded commands per turn, and therefore per frame. An empty command takes 4 bytes on
- * the wire but about 100 in memory.
- */
-export const maxForwardedCommands = 65_536;
-
-/**
- * Why a leader rejected forwarded commands: the core's reasons, a full queue, or a sender that was
- * removed.
- */
-export type ForwardRejection = ProposalRejection | "busy" | "notMember";
-
 /** The wire code is the list position plus one, so only append to this list. */
-export const forwardRejections: readonly ForwardRejection[] = [
-  "notLeader",
-  "removed",
-  "transferring",
-  "tooManyUncommittedBytes",
-  "entryTooLarge",
-  "busy",
-  "notMember",
-];
-/** Encoded like {@link forwardRejections}. */
 export const readRejections: readonly ReadRejection[] = ["noLeader", "tooManyReads"];
-
-/**
- * The first `count` forwarded commands were appended at `[firstIndex, firstIndex + count)` in
- * `entryTerm`. The rest were rejected.
- */
-export interface ForwardProposalsResponse extends Envelope {
-  readonly type: "ForwardProposalsResponse";
-  readonly requestId: number;
-  readonly count: number;
-  readonly firstIndex: Index;
-  readonly entryTerm: Term;
-  readonly rejection: ForwardRejection | null;
-}
 
 /** Any message between the nodes of a group. */
 export type Message =
@@ -274,9 +229,7 @@ export type Message =
   | ReadIndexResponse
   | TimeoutNow
   | Quiesce
-  | Wake
-  | ForwardProposals
-  | ForwardProposalsResponse;
+  | Wake;
 
 /** The `type` of a {@link Message}. */
 export type MessageType = Message["type"];

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, ConfigurationChange } from "./configuration/index.js";
 import type { ChangeRejection, PeerProgress } from "./core/input-output.js";
-import type { ForwardRejection, Message, PreVote, RequestVote } from "./messages.js";
+import type { Message, PreVote, ProposalRejection, RequestVote } from "./messages.js";
 import type { Entry, HardState, Index, Role, SnapshotMetadata, Term, TermRun } from "./types.js";
 
 /** Why a message from a peer had no effect. */
@@ -191,7 +191,7 @@ export type ReplicationEvent =
   /** The core or the driver rejected `count` commands, or a membership change. */
   | {
       readonly type: "proposalsDropped";
-      readonly rejection: ForwardRejection;
+      readonly rejection: ProposalRejection | "busy";
       readonly count: number;
       readonly term: Term;
     };

@@ -10,7 +10,7 @@ import {
   type Message,
   type MessageType,
 } from "../../../packages/raft/src/index.js";
-import { forwardRejections, readRejections } from "../../../packages/raft/src/messages.js";
+import { readRejections } from "../../../packages/raft/src/messages.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
 
@@ -55,14 +55,6 @@ const bodies: {
   TimeoutNow: {},
   Quiesce: { commitIndex: 8 },
   Wake: {},
-  ForwardProposals: { requestId: 23, commands: [encodeText("a"), encodeText("bc")] },
-  ForwardProposalsResponse: {
-    requestId: 23,
-    count: 2,
-    firstIndex: 11,
-    entryTerm: 6,
-    rejection: null,
-  },
 };
 
 const messages = Object.entries(bodies).map(([type, body]) => [
@@ -83,7 +75,6 @@ for await (const request of encodeSnapshot(message, readState()))
 
 export const raftMessages: Format = defineSamples({
   ...Object.fromEntries(messages),
-  "forward rejections": createConstants(Object.fromEntries(forwardRejections.entries())),
   "read rejections": createConstants(Object.fromEntries(readRejections.entries())),
   [installSnapshotMethod.name]: createConstants({ requests: snapshotRequests }),
 });

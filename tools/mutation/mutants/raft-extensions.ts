@@ -26,12 +26,6 @@ export const raftExtensionsMutants: readonly Mutant[] = [
     tests: ["node/resumed-snapshots"],
   },
   {
-    name: "let local proposals use the entire budget",
-    file: "packages/raft/src/node/calls/fair-shares.ts",
-    patches: [{ find: "room / parts", replace: "this.#maxBytes" }],
-    tests: ["node/overload"],
-  },
-  {
     name: "depose the leader after one refused connection",
     file: "packages/raft/src/core/early-election.ts",
     patches: [

@@ -19,28 +19,25 @@ export const raftNodeMutants: readonly Mutant[] = [
     file: "packages/raft/src/node/calls/proposals.ts",
     patches: [
       {
-        find: 'if (waiter.term === entry.term && entry.kind === "command")',
-        replace: 'if (entry.kind === "command")',
+        find: "if (waiter.index === index && waiter.term === term)",
+        replace: "if (waiter.index === index)",
       },
     ],
     tests: ["node"],
+  },
+  {
+    name: "report a proposal that a snapshot covers as failed",
+    file: "packages/raft/src/node/calls/proposals.ts",
+    patches: [
+      { find: "waiter.reject(resultMissed());", replace: "waiter.reject(leadershipLost());" },
+    ],
+    tests: ["node/proposals"],
   },
   {
     name: "accept a message with a forged sender",
     file: "packages/raft/src/node/driver.ts",
     patches: [
       { find: 'else if (message.from !== from) dropped(message, "unknownSender");', replace: "" },
-    ],
-    tests: ["node"],
-  },
-  {
-    name: "accept a forwarded proposal from a non-member",
-    file: "packages/raft/src/node/calls/pending-calls.ts",
-    patches: [
-      {
-        find: 'this.#host.isKnownMember(from) ? null : "unknownSender"',
-        replace: "null as DropReason | null",
-      },
     ],
     tests: ["node"],
   },
@@ -54,17 +51,6 @@ export const raftNodeMutants: readonly Mutant[] = [
       },
     ],
     tests: ["node"],
-  },
-  {
-    name: "accept a forwarding response from any node",
-    file: "packages/raft/src/node/calls/forwarded-proposals.ts",
-    patches: [
-      {
-        find: "if (forwarded === undefined || forwarded.leaderId !== message.from) return;",
-        replace: "if (forwarded === undefined) return;",
-      },
-    ],
-    tests: ["fuzz/node", "node"],
   },
   {
     name: "install a snapshot before its data arrives",
@@ -121,17 +107,6 @@ export const raftNodeMutants: readonly Mutant[] = [
     tests: ["fuzz/node", "node"],
   },
   {
-    name: "let a peer's index determine the allocation size",
-    file: "packages/raft/src/node/calls/waiting-entries.ts",
-    patches: [
-      {
-        find: "index - this.#firstIndex >= maxSlots) {",
-        replace: "index - this.#firstIndex >= maxSlots * 64) {",
-      },
-    ],
-    tests: ["fuzz/waiting"],
-  },
-  {
     name: "decode an invalid boolean",
     file: "packages/raft/src/wire/byte-reader.ts",
     patches: [
@@ -151,40 +126,6 @@ export const raftNodeMutants: readonly Mutant[] = [
     tests: ["wire"],
   },
   {
-    name: "propose duplicates of a forwarded proposal",
-    file: "packages/raft/src/node/calls/pending-calls.ts",
-    patches: [{ find: "if (this.#forwarded.isRepeated(message)) return dropped;", replace: "" }],
-    tests: ["node"],
-  },
-  {
-    name: "reject a proposal that was forwarded to this leader before its crash",
-    file: "packages/raft/src/node/calls/pending-calls.ts",
-    patches: [{ find: "term < this.#ledSince || ", replace: "" }],
-    tests: ["node"],
-  },
-  {
-    name: "respond to a node that was never a member",
-    file: "packages/raft/src/node/calls/pending-calls.ts",
-    patches: [
-      {
-        find: "if (dropped !== null && !this.#everMembers.has(from)) return dropped;",
-        replace: "",
-      },
-    ],
-    tests: ["node"],
-  },
-  {
-    name: "let an old leader's late response displace a pending proposal",
-    file: "packages/raft/src/node/calls/proposals.ts",
-    patches: [
-      {
-        find: "if (replaced !== undefined && replaced.term > term) replaced = this.#entries.place(index, replaced);",
-        replace: "",
-      },
-    ],
-    tests: ["node/forwarding"],
-  },
-  {
     name: "open a log whose last term exceeds the hard state's",
     file: "packages/raft/src/node/load-node-start.ts",
     patches: [
@@ -194,22 +135,5 @@ export const raftNodeMutants: readonly Mutant[] = [
       },
     ],
     tests: ["node"],
-  },
-  {
-    name: "keep waiting for a response from a lost leader",
-    file: "packages/raft/src/node/calls/pending-calls.ts",
-    patches: [
-      {
-        find: 'if (event.type === "role" || event.type === "leader") {',
-        replace: 'if (event.type === "leader") {',
-      },
-    ],
-    tests: ["node/forwarding"],
-  },
-  {
-    name: "keep waiting for a proposal forwarded in an earlier term",
-    file: "packages/raft/src/node/calls/forwarded-proposals.ts",
-    patches: [{ find: "&& forwarded.term === this.#term", replace: "" }],
-    tests: ["node/forwarding"],
   },
 ];

@@ -142,7 +142,7 @@ export class RaftGroup {
     raft = await openRaftNode(
       { id: config.id, configuration: createInitialConfiguration(config), recoverIfEmpty: true },
       { storage, snapshots, network, stateMachine, clock, scheduler, random, logger },
-      { ...config.raft, forwardProposals: false },
+      config.raft,
       onEvent,
     ).catch(async (error: unknown) => {
       // Report the original error, not a failure to close.

@@ -68,7 +68,7 @@ export const raftOptionNames = [
 ] as const;
 
 /** The Raft options that a node does not support. */
-export const raftOnlyOptionNames = ["quiesceTicks", "forwardProposals"] as const;
+export const raftOnlyOptionNames = ["quiesceTicks"] as const;
 
 /**
  * Internal limits and Raft's remaining options, for tests, benchmarks and unusual workloads.

@@ -180,9 +180,7 @@ export class MessageRouter {
           ? campaign(raft, "transfer", true)
           : raft.drop(message, "unexpected");
       case "SnapshotResumeOffset":
-      case "ForwardProposals":
-      case "ForwardProposalsResponse":
-        // The driver handles these.
+        // The driver handles it.
         return raft.drop(message, "unexpected");
     }
   }

@@ -1,7 +1,6 @@
 import { findConfigurationError, memberLists } from "../configuration/index.js";
 import {
   type ApplyProgress,
-  forwardRejections,
   type Heartbeat,
   type InstallSnapshot,
   type Message,
@@ -69,7 +68,7 @@ export function isWellFormed(message: Message): boolean {
         isCount(message.requestId) &&
         isPosition(message.index) &&
         (message.index === 0
-          ? isOneOf(readRejections, message.rejection)
+          ? message.rejection !== null && readRejections.includes(message.rejection)
           : message.rejection === null)
       );
     case "RequestVoteResponse":
@@ -80,22 +79,10 @@ export function isWellFormed(message: Message): boolean {
     case "Wake":
     case "TimeoutNow":
       return true;
-    case "ForwardProposals":
-      return isCount(message.requestId) && areCommands(message.commands);
-    case "ForwardProposalsResponse":
-      return (
-        isCount(message.requestId) &&
-        isCount(message.count) &&
-        isPosition(message.firstIndex) &&
-        isPosition(message.entryTerm) &&
-        (message.rejection === null || isOneOf(forwardRejections, message.rejection))
-      );
     default:
       return unknown(message);
   }
 }
-
-const isOneOf = (known: readonly unknown[], value: unknown): boolean => known.includes(value);
 
 /** Whether a message is a response to an append, a heartbeat or a vote request. */
 export function isResponse({ type }: Message): boolean {
@@ -188,18 +175,10 @@ function isApplyProgress(applyProgress: ApplyProgress | undefined): boolean {
   );
 }
 
-function areCommands(commands: readonly Uint8Array[]): boolean {
-  return isListOf(commands, (command) => command instanceof Uint8Array) && commands.length > 0;
-}
-
-function isNodeList(list: readonly unknown[]): boolean {
-  return isListOf(list, (id) => typeof id === "number");
-}
-
 /** Avoids `every`, which skips holes. A network that clones messages preserves them. */
-function isListOf(list: readonly unknown[], isItem: (item: unknown) => boolean): boolean {
+function isNodeList(list: readonly unknown[]): boolean {
   if (!Array.isArray(list)) return false;
-  for (const item of list) if (!isItem(item)) return false;
+  for (const id of list) if (typeof id !== "number") return false;
   return true;
 }
 

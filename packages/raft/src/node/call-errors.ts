@@ -2,6 +2,7 @@ import { describeCause } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { ConfigurationChange, MemberChange } from "../configuration/index.js";
 import { RaftError } from "../errors.js";
+import type { ProposalRejection } from "../messages.js";
 
 /** Errors with which a node rejects calls. */
 
@@ -71,14 +72,39 @@ export function notLeader(leaderId: NodeId): RaftError {
   });
 }
 
-export const removed =
-  "This node was removed from the group; use a current member, or add this node again.";
-
 export function notMember(): RaftError {
-  return new RaftError("OCTOPII_RAFT_NOT_MEMBER", removed, {
+  const message =
+    "This node was removed from the group; use a current member, or add this node again.";
+  return new RaftError("OCTOPII_RAFT_NOT_MEMBER", message, {
     outcome: "failed",
     details: { leaderId: 0 },
   });
+}
+
+/** The code and message of each rejection by the core. */
+const proposalRejections = {
+  removed: [
+    "OCTOPII_RAFT_NOT_LEADER",
+    "The leader was removed from the group; wait for the next one.",
+  ],
+  transferring: [
+    "OCTOPII_RAFT_TRANSFERRING",
+    "A leadership transfer is in progress; retry shortly.",
+  ],
+  tooManyUncommittedBytes: [
+    "OCTOPII_RAFT_BUSY",
+    "The leader has reached maxUncommittedBytes; retry later.",
+  ],
+  entryTooLarge: [
+    "OCTOPII_RAFT_ENTRY_TOO_LARGE",
+    "The command is larger than maxEntryBytes; split it or raise the limit.",
+  ],
+} as const;
+
+export function proposalRejected(rejection: ProposalRejection, leaderId: NodeId): RaftError {
+  if (rejection === "notLeader") return notLeader(leaderId);
+  const [code, message] = proposalRejections[rejection];
+  return new RaftError(code, message, { outcome: "failed", details: { leaderId } });
 }
 
 export function unconfirmedRead(leaderId: NodeId): RaftError {
@@ -154,14 +180,14 @@ export function timeoutError(stage: keyof typeof timeouts): RaftError {
 
 export function resultMissed(): RaftError {
   const message =
-    "The proposal may have been committed, but this node passed its index before it could match the result.";
+    "The proposal may have been committed, but this node received a snapshot in place of its entry.";
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "unknown" });
 }
 
-export function leadershipLost(outcome: "failed" | "unknown"): RaftError {
+export function leadershipLost(): RaftError {
   const message =
     "Leadership was lost before the proposal was committed, and another leader's entry replaced it.";
-  return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome });
+  return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "failed" });
 }
 
 export function unconfirmedChange(): RaftError {

@@ -4,7 +4,7 @@ import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 const maxDelayMs = 5;
 /** A shorter series of commands gains too little, so its watchers are not delayed. */
 const minSeriesLength = 4;
-/** How long the delay stays off after a follower has forwarded a proposal or a read. */
+/** How long the delay stays off after a follower has requested a read index. */
 const suspensionMs = 1_000;
 
 /**

@@ -12,13 +12,7 @@ import type {
 } from "../core/input-output.js";
 import type { RaftCore } from "../core/raft-core.js";
 import { isWellFormed } from "../core/well-formed.js";
-import type {
-  ForwardProposals,
-  ForwardProposalsResponse,
-  Heartbeat,
-  InstallSnapshot,
-  Message,
-} from "../messages.js";
+import type { Heartbeat, InstallSnapshot, Message } from "../messages.js";
 import type { DropReason } from "../trace.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import type { Applier } from "./applier.js";
@@ -42,9 +36,6 @@ export interface DriverCallbacks {
   proposed(result: ProposalResult): void;
   changed(result: ChangeResult): void;
   read(ready: ReadReady): void;
-  /** @returns the reason for dropping the message; null if it was accepted or responded to. */
-  takeForwarded(message: ForwardProposals): DropReason | null;
-  handleForwardResponse(message: ForwardProposalsResponse): void;
   /** Everything applied so far is in effect and the state machine is idle. */
   onApplierIdle(): void;
   /** A turn has ended. */
@@ -157,16 +148,8 @@ export class Driver<Result> {
    * @returns the reason for dropping the message; null if it was handled or queued for the core.
    */
   #take(message: Message): DropReason | null {
-    if (message.type === "ForwardProposals" || message.type === "ReadIndex")
-      this.#commitDelay.suspend();
+    if (message.type === "ReadIndex") this.#commitDelay.suspend();
     switch (message.type) {
-      case "ForwardProposals":
-        return this.#findDropReason(message) ?? this.#callbacks.takeForwarded(message);
-      case "ForwardProposalsResponse": {
-        const problem = this.#findDropReason(message);
-        if (problem === null) this.#callbacks.handleForwardResponse(message);
-        return problem;
-      }
       case "SnapshotResumeOffset": {
         const problem =
           this.#findDropReason(message) ??
@@ -333,11 +316,6 @@ export class Driver<Result> {
   #write(write: LogWrite): void {
     if (write.snapshot !== null) this.#applier.supersede();
     this.#writes.push(write);
-  }
-
-  /** Queues a message from the driver, to be sent with the turn's other messages. */
-  post(message: Message): void {
-    this.#enqueue(message);
   }
 
   #enqueue(message: Message): void {

@@ -1,5 +1,4 @@
 import {
-  boolean,
   getDefaults,
   integer,
   maxTimerMs,
@@ -23,11 +22,6 @@ export interface RaftNodeOptions extends RaftOptions {
    * Calls over it fail with `BUSY`. Default 16,384.
    */
   readonly maxQueuedProposals?: number;
-  /**
-   * Whether a follower forwards proposals to the leader instead of rejecting them with
-   * `NOT_LEADER`. Default true.
-   */
-  readonly forwardProposals?: boolean;
   /** Take a snapshot after applying this many entries. Default 100,000; 0 disables it. */
   readonly snapshotThreshold?: number;
   /** Take a snapshot after applying this many bytes of entries. Default 256 MiB; 0 disables it. */
@@ -80,7 +74,6 @@ const table: OptionTable<RaftNodeConfig> = {
   tickMs: [100, duration],
   requestTimeoutMs: [10_000, duration],
   maxQueuedProposals: [16_384, integer(1)],
-  forwardProposals: [true, boolean],
   snapshotThreshold: [100_000, integer(0)],
   snapshotBytes: [256 * mebibyte, integer(0)],
   trailingEntries: [10_000, integer(0)],

@@ -1,5 +1,4 @@
 import type { NodeId, Timer } from "@octopii/interfaces";
-import { listMembers } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
 import { RaftCore } from "../core/raft-core.js";
 import { createRaftMetrics, type RaftMetrics } from "../observability/metrics.js";
@@ -7,8 +6,8 @@ import type { TraceEvent, TraceSink } from "../trace.js";
 import type { GroupId, Index } from "../types.js";
 import { Applier } from "./applier.js";
 import { stoppedError } from "./call-errors.js";
-import { PendingCalls, type PendingCallsDependencies } from "./calls/pending-calls.js";
-import { newProcessId } from "./calls/request-deduplicator.js";
+import { PendingCalls } from "./calls/pending-calls.js";
+import { createFirstReadId } from "./calls/reads.js";
 import { findCallOptionsError, Waiter, type WaitOptions } from "./calls/waiter.js";
 import { Driver, type DriverCallbacks } from "./driver.js";
 import { Inbox } from "./inbox.js";
@@ -65,7 +64,11 @@ export class RaftNodeContext<Result> {
         ? null
         : createRaftMetrics(dependencies.metrics, { node: `${id}`, group: `${group}` });
     this.inbox = new Inbox(maxInboxMessages);
-    this.calls = this.#createCalls(group, listMembers(start.configuration));
+    this.calls = new PendingCalls(
+      { id, getCore: () => this.core, trace: (event) => this.#traced(event) },
+      config,
+      createFirstReadId(dependencies),
+    );
     this.core = new RaftCore(
       { id, ...start },
       config,
@@ -135,24 +138,6 @@ export class RaftNodeContext<Result> {
     return this.#defaultDeadline;
   }
 
-  #createCalls(group: GroupId, firstMembers: readonly NodeId[]): PendingCalls<Result> {
-    const host: PendingCallsDependencies = {
-      id: this.id,
-      group,
-      startupMembers: firstMembers,
-      leaderId: () => this.core.leaderId,
-      currentTerm: () => this.core.currentTerm,
-      restoringIndex: () => this.core.restoringIndex,
-      hasAppliedChanges: () => this.core.hasAppliedChanges,
-      isKnownMember: (id) => this.core.isKnownMember(id),
-      isConnected: (id) => this.dependencies.network.isConnected?.(id) ?? true,
-      send: (message) => this.driver.post(message),
-      trace: (event) => this.#traced(event),
-    };
-    const { config } = this;
-    return new PendingCalls<Result>(host, config, newProcessId(this.dependencies));
-  }
-
   /** The time in ticks. Only leases need it. */
   #now(): number | undefined {
     return this.config.leaseReads ? this.dependencies.clock.now() / this.config.tickMs : undefined;
@@ -169,8 +154,6 @@ export class RaftNodeContext<Result> {
       proposed: (result) => calls.proposed(result),
       changed: (result) => calls.changed(result),
       read: (ready) => calls.read(ready, this.core.readableIndex),
-      takeForwarded: (message) => calls.takeForwarded(message),
-      handleForwardResponse: (message) => calls.handleForwardResponse(message),
       onApplierIdle: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
       onTurnEnd: () => {
         if (this.core.isQuiescent) this.#defaultDeadline = null;
@@ -201,7 +184,7 @@ export class RaftNodeContext<Result> {
       applied: (entries, results) => {
         if (this.#hasListeners) this.#emit({ type: "applied", entries });
         if (this.#snapshots?.isDueAfter(entries) === true) this.snapshotCalls.due();
-        this.calls.applied(entries, results);
+        this.calls.proposals.applied(entries, results);
       },
       progressed: () => {
         this.inbox.isApplying = true;
@@ -280,7 +263,6 @@ export class RaftNodeContext<Result> {
       unreachable: (peer, isRefused) => {
         if (isRefused === true) this.inbox.refused.push(peer);
         this.inbox.unreachable.push(peer);
-        this.calls.forwarding.unreachable(peer);
         this.driver.wake();
       },
     });

@@ -46,29 +46,29 @@ export class RaftNode<Result> {
 
   /**
    * Appends a command to the replicated log. Resolves with the local state machine's result once
-   * the command is committed and applied on this node. A follower forwards it to the leader.
+   * the command is committed and applied on this node. Only the leader accepts commands.
    * @param command - the log takes ownership; do not modify it.
-   * @throws {RaftError} `NOT_LEADER` if there is no leader, `BUSY`, `TRANSFERRING`,
-   *   `ENTRY_TOO_LARGE`, `LEADERSHIP_LOST`, `TIMEOUT`, `STOPPED`. Its `outcome` is `unknown` if the
-   *   command may still be committed.
+   * @throws {RaftError} `NOT_LEADER` with the leader in `details.leaderId`, `NOT_MEMBER`, `BUSY`,
+   *   `TRANSFERRING`, `ENTRY_TOO_LARGE`, `LEADERSHIP_LOST`, `TIMEOUT`, `STOPPED`. Its `outcome` is
+   *   `unknown` if the command may still be committed.
    * @throws TypeError or RangeError for invalid arguments.
    */
   propose(command: Uint8Array, options: WaitOptions = byDefault): Promise<Result> {
     return new Promise<Result>((resolve, reject) => {
       const waiter = this.#context.waiter(options, resolve, reject);
       if (waiter === null) return;
-      const { calls: callers, config } = this.#context;
+      const { calls, config } = this.#context;
       const { maxEntryBytes } = config;
       if (!(command instanceof Uint8Array)) return waiter.reject(notBytes(command));
       if (command.length > maxEntryBytes)
-        return callers.rejectProposal(
+        return calls.rejectProposal(
           waiter,
           "entryTooLarge",
           entryTooLarge(command.length, maxEntryBytes),
         );
-      if (callers.proposalCount >= config.maxQueuedProposals)
-        return callers.rejectProposal(waiter, "busy", busy("proposals"));
-      callers.proposals.enqueue(command, waiter);
+      if (calls.proposals.queuedCount >= config.maxQueuedProposals)
+        return calls.rejectProposal(waiter, "busy", busy("proposals"));
+      calls.proposals.enqueue(command, waiter);
       this.#context.driver.wake();
     });
   }
@@ -326,14 +326,6 @@ export class RaftNode<Result> {
   /** The leader known to this node; 0 if unknown. */
   get leaderId(): NodeId {
     return this.#context.core.leaderId;
-  }
-
-  /**
-   * Whether this node follows `id`, or awaits its response to forwarded proposals. A former leader
-   * that shuts down before this is false leaves those proposals with an unknown outcome.
-   */
-  dependsOn(id: NodeId): boolean {
-    return this.leaderId === id || this.#context.calls.forwarding.isAwaiting(id);
   }
 
   /** Whether `id` is a voter or learner in the configuration that this node has applied. */

@@ -1,6 +1,6 @@
 import type { Counter, Gauge, Histogram, MetricLabels, Metrics } from "@octopii/interfaces";
 import type { ChangeRejection, ReplicationState } from "../core/input-output.js";
-import type { ForwardRejection, MessageType } from "../messages.js";
+import type { MessageType, ProposalRejection } from "../messages.js";
 import type {
   Ballot,
   CampaignObstacle,
@@ -57,7 +57,7 @@ export class Instruments {
   readonly appendMismatches: Counter;
   readonly appendsRejected: Counter;
   readonly progress: Counters<ProgressCause>;
-  readonly proposalsDropped: Counters<ForwardRejection>;
+  readonly proposalsDropped: Counters<ProposalRejection | "busy">;
   readonly appendBatch: Histogram;
   readonly commitBatch: Histogram;
 

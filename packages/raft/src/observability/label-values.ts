@@ -1,5 +1,5 @@
 import type { ChangeRejection, ReplicationState } from "../core/input-output.js";
-import type { ForwardRejection, MessageType, ProposalRejection } from "../messages.js";
+import type { MessageType, ProposalRejection } from "../messages.js";
 import type {
   Ballot,
   CampaignObstacle,
@@ -112,10 +112,9 @@ const coreRejections: Values<ProposalRejection> = {
   entryTooLarge: true,
 };
 
-export const proposalRejections: Values<ForwardRejection> = {
+export const proposalRejections: Values<ProposalRejection | "busy"> = {
   ...coreRejections,
   busy: true,
-  notMember: true,
 };
 
 export const changeRejections: Values<ChangeRejection> = {
@@ -172,7 +171,5 @@ export const messageTypes: Values<MessageType | "unknown"> = {
   TimeoutNow: true,
   Quiesce: true,
   Wake: true,
-  ForwardProposals: true,
-  ForwardProposalsResponse: true,
   unknown: true,
 };

@@ -3,10 +3,9 @@ import { decodeConfiguration, encodeConfiguration } from "../configuration/index
 import { isWellFormed } from "../core/well-formed.js";
 import {
   type AppendEntriesResponse,
-  forwardRejections,
   type Message,
   type MessageType,
-  maxForwardedCommands,
+  type ReadRejection,
   readRejections,
   type SnapshotPrefix,
 } from "../messages.js";
@@ -31,8 +30,6 @@ const messageTypes: readonly MessageType[] = [
   "ReadIndexResponse",
   "TimeoutNow",
   "InstallSnapshot",
-  "ForwardProposals",
-  "ForwardProposalsResponse",
   "Quiesce",
   "Wake",
   "SnapshotResumeOffset",
@@ -49,12 +46,10 @@ const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "b
 /** Minimum encoded sizes, for checking a count against the remaining bytes before allocating. */
 const minMessageBytes = 33;
 const minEntryBytes = 13;
-const minCommandBytes = 4;
 
 /**
  * Encodes one turn's messages for one peer as a frame: `version u8, count u32, messages`. Numbers
- * are little-endian. Combining several turns in one frame may exceed the receiver's limit of 65,536
- * forwarded commands.
+ * are little-endian.
  * @returns the frame as ordered chunks. Large entry data is referenced, not copied, and must not be
  *   modified.
  */
@@ -83,13 +78,9 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
     if (count * minMessageBytes > reader.remaining)
       return `${count} messages cannot fit in ${reader.remaining} bytes.`;
     const messages: Message[] = [];
-    let commands = 0;
     for (let i = 0; i < count; i++) {
       const message = readMessage(reader);
       if (!isWellFormed(message)) return `The ${message.type} message contains invalid values.`;
-      if (message.type === "ForwardProposals") commands += message.commands.length;
-      if (commands > maxForwardedCommands)
-        return `The frame contains more than ${maxForwardedCommands} commands.`;
       messages.push(message);
     }
     return reader.remaining === 0
@@ -150,7 +141,9 @@ function writeMessage(writer: ByteWriter, message: Message): void {
     case "ReadIndexResponse":
       writer.u64(message.requestId);
       writer.u64(message.index);
-      return writeRejection(writer, message.rejection, readRejections);
+      return writer.u8(
+        message.rejection === null ? 0 : readRejections.indexOf(message.rejection) + 1,
+      );
     case "Recover":
     case "RecoverResponse":
       writer.u64(message.recoveryId);
@@ -160,15 +153,6 @@ function writeMessage(writer: ByteWriter, message: Message): void {
     case "Wake":
     case "TimeoutNow":
       return;
-    case "ForwardProposals":
-      writer.u64(message.requestId);
-      return writeCommands(writer, message.commands);
-    case "ForwardProposalsResponse":
-      writer.u64(message.requestId);
-      writer.u32(message.count);
-      writer.u64(message.firstIndex);
-      writer.u64(message.entryTerm);
-      return writeRejection(writer, message.rejection, forwardRejections);
   }
 }
 
@@ -283,8 +267,9 @@ function readMessageBody(reader: ByteReader, type: MessageType | undefined): Mes
     case "Wake":
     case "TimeoutNow":
       return { type, ...envelope };
-    default:
-      return readRequest(reader, type, envelope);
+    case "ReadIndex":
+    case "ReadIndexResponse":
+      return readReadIndex(reader, type, envelope);
   }
 }
 
@@ -323,55 +308,16 @@ function readBallot(reader: ByteReader, type: Ballot["type"], envelope: Envelope
   }
 }
 
-/** Reads a message that carries a request id. */
-function readRequest(
+function readReadIndex(
   reader: ByteReader,
-  type: Extract<Message, { readonly requestId: number }>["type"],
+  type: "ReadIndex" | "ReadIndexResponse",
   { group, from, to, term }: Envelope,
 ): Message {
-  switch (type) {
-    case "ReadIndex":
-      return { type, group, from, to, term, requestId: reader.u64(), lease: reader.boolean() };
-    case "ReadIndexResponse":
-      return {
-        type,
-        group,
-        from,
-        to,
-        term,
-        requestId: reader.u64(),
-        index: reader.u64(),
-        rejection: readRejection(reader, readRejections),
-      };
-    case "ForwardProposals":
-      return {
-        type,
-        group,
-        from,
-        to,
-        term,
-        requestId: reader.u64(),
-        commands: readCommands(reader),
-      };
-    case "ForwardProposalsResponse": {
-      const requestId = reader.u64();
-      const count = reader.u32();
-      const firstIndex = reader.u64();
-      const entryTerm = reader.u64();
-      return {
-        type,
-        group,
-        from,
-        to,
-        term,
-        requestId,
-        count,
-        firstIndex,
-        entryTerm,
-        rejection: readRejection(reader, forwardRejections),
-      };
-    }
-  }
+  const requestId = reader.u64();
+  if (type === "ReadIndex")
+    return { type, group, from, to, term, requestId, lease: reader.boolean() };
+  const index = reader.u64();
+  return { type, group, from, to, term, requestId, index, rejection: readRejection(reader) };
 }
 
 function readEntries(reader: ByteReader, prevLogIndex: number): Entry[] {
@@ -388,41 +334,10 @@ function readEntries(reader: ByteReader, prevLogIndex: number): Entry[] {
   return entries;
 }
 
-function writeCommands(writer: ByteWriter, commands: readonly Uint8Array[]): void {
-  writer.u32(commands.length);
-  for (const command of commands) {
-    writer.u32(command.length);
-    writer.bytes(command);
-  }
-}
-
-function readCommands(reader: ByteReader): Uint8Array[] {
-  const count = reader.u32();
-  if (count * minCommandBytes > reader.remaining)
-    throw new MalformedBytes(`${count} commands cannot fit in ${reader.remaining} bytes`);
-  if (count > maxForwardedCommands)
-    throw new MalformedBytes(`it contains more than ${maxForwardedCommands} commands`);
-  const commands: Uint8Array[] = [];
-  for (let i = 0; i < count; i++) commands.push(reader.bytes(reader.u32()));
-  return commands;
-}
-
-/** Code 0 means no rejection. */
-function writeRejection<Rejection>(
-  writer: ByteWriter,
-  rejection: Rejection | null,
-  known: readonly Rejection[],
-): void {
-  writer.u8(rejection === null ? 0 : known.indexOf(rejection) + 1);
-}
-
-function readRejection<Rejection>(
-  reader: ByteReader,
-  known: readonly Rejection[],
-): Rejection | null {
-  const number = reader.u8();
-  if (number === 0) return null;
-  const rejection = known[number - 1];
+function readRejection(reader: ByteReader): ReadRejection | null {
+  const code = reader.u8();
+  if (code === 0) return null;
+  const rejection = readRejections[code - 1];
   if (rejection === undefined) throw new MalformedBytes("unknown rejection code");
   return rejection;
 }
@@ -451,10 +366,7 @@ function writePrefix(writer: ByteWriter, { bytes, sha256 }: SnapshotPrefix): voi
   writer.bytes(sha256);
 }
 
-function readHeartbeat(
-  reader: ByteReader,
-  { group, from, to, term }: Pick<Message, "group" | "from" | "to" | "term">,
-): Message {
+function readHeartbeat(reader: ByteReader, { group, from, to, term }: Envelope): Message {
   return {
     type: "Heartbeat",
     group,

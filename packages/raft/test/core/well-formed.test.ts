@@ -2,7 +2,7 @@ import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { RaftCore } from "../../src/core/index.js";
 import type { Message } from "../../src/index.js";
-import { bytes, group, TestReplica } from "./cluster.js";
+import { group, TestReplica } from "./cluster.js";
 import { createLeader } from "./leader.js";
 import {
   accepted,
@@ -21,13 +21,6 @@ import {
 } from "./messages.js";
 
 const route = { from: 2, to: 1, term: 3 };
-const forward = {
-  type: "ForwardProposals",
-  group: 0,
-  ...route,
-  requestId: 1,
-  commands: [bytes("a")],
-} as const;
 const rejectedRead = {
   type: "ReadIndexResponse",
   group: 0,
@@ -36,15 +29,12 @@ const rejectedRead = {
   index: 0,
   rejection: "noLeader",
 } as const;
-const forwarded = {
-  type: "ForwardProposalsResponse",
+const resumeOffset = {
+  type: "SnapshotResumeOffset",
   group: 0,
   ...route,
-  requestId: 1,
-  count: 1,
-  firstIndex: 1,
-  entryTerm: 1,
-  rejection: null,
+  index: 1,
+  prefix: { bytes: 1, sha256: new Uint8Array(32) },
 } as const;
 
 /**
@@ -150,13 +140,6 @@ const malformed: [string, Message][] = [
     { ...rejectedRead, rejection: JSON.parse('"toString"') },
   ],
   [
-    "a forwarding response with an unknown rejection",
-    { ...forwarded, rejection: JSON.parse('"toString"') },
-  ],
-  ["a sparse array of forwarded commands", { ...forward, commands: new Array<Uint8Array>(1) }],
-  ["an empty array of forwarded commands", { ...forward, commands: [] }],
-  ["a count of forwarded commands below 0", { ...forwarded, count: -1 }],
-  [
     "an unknown message type",
     JSON.parse('{ "type": "Gossip", "group": 0, "from": 2, "to": 1, "term": 3 }'),
   ],
@@ -231,13 +214,12 @@ describe("invalid messages", () => {
     for (const message of [
       accepted(route, 0),
       heartbeatResponse(route),
-      forward,
-      forwarded,
+      resumeOffset,
       timeoutNow(route),
     ])
       replica.receiveAndSync(message);
     expect(replica.traced("drop").map(({ reason }) => reason)).toEqual(
-      Array.from({ length: 5 }, () => "unexpected"),
+      Array.from({ length: 4 }, () => "unexpected"),
     );
   });
 

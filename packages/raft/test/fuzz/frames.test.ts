@@ -56,9 +56,7 @@ const sumDataBytes = (decoded: readonly Message[]): number =>
   decoded.reduce((sum, one) => {
     if (one.type === "AppendEntries")
       return sum + one.entries.reduce((bytes, entry) => bytes + entry.data.length, 0);
-    return one.type === "ForwardProposals"
-      ? sum + one.commands.reduce((bytes, command) => bytes + command.length, 0)
-      : sum;
+    return sum;
   }, 0);
 
 describe("corrupted frames", () => {

@@ -73,16 +73,6 @@ const samples: readonly object[] = [
     index: 1,
     prefix: { bytes: 1, sha256: new Uint8Array(32) },
   },
-  { ...head, type: "ForwardProposals", requestId: 1, commands: [Uint8Array.of(1)] },
-  {
-    ...head,
-    type: "ForwardProposalsResponse",
-    requestId: 1,
-    count: 1,
-    firstIndex: 1,
-    entryTerm: 1,
-    rejection: null,
-  },
 ];
 
 /** Yields every copy of `value` with one part replaced by a bad value. */
@@ -144,7 +134,8 @@ describe.each(["leader", "follower"])("a %s that receives ill-typed messages", (
       // Some variants are a valid TimeoutNow or carry a higher term, which causes an election.
       await group.until(() => [...group.members.values()].some((member) => member.isLeader));
       await group.advance(500);
-      expect(await group.waitFor(group.member(2).node.propose(set("a")))).toBeNull();
+      const leader = group.member(group.member(2).node.leaderId);
+      expect(await group.waitFor(leader.node.propose(set("a")))).toBeNull();
       await group.close();
     },
   );

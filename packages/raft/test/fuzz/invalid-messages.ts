@@ -85,12 +85,7 @@ export function generateInvalid(target: FuzzTarget): Message {
     default:
       return random.chance(0.5)
         ? generateInvalidSnapshot(target, sender)
-        : generatePlausible(
-            target,
-            random.pick(["ForwardProposals", "ForwardProposalsResponse"]),
-            sender,
-            0,
-          );
+        : generatePlausible(target, "SnapshotResumeOffset", sender, 0);
   }
 }
 

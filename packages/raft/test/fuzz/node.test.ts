@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { Message, RaftNode } from "../../src/index.js";
+import type { Message } from "../../src/index.js";
 import {
   commandAt,
   GatedLog,
@@ -167,66 +167,4 @@ describe("a node with a scripted leader", () => {
     expect(served).toBe(5);
     await node.close();
   });
-
-  it("accepts a forward response only from the node it forwarded to", async () => {
-    const { node, receiver, advance, sent } = await openScriptedNode(parts());
-    receiver.receive(2, [appended(1, 3, 3)]);
-    await advance(10);
-    let outcome: unknown = null;
-    void propose(node).then((result) => {
-      outcome = result;
-    });
-    await advance(5);
-    const { requestId } = sent.find(({ type }) => type === "ForwardProposals") as Extract<
-      Message,
-      { type: "ForwardProposals" }
-    >;
-    const response = {
-      type: "ForwardProposalsResponse",
-      ...head,
-      requestId,
-      firstIndex: 4,
-      entryTerm: 1,
-    } as const;
-    receiver.receive(3, [{ ...response, from: 3, count: 0, rejection: "entryTooLarge" }]);
-    await advance(5);
-    expect(outcome).toBeNull();
-    receiver.receive(2, [{ ...response, count: 1, rejection: null }, appended(4, 4, 4)]);
-    await advance(10);
-    expect(outcome).toBe(4);
-    await node.close();
-  });
-
-  it("tolerates a forward response with an absurd count and index", async () => {
-    const scripted = await openScriptedNode(parts(), { requestTimeoutMs: 400 });
-    const { node, receiver, advance, sent } = scripted;
-    receiver.receive(2, [appended(1, 3, 3)]);
-    await advance(10);
-    const outcomes = [1, 2, 3].map(() => propose(node));
-    const forwards = (): Extract<Message, { type: "ForwardProposals" }>[] =>
-      sent.flatMap((message) => (message.type === "ForwardProposals" ? [message] : []));
-    await advance(5);
-    outcomes.push(propose(node));
-    await advance(5);
-    expect(forwards()).toHaveLength(2);
-    const places = [4, 2 ** 52];
-    for (const [at, { requestId }] of forwards().entries()) {
-      const place = {
-        requestId,
-        count: 2 ** 31,
-        firstIndex: places[at] ?? 0,
-        entryTerm: 1,
-        rejection: null,
-      };
-      receiver.receive(2, [{ type: "ForwardProposalsResponse", ...head, ...place }]);
-    }
-    await advance(5);
-    await expectWorking(scripted, 3);
-    await advance(1000);
-    expect(await Promise.all(outcomes)).toEqual([1, 2, 3, 4].map(() => expect.anything()));
-    await node.close();
-  });
 });
-
-const propose = (node: RaftNode<number>): Promise<unknown> =>
-  node.propose(new Uint8Array(4)).catch((error: { code: string }) => error.code);

@@ -142,18 +142,6 @@ export function generatePlausible(
     case "Wake":
     case "TimeoutNow":
       return { type, ...head };
-    case "ForwardProposals":
-      return { type, ...head, requestId: pickIndex(target), commands: [random.bytes(3)] };
-    case "ForwardProposalsResponse":
-      return {
-        type,
-        ...head,
-        requestId: 1,
-        count: 1,
-        firstIndex: pickIndex(target),
-        entryTerm: term,
-        rejection: null,
-      };
   }
 }
 

@@ -71,12 +71,9 @@ describe("the commit index", () => {
     await group.close();
   });
 
-  it.each([
-    ["proposal", (member: Member): Promise<unknown> => member.node.propose(set("forwarded"))],
-    ["read", (member: Member): Promise<unknown> => member.node.readIndex()],
-  ])("is sent immediately after a follower has forwarded a %s", async (_name, call) => {
+  it("is sent immediately after a follower has requested a read index", async () => {
     const { group, leader, getLag } = await openGroup();
-    await group.waitFor(call(group.member(3)));
+    await group.waitFor(group.member(3).node.readIndex());
     await group.waitFor(proposeInSequence(leader, 6));
     await group.advance(1);
     expect(getLag()).toBe(0);

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { catchError, Group, set } from "./group.js";
 
 describe("a leader that is deposed with uncommitted proposals", () => {
-  it("accepts new proposals as a follower and fails the overwritten ones", async () => {
+  it("redirects new proposals to its successor and fails the overwritten ones", async () => {
     const group = await Group.open({
       options: { maxQueuedProposals: 10, requestTimeoutMs: 10_000 },
     });
@@ -17,12 +17,15 @@ describe("a leader that is deposed with uncommitted proposals", () => {
     await group.until(() => others.some(({ isLeader }) => isLeader));
     group.hub.heal();
     await group.until(() => old.node.leaderId > 1 && old.count("truncate") > 0);
-    expect(await group.waitFor(catchError(old.node.propose(set("a"))))).toBeNull();
+    expect(await group.waitFor(catchError(old.node.propose(set("a"))))).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      outcome: "failed",
+      details: { leaderId: old.node.leaderId },
+    });
     const next = group.member(old.node.leaderId);
     for (let at = 0; at < 30; at++) await group.waitFor(next.node.propose(set(`${at}`)));
-    // The first few indexes went to the new leader's first entry and to the command above.
     const outcomes = await group.waitFor(Promise.all(lost));
-    for (const outcome of outcomes.slice(3))
+    for (const outcome of outcomes)
       expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_LEADERSHIP_LOST", outcome: "failed" });
     await group.close();
   });

@@ -1,5 +1,6 @@
+import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { Group } from "./group.js";
+import { catchError, FakePeer, Group } from "./group.js";
 
 describe("a read that waits for a follower's state machine", () => {
   it("also waits for a restore that follows the current batch", async () => {
@@ -34,4 +35,26 @@ describe("a read that waits for a follower's state machine", () => {
       code: "OCTOPII_RAFT_NOT_MEMBER",
     });
   });
+});
+
+it("uses new request ids after each restart, even with the same random seed", async () => {
+  const group = new Group({ dependencies: () => ({ random: createRandom("same") }) });
+  const leader = new FakePeer(2, group.hub);
+  for (let start = 0; start < 3; start++) {
+    const member = await group.start(1);
+    leader.send({
+      type: "Heartbeat",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 5,
+      commitIndex: 0,
+      readRound: 0,
+    });
+    await group.advance(2);
+    void catchError(member.node.readIndex());
+    await group.advance(2);
+    await member.crash();
+  }
+  expect(new Set(leader.getReceived("ReadIndex").map(({ requestId }) => requestId)).size).toBe(3);
 });

@@ -6,133 +6,26 @@ async function* nothing(): AsyncGenerator<Uint8Array, void, void> {
   yield new Uint8Array(0);
 }
 
-describe("forwarded proposals", () => {
-  it("drops and counts those from a non-member", async () => {
-    const group = await Group.open();
-    const leader = await group.elect(1);
-    const { lastIndex, currentTerm: term } = leader.node.status();
-    const nonMember = new FakePeer(99, group.hub);
-    const before = leader.count("drop");
-    nonMember.send({
-      type: "ForwardProposals",
-      group: 0,
-      from: 99,
-      to: 1,
-      term,
-      requestId: 5,
-      commands: [set("evil")],
-    });
-    await group.advance(100);
-    expect([leader.node.status().lastIndex, leader.machine.get("evil") ?? null]).toEqual([
-      lastIndex,
-      null,
-    ]);
-    expect(nonMember.getReceived("ForwardProposalsResponse")).toEqual([]);
-    expect(leader.count("drop") - before).toBe(1);
-    await group.close();
-  });
-
-  it("rejects and counts those from a member that is unaware of its removal", async () => {
-    const group = await Group.open();
-    const leader = await group.elect(1);
-    const removed = group.member(3);
-    for (const id of [1, 2]) group.member(id).sendFilter = ({ to }) => to !== 3;
-    await group.waitFor(leader.node.removeMember(3));
-    leader.sendFilter = () => true;
-    const before = leader.count("drop");
-    const outcome = catchError(removed.node.propose(set("late")));
-    expect(await group.waitFor(outcome, 5)).toMatchObject({
-      code: "OCTOPII_RAFT_NOT_MEMBER",
-      outcome: "failed",
-      details: { leaderId: 1 },
-    });
-    expect(leader.count("drop") - before).toBe(1);
-    await group.advance(100);
-    expect(leader.machine.get("late") ?? null).toBeNull();
-    await group.close();
-  });
-
-  it("ignores a duplicate of a rejected request after the member is added again", async () => {
-    const group = new Group({});
-    const peer = new FakePeer(3, group.hub);
-    for (const id of [1, 2]) await group.start(id);
-    const { node, machine } = await group.elect(1);
-    await group.waitFor(node.removeMember(3));
-    const term = node.status().currentTerm;
-    const forward: Message = {
-      type: "ForwardProposals",
-      group: 0,
-      from: 3,
-      to: 1,
-      term,
-      requestId: 5,
-      commands: [set("late")],
-    };
-    peer.send(forward);
-    await group.advance(5);
-    expect(peer.getReceived("ForwardProposalsResponse")).toMatchObject([
-      { count: 0, rejection: "notMember" },
-    ]);
-    await group.waitFor(node.addLearner(3));
-    peer.send(forward);
-    await group.advance(20);
-    expect(peer.getReceived("ForwardProposalsResponse")).toHaveLength(1);
-    expect(machine.get("late") ?? null).toBeNull();
-    peer.send({ ...forward, requestId: 6 });
-    await group.advance(20);
-    expect(machine.get("late")).toBe("late");
-    await group.close();
-  });
-
-  it("rejects an oversized command without affecting other members", async () => {
-    const group = new Group({});
-    await group.start(1, { maxEntryBytes: 64 });
-    await group.start(2, { maxEntryBytes: 1_024 });
-    await group.start(3, { maxEntryBytes: 64 });
-    await group.elect(1);
-    const large = catchError(group.member(2).node.propose(set("large", "x".repeat(500))));
-    const small = catchError(group.member(3).node.propose(set("small")));
-    expect(await group.waitFor(small)).not.toBeInstanceOf(Error);
-    expect(await group.waitFor(large)).toMatchObject({
-      code: "OCTOPII_RAFT_ENTRY_TOO_LARGE",
-      outcome: "failed",
-    });
-    await group.close();
-  });
-});
-
 describe("messages that have no effect", () => {
   it("reports a drop event for each, including those that the driver drops", async () => {
     const group = await Group.open();
     const leader = await group.elect(1);
     const term = leader.node.status().currentTerm;
     const peer = group.hub.connect(2);
-    const forward = {
-      type: "ForwardProposals",
+    const report = {
+      type: "SnapshotResumeOffset",
       group: 0,
       from: 2,
       to: 1,
       term,
-      requestId: 5,
-      commands: [set("x")],
+      index: 5,
+      prefix: { bytes: 1, sha256: new Uint8Array(32) },
     };
     const messages = [
-      { ...forward, requestId: -5 },
-      { ...forward, commands: [] },
-      { ...forward, to: 3 },
-      { ...forward, term: term + 7 },
-      {
-        type: "ForwardProposalsResponse",
-        group: 0,
-        from: 2,
-        to: 1,
-        term,
-        requestId: 5,
-        count: -1,
-        firstIndex: 0,
-        entryTerm: 0,
-        rejection: null,
-      },
+      { ...report, index: -5 },
+      { ...report, prefix: null },
+      { ...report, to: 3 },
+      { ...report, from: 3 },
       { type: "InstallSnapshot", group: 0, from: 2, to: 1, term, snapshot: null },
     ] as unknown as Message[];
     const before = leader.count("drop");
@@ -237,13 +130,11 @@ describe("terms forged by a non-member", () => {
     await group.until(
       () => new Set([1, 2, 3].map((id) => group.member(id).node.leaderId)).size === 1,
     );
-    expect(await group.waitFor(catchError(group.member(2).node.propose(set("after"))))).toBe(null);
+    const leader = group.member(group.member(2).node.leaderId);
+    expect(await group.waitFor(catchError(leader.node.propose(set("after"))))).toBe(null);
     // Terms never decrease, so a node that joins later must accept the inflated term.
-    const leader = [1, 2, 3].map((id) => group.member(id)).find(({ isLeader }) => isLeader);
     await group.start(4);
-    await group.waitFor(
-      leader?.node.addVoter(4) ?? Promise.reject(new Error("there is no leader")),
-    );
+    await group.waitFor(leader.node.addVoter(4));
     await group.close();
   });
 });

@@ -24,13 +24,6 @@ const calls: Readonly<Record<string, Call>> = {
     queued: "failed",
     stage: "committed",
   },
-  "propose on a follower": {
-    on: "follower",
-    start: ({ node }, options) => node.propose(set("a"), options),
-    started: "unknown",
-    queued: "failed",
-    stage: "committed",
-  },
   "readIndex on the leader": {
     on: "leader",
     start: ({ node }, options) => node.readIndex(options),

@@ -21,7 +21,7 @@ describe("an idle group", () => {
     async (id) => {
       const group = await quiescent();
       const { node } = group.member(id);
-      await group.waitFor(node.propose(set("a")), 5);
+      await group.waitFor(group.member(1).node.propose(set("a")), 5);
       await untilQuiet(group);
       await group.waitFor(node.readIndex(), 5);
       await untilQuiet(group);
@@ -37,7 +37,7 @@ describe("an idle group", () => {
       await group.member(1).crash();
       const call = catchError(group.member(id).node.propose(set("a")));
       await group.until(() => group.member(2).isLeader || group.member(3).isLeader, 205);
-      expect(await group.waitFor(call)).toMatchObject({ outcome: "unknown" });
+      expect(await group.waitFor(call)).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER" });
       await group.close();
     },
   );

@@ -153,8 +153,8 @@ describe("RaftNode", () => {
     await node.close();
   });
 
-  it("rejects proposals on a follower with the leader's id when forwarding is off", async () => {
-    const { node, network, advance } = await setUp([1, 2, 3], { forwardProposals: false });
+  it("rejects proposals on a follower with the leader's id", async () => {
+    const { node, network, advance } = await setUp([1, 2, 3]);
     const heartbeat = {
       type: "Heartbeat",
       group: 0,
@@ -281,13 +281,23 @@ describe("RaftNode", () => {
     await lead();
     const second = ["d", "e", "f"].map(propose);
     await advance(5);
-    await node.close();
-    const outcomes = await Promise.all([...first, ...second]);
-    expect(outcomes.slice(1, 3)).toMatchObject([
-      { code: "OCTOPII_RAFT_LEADERSHIP_LOST", outcome: "unknown" },
-      { code: "OCTOPII_RAFT_LEADERSHIP_LOST", outcome: "unknown" },
+    const { currentTerm, lastIndex: index } = node.status();
+    network.receiver?.receive(2, [
+      {
+        ...envelope,
+        type: "AppendEntriesResponse",
+        term: currentTerm,
+        rejected: false,
+        index,
+        hintIndex: 0,
+        hintTerm: 0,
+      },
     ]);
-    for (const outcome of outcomes) expect(outcome).toMatchObject({ outcome: "unknown" });
+    await advance(5);
+    for (const outcome of await Promise.all(first))
+      expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_LEADERSHIP_LOST", outcome: "failed" });
+    for (const outcome of await Promise.all(second)) expect(outcome).not.toBeInstanceOf(Error);
+    await node.close();
   });
 
   it("times out with an unknown outcome without a quorum, and settles calls on close", async () => {

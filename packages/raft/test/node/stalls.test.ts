@@ -200,19 +200,6 @@ describe("a seeded random source", () => {
     const group = await Group.open({ dependencies: () => ({ random }) });
     await group.until(() => [1, 2, 3].some((id) => group.member(id).isLeader), 3_000);
   });
-
-  it("does not cause false duplicates when a node restarts with the same seed", async () => {
-    const group = await Group.open({
-      dependencies: (id) => ({ random: createRandom(`node ${id}`) }),
-    });
-    await group.elect(1);
-    for (let count = 0; count < 5; count++)
-      await group.waitFor(group.member(2).node.propose(set("a")));
-    await group.member(2).crash();
-    await group.start(2);
-    await group.until(() => group.member(2).node.leaderId === 1);
-    expect(await group.waitFor(catchError(group.member(2).node.propose(set("b"))))).toBe(null);
-  });
 });
 
 describe("an isolated learner", () => {

@@ -42,7 +42,7 @@ async function expectStopped(group: Group, member: Member, reason: unknown = bug
 describe.each(Object.entries(faultyApplies))("a state machine that %s", (_name, apply) => {
   it("stops the node without advancing the applied index or losing the entry", async () => {
     const group = await Group.open();
-    const leader = await group.elect(1);
+    const leader = await group.elect(2);
     await group.write(leader, 3);
     const { machine } = group.member(2);
     const original = machine.apply;

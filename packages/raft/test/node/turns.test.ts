@@ -75,7 +75,7 @@ describe("a turn", () => {
     const follower = await group.elect(2).then(() => group.member(1));
     batches.length = 0;
     for (let round = 0; round < 20; round++) {
-      const calls = [1, 2, 3].map((at) => follower.node.propose(set(`${round} ${at}`)));
+      const calls = [1, 2, 3].map((at) => group.member(2).node.propose(set(`${round} ${at}`)));
       await group.waitFor(
         Promise.all([...calls, follower.node.readIndex(), follower.node.readIndex()]),
       );

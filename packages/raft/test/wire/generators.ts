@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import type { Configuration, Entry, EntryKind, Message } from "../../src/index.js";
-import type { ForwardRejection } from "../../src/messages.js";
 
 /** 2 ** 52 is the largest valid term or index. */
 const count = fc.nat({ max: 2 ** 52 });
@@ -14,16 +13,6 @@ const kinds = [
   "configuration",
   "bootstrap",
 ] as const satisfies readonly EntryKind[];
-const rejections = [
-  null,
-  "notLeader",
-  "removed",
-  "transferring",
-  "tooManyUncommittedBytes",
-  "entryTooLarge",
-  "busy",
-  "notMember",
-] as const satisfies readonly (ForwardRejection | null)[];
 
 const appendEntries = fc
   .record({
@@ -205,21 +194,6 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     commitIndex: count,
   }),
   Wake: fc.record({ type: fc.constant("Wake" as const), ...envelope }),
-  ForwardProposals: fc.record({
-    type: fc.constant("ForwardProposals" as const),
-    ...envelope,
-    requestId: count,
-    commands: fc.array(data, { minLength: 1, maxLength: 5 }),
-  }),
-  ForwardProposalsResponse: fc.record({
-    type: fc.constant("ForwardProposalsResponse" as const),
-    ...envelope,
-    requestId: count,
-    count: fc.nat(0xffff_ffff),
-    firstIndex: count,
-    entryTerm: count,
-    rejection: fc.constantFrom(...rejections),
-  }),
 };
 
 export const message: fc.Arbitrary<Message> = fc.oneof(...Object.values(byType));

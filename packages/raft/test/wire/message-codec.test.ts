@@ -18,7 +18,7 @@ describe("message codec", () => {
       }),
       { numRuns: 400 },
     );
-    expect(seen.size).toBe(19);
+    expect(seen.size).toBe(17);
   });
 
   it("encodes large data without copying it", () => {
@@ -126,7 +126,6 @@ describe("message codec", () => {
       { type: "PreVote", ...envelope, lastLogIndex: 9, lastLogTerm: 5 },
       { type: "InstallSnapshot", ...envelope, snapshot: { index: 3, term: 5, configuration } },
       { type: "InstallSnapshot", ...envelope, snapshot: { index: 0, term: 1, configuration } },
-      { type: "ForwardProposals", ...envelope, requestId: 1, commands: [] },
       {
         type: "AppendEntries",
         ...envelope,
@@ -142,22 +141,3 @@ describe("message codec", () => {
       );
   });
 });
-
-it.each([[65_537], [40_000, 40_000]])(
-  "rejects a flood of empty commands, in one message or several: %d",
-  (...counts) => {
-    const head = {
-      type: "ForwardProposals",
-      group: 0,
-      from: 1,
-      to: 2,
-      term: 1,
-      requestId: 1,
-    } as const;
-    const messages = counts.map((count) => ({
-      ...head,
-      commands: new Array<Uint8Array>(count).fill(new Uint8Array(0)),
-    }));
-    expect(decodeMessages(join(encodeMessages(messages)))).toMatch(/more than 65536 commands/);
-  },
-);

@@ -30,10 +30,6 @@ function formatDetail(message: Message): string {
       return `read?, request ${message.requestId}`;
     case "ReadIndexResponse":
       return `${message.rejection ?? `read at ${message.index}`}, request ${message.requestId}`;
-    case "ForwardProposals":
-      return `propose ×${message.commands.length}, request ${message.requestId}`;
-    case "ForwardProposalsResponse":
-      return `${message.rejection ?? `proposed at ${message.firstIndex}`}, request ${message.requestId}`;
     default:
       return message.type;
   }

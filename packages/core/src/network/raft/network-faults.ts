@@ -94,10 +94,6 @@ export class FaultyNetwork implements PeerNetwork {
     this.#random = random;
   }
 
-  isConnected(peer: NodeId): boolean {
-    return this.#network.isConnected?.(peer) ?? true;
-  }
-
   send(to: NodeId, messages: readonly Message[]): void {
     this.#applyFaults(to, messages, (passed) => this.#network.send(to, passed));
   }
@@ -164,7 +160,6 @@ export function tapNetwork(network: PeerNetwork, tap: MessageTap): PeerNetwork {
       for (const message of messages) tap("sent", message);
       network.send(to, messages);
     },
-    isConnected: (peer) => network.isConnected?.(peer) ?? true,
     sendSnapshot: (to, message, chunks, signal) => {
       tap("sent", message);
       return network.sendSnapshot(to, message, chunks, signal);

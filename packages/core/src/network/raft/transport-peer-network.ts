@@ -92,10 +92,6 @@ export class TransportPeerNetwork implements PeerNetwork {
     return () => this.#receivers.delete(group);
   }
 
-  isConnected(peer: NodeId): boolean {
-    return this.#connectionTo(peer) !== null;
-  }
-
   send(to: NodeId, messages: readonly Message[]): void {
     const connection = this.#connectionTo(to);
     if (connection === null) return this.#reportUnreachable(to);
@@ -230,15 +226,9 @@ export class TransportPeerNetwork implements PeerNetwork {
   }
 }
 
-/**
- * Whether a message must use the ordered stream. Appends must stay in order. The response to a
- * forwarded proposal must also arrive before the append that commits it, or the proposer cannot
- * recognize its entry.
- */
+/** Whether a message must use the ordered stream, as appends do. */
 function isOrdered({ type }: Message): boolean {
-  return (
-    type === "AppendEntries" || type === "ForwardProposals" || type === "ForwardProposalsResponse"
-  );
+  return type === "AppendEntries";
 }
 
 /** An upper bound on a message's encoded size. */
@@ -246,7 +236,5 @@ function estimateSize(message: Message): number {
   let bytes = 128;
   if (message.type === "AppendEntries")
     for (const { data } of message.entries) bytes += 16 + data.length;
-  else if (message.type === "ForwardProposals")
-    for (const command of message.commands) bytes += 4 + command.length;
   return bytes;
 }

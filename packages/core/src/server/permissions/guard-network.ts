@@ -52,13 +52,11 @@ export function guardNetwork(
     poll(own.configuration.voters.filter((id) => id !== own.id));
     return role !== "removed" && clock.now() - leaderlessSince >= nonMemberDelayMs;
   };
-  // These change no state, and the responses inform a node that missed its removal. A node without
-  // a leader would adopt the commit index in a PreVote.
-  const isHarmless = ({ type }: Message): boolean =>
-    type === "ForwardProposals" || (type === "PreVote" && getLeaderId() !== 0);
+  // A PreVote changes no state, and the response informs a node that missed its removal. But a node
+  // without a leader would adopt the commit index in it.
+  const isHarmless = ({ type }: Message): boolean => type === "PreVote" && getLeaderId() !== 0;
   return {
     send: (to, messages) => network.send(to, messages),
-    isConnected: (peer) => network.isConnected?.(peer) ?? true,
     sendSnapshot: (to, message, chunks, signal) =>
       network.sendSnapshot(to, message, chunks, signal),
     attach: (group, receiver) =>

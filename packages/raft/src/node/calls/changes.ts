@@ -137,10 +137,7 @@ export class Changes {
         change.isApplied = true;
     }
     // Another leader's entry replaced the change.
-    this.#reject(
-      (change) => !change.isApplied && change.index <= index,
-      () => leadershipLost("failed"),
-    );
+    this.#reject((change) => !change.isApplied && change.index <= index, leadershipLost);
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { Clock, Random } from "@octopii/interfaces";
 import type { ReadReady, ReadRequest } from "../../core/input-output.js";
 import type { RaftError } from "../../errors.js";
 import type { Index } from "../../types.js";
@@ -150,4 +151,10 @@ export class Reads {
     this.#pendingCount = 0;
     this.#awaitingApply = [];
   }
+}
+
+/** Returns an id far from those of earlier processes, even with a seeded random source. */
+export function createFirstReadId({ clock, random }: { clock: Clock; random: Random }): number {
+  const processId = (random.fork("process-id").uint32() ^ Math.floor(clock.wallTime())) >>> 0;
+  return processId * 2 ** 20;
 }

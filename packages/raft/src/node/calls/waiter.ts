@@ -8,7 +8,7 @@ import {
   validateOptions,
 } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import type { Term } from "../../types.js";
+import type { Index, Term } from "../../types.js";
 import { findTimeoutError } from "../call-errors.js";
 
 const callRules: Rules<ReadOptions & LearnerOptions> = {
@@ -72,7 +72,8 @@ export class Waiter<Value> {
   readonly #reject: (error: unknown) => void;
   readonly #signal: AbortSignal | undefined;
   settled = false;
-  /** The term of the proposal's entry, once it is appended. */
+  /** The position of the proposal's entry, once it is appended. */
+  index: Index = 0;
   term: Term = 0;
 
   constructor(

@@ -94,7 +94,6 @@ export function droppedProposalLines(
     case "entryTooLarge":
       return [warn(`${hex(id)} entry is larger than the limit; dropping proposal`)];
     case "busy":
-    case "notMember":
     case "removed":
       return [];
   }
