@@ -10,15 +10,13 @@ import type {
 /**
  * The codes of {@link RaftError}, each with its outcome.
  *
- * - `NOT_LEADER`: this node is not the leader. `details.leaderId` is the leader, or 0 if unknown.
- *   Failed.
+ * - `NOT_LEADER`: this node is not the leader, or is transferring leadership. `details.leaderId` is
+ *   the current leader, or 0 if unknown. Failed.
  * - `NOT_MEMBER`: this node was removed from the group. Failed.
  * - `BUSY`: a queue is full or `maxUncommittedBytes` is reached; retry later. Failed.
- * - `TRANSFERRING`: a leadership transfer is in progress; retry. Failed.
  * - `ENTRY_TOO_LARGE`: the command exceeds `maxEntryBytes`. Failed.
  * - `CHANGE_REJECTED`: the membership change is invalid or not possible now. `details.rejection` is
- *   the reason. Failed.
- * - `CATCH_UP_FAILED`: a learner did not catch up with the leader and remains a learner. Failed.
+ *   the reason; after `catchUpFailed` the node remains a learner. Failed.
  * - `TRANSFER_FAILED`: the target cannot lead or was not elected in time. Unknown if it was sent
  *   TimeoutNow, since it may still win.
  * - `SNAPSHOT_FAILED`: taking a snapshot failed; see `cause`. The log is unchanged. Failed.
@@ -35,10 +33,8 @@ export type RaftErrorCode =
   | "OCTOPII_RAFT_NOT_LEADER"
   | "OCTOPII_RAFT_NOT_MEMBER"
   | "OCTOPII_RAFT_BUSY"
-  | "OCTOPII_RAFT_TRANSFERRING"
   | "OCTOPII_RAFT_ENTRY_TOO_LARGE"
   | "OCTOPII_RAFT_CHANGE_REJECTED"
-  | "OCTOPII_RAFT_CATCH_UP_FAILED"
   | "OCTOPII_RAFT_TRANSFER_FAILED"
   | "OCTOPII_RAFT_SNAPSHOT_FAILED"
   | "OCTOPII_RAFT_LEADERSHIP_LOST"

@@ -10,7 +10,6 @@ import {
   validateOptions,
 } from "@octopii/common";
 import type { Clock, Outcome } from "@octopii/interfaces";
-import { isRaftError } from "@octopii/raft";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
 import { getErrorKind, getOutcome, isRetryable, toCallerError } from "./error-mapping.js";
@@ -163,8 +162,7 @@ export class RetryContext {
   #explain(error: unknown, previous: unknown): unknown {
     if (!isCoreError(error)) return error;
     const { code, message, outcome, cause, details } = error;
-    if (!networkCodes.includes(code) && !isRaftError(cause, "OCTOPII_RAFT_CATCH_UP_FAILED"))
-      return error;
+    if (!networkCodes.includes(code) && details?.rejection !== "catchUpFailed") return error;
     const causes = (this.#describeCauses?.() ?? []).filter((one) => !message.includes(one));
     if (code === "OCTOPII_TIMEOUT" && isCoreError(previous))
       causes.unshift(`The previous attempt failed: ${previous.message}`);

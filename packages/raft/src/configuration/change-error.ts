@@ -9,9 +9,8 @@ import type { NodeId } from "@octopii/interfaces";
  * - `noVotersLeft`: the change would remove all voters.
  * - `jointRequired`: more than one voter would change in one step, so the old and new majorities
  *   might not overlap.
- * - `tooManyMembers`, `tooManyChanges`, `contextTooLong`: a documented limit is exceeded.
- * - `invalidNodeId`, `unknownChange`: the request is malformed.
- * - `inconsistent`: the lists of a configuration contradict each other.
+ * - `tooLarge`: there are too many members or steps, or a context is too long.
+ * - `invalid`: an id or a step is invalid, or the lists of a configuration contradict each other.
  * - `unknownVersion`, `malformed`: the bytes have an unsupported format version or are invalid.
  */
 export type ConfigChangeErrorCode =
@@ -20,12 +19,8 @@ export type ConfigChangeErrorCode =
   | "noVotersYet"
   | "noVotersLeft"
   | "jointRequired"
-  | "tooManyMembers"
-  | "tooManyChanges"
-  | "contextTooLong"
-  | "invalidNodeId"
-  | "unknownChange"
-  | "inconsistent"
+  | "tooLarge"
+  | "invalid"
   | "unknownVersion"
   | "malformed";
 

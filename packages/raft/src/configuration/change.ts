@@ -82,12 +82,12 @@ export const changeTypes: readonly MemberChangeType[] = [
 export function findChangeError(change: ConfigurationChange): ConfigChangeError | null {
   if (!transitions.includes(change.transition))
     return createChangeError(
-      "unknownChange",
+      "invalid",
       `Unknown transition ${change.transition}: use auto, implicit or explicit`,
     );
   if (change.changes.length > maxConfigurationChanges) {
     return createChangeError(
-      "tooManyChanges",
+      "tooLarge",
       `The change has ${change.changes.length} steps, but at most ${maxConfigurationChanges} are allowed: split it`,
     );
   }
@@ -101,19 +101,19 @@ export function findChangeError(change: ConfigurationChange): ConfigChangeError 
 function findStepError({ type, nodeId, context }: MemberChange): ConfigChangeError | null {
   if (!changeTypes.includes(type))
     return createChangeError(
-      "unknownChange",
+      "invalid",
       `Unknown change type ${type}: use addVoter, addLearner, removeNode or updateNode`,
     );
   if (nodeId !== 0 && !isNodeId(nodeId))
     return createChangeError(
-      "invalidNodeId",
+      "invalid",
       `Invalid node id ${nodeId}: ids are safe integers above 0`,
       [nodeId],
     );
   if (context !== undefined && context.length > maxChangeContextBytes) {
     const limit = `at most ${maxChangeContextBytes} are allowed`;
     return createChangeError(
-      "contextTooLong",
+      "tooLarge",
       `The context of node ${nodeId} has ${context.length} bytes, but ${limit}: shorten it`,
       [nodeId],
     );

@@ -138,7 +138,7 @@ function createBuilder(
   if (members.length === progress.length && members.every(matches))
     return new MembershipBuilder(membership);
   return createChangeError(
-    "inconsistent",
+    "invalid",
     "The progress records do not match the configuration: restore the membership from the configuration",
   );
 }

@@ -35,7 +35,7 @@ export function findSizeError(configuration: Configuration): ConfigChangeError |
 
 function tooManyMembers(members: number): ConfigChangeError {
   return createChangeError(
-    "tooManyMembers",
+    "tooLarge",
     `The configuration has ${members} members, but at most ${maxConfigurationMembers} are allowed: remove some`,
   );
 }
@@ -50,13 +50,13 @@ function findListError(
   for (const id of ids) {
     if (!isNodeId(id))
       return createChangeError(
-        "invalidNodeId",
+        "invalid",
         `Invalid node id ${id} in ${name}: ids are safe integers above 0`,
         [id],
       );
     if (id <= previous)
       return createChangeError(
-        "inconsistent",
+        "invalid",
         `${name} must be ascending without duplicates, but ${id} follows ${previous}`,
         [id],
       );
@@ -81,13 +81,10 @@ function findOverlapError(configuration: Configuration): ConfigChangeError | nul
 function findPhaseError(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, autoLeave } = configuration;
   if (voters.length === 0 && votersOutgoing.length + learners.length > 0) {
-    return createChangeError(
-      "inconsistent",
-      "A non-empty configuration must have at least one voter",
-    );
+    return createChangeError("invalid", "A non-empty configuration must have at least one voter");
   }
   if (autoLeave && !isJoint(configuration))
-    return createChangeError("inconsistent", "autoLeave requires a joint configuration");
+    return createChangeError("invalid", "autoLeave requires a joint configuration");
   return null;
 }
 
@@ -99,7 +96,7 @@ function rejectIfAny(nodes: readonly NodeId[], problem: string): ConfigChangeErr
   return nodes.length === 0
     ? null
     : createChangeError(
-        "inconsistent",
+        "invalid",
         `Inconsistent configuration: nodes ${nodes.join(", ")} ${problem}`,
         nodes,
       );

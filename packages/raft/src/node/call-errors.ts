@@ -87,10 +87,7 @@ const proposalRejections = {
     "OCTOPII_RAFT_NOT_LEADER",
     "The leader was removed from the group; wait for the next one.",
   ],
-  transferring: [
-    "OCTOPII_RAFT_TRANSFERRING",
-    "A leadership transfer is in progress; retry shortly.",
-  ],
+  transferring: ["OCTOPII_RAFT_NOT_LEADER", "A leadership transfer is in progress; retry shortly."],
   tooManyUncommittedBytes: [
     "OCTOPII_RAFT_BUSY",
     "The leader has reached maxUncommittedBytes; retry later.",

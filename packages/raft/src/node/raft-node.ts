@@ -49,8 +49,8 @@ export class RaftNode<Result> {
    * the command is committed and applied on this node. Only the leader accepts commands.
    * @param command - the log takes ownership; do not modify it.
    * @throws {RaftError} `NOT_LEADER` with the leader in `details.leaderId`, `NOT_MEMBER`, `BUSY`,
-   *   `TRANSFERRING`, `ENTRY_TOO_LARGE`, `LEADERSHIP_LOST`, `TIMEOUT`, `STOPPED`. Its `outcome` is
-   *   `unknown` if the command may still be committed.
+   *   `ENTRY_TOO_LARGE`, `LEADERSHIP_LOST`, `TIMEOUT`, `STOPPED`. Its `outcome` is `unknown` if the
+   *   command may still be committed.
    * @throws TypeError or RangeError for invalid arguments.
    */
   propose(command: Uint8Array, options: WaitOptions = byDefault): Promise<Result> {
@@ -136,8 +136,8 @@ export class RaftNode<Result> {
    * Adds a node as a learner if necessary, waits until it has caught up, and promotes it to voter.
    * Without `timeoutMs` there is no overall deadline: the call fails only if the node makes no
    * progress for `requestTimeoutMs`.
-   * @throws {RaftError} `CATCH_UP_FAILED`, and the errors of {@link changeMembership}. The node
-   *   then remains a learner.
+   * @throws {RaftError} the errors of {@link changeMembership}. If the node does not catch up,
+   *   `details.rejection` is `catchUpFailed` and the node remains a learner.
    */
   async addVoter(
     id: NodeId,

@@ -180,15 +180,15 @@ describe("limits and invalid input", () => {
       simpleChange(buildMembership("v1"), 1, learners(maxConfigurationMembers - 1)),
     );
     expect(full.progress).toHaveLength(maxConfigurationMembers);
-    expectRejection(simpleChange(full, 1, steps("l2")), "tooManyMembers");
-    expectRejection(simpleChange(full, 1, steps("v2")), "tooManyMembers");
+    expectRejection(simpleChange(full, 1, steps("l2")), "tooLarge");
+    expectRejection(simpleChange(full, 1, steps("v2")), "tooLarge");
   });
 
   it("rejects invalid node ids", () => {
     for (const nodeId of [-1, 1.5, Number.NaN, 2 ** 53]) {
       expectRejection(
         simpleChange(buildMembership("v1"), 1, [{ type: "addLearner", nodeId }]),
-        "invalidNodeId",
+        "invalid",
       );
     }
   });
@@ -202,7 +202,7 @@ describe("limits and invalid input", () => {
     ]) {
       expectRejection(
         simpleChange({ configuration, progress: records }, 1, steps("v4")),
-        "inconsistent",
+        "invalid",
       );
     }
     const invalid = {
@@ -214,7 +214,7 @@ describe("limits and invalid input", () => {
       enterJoint(invalid, 1, [], true),
       leaveJoint(invalid, 1),
     ]) {
-      expectRejection(outcome, "inconsistent");
+      expectRejection(outcome, "invalid");
     }
   });
 
@@ -241,6 +241,6 @@ describe("limits and invalid input", () => {
       nextIndex: 12,
       isLearner: true,
     });
-    expectRejection(restoreMembership(createConfiguration({ learners: [1] }), 12), "inconsistent");
+    expectRejection(restoreMembership(createConfiguration({ learners: [1] }), 12), "invalid");
   });
 });

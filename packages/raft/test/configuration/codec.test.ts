@@ -198,10 +198,10 @@ describe("decoding invalid bytes", () => {
       rejection: { code: "malformed" },
     });
     expect(decodeConfiguration(configuration.with(10, 0))).toMatchObject({
-      rejection: { code: "invalidNodeId" },
+      rejection: { code: "invalid" },
     });
     expect(decodeConfiguration(configuration.with(10, 2))).toMatchObject({
-      rejection: { code: "inconsistent" },
+      rejection: { code: "invalid" },
     });
     expect(decodeConfiguration(configuration.with(1, 1))).toMatchObject({
       accepted: true,

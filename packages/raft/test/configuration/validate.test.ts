@@ -40,26 +40,22 @@ describe("a valid configuration", () => {
 
 describe("an invalid configuration", () => {
   it.each<[Partial<Configuration>, string, RegExp]>([
-    [{ voters: [2, 1] }, "inconsistent", /ascending/],
-    [{ voters: [1, 1] }, "inconsistent", /without duplicates/],
-    [{ voters: [0] }, "invalidNodeId", /0 in voters/],
-    [{ voters: [1.5] }, "invalidNodeId", /safe integers/],
-    [{ voters: [1], learners: [1] }, "inconsistent", /both voters and learners/],
+    [{ voters: [2, 1] }, "invalid", /ascending/],
+    [{ voters: [1, 1] }, "invalid", /without duplicates/],
+    [{ voters: [0] }, "invalid", /0 in voters/],
+    [{ voters: [1.5] }, "invalid", /safe integers/],
+    [{ voters: [1], learners: [1] }, "invalid", /both voters and learners/],
     [
       { voters: [1], votersOutgoing: [2], learners: [2] },
-      "inconsistent",
+      "invalid",
       /both learners and outgoing voters/,
     ],
-    [{ voters: [1], votersOutgoing: [1], learnersNext: [1] }, "inconsistent", /incoming voters/],
-    [
-      { voters: [1], votersOutgoing: [1], learnersNext: [2] },
-      "inconsistent",
-      /not outgoing voters/,
-    ],
-    [{ voters: [1], learnersNext: [2] }, "inconsistent", /not outgoing voters/],
-    [{ votersOutgoing: [1] }, "inconsistent", /must have at least one voter/],
-    [{ learners: [1] }, "inconsistent", /must have at least one voter/],
-    [{ voters: [1], autoLeave: true }, "inconsistent", /autoLeave requires a joint/],
+    [{ voters: [1], votersOutgoing: [1], learnersNext: [1] }, "invalid", /incoming voters/],
+    [{ voters: [1], votersOutgoing: [1], learnersNext: [2] }, "invalid", /not outgoing voters/],
+    [{ voters: [1], learnersNext: [2] }, "invalid", /not outgoing voters/],
+    [{ votersOutgoing: [1] }, "invalid", /must have at least one voter/],
+    [{ learners: [1] }, "invalid", /must have at least one voter/],
+    [{ voters: [1], autoLeave: true }, "invalid", /autoLeave requires a joint/],
   ])("rejects %j as %s", (parts, code, message) => {
     expect(findConfigurationError(createConfiguration(parts))).toMatchObject({
       code,
@@ -84,7 +80,7 @@ describe("an invalid configuration", () => {
       { voters: range(1, half), learners: range(half + 1, half + 1) },
     ]) {
       expect(findConfigurationError(createConfiguration(parts))).toMatchObject({
-        code: "tooManyMembers",
+        code: "tooLarge",
       });
     }
   });
@@ -104,7 +100,7 @@ describe("findChangeError", () => {
     expect(
       findChangeError({ transition: "explicit", changes: [...changes, ...changes] }),
     ).toMatchObject({
-      code: "tooManyChanges",
+      code: "tooLarge",
     });
   });
 
@@ -127,11 +123,11 @@ describe("findChangeError", () => {
         ],
       });
     expect(check("addVoter", 1, "auto", context)).toMatchObject({
-      code: "contextTooLong",
+      code: "tooLarge",
       nodes: [1],
     });
-    expect(check("addVoter", -1)).toMatchObject({ code: "invalidNodeId" });
-    expect(check("addObserver", 1)).toMatchObject({ code: "unknownChange" });
-    expect(check("addVoter", 1, "sometimes")).toMatchObject({ code: "unknownChange" });
+    expect(check("addVoter", -1)).toMatchObject({ code: "invalid" });
+    expect(check("addObserver", 1)).toMatchObject({ code: "invalid" });
+    expect(check("addVoter", 1, "sometimes")).toMatchObject({ code: "invalid" });
   });
 });

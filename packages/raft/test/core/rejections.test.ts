@@ -147,25 +147,22 @@ describe("membership change rejections", () => {
     ["notJoint", leaveJointChange],
     ["noVotersLeft", change("r1"), group([1])],
     ["noVotersLeft", change("r1 r2 r3")],
-    ["tooManyMembers", change("l2000"), full],
+    ["tooLarge", change("l2000"), full],
     [
-      "tooManyChanges",
+      "tooLarge",
       {
         transition: "auto",
         changes: Array.from({ length: maxConfigurationChanges + 1 }, () => step(4)),
       },
     ],
+    ["tooLarge", { transition: "auto", changes: [{ ...step(4), context: new Uint8Array(4097) }] }],
+    ["invalid", { transition: "auto", changes: [step(-1)] }],
+    ["invalid", { transition: "auto", changes: [step(2 ** 53)] }],
     [
-      "contextTooLong",
-      { transition: "auto", changes: [{ ...step(4), context: new Uint8Array(4097) }] },
-    ],
-    ["invalidNodeId", { transition: "auto", changes: [step(-1)] }],
-    ["invalidNodeId", { transition: "auto", changes: [step(2 ** 53)] }],
-    [
-      "unknownChange",
+      "invalid",
       { transition: "auto", changes: [JSON.parse('{ "type": "addJudge", "nodeId": 4 }')] },
     ],
-    ["unknownChange", JSON.parse('{ "transition": "later", "changes": [] }')],
+    ["invalid", JSON.parse('{ "transition": "later", "changes": [] }')],
   ];
 
   function tryChange(

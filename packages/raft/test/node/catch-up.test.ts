@@ -111,7 +111,8 @@ describe("catching up (thesis §4.2.1)", () => {
     expect(await outcome()).toBe("waits");
     catchUp.check(createStatus(40, 30), 600);
     expect(await outcome()).toMatchObject({
-      code: "OCTOPII_RAFT_CATCH_UP_FAILED",
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
+      details: { rejection: "catchUpFailed" },
       outcome: "failed",
     });
     expect(catchUp.count).toBe(0);
@@ -149,7 +150,8 @@ describe("catching up (thesis §4.2.1)", () => {
       catchUp.check(createStatus(100, 0), attempt);
     }
     expect(await outcome()).toMatchObject({
-      code: "OCTOPII_RAFT_CATCH_UP_FAILED",
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
+      details: { rejection: "catchUpFailed" },
       message: expect.stringContaining("3 attempts"),
     });
   });
@@ -158,7 +160,8 @@ describe("catching up (thesis §4.2.1)", () => {
     const { catchUp, outcome } = setUp();
     catchUp.check(createStatus(20, null), 20);
     expect(await outcome()).toMatchObject({
-      code: "OCTOPII_RAFT_CATCH_UP_FAILED",
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
+      details: { rejection: "catchUpFailed" },
       outcome: "failed",
     });
   });

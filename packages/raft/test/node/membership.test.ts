@@ -60,7 +60,11 @@ describe("a new member", () => {
       await group.waitFor(leader.node.propose(set(`${at}`)));
       await group.advance(5);
     }
-    expect(await failed).toMatchObject({ code: "OCTOPII_RAFT_CATCH_UP_FAILED", outcome: "failed" });
+    expect(await failed).toMatchObject({
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
+      details: { rejection: "catchUpFailed" },
+      outcome: "failed",
+    });
     expect(leader.node.status().configuration).toMatchObject({ voters: [1, 2, 3], learners: [4] });
     joiner.log.append = append;
     expect((await group.waitFor(leader.node.addVoter(4))).voters).toEqual([1, 2, 3, 4]);
@@ -117,7 +121,10 @@ describe("a new member", () => {
     await group.until(() => leader.node.status().configuration.learners.length > 0);
     await group.advance(2);
     await group.waitFor(leader.node.removeMember(4));
-    expect(await group.waitFor(failed, 3)).toMatchObject({ code: "OCTOPII_RAFT_CATCH_UP_FAILED" });
+    expect(await group.waitFor(failed, 3)).toMatchObject({
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
+      details: { rejection: "catchUpFailed" },
+    });
     await group.close();
   });
 

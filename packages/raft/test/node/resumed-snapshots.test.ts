@@ -112,7 +112,8 @@ describe("an interrupted snapshot transfer", () => {
     await expect(
       catchUp(100, { meanwhile, maxCatchUpBytes: 0, catchUpRounds: 4 }),
     ).rejects.toMatchObject({
-      code: "OCTOPII_RAFT_CATCH_UP_FAILED",
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
+      details: { rejection: "catchUpFailed" },
     });
   });
 

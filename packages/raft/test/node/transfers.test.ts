@@ -95,7 +95,8 @@ describe("transferLeadership (thesis §3.10)", () => {
     const failed = catchError(leader.node.transferLeadership(3));
     await group.advance(5);
     expect(await group.waitFor(catchError(leader.node.propose(set("a"))))).toMatchObject({
-      code: "OCTOPII_RAFT_TRANSFERRING",
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      message: expect.stringMatching(/transfer is in progress/),
     });
     expect(await group.waitFor(failed)).toMatchObject({
       code: "OCTOPII_RAFT_TRANSFER_FAILED",

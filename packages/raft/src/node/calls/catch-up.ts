@@ -215,5 +215,8 @@ function hasEndedRound(
 }
 
 function catchUpFailed(message: string): RaftError {
-  return new RaftError("OCTOPII_RAFT_CATCH_UP_FAILED", message, { outcome: "failed" });
+  return new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
+    outcome: "failed",
+    details: { rejection: "catchUpFailed" },
+  });
 }

@@ -7,7 +7,7 @@ import {
 } from "../../configuration/index.js";
 import { isNodeId } from "../../configuration/validate.js";
 import type { ChangeRejection, ChangeRequest, ChangeResult } from "../../core/input-output.js";
-import { RaftError, type RaftErrorCode } from "../../errors.js";
+import { RaftError } from "../../errors.js";
 import type { Entry, Index, Term } from "../../types.js";
 import {
   leadershipLost,
@@ -32,11 +32,8 @@ interface AppendedChange extends Change {
   configuration: Configuration | null;
 }
 
-const codes: Partial<Record<ChangeRejection, RaftErrorCode>> = {
-  notLeader: "OCTOPII_RAFT_NOT_LEADER",
-  removed: "OCTOPII_RAFT_NOT_LEADER",
-  transferring: "OCTOPII_RAFT_TRANSFERRING",
-};
+/** Rejections after which the caller should retry on the next leader. */
+const leadershipRejections: readonly ChangeRejection[] = ["notLeader", "removed", "transferring"];
 
 /**
  * Creates a change with a single step.
@@ -115,7 +112,9 @@ export class Changes {
       this.#queued.unshift(change);
       return;
     }
-    const code = codes[rejection] ?? "OCTOPII_RAFT_CHANGE_REJECTED";
+    const code = leadershipRejections.includes(rejection)
+      ? "OCTOPII_RAFT_NOT_LEADER"
+      : "OCTOPII_RAFT_CHANGE_REJECTED";
     const message = `Membership change rejected. ${reason}.`;
     change.waiter.reject(
       new RaftError(code, message, {
