@@ -15,7 +15,7 @@ export interface RpcErrorOptions {
    * Machine-readable details, sent to the caller as at most 16 KiB of CBOR. Use plain objects,
    * arrays, strings, numbers and bytes.
    */
-  readonly details?: Readonly<Record<string, unknown>>;
+  readonly details?: Readonly<Record<string, unknown>> | undefined;
   /** The underlying error. It is not sent to the peer. */
   readonly cause?: unknown;
   /** The method whose call failed. The client sets it; handlers should not. */

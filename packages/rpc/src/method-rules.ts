@@ -16,17 +16,21 @@ export const anIterable: Rule = rule(
     (Symbol.iterator in value || Symbol.asyncIterator in value),
 );
 
-/** Accepts what identifies the method of a call. */
-export const aMethod: Rule = rule(
-  "a name or the result of defineMethod()",
+/** Accepts the method of a call with one request and one response. */
+export const aUnaryMethod: Rule = rule(
+  "the result of defineMethod()",
   (value) =>
-    typeof value === "string" ||
-    ((value as Method<unknown, unknown> | null)?.request !== undefined && !isStreamMethod(value)),
+    (value as Method<unknown, unknown> | null)?.request !== undefined && !isStreamMethod(value),
 );
 
-/** Accepts what identifies the method of a one-way message. */
+/** Accepts the method of a call on a channel. */
+export const aMethod: Rule = rule(
+  "a name or the result of defineMethod()",
+  (value) => typeof value === "string" || aUnaryMethod.accepts(value),
+);
+
+/** Accepts the method of a one-way message. */
 export const aOneWayMethod: Rule = rule(
-  "a name or the result of defineOneWay()",
-  (value) =>
-    typeof value === "string" || (value as OneWayMethod<unknown> | null)?.message !== undefined,
+  "the result of defineOneWay()",
+  (value) => (value as OneWayMethod<unknown> | null)?.message !== undefined,
 );

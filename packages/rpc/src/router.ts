@@ -1,30 +1,24 @@
 import { aFunction, aString, checkArgument } from "@octopii/common";
+import type { Codec } from "./codecs/codec.js";
 import type { RpcContext } from "./context.js";
 import { isRpcError, RpcError } from "./errors.js";
-import { checkMethodName, type Method, type OneWayMethod, type StreamMethod } from "./method.js";
-import { aMethod, aOneWayMethod, aStreamMethod } from "./method-rules.js";
+import type { Method, OneWayMethod, StreamMethod } from "./method.js";
+import { aOneWayMethod, aStreamMethod, aUnaryMethod } from "./method-rules.js";
 import { isThenable } from "./thenable.js";
 
-/**
- * Handles a call and returns the response, synchronously or as a promise. A thrown `RpcError`
- * reaches the caller with its status, message, outcome and details. Any other error is logged, and
- * the caller gets `INTERNAL` without its text.
- *
- * The handler owns `payload`, which may be a view of a larger buffer: copy it to keep it. The
- * endpoint takes ownership of the returned bytes.
- */
+/** A registered call handler, including its codecs. */
 export type RpcHandler = (
   payload: Uint8Array,
   context: RpcContext,
 ) => Uint8Array | Promise<Uint8Array>;
 
-/** Handles a one-way message. Errors are logged. */
+/** A registered one-way handler, including its codec. */
 export type OneWayHandler = (payload: Uint8Array, context: RpcContext) => void | Promise<void>;
 
 /**
  * Handles a streaming call, usually as an async generator. Errors are treated as for
- * {@link RpcHandler}. If the call ends early, `context.signal` aborts, `requests` throws and the
- * returned iterator is closed. Pass the signal to anything else that the handler waits for.
+ * {@link RpcRouter.handle}. If the call ends early, `context.signal` aborts, `requests` throws and
+ * the returned iterator is closed. Pass the signal to anything else that the handler waits for.
  */
 export type StreamHandler<Request, Response> = (
   requests: AsyncIterable<Request>,
@@ -40,10 +34,11 @@ export interface StreamRoute {
 /** Maps method names to handlers. Handlers may be added and removed at any time. */
 export interface RpcRouter {
   /**
-   * Registers the handler for calls to a method.
-   * @throws {RangeError} if the name is invalid or already registered.
+   * Registers the handler for calls to a method. A thrown `RpcError` reaches the caller with its
+   * status, message, outcome and details. Any other error is logged, and the caller gets `INTERNAL`
+   * without its text.
+   * @throws {RangeError} if the name is already registered.
    */
-  handle(method: string, handler: RpcHandler): void;
   handle<Request, Response>(
     method: Method<Request, Response>,
     handler: (request: Request, context: RpcContext) => Response | Promise<Response>,
@@ -58,10 +53,9 @@ export interface RpcRouter {
   ): void;
   /**
    * Registers the handler for a one-way method. Calls and one-way messages have separate
-   * namespaces.
-   * @throws {RangeError} if the name is invalid or already registered.
+   * namespaces. Errors of the handler are logged.
+   * @throws {RangeError} if the name is already registered.
    */
-  onOneWay(method: string, handler: OneWayHandler): void;
   onOneWay<Message>(
     method: OneWayMethod<Message>,
     handler: (message: Message, context: RpcContext) => void | Promise<void>,
@@ -85,35 +79,22 @@ export function createRouter(): RpcRouter {
   const oneWayHandlers = new Map<string, OneWayHandler>();
   const streams = new Map<string, StreamRoute>();
   return {
-    handle<Request, Response>(
-      method: string | Method<Request, Response>,
-      handler:
-        | RpcHandler
-        | ((request: Request, context: RpcContext) => Response | Promise<Response>),
-    ): void {
-      checkArgument("handle()", "method", method, aMethod);
+    handle(method, handler): void {
+      checkArgument("handle()", "method", method, aUnaryMethod);
       checkArgument("handle()", "handler", handler, aFunction);
-      if (typeof method === "string") register(handlers, method, handler as RpcHandler);
-      else
-        register(
-          handlers,
-          method.name,
-          withCodecs(method, handler as (request: Request, context: RpcContext) => Response),
-        );
+      register(handlers, method.name, (payload, context) => {
+        const response = handler(decodeArgument(method.request, payload, method.name), context);
+        return isThenable(response)
+          ? Promise.resolve(response).then((value) => method.response.encode(value))
+          : method.response.encode(response);
+      });
     },
-    onOneWay<Message>(
-      method: string | OneWayMethod<Message>,
-      handler: OneWayHandler | ((message: Message, context: RpcContext) => void | Promise<void>),
-    ): void {
+    onOneWay(method, handler): void {
       checkArgument("onOneWay()", "method", method, aOneWayMethod);
       checkArgument("onOneWay()", "handler", handler, aFunction);
-      if (typeof method === "string") register(oneWayHandlers, method, handler as OneWayHandler);
-      else
-        register(
-          oneWayHandlers,
-          method.name,
-          withMessageCodec(method, handler as (message: Message, context: RpcContext) => void),
-        );
+      register(oneWayHandlers, method.name, (payload, context) =>
+        handler(decodeArgument(method.message, payload, method.name), context),
+      );
     },
     handleStream(method, handler): void {
       checkArgument("handleStream()", "method", method, aStreamMethod);
@@ -131,53 +112,23 @@ export function createRouter(): RpcRouter {
 }
 
 function register<Handler>(handlers: Map<string, Handler>, method: string, handler: Handler): void {
-  checkMethodName(method);
   if (handlers.has(method))
     throw new RangeError(`The method "${method}" already has a handler. Remove it first.`);
   handlers.set(method, handler);
 }
 
-function withCodecs<Request, Response>(
-  method: Method<Request, Response>,
-  handler: (request: Request, context: RpcContext) => Response | Promise<Response>,
-): RpcHandler {
-  const encode = (response: unknown): Uint8Array => method.response.encode(response as Response);
-  return (payload, context) => {
-    const response = handler(
-      decodeArgument(() => method.request.decode(payload), method.name),
-      context,
-    );
-    return isThenable(response) ? Promise.resolve(response).then(encode) : encode(response);
-  };
-}
-
-function withMessageCodec<Message>(
-  method: OneWayMethod<Message>,
-  handler: (message: Message, context: RpcContext) => void | Promise<void>,
-): OneWayHandler {
-  return (payload, context) =>
-    handler(
-      decodeArgument(() => method.message.decode(payload), method.name),
-      context,
-    );
-}
-
 /** Decodes a request. Any error gets outcome `failed`, because the handler has not run. */
-function decodeArgument<T>(decode: () => T, method: string): T {
+function decodeArgument<T>(codec: Codec<T>, payload: Uint8Array, method: string): T {
   try {
-    return decode();
+    return codec.decode(payload);
   } catch (cause) {
-    const { status, message, details } = isRpcError(cause)
-      ? cause
-      : {
-          status: "INVALID_ARGUMENT" as const,
-          message: `Failed to decode the payload for "${method}".`,
-          details: undefined,
-        };
-    throw new RpcError(status, message, {
-      outcome: "failed",
-      cause,
-      ...(details === undefined ? {} : { details }),
-    });
+    const options = { outcome: "failed", cause } as const;
+    if (isRpcError(cause))
+      throw new RpcError(cause.status, cause.message, { ...options, details: cause.details });
+    throw new RpcError(
+      "INVALID_ARGUMENT",
+      `Failed to decode the payload for "${method}".`,
+      options,
+    );
   }
 }

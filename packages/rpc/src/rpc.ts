@@ -1,6 +1,5 @@
 import {
   aConnection,
-  aNumber,
   arrayOf,
   aStream,
   aString,
@@ -15,6 +14,7 @@ import { systemClock, systemScheduler } from "@octopii/system";
 import {
   type CloseOptions,
   ConnectionClient,
+  closeRules,
   getCloseDeadline,
   type RpcClient,
 } from "./connection/client.js";
@@ -144,7 +144,7 @@ class RpcEndpoint implements Rpc {
   serve(connection: Connection): void {
     checkArgument("serve()", "connection", connection, aConnection);
     connection.onStream = (stream) => {
-      if (!this.acceptStream(stream, connection)) rejectStream(stream, rpcStreamCodes.closed);
+      if (!this.#server.accept(stream, connection)) rejectStream(stream, rpcStreamCodes.closed);
     };
   }
 
@@ -164,10 +164,11 @@ class RpcEndpoint implements Rpc {
   }
 
   async close(options: RpcCloseOptions = {}): Promise<void> {
-    checkOptions("close()", options, { timeoutMs: aNumber, waitForPeers: boolean });
-    const { waitForPeers = false, ...timeout } = options;
-    const deadline = getCloseDeadline(this.#endpoint, timeout);
-    this.#closed ??= this.#close(deadline, waitForPeers);
+    checkOptions("close()", options, { ...closeRules, waitForPeers: boolean });
+    this.#closed ??= this.#close(
+      getCloseDeadline(this.#endpoint, options),
+      options.waitForPeers ?? false,
+    );
     await this.#closed;
   }
 

@@ -7,6 +7,7 @@ import {
   defineOneWay,
   textCodec,
 } from "../src/index.js";
+import { bytesMethod } from "./support/bytes-method.js";
 
 const client = () =>
   createRpc().client(wrong({ openStream: () => null, closed: new Promise(() => undefined) }));
@@ -20,11 +21,11 @@ test.each<[string, () => unknown]>([
   ["is an await missing?", () => createRpc().client(wrong(Promise.resolve()))],
   ["codecs.response must be a codec", () => defineMethod("m", wrong({ request: textCodec }))],
   ["message must be a codec", () => defineOneWay("m", wrong(cborCodec))],
-  ["handler must be a function", () => createRouter().handle("m", wrong(undefined))],
+  ["handler must be a function", () => createRouter().handle(bytesMethod("m"), wrong(undefined))],
   ["result of defineMethod()", () => client().call(wrong(ping), "")],
   [
     "options.timeoutMs must be a number",
-    () => client().call("m", new Uint8Array(0), { timeoutMs: wrong("5") }),
+    () => client().call(bytesMethod("m"), new Uint8Array(0), { timeoutMs: wrong("5") }),
   ],
   ["options.timeout is unknown", () => client().close(wrong({ timeout: 5 }))],
   [

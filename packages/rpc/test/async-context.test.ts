@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, it } from "vitest";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import { bytes, createHarness } from "./support/harness.js";
 
 it("starts each handler in a clean async context, which lasts across awaits", async () => {
@@ -13,10 +14,13 @@ it("starts each handler in a clean async context, which lasts across awaits", as
   };
   await storage.run("setup", async () => {
     const { server, client, time } = createHarness();
-    server.router.onOneWay("note", handler);
-    server.router.handle("call", (payload) => handler().then(() => payload));
-    client.notify("note", bytes(""));
-    const calls = [client.call("call", bytes("")), client.call("call", bytes(""))];
+    server.router.onOneWay(bytesOneWay("note"), handler);
+    server.router.handle(bytesMethod("call"), (payload) => handler().then(() => payload));
+    client.notify(bytesOneWay("note"), bytes(""));
+    const calls = [
+      client.call(bytesMethod("call"), bytes("")),
+      client.call(bytesMethod("call"), bytes("")),
+    ];
     await time.settle();
     await Promise.all(calls);
     expect(storage.getStore()).toBe("setup");

@@ -11,18 +11,19 @@ import {
   textCodec,
   voidCodec,
 } from "../src/index.js";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import { bytes, createHarness, defer, rejection, text } from "./support/harness.js";
 import { ManualTime } from "./support/manual-time.js";
 
 describe("calls", () => {
   it("returns the response of synchronous and asynchronous handlers", async () => {
     const { client, server, time } = createHarness();
-    server.router.handle("now", (payload) => bytes(`${text(payload)}!`));
-    server.router.handle("later", async (payload) => bytes(`${text(payload)}?`));
+    server.router.handle(bytesMethod("now"), (payload) => bytes(`${text(payload)}!`));
+    server.router.handle(bytesMethod("later"), async (payload) => bytes(`${text(payload)}?`));
     const responses = Promise.all([
-      client.call("now", bytes("a")),
-      client.call("later", bytes("b")),
-      client.call("now", new Uint8Array(0)),
+      client.call(bytesMethod("now"), bytes("a")),
+      client.call(bytesMethod("later"), bytes("b")),
+      client.call(bytesMethod("now"), new Uint8Array(0)),
     ]);
     await time.settle();
     expect((await responses).map(text)).toEqual(["a!", "b?", "!"]);
@@ -31,11 +32,11 @@ describe("calls", () => {
   it("works in both directions on one connection, with one stream each", async () => {
     const { client, server, caller, near, far, time } = createHarness();
     caller.serve(near);
-    caller.router.handle("name", () => bytes("near"));
-    server.router.handle("call-back", async (_, context) =>
-      server.client(context.connection).call("name", new Uint8Array(0)),
+    caller.router.handle(bytesMethod("name"), () => bytes("near"));
+    server.router.handle(bytesMethod("call-back"), async (_, context) =>
+      server.client(context.connection).call(bytesMethod("name"), new Uint8Array(0)),
     );
-    const response = client.call("call-back", new Uint8Array(0));
+    const response = client.call(bytesMethod("call-back"), new Uint8Array(0));
     await time.settle();
     expect(text(await response)).toBe("near");
     expect(far.streams.map((stream) => stream.protocol)).toEqual([rpcProtocol, rpcProtocol]);
@@ -45,12 +46,12 @@ describe("calls", () => {
     const { client, server, far, time } = createHarness();
     let seen: RpcContext | undefined;
     let remaining = 0;
-    server.router.handle("look", (payload, context) => {
+    server.router.handle(bytesMethod("look"), (payload, context) => {
       seen = context;
       remaining = context.remainingMs();
       return payload;
     });
-    const response = client.call("look", bytes("x"), {
+    const response = client.call(bytesMethod("look"), bytes("x"), {
       timeoutMs: 700,
       metadata: { trace: "17", schlüssel: "wört" },
     });
@@ -68,11 +69,13 @@ describe("calls", () => {
   it("does not block fast calls behind a slow handler", async () => {
     const { client, server, time } = createHarness();
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", () => gate.promise);
-    server.router.handle("fast", (payload) => payload);
-    const slow = client.call("slow", new Uint8Array(0));
+    server.router.handle(bytesMethod("slow"), () => gate.promise);
+    server.router.handle(bytesMethod("fast"), (payload) => payload);
+    const slow = client.call(bytesMethod("slow"), new Uint8Array(0));
     const fast = Promise.all(
-      Array.from({ length: 100 }, (_, index) => client.call("fast", new Uint8Array([index]))),
+      Array.from({ length: 100 }, (_, index) =>
+        client.call(bytesMethod("fast"), new Uint8Array([index])),
+      ),
     );
     let slowDone = false;
     void slow.then(() => {
@@ -90,9 +93,11 @@ describe("calls", () => {
 
   it("batches the requests and the responses of one turn into one write each", async () => {
     const { client, server, near, far, time } = createHarness();
-    server.router.handle("echo", (payload) => payload);
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
     const responses = Promise.all(
-      Array.from({ length: 500 }, (_, index) => client.call("echo", bytes(`message ${index}`))),
+      Array.from({ length: 500 }, (_, index) =>
+        client.call(bytesMethod("echo"), bytes(`message ${index}`)),
+      ),
     );
     await time.settle();
     expect((await responses).map(text)).toEqual(
@@ -104,13 +109,15 @@ describe("calls", () => {
 
   it("writes large payloads in fragments without copying", async () => {
     const { client, server, near, time } = createHarness();
-    server.router.handle("size", (payload) => bytes(`${payload.length}:${payload[0]}`));
+    server.router.handle(bytesMethod("size"), (payload) =>
+      bytes(`${payload.length}:${payload[0]}`),
+    );
     const large = new Uint8Array(100_000).fill(7);
     const responses = Promise.all([
-      client.call("size", bytes("abc")),
-      client.call("size", large),
-      client.call("size", bytes("d")),
-      client.call("size", new Uint8Array(16_384).fill(9)),
+      client.call(bytesMethod("size"), bytes("abc")),
+      client.call(bytesMethod("size"), large),
+      client.call(bytesMethod("size"), bytes("d")),
+      client.call(bytesMethod("size"), new Uint8Array(16_384).fill(9)),
     ]);
     await time.settle();
     expect((await responses).map(text)).toEqual(["3:97", "100000:7", "1:100", "16384:9"]);
@@ -120,14 +127,16 @@ describe("calls", () => {
 
   it("works over one-byte reads and a one-byte window", async () => {
     const { client, server, time } = createHarness({ chunkBytes: 1, windowBytes: 1 });
-    server.router.handle("echo", (payload) => payload);
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
     const payloads = [
       new Uint8Array(0),
       bytes("one"),
       new Uint8Array(20_000).fill(3),
       bytes("four"),
     ];
-    const responses = Promise.all(payloads.map((payload) => client.call("echo", payload)));
+    const responses = Promise.all(
+      payloads.map((payload) => client.call(bytesMethod("echo"), payload)),
+    );
     await time.settle();
     expect(await responses).toEqual(payloads);
   });
@@ -135,7 +144,7 @@ describe("calls", () => {
   it("splits thousands of calls into ordered batches under back-pressure", async () => {
     const { client, server, near, time } = createHarness({ windowBytes: 1 });
     const order: number[] = [];
-    server.router.handle("order", (payload) => {
+    server.router.handle(bytesMethod("order"), (payload) => {
       order.push(new DataView(payload.buffer, payload.byteOffset).getUint16(0));
       return new Uint8Array(0);
     });
@@ -144,7 +153,7 @@ describe("calls", () => {
       numbers.map((number) => {
         const payload = new Uint8Array(200);
         new DataView(payload.buffer).setUint16(0, number);
-        return client.call("order", payload);
+        return client.call(bytesMethod("order"), payload);
       }),
     );
     await time.settle();
@@ -155,9 +164,9 @@ describe("calls", () => {
 
   it("shares one timer between all calls", async () => {
     const { client, server, time } = createHarness();
-    server.router.handle("echo", (payload) => payload);
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
     for (let round = 0; round < 50; round++) {
-      const response = client.call("echo", new Uint8Array(1));
+      const response = client.call(bytesMethod("echo"), new Uint8Array(1));
       await time.settle();
       await response;
     }
@@ -192,10 +201,10 @@ describe("calls", () => {
     const time = new ManualTime();
     const { near, far } = createHarness();
     const server = createRpc();
-    server.router.handle("echo", (payload) => payload);
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
     server.serve(far);
     const rpc = createRpc();
-    const response = rpc.client(near).call("echo", bytes("x"));
+    const response = rpc.client(near).call(bytesMethod("echo"), bytes("x"));
     expect(rpc.stats().pendingCalls).toBe(1);
     expect(time.timersSet).toBe(0);
     await rpc.close({ timeoutMs: 0 });
@@ -203,19 +212,17 @@ describe("calls", () => {
     expect(rpc.stats().pendingCalls).toBe(0);
   });
 
-  it("rejects invalid and duplicate method names, and removes handlers", async () => {
-    const { client, server } = createHarness();
-    server.router.handle("a", (payload) => payload);
-    expect(() => server.router.handle("a", (payload) => payload)).toThrow(
+  it("rejects invalid and duplicate method names, and removes handlers", () => {
+    const { server } = createHarness();
+    server.router.handle(bytesMethod("a"), (payload) => payload);
+    expect(() => server.router.handle(bytesMethod("a"), (payload) => payload)).toThrow(
       /"a" already has a handler/,
     );
     for (const name of ["", "has space", "grün", "x".repeat(256)]) {
-      expect(() => server.router.handle(name, (payload) => payload)).toThrow(RangeError);
       expect(() => defineMethod(name, { request: textCodec, response: textCodec })).toThrow(
         RangeError,
       );
-      expect(await rejection(client.call(name, new Uint8Array(0)))).toBeInstanceOf(RangeError);
-      expect(() => client.notify(name, new Uint8Array(0))).toThrow(RangeError);
+      expect(() => bytesOneWay(name)).toThrow(RangeError);
     }
     expect(server.router.remove("a")).toBe(true);
     expect(server.router.remove("a")).toBe(false);
@@ -228,10 +235,11 @@ describe("one-way messages", () => {
     const { client, server, far, time } = createHarness();
     const seen: string[] = [];
     server.router.onOneWay(
-      "beat",
+      bytesOneWay("beat"),
       (payload, context) => void seen.push(`${context.peer.name} ${text(payload)}`),
     );
-    for (const beat of ["1", "2", "3"]) expect(client.notify("beat", bytes(beat))).toBe(true);
+    for (const beat of ["1", "2", "3"])
+      expect(client.notify(bytesOneWay("beat"), bytes(beat))).toBe(true);
     await time.settle();
     expect(seen).toEqual(["left 1", "left 2", "left 3"]);
     expect(far.streams[0]?.written).toEqual([]);
@@ -257,17 +265,17 @@ describe("one-way messages", () => {
 
   it("isolates missing and failing handlers from other calls", async () => {
     const { client, server, time, log } = createHarness();
-    server.router.handle("echo", (payload) => payload);
-    server.router.onOneWay("broken", async () => {
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
+    server.router.onOneWay(bytesOneWay("broken"), async () => {
       throw new Error("broken on purpose");
     });
-    client.notify("echo", bytes("call handlers do not receive one-way messages"));
-    server.router.onOneWay("rejecting", () => {
+    client.notify(bytesOneWay("echo"), bytes("call handlers do not receive one-way messages"));
+    server.router.onOneWay(bytesOneWay("rejecting"), () => {
       throw new RpcError("ABORTED", "This error is only logged.");
     });
-    client.notify("broken", bytes("x"));
-    client.notify("rejecting", bytes("x"));
-    const response = client.call("echo", bytes("y"));
+    client.notify(bytesOneWay("broken"), bytes("x"));
+    client.notify(bytesOneWay("rejecting"), bytes("x"));
+    const response = client.call(bytesMethod("echo"), bytes("y"));
     await time.settle();
     expect(text(await response)).toBe("y");
     expect(server.stats()).toMatchObject({
@@ -288,11 +296,11 @@ describe("one-way messages", () => {
     const { client, server, time } = createHarness({ server: { defaultTimeoutMs: 100 } });
     let signal: AbortSignal | undefined;
     const gate = defer<void>();
-    server.router.onOneWay("work", (_, context) => {
+    server.router.onOneWay(bytesOneWay("work"), (_, context) => {
       signal = context.signal;
       return gate.promise;
     });
-    client.notify("work", bytes("x"));
+    client.notify(bytesOneWay("work"), bytes("x"));
     await time.advance(99);
     expect(signal?.aborted).toBe(false);
     await time.advance(1);

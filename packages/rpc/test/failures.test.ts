@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { cborCodec, defineMethod, isRpcError, RpcError } from "../src/index.js";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import { bytes, createHarness, defer, rejection, text } from "./support/harness.js";
 
 const none = new Uint8Array(0);
@@ -7,20 +8,20 @@ const none = new Uint8Array(0);
 describe("errors", () => {
   it("passes a handler's RpcError on with its status, message, outcome and details", async () => {
     const { client, server, time } = createHarness();
-    server.router.handle("sync", () => {
+    server.router.handle(bytesMethod("sync"), () => {
       throw new RpcError("NOT_FOUND", "There is no such key.", {
         details: { key: "k", near: [1, 2] },
       });
     });
-    server.router.handle("async", async () => {
+    server.router.handle(bytesMethod("async"), async () => {
       throw new RpcError("FAILED_PRECONDITION", "This node is not the leader.", {
         outcome: "failed",
         details: { leader: 3 },
       });
     });
     const errors = Promise.all([
-      rejection(client.call("sync", none)),
-      rejection(client.call("async", none)),
+      rejection(client.call(bytesMethod("sync"), none)),
+      rejection(client.call(bytesMethod("async"), none)),
     ]);
     await time.settle();
     const [sync, async] = await errors;
@@ -41,8 +42,10 @@ describe("errors", () => {
 
   it("reports an unknown outcome if a codec fails inside a handler", async () => {
     const { client, server, time } = createHarness();
-    server.router.handle("pay", () => cborCodec<Uint8Array>().decode(bytes("paid, and no CBOR")));
-    const error = rejection(client.call("pay", none));
+    server.router.handle(bytesMethod("pay"), () =>
+      cborCodec<Uint8Array>().decode(bytes("paid, and no CBOR")),
+    );
+    const error = rejection(client.call(bytesMethod("pay"), none));
     await time.settle();
     expect(await error).toMatchObject({ outcome: "unknown" });
   });
@@ -50,13 +53,15 @@ describe("errors", () => {
   it("logs other errors and returns INTERNAL without their text", async () => {
     const { client, server, time, log } = createHarness();
     const secret = new Error("password is 1234");
-    server.router.handle("throws", () => {
+    server.router.handle(bytesMethod("throws"), () => {
       throw secret;
     });
-    server.router.handle("rejects", () => Promise.reject("a string"));
-    server.router.handle("returns-string", () => "text" as unknown as Uint8Array);
+    server.router.handle(bytesMethod("rejects"), () => Promise.reject("a string"));
+    server.router.handle(bytesMethod("returns-string"), () => "text" as unknown as Uint8Array);
     const errors = Promise.all(
-      ["throws", "rejects", "returns-string"].map((method) => rejection(client.call(method, none))),
+      ["throws", "rejects", "returns-string"].map((method) =>
+        rejection(client.call(bytesMethod(method), none)),
+      ),
     );
     await time.settle();
     for (const error of await errors) {
@@ -76,11 +81,13 @@ describe("errors", () => {
   it("rejects a payload that is not a Uint8Array", async () => {
     const { client, server, time } = createHarness();
     let received = 0;
-    server.router.handle("raw", (payload) => payload.subarray(received++));
-    server.router.onOneWay("raw", () => void received++);
+    server.router.handle(bytesMethod("raw"), (payload) => payload.subarray(received++));
+    server.router.onOneWay(bytesOneWay("raw"), () => void received++);
     for (const value of ["text", [1, 2], new ArrayBuffer(3), new Uint16Array([258]), undefined]) {
-      expect(await rejection(client.call("raw", value as never))).toBeInstanceOf(TypeError);
-      expect(() => client.notify("raw", value as never)).toThrow(TypeError);
+      expect(await rejection(client.call(bytesMethod("raw"), value as never))).toBeInstanceOf(
+        TypeError,
+      );
+      expect(() => client.notify(bytesOneWay("raw"), value as never)).toThrow(TypeError);
     }
     await time.settle();
     expect(received).toBe(0);
@@ -88,7 +95,7 @@ describe("errors", () => {
 
   it("fails with UNIMPLEMENTED if there is no handler", async () => {
     const { client, time } = createHarness();
-    const error = rejection(client.call("nowhere", none));
+    const error = rejection(client.call(bytesMethod("nowhere"), none));
     await time.settle();
     expect(await error).toMatchObject({
       code: "OCTOPII_RPC_UNIMPLEMENTED",
@@ -100,10 +107,10 @@ describe("errors", () => {
   it("reports an unknown outcome if a nested call fails", async () => {
     const { client, server, caller, near, time } = createHarness();
     caller.serve(near);
-    server.router.handle("outer", async (_, context) =>
-      server.client(context.connection).call("missing", none),
+    server.router.handle(bytesMethod("outer"), async (_, context) =>
+      server.client(context.connection).call(bytesMethod("missing"), none),
     );
-    const error = rejection(client.call("outer", none));
+    const error = rejection(client.call(bytesMethod("outer"), none));
     await time.settle();
     expect(await error).toMatchObject({
       code: "OCTOPII_RPC_UNIMPLEMENTED",
@@ -132,7 +139,7 @@ describe("errors", () => {
       runs += 1;
       return value / 2;
     });
-    const raw = rejection(client.call("half", new Uint8Array([0xff])));
+    const raw = rejection(client.call(bytesMethod("half"), new Uint8Array([0xff])));
     const wrong = rejection(client.call(lying, "four"));
     const unencodable = rejection(client.call(lying, () => 1));
     const unreadable = rejection(client.call(misread, 4));
@@ -157,13 +164,13 @@ describe("deadlines", () => {
   it("fails the call and aborts the handler at the deadline", async () => {
     const { client, server, time } = createHarness();
     let signal: AbortSignal | undefined;
-    server.router.handle("hang", (_, context) => {
+    server.router.handle(bytesMethod("hang"), (_, context) => {
       signal = context.signal;
       return new Promise<Uint8Array>((_resolve, reject) =>
         context.signal.addEventListener("abort", () => reject(context.signal.reason)),
       );
     });
-    const error = rejection(client.call("hang", none, { timeoutMs: 250 }));
+    const error = rejection(client.call(bytesMethod("hang"), none, { timeoutMs: 250 }));
     await time.advance(249);
     expect(signal?.aborted).toBe(false);
     await time.advance(1);
@@ -179,8 +186,8 @@ describe("deadlines", () => {
 
   it("applies the default timeout", async () => {
     const { client, server, time } = createHarness({ caller: { defaultTimeoutMs: 40 } });
-    server.router.handle("hang", () => new Promise(() => undefined));
-    const error = rejection(client.call("hang", none));
+    server.router.handle(bytesMethod("hang"), () => new Promise(() => undefined));
+    const error = rejection(client.call(bytesMethod("hang"), none));
     await time.advance(40);
     expect(await error).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED" });
   });
@@ -188,14 +195,14 @@ describe("deadlines", () => {
   it("sends the time that remains when the request is written", async () => {
     const { client, server, far, time } = createHarness({ windowBytes: 10 });
     const left: number[] = [];
-    server.router.handle("left", (payload, context) => {
+    server.router.handle(bytesMethod("left"), (payload, context) => {
       left.push(context.remainingMs());
       return payload;
     });
     far.onStream = () => undefined;
-    const first = client.call("left", new Uint8Array(100), { timeoutMs: 1_000 });
+    const first = client.call(bytesMethod("left"), new Uint8Array(100), { timeoutMs: 1_000 });
     await time.settle();
-    const second = client.call("left", none, { timeoutMs: 1_000 });
+    const second = client.call(bytesMethod("left"), none, { timeoutMs: 1_000 });
     await time.advance(300);
     const stream = far.streams[0];
     if (stream === undefined) throw new Error("No stream was opened.");
@@ -213,9 +220,9 @@ describe("deadlines", () => {
       caller: { maxTimeoutMs: 20_000 },
     });
     far.onStream = () => undefined;
-    const sent = rejection(client.call("a", new Uint8Array(100), { timeoutMs: 300 }));
+    const sent = rejection(client.call(bytesMethod("a"), new Uint8Array(100), { timeoutMs: 300 }));
     await time.settle();
-    const unsent = rejection(client.call("b", none, { timeoutMs: 200 }));
+    const unsent = rejection(client.call(bytesMethod("b"), none, { timeoutMs: 200 }));
     await time.advance(300);
     expect(await sent).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED", outcome: "unknown" });
     expect(await unsent).toMatchObject({
@@ -229,21 +236,23 @@ describe("deadlines", () => {
   it("fails immediately for a timeout of zero or less, and rejects invalid timeouts", async () => {
     const { client, caller } = createHarness();
     for (const timeoutMs of [0, -5]) {
-      expect(await rejection(client.call("x", none, { timeoutMs }))).toMatchObject({
+      expect(await rejection(client.call(bytesMethod("x"), none, { timeoutMs }))).toMatchObject({
         code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
         outcome: "failed",
       });
     }
     for (const timeoutMs of [Number.NaN, Number.POSITIVE_INFINITY, 600_001]) {
-      expect(await rejection(client.call("x", none, { timeoutMs }))).toBeInstanceOf(RangeError);
+      expect(await rejection(client.call(bytesMethod("x"), none, { timeoutMs }))).toBeInstanceOf(
+        RangeError,
+      );
     }
     expect(caller.stats()).toMatchObject({ callsRejected: 5, pendingCalls: 0 });
   });
 
   it("caps the timeout at the server's maxTimeoutMs", async () => {
     const { client, server, time } = createHarness({ server: { maxTimeoutMs: 10_000 } });
-    server.router.handle("hang", () => new Promise(() => undefined));
-    const error = rejection(client.call("hang", none, { timeoutMs: 60_000 }));
+    server.router.handle(bytesMethod("hang"), () => new Promise(() => undefined));
+    const error = rejection(client.call(bytesMethod("hang"), none, { timeoutMs: 60_000 }));
     await time.advance(10_000);
     expect(await error).toMatchObject({
       code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
@@ -259,13 +268,13 @@ describe("cancellation", () => {
     const { client, server, caller, time } = createHarness();
     const seen = defer<AbortSignal>();
     const gate = defer<Uint8Array>();
-    server.router.handle("hang", (_, context) => {
+    server.router.handle(bytesMethod("hang"), (_, context) => {
       seen.resolve(context.signal);
       return gate.promise;
     });
     const controller = new AbortController();
     const reason = new Error("changed my mind");
-    const error = rejection(client.call("hang", none, { signal: controller.signal }));
+    const error = rejection(client.call(bytesMethod("hang"), none, { signal: controller.signal }));
     await time.settle();
     controller.abort(reason);
     expect(await error).toBe(reason);
@@ -282,12 +291,12 @@ describe("cancellation", () => {
   it("sends nothing if the call is cancelled before it is written", async () => {
     const { client, server, near, time } = createHarness();
     const controller = new AbortController();
-    const error = rejection(client.call("x", none, { signal: controller.signal }));
+    const error = rejection(client.call(bytesMethod("x"), none, { signal: controller.signal }));
     controller.abort();
     expect(await error).toBe(controller.signal.reason);
-    expect(await rejection(client.call("x", none, { signal: controller.signal }))).toBe(
-      controller.signal.reason,
-    );
+    expect(
+      await rejection(client.call(bytesMethod("x"), none, { signal: controller.signal })),
+    ).toBe(controller.signal.reason);
     await time.settle();
     expect(near.streams[0]?.written).toEqual([]);
     expect(server.stats().requestsReceived).toBe(0);
@@ -297,13 +306,13 @@ describe("cancellation", () => {
     const { client, server, time } = createHarness();
     const gate = defer<void>();
     const aborted = defer<boolean>();
-    server.router.handle("slow", async (payload, context) => {
+    server.router.handle(bytesMethod("slow"), async (payload, context) => {
       await gate.promise;
       aborted.resolve(context.signal.aborted);
       return payload;
     });
     const controller = new AbortController();
-    const error = rejection(client.call("slow", none, { signal: controller.signal }));
+    const error = rejection(client.call(bytesMethod("slow"), none, { signal: controller.signal }));
     await time.settle();
     controller.abort();
     await error;
@@ -314,7 +323,7 @@ describe("cancellation", () => {
 
   it("leaves no listener behind on a signal that many calls share", async () => {
     const { client, caller, near, server, time } = createHarness();
-    server.router.handle("echo", (payload) => payload);
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
     const controller = new AbortController();
     let listeners = 0;
     const { signal } = controller;
@@ -329,10 +338,12 @@ describe("cancellation", () => {
       remove(...args);
     };
     const calls = Promise.allSettled([
-      ...Array.from({ length: 20 }, () => client.call("echo", none, { signal })),
-      client.call("missing", none, { signal }),
+      ...Array.from({ length: 20 }, () => client.call(bytesMethod("echo"), none, { signal })),
+      client.call(bytesMethod("missing"), none, { signal }),
       // Simulates a fan-out to many peers. Node.js warns about more than ten listeners.
-      ...Array.from({ length: 4 }, () => caller.client(near).call("echo", none, { signal })),
+      ...Array.from({ length: 4 }, () =>
+        caller.client(near).call(bytesMethod("echo"), none, { signal }),
+      ),
     ]);
     expect(listeners).toBe(1);
     await time.settle();
@@ -348,11 +359,13 @@ describe("cancellation", () => {
     far.onStream = () => undefined; // The peer never reads.
     const controller = new AbortController();
     const call = (size: number) =>
-      rejection(client.call("hang", new Uint8Array(size), { signal: controller.signal }));
+      rejection(
+        client.call(bytesMethod("hang"), new Uint8Array(size), { signal: controller.signal }),
+      );
     const first = call(200);
     await time.settle();
     const calls = [first, call(20_000), call(10)];
-    expect(client.notify("hang", new Uint8Array(30_000))).toBe(false);
+    expect(client.notify(bytesOneWay("hang"), new Uint8Array(30_000))).toBe(false);
     client.onDrain = () => void client.close({ timeoutMs: 0 });
     controller.abort("enough");
     await time.settle();
@@ -368,9 +381,9 @@ describe("cancellation", () => {
   it("discards and counts a response that races with the cancellation", async () => {
     const { client, server, caller, time } = createHarness();
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", () => gate.promise);
+    server.router.handle(bytesMethod("slow"), () => gate.promise);
     const controller = new AbortController();
-    const error = rejection(client.call("slow", none, { signal: controller.signal }));
+    const error = rejection(client.call(bytesMethod("slow"), none, { signal: controller.signal }));
     await time.settle();
     gate.resolve(bytes("response"));
     await Promise.resolve();
@@ -379,8 +392,8 @@ describe("cancellation", () => {
     await time.settle();
     expect(caller.stats().lateResponses).toBe(1);
     expect(server.stats()).toMatchObject({ requestsCancelled: 0, ignoredFrames: 0 });
-    server.router.handle("echo", (payload) => payload);
-    const next = client.call("echo", bytes("still fine"));
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
+    const next = client.call(bytesMethod("echo"), bytes("still fine"));
     await time.settle();
     expect(text(await next)).toBe("still fine");
   });
@@ -389,7 +402,7 @@ describe("cancellation", () => {
 describe("isRpcError", () => {
   it("recognises the error of a failed call", async () => {
     const { client, time } = createHarness();
-    const error = rejection(client.call("nowhere", none));
+    const error = rejection(client.call(bytesMethod("nowhere"), none));
     await time.settle();
     expect(isRpcError(await error, "OCTOPII_RPC_UNIMPLEMENTED")).toBe(true);
   });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { bytesMethod } from "./support/bytes-method.js";
 import { bytes, createHarness, defer, rejection, text } from "./support/harness.js";
 
 const none = new Uint8Array(0);
@@ -8,11 +9,11 @@ describe("close() with waitForPeers", () => {
   it("fails a request in transit, and later ones, with the outcome failed", async () => {
     const { client, server, near, time } = createHarness();
     let runs = 0;
-    server.router.handle("count", () => bytes(String(++runs)));
-    const first = client.call("count", none);
+    server.router.handle(bytesMethod("count"), () => bytes(String(++runs)));
+    const first = client.call(bytesMethod("count"), none);
     await time.settle();
     await first;
-    const inTransit = rejection(client.call("count", none));
+    const inTransit = rejection(client.call(bytesMethod("count"), none));
     const closed = server.close(graceful);
     await time.settle();
     await closed;
@@ -21,15 +22,15 @@ describe("close() with waitForPeers", () => {
       ...failed,
       message: expect.stringContaining("not run"),
     });
-    expect(await rejection(client.call("count", none))).toMatchObject(failed);
+    expect(await rejection(client.call(bytesMethod("count"), none))).toMatchObject(failed);
     expect([runs, near.streams.length, server.stats().openStreams]).toEqual([1, 1, 0]);
   });
 
   it("sends GOAWAY only after the last fragment of every response", async () => {
     const { client, server, time } = createHarness({ windowBytes: 16_384 });
     const result = defer<Uint8Array>();
-    server.router.handle("slow", () => result.promise);
-    const call = client.call("slow", none);
+    server.router.handle(bytesMethod("slow"), () => result.promise);
+    const call = client.call(bytesMethod("slow"), none);
     await time.settle();
     const closed = server.close(graceful);
     await time.advance(500);
@@ -41,8 +42,8 @@ describe("close() with waitForPeers", () => {
 
   it("reports a handler that outlasts the deadline as unknown", async () => {
     const { client, server, time } = createHarness();
-    server.router.handle("stuck", () => new Promise(() => undefined));
-    const call = rejection(client.call("stuck", none));
+    server.router.handle(bytesMethod("stuck"), () => new Promise(() => undefined));
+    const call = rejection(client.call(bytesMethod("stuck"), none));
     await time.settle();
     const closed = server.close(graceful);
     await time.advance(1_000);

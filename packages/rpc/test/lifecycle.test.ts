@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createRpc, rpcStreamCodes } from "../src/index.js";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import {
   bytes,
   createHarness,
@@ -18,13 +19,13 @@ describe("when the connection is lost", () => {
   it("fails pending calls with the right outcome and aborts their handlers", async () => {
     const { client, server, caller, near, time } = createHarness();
     let signal: AbortSignal | undefined;
-    server.router.handle("hang", (_, context) => {
+    server.router.handle(bytesMethod("hang"), (_, context) => {
       signal = context.signal;
       return new Promise(() => undefined);
     });
-    const sent = rejection(client.call("hang", none));
+    const sent = rejection(client.call(bytesMethod("hang"), none));
     await time.settle();
-    const unsent = rejection(client.call("hang", none));
+    const unsent = rejection(client.call(bytesMethod("hang"), none));
     near.close(7, "going away");
     await time.settle();
     expect(await sent).toMatchObject({
@@ -47,17 +48,17 @@ describe("when the connection is lost", () => {
     const { client, near, time } = createHarness();
     near.close(0, "maintenance");
     await time.settle();
-    const error = await rejection(client.call("x", none));
+    const error = await rejection(client.call(bytesMethod("x"), none));
     expect(error).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
     expect(String(error)).toMatch(/was closed \(local: maintenance\)/);
-    expect(client.notify("x", none)).toBe(false);
+    expect(client.notify(bytesOneWay("x"), none)).toBe(false);
     await client.close();
   });
 
   it("leaves no timer running", async () => {
     const { client, server, near, time } = createHarness();
-    server.router.handle("echo", (payload) => payload);
-    const response = client.call("echo", none);
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
+    const response = client.call(bytesMethod("echo"), none);
     await time.settle();
     await response;
     expect(time.liveTimers).toBe(2);
@@ -69,8 +70,8 @@ describe("when the connection is lost", () => {
   it("frees a running handler's slot when it settles and discards its result", async () => {
     const { client, server, near, time } = createHarness();
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", () => gate.promise);
-    const error = rejection(client.call("slow", none));
+    server.router.handle(bytesMethod("slow"), () => gate.promise);
+    const error = rejection(client.call(bytesMethod("slow"), none));
     await time.settle();
     near.close(0, "");
     await time.settle();
@@ -85,16 +86,16 @@ describe("when the connection is lost", () => {
 describe("when only the stream is lost", () => {
   it("fails pending calls and opens a new stream for the next call", async () => {
     const { client, server, far, near, time } = createHarness();
-    server.router.handle("hang", () => new Promise(() => undefined));
-    server.router.handle("echo", (payload) => payload);
-    const pending = rejection(client.call("hang", none));
+    server.router.handle(bytesMethod("hang"), () => new Promise(() => undefined));
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
+    const pending = rejection(client.call(bytesMethod("hang"), none));
     await time.settle();
     far.streams[0]?.reset(55);
     far.streams[0]?.stop(55);
     await time.settle();
     expect(String(await pending)).toMatch(/code 55/);
     expect(await pending).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown" });
-    const next = client.call("echo", bytes("again"));
+    const next = client.call(bytesMethod("echo"), bytes("again"));
     await time.settle();
     expect(text(await next)).toBe("again");
     expect(near.streams).toHaveLength(2);
@@ -102,15 +103,15 @@ describe("when only the stream is lost", () => {
 
   it("fails pending calls after a write error, with outcome 'failed' if unsent", async () => {
     const { client, server, caller, near, time } = createHarness();
-    server.router.handle("hang", () => new Promise(() => undefined));
-    const sent = rejection(client.call("hang", none));
+    server.router.handle(bytesMethod("hang"), () => new Promise(() => undefined));
+    const sent = rejection(client.call(bytesMethod("hang"), none));
     await time.settle();
     const stream = near.streams[0];
     if (stream === undefined) throw new Error("No stream was opened.");
     stream.write = () => {
       throw new Error("over its limit");
     };
-    const unsent = rejection(client.call("hang", none));
+    const unsent = rejection(client.call(bytesMethod("hang"), none));
     await time.settle();
     expect(await sent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown" });
     expect(await unsent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
@@ -121,7 +122,7 @@ describe("when only the stream is lost", () => {
   it("fails calls promptly if the peer rejects the protocol", async () => {
     const { client, far, time } = createHarness();
     far.onStream = null;
-    const error = rejection(client.call("x", none));
+    const error = rejection(client.call(bytesMethod("x"), none));
     await time.settle();
     expect(await error).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE" });
   });
@@ -129,18 +130,18 @@ describe("when only the stream is lost", () => {
   it("fails only the pending calls if the peer ends its side", async () => {
     const { client, server, far, time } = createHarness();
     far.onStream = (stream) => stream.end();
-    const unsent = rejection(client.call("x", none));
+    const unsent = rejection(client.call(bytesMethod("x"), none));
     await time.settle();
     expect(await unsent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
     far.onStream = (stream) => {
       stream.onReadable = () => stream.end();
     };
-    const sent = rejection(client.call("x", none));
+    const sent = rejection(client.call(bytesMethod("x"), none));
     await time.settle();
     expect(await sent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown" });
     server.serve(far);
-    server.router.handle("echo", (payload) => payload);
-    const next = client.call("echo", bytes("again"));
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
+    const next = client.call(bytesMethod("echo"), bytes("again"));
     await time.settle();
     expect(text(await next)).toBe("again");
   });
@@ -150,15 +151,15 @@ describe("close", () => {
   it("lets running handlers finish and rejects new requests with outcome 'failed'", async () => {
     const { client, server, time } = createHarness();
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", () => gate.promise);
-    const running = client.call("slow", none);
+    server.router.handle(bytesMethod("slow"), () => gate.promise);
+    const running = client.call(bytesMethod("slow"), none);
     await time.settle();
     const closing = server.close();
     let closed = false;
     void closing.then(() => {
       closed = true;
     });
-    const rejected = rejection(client.call("slow", none));
+    const rejected = rejection(client.call(bytesMethod("slow"), none));
     await time.settle();
     expect(await rejected).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
     expect(closed).toBe(false);
@@ -173,11 +174,11 @@ describe("close", () => {
   it("aborts handlers at the timeout and notifies their callers", async () => {
     const { client, server, time } = createHarness();
     let signal: AbortSignal | undefined;
-    server.router.handle("hang", (_, context) => {
+    server.router.handle(bytesMethod("hang"), (_, context) => {
       signal = context.signal;
       return new Promise(() => undefined);
     });
-    const error = rejection(client.call("hang", none));
+    const error = rejection(client.call(bytesMethod("hang"), none));
     await time.settle();
     const closing = server.close({ timeoutMs: 300 });
     await time.advance(299);
@@ -197,13 +198,13 @@ describe("close", () => {
     const { client, server, caller, near, time } = createHarness();
     caller.serve(near);
     const gate = defer<void>();
-    caller.router.handle("name", () => bytes("near"));
-    server.router.handle("call-back", async (_, context) => {
+    caller.router.handle(bytesMethod("name"), () => bytes("near"));
+    server.router.handle(bytesMethod("call-back"), async (_, context) => {
       const back = server.client(context.connection);
       await gate.promise;
-      return back.call("name", none);
+      return back.call(bytesMethod("name"), none);
     });
-    const response = client.call("call-back", none);
+    const response = client.call(bytesMethod("call-back"), none);
     await time.settle();
     const closing = server.close();
     gate.resolve();
@@ -215,15 +216,15 @@ describe("close", () => {
   it("waits for a client's pending calls and rejects new ones", async () => {
     const { client, server, caller, time } = createHarness();
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", () => gate.promise);
-    const running = client.call("slow", none);
+    server.router.handle(bytesMethod("slow"), () => gate.promise);
+    const running = client.call(bytesMethod("slow"), none);
     await time.settle();
     const closing = client.close();
-    expect(await rejection(client.call("slow", none))).toMatchObject({
+    expect(await rejection(client.call(bytesMethod("slow"), none))).toMatchObject({
       code: "OCTOPII_RPC_UNAVAILABLE",
       outcome: "failed",
     });
-    expect(client.notify("x", none)).toBe(false);
+    expect(client.notify(bytesOneWay("x"), none)).toBe(false);
     gate.resolve(bytes("done"));
     await time.settle();
     await closing;
@@ -237,13 +238,13 @@ describe("close", () => {
   it("cancels a client's pending calls at the timeout and aborts their handlers", async () => {
     const { client, server, time } = createHarness();
     let signal: AbortSignal | undefined;
-    server.router.handle("hang", (_, context) => {
+    server.router.handle(bytesMethod("hang"), (_, context) => {
       signal = context.signal;
       return new Promise(() => undefined);
     });
-    const sent = rejection(client.call("hang", none));
+    const sent = rejection(client.call(bytesMethod("hang"), none));
     await time.settle();
-    const unsent = rejection(client.call("hang", none));
+    const unsent = rejection(client.call(bytesMethod("hang"), none));
     await client.close({ timeoutMs: 0 });
     await time.settle();
     expect(await sent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown" });
@@ -255,16 +256,18 @@ describe("close", () => {
   it("rejects all later calls and streams", async () => {
     const { server, caller, near, far, time } = createHarness();
     await Promise.all([server.close(), caller.close()]);
-    expect(await rejection(caller.client(near).call("x", none))).toMatchObject({
+    expect(await rejection(caller.client(near).call(bytesMethod("x"), none))).toMatchObject({
       code: "OCTOPII_RPC_UNAVAILABLE",
       outcome: "failed",
     });
     const other = createRpc({ clock: time, scheduler: time }).client(near);
-    const error = rejection(other.call("x", none));
+    const error = rejection(other.call(bytesMethod("x"), none));
     await time.settle();
     expect(await error).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE" });
     expect(far.streams[0]?.closeError).toMatchObject({ code: rpcStreamCodes.closed });
-    expect(await rejection(server.close({ timeoutMs: -1 }))).toBeInstanceOf(RangeError);
+    expect(await rejection(server.close({ timeoutMs: -1 }))).toMatchObject({
+      code: "OCTOPII_INVALID_ARGUMENT",
+    });
     await server[Symbol.asyncDispose]();
   });
 });
@@ -311,7 +314,7 @@ describe("protocol violations", () => {
     ["a huge frame", new Uint8Array([0xff, 0xff, 0xff, 0xff]), rpcStreamCodes.frameTooLarge],
   ])("resets only the offending stream after %s", async (_, bytesSent, code) => {
     const { client, server, near, time, log } = createHarness();
-    server.router.handle("echo", (payload) => payload);
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
     const raw = openRawStream(near);
     raw.write(bytesSent);
     await time.settle();
@@ -322,7 +325,7 @@ describe("protocol violations", () => {
       openStreams: 0,
       requestsReceived: 0,
     });
-    const response = client.call("echo", bytes("fine"));
+    const response = client.call(bytesMethod("echo"), bytes("fine"));
     await time.settle();
     expect(text(await response)).toBe("fine");
   });
@@ -342,7 +345,7 @@ describe("protocol violations", () => {
     far.onStream = (stream) => {
       stream.onReadable = () => void stream.write(frame(0x14, 0, 5, 0, 1, 0, 0, 0, 99));
     };
-    const error = rejection(client.call("x", none));
+    const error = rejection(client.call(bytesMethod("x"), none));
     await time.settle();
     expect(await error).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown" });
     expect(caller.stats()).toMatchObject({ malformedStreams: 1, pendingCalls: 0, openStreams: 0 });
@@ -352,7 +355,7 @@ describe("protocol violations", () => {
     const { near, server, time } = createHarness();
     const gate = defer<Uint8Array>();
     let runs = 0;
-    server.router.handle("a", () => {
+    server.router.handle(bytesMethod("a"), () => {
       runs += 1;
       return gate.promise;
     });
@@ -377,7 +380,7 @@ describe("protocol violations", () => {
 
   it("responds with UNIMPLEMENTED to a request with an unknown flag", async () => {
     const { near, server, time } = createHarness();
-    server.router.handle("a", (payload) => payload);
+    server.router.handle(bytesMethod("a"), (payload) => payload);
     const raw = openRawStream(near);
     raw.write(frame(0x11, 0x80, 1, 0, 5, 0, 0, 0, 0xff, 0, 0, 0, 0x61));
     await time.settle();
@@ -396,7 +399,7 @@ describe("protocol violations", () => {
         for (const id of [1, 1, 2, 0]) stream.write(response(id));
       };
     };
-    const call = client.call("x", none);
+    const call = client.call(bytesMethod("x"), none);
     await time.settle();
     expect(text(await call)).toBe("k");
     expect(caller.stats()).toMatchObject({
@@ -423,8 +426,8 @@ describe("protocol violations", () => {
     await fc.assert(
       fc.asyncProperty(fc.array(chunk, { maxLength: 12 }), async (chunks) => {
         const { client, server, caller, near, far, time } = createHarness();
-        server.router.handle("a", (payload) => payload);
-        server.router.onOneWay("a", () => Promise.reject(new Error("on purpose")));
+        server.router.handle(bytesMethod("a"), (payload) => payload);
+        server.router.onOneWay(bytesOneWay("a"), () => Promise.reject(new Error("on purpose")));
         const raw = openRawStream(near);
         for (const bytesSent of chunks) raw.write(bytesSent);
         await time.settle();
@@ -434,7 +437,10 @@ describe("protocol violations", () => {
             for (const bytesSent of chunks) stream.write(bytesSent);
           };
         };
-        const calls = Promise.allSettled([client.call("x", none), client.call("y", none)]);
+        const calls = Promise.allSettled([
+          client.call(bytesMethod("x"), none),
+          client.call(bytesMethod("y"), none),
+        ]);
         await time.settle();
         near.close(0, "");
         await time.settle();

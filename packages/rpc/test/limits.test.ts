@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { rpcStreamCodes } from "../src/index.js";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import {
   bytes,
   createHarness,
@@ -17,9 +18,12 @@ describe("client limits", () => {
   it("rejects calls above maxOutboundCalls until a slot is free", async () => {
     const { client, server, caller, time } = createHarness({ caller: { maxOutboundCalls: 2 } });
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", () => gate.promise);
-    const running = [client.call("slow", none), client.call("slow", none)];
-    expect(await rejection(client.call("slow", none))).toMatchObject({
+    server.router.handle(bytesMethod("slow"), () => gate.promise);
+    const running = [
+      client.call(bytesMethod("slow"), none),
+      client.call(bytesMethod("slow"), none),
+    ];
+    expect(await rejection(client.call(bytesMethod("slow"), none))).toMatchObject({
       code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
       outcome: "failed",
     });
@@ -27,7 +31,7 @@ describe("client limits", () => {
     gate.resolve(bytes("x"));
     await time.settle();
     await Promise.all(running);
-    const next = client.call("slow", none);
+    const next = client.call(bytesMethod("slow"), none);
     await time.settle();
     expect(text(await next)).toBe("x");
     expect(caller.stats()).toMatchObject({ callsStarted: 4, callsSucceeded: 3, callsRejected: 1 });
@@ -35,13 +39,15 @@ describe("client limits", () => {
 
   it("accepts a request of exactly maxFrameBytes and rejects a larger one", async () => {
     const { client, server, caller, time } = createHarness({ caller: small, server: small });
-    server.router.handle("size", (payload) => bytes(String(payload.length)));
+    server.router.handle(bytesMethod("size"), (payload) => bytes(String(payload.length)));
     // 8 bytes of header, 4 of timeout, 4 of method name.
     const maxPayloadBytes = small.maxFrameBytes - 16;
-    const fits = client.call("size", new Uint8Array(maxPayloadBytes));
-    const error = await rejection(client.call("size", new Uint8Array(maxPayloadBytes + 1)));
+    const fits = client.call(bytesMethod("size"), new Uint8Array(maxPayloadBytes));
+    const error = await rejection(
+      client.call(bytesMethod("size"), new Uint8Array(maxPayloadBytes + 1)),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_RPC_RESOURCE_EXHAUSTED", outcome: "failed" });
-    expect(() => client.notify("size", new Uint8Array(maxPayloadBytes + 5))).toThrow(
+    expect(() => client.notify(bytesOneWay("size"), new Uint8Array(maxPayloadBytes + 5))).toThrow(
       /maxFrameBytes is 32768/,
     );
     await time.settle();
@@ -57,16 +63,16 @@ describe("client limits", () => {
     });
     far.onStream = () => undefined;
     let received = 0;
-    server.router.onOneWay("fill", () => {
+    server.router.onOneWay(bytesOneWay("fill"), () => {
       received += 1;
     });
     let taken = 0;
-    while (client.notify("fill", new Uint8Array(16_000))) taken += 1;
+    while (client.notify(bytesOneWay("fill"), new Uint8Array(16_000))) taken += 1;
     await time.settle();
     expect(taken).toBeGreaterThanOrEqual(8);
-    while (client.notify("fill", new Uint8Array(16_000))) taken += 1;
+    while (client.notify(bytesOneWay("fill"), new Uint8Array(16_000))) taken += 1;
     expect(caller.stats().queuedBytes).toBeLessThanOrEqual(small.maxQueuedBytes);
-    expect(await rejection(client.call("x", new Uint8Array(16_000)))).toMatchObject({
+    expect(await rejection(client.call(bytesMethod("x"), new Uint8Array(16_000)))).toMatchObject({
       code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
       outcome: "failed",
     });
@@ -80,7 +86,7 @@ describe("client limits", () => {
     await time.settle();
     expect(drained).toBe(1);
     expect(received).toBe(taken);
-    expect(client.notify("fill", none)).toBe(true);
+    expect(client.notify(bytesOneWay("fill"), none)).toBe(true);
     expect(caller.stats()).toMatchObject({ oneWaySent: taken + 1, callsRejected: 1 });
   });
 
@@ -93,7 +99,9 @@ describe("client limits", () => {
     const errors: Promise<unknown>[] = [];
     for (let round = 0; round < 20; round++) {
       for (let count = 0; count < 100; count++)
-        errors.push(rejection(client.call("x", new Uint8Array(100), { timeoutMs: 10 })));
+        errors.push(
+          rejection(client.call(bytesMethod("x"), new Uint8Array(100), { timeoutMs: 10 })),
+        );
       await time.advance(10);
     }
     const outcomes = (await Promise.all(errors)).map(
@@ -112,8 +120,10 @@ describe("client limits", () => {
   it("rejects metadata that is too large", async () => {
     const { client } = createHarness();
     const options = { metadata: { key: "v".repeat(8_192) } };
-    expect(await rejection(client.call("x", none, options))).toBeInstanceOf(RangeError);
-    expect(() => client.notify("x", none, options)).toThrow(RangeError);
+    expect(await rejection(client.call(bytesMethod("x"), none, options))).toBeInstanceOf(
+      RangeError,
+    );
+    expect(() => client.notify(bytesOneWay("x"), none, options)).toThrow(RangeError);
   });
 });
 
@@ -121,11 +131,11 @@ describe("server limits", () => {
   it("rejects requests above maxInboundCalls, counting handlers until they settle", async () => {
     const { client, server, time } = createHarness({ server: { maxInboundCalls: 2 } });
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", () => gate.promise);
+    server.router.handle(bytesMethod("slow"), () => gate.promise);
     const controller = new AbortController();
-    const first = rejection(client.call("slow", none, { signal: controller.signal }));
-    const second = client.call("slow", none);
-    const third = rejection(client.call("slow", none));
+    const first = rejection(client.call(bytesMethod("slow"), none, { signal: controller.signal }));
+    const second = client.call(bytesMethod("slow"), none);
+    const third = rejection(client.call(bytesMethod("slow"), none));
     await time.settle();
     expect(await third).toMatchObject({
       code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
@@ -135,7 +145,7 @@ describe("server limits", () => {
     await first;
     await time.settle();
     // The first handler ignores its signal, so its slot is still taken.
-    const fourth = rejection(client.call("slow", none));
+    const fourth = rejection(client.call(bytesMethod("slow"), none));
     await time.settle();
     expect(await fourth).toMatchObject({
       code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
@@ -149,7 +159,7 @@ describe("server limits", () => {
       requestsRejected: 2,
       runningHandlers: 0,
     });
-    const fifth = client.call("slow", none);
+    const fifth = client.call(bytesMethod("slow"), none);
     await time.settle();
     await fifth;
   });
@@ -157,11 +167,11 @@ describe("server limits", () => {
   it("rejects requests above maxInboundBytes and maxHandlers", async () => {
     const { client, server, time } = createHarness({ server: { ...small, maxHandlers: 2 } });
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", () => gate.promise);
-    const large = client.call("slow", new Uint8Array(32_000));
-    const tooMuch = rejection(client.call("slow", new Uint8Array(1_000)));
-    const little = client.call("slow", none);
-    const tooMany = rejection(client.call("slow", none));
+    server.router.handle(bytesMethod("slow"), () => gate.promise);
+    const large = client.call(bytesMethod("slow"), new Uint8Array(32_000));
+    const tooMuch = rejection(client.call(bytesMethod("slow"), new Uint8Array(1_000)));
+    const little = client.call(bytesMethod("slow"), none);
+    const tooMany = rejection(client.call(bytesMethod("slow"), none));
     await time.settle();
     expect(String(await tooMuch)).toMatch(/maxInboundBytes is 32768/);
     expect(String(await tooMany)).toMatch(/maxHandlers is 2/);
@@ -173,8 +183,8 @@ describe("server limits", () => {
   it("drops and counts one-way messages above the limits", async () => {
     const { client, server, time } = createHarness({ server: { maxInboundCalls: 1 } });
     const gate = defer<void>();
-    server.router.onOneWay("slow", () => gate.promise);
-    for (let count = 0; count < 3; count++) client.notify("slow", none);
+    server.router.onOneWay(bytesOneWay("slow"), () => gate.promise);
+    for (let count = 0; count < 3; count++) client.notify(bytesOneWay("slow"), none);
     await time.settle();
     expect(server.stats()).toMatchObject({
       oneWayReceived: 3,
@@ -201,9 +211,12 @@ describe("server limits", () => {
 
   it("accepts a response of exactly maxFrameBytes and rejects a larger one", async () => {
     const { client, server, time } = createHarness({ caller: small, server: small });
-    server.router.handle("size", (extra) => new Uint8Array(small.maxFrameBytes - 8 + extra.length));
-    const fits = client.call("size", none);
-    const error = rejection(client.call("size", new Uint8Array(1)));
+    server.router.handle(
+      bytesMethod("size"),
+      (extra) => new Uint8Array(small.maxFrameBytes - 8 + extra.length),
+    );
+    const fits = client.call(bytesMethod("size"), none);
+    const error = rejection(client.call(bytesMethod("size"), new Uint8Array(1)));
     await time.settle();
     expect(await fits).toHaveLength(small.maxFrameBytes - 8);
     expect(String(await error)).toMatch(/too large/);
@@ -211,8 +224,8 @@ describe("server limits", () => {
 
   it("replaces an oversized response with an error", async () => {
     const { client, server, time } = createHarness({ server: small });
-    server.router.handle("large", () => new Uint8Array(small.maxFrameBytes));
-    const error = rejection(client.call("large", none));
+    server.router.handle(bytesMethod("large"), () => new Uint8Array(small.maxFrameBytes));
+    const error = rejection(client.call(bytesMethod("large"), none));
     await time.settle();
     expect(await error).toMatchObject({
       code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
@@ -223,7 +236,7 @@ describe("server limits", () => {
   it("pauses reading while the peer does not read its responses", async () => {
     const { near, server, time } = createHarness({ windowBytes: 4_096, server: small });
     let runs = 0;
-    server.router.handle("e", () => {
+    server.router.handle(bytesMethod("e"), () => {
       runs += 1;
       return new Uint8Array(8_000);
     });
@@ -250,7 +263,7 @@ describe("server limits", () => {
   it("delivers a response that forces a flush after the peer has ended its side", async () => {
     const { near, server, time } = createHarness({ server: small });
     const gate = defer<Uint8Array>();
-    server.router.handle("e", () => gate.promise);
+    server.router.handle(bytesMethod("e"), () => gate.promise);
     const raw = openRawStream(near);
     // Sixteen responses fit in maxQueuedBytes, so the seventeenth forces a flush.
     for (let id = 1; id <= 17; id++)

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { createRpc, type RpcOptions, rpcStreamCodes } from "../src/index.js";
+import { bytesMethod } from "./support/bytes-method.js";
 import { createConnectionPair } from "./support/fake-connection.js";
 import { defer, openRawStream, rejection } from "./support/harness.js";
 import { ManualTime } from "./support/manual-time.js";
@@ -26,12 +27,12 @@ function setUp(responseBytes = large, options: RpcOptions = {}) {
     { maxMemoryBytes, ...options },
   );
   const runs = { count: 0 };
-  server.router.handle("e", () => {
+  server.router.handle(bytesMethod("e"), () => {
     runs.count += 1;
     return new Uint8Array(responseBytes);
   });
-  server.router.handle("status", () => new Uint8Array(5_000));
-  server.router.handle("put", () => none);
+  server.router.handle(bytesMethod("status"), () => new Uint8Array(5_000));
+  server.router.handle(bytesMethod("put"), () => none);
   const connect = () => {
     const [near, far] = createConnectionPair(time, { windowBytes: 65_536, chunkBytes: 16_384 });
     server.serve(far);
@@ -39,7 +40,9 @@ function setUp(responseBytes = large, options: RpcOptions = {}) {
   };
   const client = createRpc(dependencies).client(connect());
   const call = async (method: string, size = 0): Promise<unknown> => {
-    const result = client.call(method, new Uint8Array(size)).catch((error: unknown) => error);
+    const result = client
+      .call(bytesMethod(method), new Uint8Array(size))
+      .catch((error: unknown) => error);
     await time.settle();
     return result;
   };
@@ -104,11 +107,11 @@ describe("maxMemoryBytes", () => {
   it("counts the requests and reservations of running handlers", async () => {
     const { time, server, client, call } = setUp();
     const gate = defer<Uint8Array>();
-    server.router.handle("slow", (_, context) => {
+    server.router.handle(bytesMethod("slow"), (_, context) => {
       context.reserveMemory(large);
       return gate.promise;
     });
-    const slow = client.call("slow", new Uint8Array(5_000));
+    const slow = client.call(bytesMethod("slow"), new Uint8Array(5_000));
     await time.settle();
     expect(server.stats().memoryBytes).toBe(large + 5_000);
     expect(await call("put", 2_000)).toMatchObject(exhausted);
@@ -122,8 +125,8 @@ describe("maxMemoryBytes", () => {
 describe("an overloaded server", () => {
   it("serves priority methods beyond maxHandlers", async () => {
     const { server, client, call } = setUp(0, { maxHandlers: 1 });
-    server.router.handle("slow", () => defer<Uint8Array>().promise);
-    void rejection(client.call("slow", none));
+    server.router.handle(bytesMethod("slow"), () => defer<Uint8Array>().promise);
+    void rejection(client.call(bytesMethod("slow"), none));
     expect(String(await call("put"))).toMatch(/maxHandlers/);
     expect(await call("status")).toHaveLength(5_000);
   });
@@ -133,7 +136,7 @@ describe("an overloaded server", () => {
     const perTurn: number[] = [];
     let count = 0;
     server.router.remove("e");
-    server.router.handle("e", () => {
+    server.router.handle(bytesMethod("e"), () => {
       if (count++ === 0)
         time.nextTurn(() => {
           perTurn.push(count);

@@ -11,6 +11,7 @@ import {
   rpcStreamCodes,
   textCodec,
 } from "../src/index.js";
+import { bytesMethod } from "./support/bytes-method.js";
 import { rejection } from "./support/harness.js";
 
 const cleanups: (() => Promise<void>)[] = [];
@@ -85,12 +86,14 @@ describe("over a transport", () => {
 
   it("echoes many concurrent payloads, some larger than the flow control window", async () => {
     const { server, caller, client } = await connectPair();
-    server.router.handle("echo", (payload) => payload);
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
     const sizes = Array.from({ length: 400 }, (_, index) =>
       index % 40 === 0 ? 1_000_000 : index * 7,
     );
     const payloads = sizes.map((size, index) => new Uint8Array(size).fill(index));
-    const responses = await Promise.all(payloads.map((payload) => client.call("echo", payload)));
+    const responses = await Promise.all(
+      payloads.map((payload) => client.call(bytesMethod("echo"), payload)),
+    );
     for (const [index, response] of responses.entries()) {
       expect(response.length).toBe(sizes[index]);
       expect(response.every((byte) => byte === index % 256)).toBe(true);
@@ -106,23 +109,27 @@ describe("over a transport", () => {
   it("ends a call on a deadline, an abort or a lost connection", async () => {
     const { server, caller, client, accepted } = await connectPair();
     server.router.handle(
-      "hang",
+      bytesMethod("hang"),
       (_, { signal }) =>
         new Promise((_resolve, reject) =>
           signal.addEventListener("abort", () => reject(signal.reason)),
         ),
     );
     const nothing = new Uint8Array(0);
-    expect(await rejection(client.call("hang", nothing, { timeoutMs: 20 }))).toMatchObject({
+    expect(
+      await rejection(client.call(bytesMethod("hang"), nothing, { timeoutMs: 20 })),
+    ).toMatchObject({
       code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
     });
     const controller = new AbortController();
-    const aborted = rejection(client.call("hang", nothing, { signal: controller.signal }));
+    const aborted = rejection(
+      client.call(bytesMethod("hang"), nothing, { signal: controller.signal }),
+    );
     controller.abort(new Error("enough"));
     expect(await aborted).toMatchObject({ message: "enough" });
     // The server starts the first call's deadline later than the client does, so wait for it too.
     await waitUntil(() => expect(server.stats().runningHandlers).toBe(0));
-    const lost = rejection(client.call("hang", nothing, { timeoutMs: 60_000 }));
+    const lost = rejection(client.call(bytesMethod("hang"), nothing, { timeoutMs: 60_000 }));
     await waitUntil(() => expect(server.stats().runningHandlers).toBe(1));
     accepted[0]?.close(3, "on purpose");
     expect(await lost).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown" });
@@ -133,8 +140,8 @@ describe("over a transport", () => {
 
   it("leaves no stream open after both ends close", async () => {
     const { server, caller, client, connection } = await connectPair();
-    server.router.handle("echo", (payload) => payload);
-    await client.call("echo", new Uint8Array(1));
+    server.router.handle(bytesMethod("echo"), (payload) => payload);
+    await client.call(bytesMethod("echo"), new Uint8Array(1));
     await client.close();
     await server.close();
     await caller.close();
@@ -148,10 +155,10 @@ describe("over a transport", () => {
 
 it("does not report the close code of a connection as a stream code", async () => {
   const { server, client, accepted } = await connectPair();
-  server.router.handle("wait", () => {
+  server.router.handle(bytesMethod("wait"), () => {
     accepted[0]?.close(rpcStreamCodes.frameTooLarge, "replaced");
     return new Promise<Uint8Array>(() => undefined);
   });
-  const error = await rejection(client.call("wait", new Uint8Array()));
+  const error = await rejection(client.call(bytesMethod("wait"), new Uint8Array()));
   expect(error).toMatchObject({ outcome: "unknown", details: undefined });
 });

@@ -2,6 +2,7 @@ import type { Connection } from "@octopii/interfaces";
 import { createSimulation, type LinkOptions, type World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { createRpc, isRpcError, type Rpc, type RpcClient, textCodec } from "../src/index.js";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import { rejection } from "./support/harness.js";
 
 // Ports the transport and RPC tests of the Rust Octopii, at the same scale or larger, to a
@@ -38,10 +39,12 @@ describe("scenarios from the Rust Octopii", () => {
   it("reuses one connection for many calls", async () => {
     const world = createSimulation({ seed: 1 });
     const { rpc, accepted } = await serve(world);
-    rpc.router.handle("echo", (payload) => payload);
+    rpc.router.handle(bytesMethod("echo"), (payload) => payload);
     const client = await world.runUntilSettled(connect(world, "client"));
     for (let i = 0; i < 50; i++)
-      expect(text(await world.runUntilSettled(client.call("echo", bytes(`${i}`))))).toBe(`${i}`);
+      expect(
+        text(await world.runUntilSettled(client.call(bytesMethod("echo"), bytes(`${i}`)))),
+      ).toBe(`${i}`);
     expect(accepted).toHaveLength(1);
   });
 
@@ -49,7 +52,7 @@ describe("scenarios from the Rust Octopii", () => {
     const world = createSimulation({ seed: 2 });
     const { rpc } = await serve(world);
     let isSlow = true;
-    rpc.router.handle("work", async (payload) => {
+    rpc.router.handle(bytesMethod("work"), async (payload) => {
       if (isSlow)
         await new Promise<void>((resolve) =>
           world.process("server").scheduler.setTimer(1_000, resolve),
@@ -59,18 +62,26 @@ describe("scenarios from the Rust Octopii", () => {
     const client = await world.runUntilSettled(connect(world, "client"));
     const startedAt = world.now();
     const late = await world.runUntilSettled(
-      rejection(client.call("work", bytes("slow"), { timeoutMs: 300 })),
+      rejection(client.call(bytesMethod("work"), bytes("slow"), { timeoutMs: 300 })),
     );
     expect(late).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED", outcome: "unknown" });
     expect(world.now() - startedAt).toBeGreaterThanOrEqual(300);
     expect(world.now() - startedAt).toBeLessThan(310);
     isSlow = false;
     expect(
-      text(await world.runUntilSettled(client.call("work", bytes("quick"), { timeoutMs: 300 }))),
+      text(
+        await world.runUntilSettled(
+          client.call(bytesMethod("work"), bytes("quick"), { timeoutMs: 300 }),
+        ),
+      ),
     ).toBe("quick");
     await world.runFor(1_500);
     expect(
-      text(await world.runUntilSettled(client.call("work", bytes("after the late response")))),
+      text(
+        await world.runUntilSettled(
+          client.call(bytesMethod("work"), bytes("after the late response")),
+        ),
+      ),
     ).toBe("after the late response");
   });
 
@@ -79,11 +90,12 @@ describe("scenarios from the Rust Octopii", () => {
     const { rpc } = await serve(world);
     const received: string[] = [];
     rpc.router.onOneWay(
-      "heartbeat",
+      bytesOneWay("heartbeat"),
       (payload, { peer }) => void received.push(`${peer.name}: ${text(payload)}`),
     );
     const client = await world.runUntilSettled(connect(world, "client"));
-    for (let i = 0; i < 100; i++) expect(client.notify("heartbeat", bytes(`${i}`))).toBe(true);
+    for (let i = 0; i < 100; i++)
+      expect(client.notify(bytesOneWay("heartbeat"), bytes(`${i}`))).toBe(true);
     await world.runUntil(() => received.length === 100);
     expect(received).toEqual(Array.from({ length: 100 }, (_, i) => `client: ${i}`));
   });
@@ -91,12 +103,12 @@ describe("scenarios from the Rust Octopii", () => {
   it("completes 1,000 calls while another on the same connection is stuck", async () => {
     const world = createSimulation({ seed: 4 });
     const { rpc } = await serve(world);
-    rpc.router.handle("stuck", () => new Promise<never>(() => undefined));
-    rpc.router.handle("echo", (payload) => payload);
+    rpc.router.handle(bytesMethod("stuck"), () => new Promise<never>(() => undefined));
+    rpc.router.handle(bytesMethod("echo"), (payload) => payload);
     const client = await world.runUntilSettled(connect(world, "client"));
-    const stuck = rejection(client.call("stuck", bytes(""), { timeoutMs: 5_000 }));
+    const stuck = rejection(client.call(bytesMethod("stuck"), bytes(""), { timeoutMs: 5_000 }));
     const calls = Array.from({ length: 1_000 }, (_, i) =>
-      client.call("echo", bytes(`${i}`), { timeoutMs: 1_000 }),
+      client.call(bytesMethod("echo"), bytes(`${i}`), { timeoutMs: 1_000 }),
     );
     expect((await world.runUntilSettled(Promise.all(calls))).map(text)).toEqual(
       Array.from({ length: 1_000 }, (_, i) => `${i}`),
@@ -134,7 +146,7 @@ async function runStressTest(
   let isRegistered = false;
   const flap = (): void => {
     if (isRegistered) rpc.router.remove("work");
-    else rpc.router.handle("work", handler);
+    else rpc.router.handle(bytesMethod("work"), handler);
     isRegistered = !isRegistered;
     if (!isFinished) scheduler.setTimer(isRegistered ? 40 : 10, flap);
   };
@@ -144,7 +156,7 @@ async function runStressTest(
     let client = await connect(world, name);
     for (let i = 0; i < 30; i++) {
       const id = `${name}/${i}`;
-      const call = client.call("work", bytes(id), { timeoutMs: 300 });
+      const call = client.call(bytesMethod("work"), bytes(id), { timeoutMs: 300 });
       if (i % 10 === 9) accepted[i % accepted.length]?.close(1, "dropped on purpose");
       const outcome = await call.then(
         (response) => {

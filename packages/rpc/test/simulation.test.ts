@@ -3,6 +3,7 @@ import { runInNewContext } from "node:vm";
 import { createRandom, createSimulation, type SeededRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { createRpc, isRpcError, type RpcClient, RpcError } from "../src/index.js";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import { blobs } from "./support/streaming.js";
 
 /** Starts a server and a caller in the simulated network. */
@@ -29,14 +30,14 @@ describe("a large message", () => {
   const limit = 1_000_000;
 
   it.each<[string, (client: RpcClient) => Promise<unknown>]>([
-    ["request", (client) => client.call("shrink", large)],
-    ["response", (client) => client.call("grow", small)],
+    ["request", (client) => client.call(bytesMethod("shrink"), large)],
+    ["response", (client) => client.call(bytesMethod("grow"), small)],
     ["streamed request", (client) => drain(client.stream(blobs, [large]))],
     ["streamed response", (client) => drain(client.stream(blobs, [small]))],
   ])("as a %s is overtaken by later small calls", async (_name, sendLarge) => {
     const { world, caller, server, connect } = await start(1);
-    server.router.handle("shrink", () => small);
-    server.router.handle("grow", () => large);
+    server.router.handle(bytesMethod("shrink"), () => small);
+    server.router.handle(bytesMethod("grow"), () => large);
     server.router.handleStream(blobs, async function* (requests) {
       for await (const request of requests) yield request.length === 1 ? large : small;
     });
@@ -44,7 +45,7 @@ describe("a large message", () => {
     const order: string[] = [];
     void sendLarge(client).then(() => order.push("large"));
     await world.runUntil(() => caller.stats().bytesSent + server.stats().bytesSent > limit);
-    void client.call("shrink", small).then(() => order.push("call"));
+    void client.call(bytesMethod("shrink"), small).then(() => order.push("call"));
     void drain(client.stream(blobs, [new Uint8Array(2)])).then(() => order.push("stream"));
     await world.runUntil(() => order.length === 3);
     expect(order.at(-1)).toBe("large");
@@ -53,13 +54,13 @@ describe("a large message", () => {
   it("is not overtaken by its own cancellation or by a later one-way message", async () => {
     const { world, caller, server, connect } = await start(2);
     const sizes: number[] = [];
-    server.router.onOneWay("note", (payload) => void sizes.push(payload.length));
-    server.router.handle("wait", () => new Promise(() => undefined));
+    server.router.onOneWay(bytesOneWay("note"), (payload) => void sizes.push(payload.length));
+    server.router.handle(bytesMethod("wait"), () => new Promise(() => undefined));
     const client = await connect();
     const controller = new AbortController();
-    client.call("wait", large, { signal: controller.signal }).catch(() => undefined);
-    client.notify("note", large);
-    client.notify("note", small);
+    client.call(bytesMethod("wait"), large, { signal: controller.signal }).catch(() => undefined);
+    client.notify(bytesOneWay("note"), large);
+    client.notify(bytesOneWay("note"), small);
     await world.runUntil(() => caller.stats().bytesSent > limit);
     controller.abort();
     await world.runUntil(() => sizes.length === 2 && server.stats().requestsCancelled === 1);
@@ -108,7 +109,7 @@ async function runRandomCall(
   try {
     if (fate === "unary")
       for (const size of sizes)
-        received.push((await client.call("echo", new Uint8Array(size))).length);
+        received.push((await client.call(bytesMethod("echo"), new Uint8Array(size))).length);
     else
       for await (const response of client.stream(blobs, requests(), options)) {
         received.push(response.length);
@@ -141,7 +142,7 @@ describe("soak", () => {
       const { world, caller, server, connect } = pair;
       const random = createRandom(seed);
       const tally: Tally = { generators: 0, ends: new Set() };
-      server.router.handle("echo", (payload) => payload);
+      server.router.handle(bytesMethod("echo"), (payload) => payload);
       server.router.handleStream(blobs, async function* (requests, { metadata }) {
         tally.generators += 1;
         try {

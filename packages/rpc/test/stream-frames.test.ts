@@ -4,6 +4,7 @@ import { FrameDecoder } from "../src/frames/frame-decoder.js";
 import { frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
 import { encodeCredit } from "../src/frames/stream-frames.js";
 import { isRpcError, rpcStreamCodes } from "../src/index.js";
+import { bytesMethod } from "./support/bytes-method.js";
 import type { FakeStream } from "./support/fake-connection.js";
 import { bytes, createHarness, openRawStream, rejection } from "./support/harness.js";
 import { blobs, chat, createSource, encodeFrame, read } from "./support/streaming.js";
@@ -167,12 +168,12 @@ describe("the memory budget", () => {
       server: { maxMemoryBytes: 1_048_576 },
     });
     server.router.handleStream(blobs, (requests) => requests);
-    server.router.handle("reserve", (_payload, context) => {
+    server.router.handle(bytesMethod("reserve"), (_payload, context) => {
       context.reserveMemory(300_000);
       return new Promise(() => undefined);
     });
-    void client.call("reserve", bytes(""));
-    const call = rejection(client.call("reserve", new Uint8Array(3_000_000)));
+    void client.call(bytesMethod("reserve"), bytes(""));
+    const call = rejection(client.call(bytesMethod("reserve"), new Uint8Array(3_000_000)));
     const reading = read(client.stream(blobs, [new Uint8Array(3_000_000)]));
     await time.settle();
     expect(await call).toMatchObject({ status: "RESOURCE_EXHAUSTED", outcome: "failed" });

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, it } from "vitest";
 import { defineMethod, RpcError, textCodec } from "../src/index.js";
+import { bytesMethod } from "./support/bytes-method.js";
 import { bytes, createHarness, type Harness } from "./support/harness.js";
 import { blobs, chat, createSource, read } from "./support/streaming.js";
 
@@ -71,7 +72,7 @@ describe("flow control", () => {
       const responses = createSource(new Uint8Array(size));
       server.router.handleStream(blobs, () => responses);
       server.router.handleStream(chat, (all) => all);
-      server.router.handle("echo", (payload) => payload);
+      server.router.handle(bytesMethod("echo"), (payload) => payload);
       const stalled = client.stream(blobs, requests)[Symbol.asyncIterator]();
       void stalled.next();
       await time.settle();
@@ -81,7 +82,7 @@ describe("flow control", () => {
       expect(server.stats().memoryBytes).toBeGreaterThan(250_000);
 
       const other = read(client.stream(chat, ["a"]));
-      const call = client.call("echo", bytes("b"));
+      const call = client.call(bytesMethod("echo"), bytes("b"));
       await time.settle();
       expect(other).toEqual({ messages: ["a"], end: "done" });
       expect(await call).toEqual(bytes("b"));

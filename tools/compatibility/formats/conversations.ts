@@ -1,4 +1,5 @@
 /** What clients and servers send to each other. Append new calls; do not change recorded ones. */
+
 import assert from "node:assert/strict";
 import { createCoordinator } from "../../../packages/coordination/src/index.js";
 import {
@@ -10,8 +11,10 @@ import {
 } from "../../../packages/core/src/index.js";
 import {
   bidiStream,
+  bytesCodec,
   createRpc,
   createServiceClient,
+  defineOneWay,
   defineService,
   RpcError,
   registerService,
@@ -37,7 +40,10 @@ export const rpcCalls: Format = defineConversation(async (world, tap) => {
   const [server, caller] = [spawn(world, 1), spawn(world, 2)];
   const seen: unknown[] = [];
   const rpc = createRpc({ clock: server.clock, scheduler: server.scheduler });
-  rpc.router.onOneWay("note", (payload) => void seen.push(decodeText(payload)));
+  rpc.router.onOneWay(
+    defineOneWay("note", bytesCodec),
+    (payload) => void seen.push(decodeText(payload)),
+  );
   registerService(rpc.router, service, {
     echo: (value, { metadata }) => [value, metadata.trace],
     fail() {
@@ -54,7 +60,7 @@ export const rpcCalls: Format = defineConversation(async (world, tap) => {
   const raw = createRpc({ clock: caller.clock, scheduler: caller.scheduler }).client(connection);
   const client = createServiceClient(raw, service);
 
-  raw.notify("note", encodeText("one way"));
+  raw.notify(defineOneWay("note", bytesCodec), encodeText("one way"));
   assert.deepEqual(await client.echo(richValue, { metadata: { trace: "t1" } }), [richValue, "t1"]);
   await assert.rejects(client.fail(), {
     status: "NOT_FOUND",

@@ -2,6 +2,7 @@
  * RPC calls and transfers that share one connection on real transports. These are ports of
  * Octopii's mixed and chaos tests, with at least the same load.
  */
+
 import {
   createAuthority,
   type IssuedCertificate,
@@ -14,6 +15,7 @@ import { createShippingLane, type ShippingLane } from "@octopii/shipping-lane";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
+import { bytesMethod } from "../support/bytes-method.js";
 
 const cluster = "mixed";
 const create = { quic: createQuicTransport, tcp: createTcpTransport };
@@ -65,7 +67,7 @@ async function createPair(kind: Kind): Promise<Pair> {
     };
   };
   const { address } = await server.transport.listen({ address: "127.0.0.1:0", onConnection });
-  server.rpc.router.handle("echo", (payload) => payload.slice());
+  server.rpc.router.handle(bytesMethod("echo"), (payload) => payload.slice());
   server.lane.onOffer = async (offer) => {
     await offer.toMemory();
   };
@@ -87,7 +89,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
       const durations: number[] = [];
       while (shouldContinue(durations.length)) {
         const start = performance.now();
-        await caller.call("echo", payload);
+        await caller.call(bytesMethod("echo"), payload);
         durations.push(performance.now() - start);
       }
       return durations;
@@ -113,7 +115,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
   }, async () => {
     const { server, client, connect, accepted } = await createPair(kind);
     let handled = 0;
-    server.rpc.router.handle("flaky", (payload) => {
+    server.rpc.router.handle(bytesMethod("flaky"), (payload) => {
       handled += 1;
       if (handled % 7 === 0) throw new Error("injected handler failure");
       return payload.slice();
@@ -138,7 +140,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
         const drop = calls % 20 === 0;
         const used = caller;
         const payload = new Uint8Array([name, i]);
-        const response = used.call("flaky", payload, { timeoutMs: 2_000 });
+        const response = used.call(bytesMethod("flaky"), payload, { timeoutMs: 2_000 });
         if (drop) accepted.at(-1)?.close(5, "dropped");
         try {
           expect(await response).toEqual(payload);

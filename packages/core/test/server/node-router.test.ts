@@ -3,6 +3,7 @@ import { createRouter, type RpcContext } from "@octopii/rpc";
 import { expect, it, vi } from "vitest";
 import { Permissions } from "../../src/server/permissions/permissions.js";
 import { createNodeRouter } from "../../src/server/rpc/node-router.js";
+import { bytesOneWay } from "../support/bytes-method.js";
 
 it("drops an internal report from a non-member without an error", () => {
   const permissions = new Permissions("test", null, noopLogger);
@@ -11,7 +12,7 @@ it("drops an internal report from a non-member without an error", () => {
     permissions,
   );
   const handler = vi.fn();
-  router.onOneWay("octopii.hashes", handler);
+  router.onOneWay(bytesOneWay("octopii.hashes"), handler);
   const context = { peer: { name: "node-9", nodeId: 9 } } as RpcContext;
   expect(router.findOneWay("octopii.hashes")?.(new Uint8Array(), context)).toBeUndefined();
   expect(handler).not.toHaveBeenCalled();

@@ -13,6 +13,7 @@ import { createSimulation, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createNode, keyValueStore, type Node, type NodeDependencies } from "../../src/index.js";
+import { bytesMethod } from "../support/bytes-method.js";
 import { bytes, createIdentity, members } from "../support/cluster.js";
 import { getOutcome } from "../support/promises.js";
 
@@ -61,9 +62,9 @@ async function start(seed: number, dependencies: Partial<NodeDependencies> = {})
       for await (const request of requests) yield `${request} from ${peer.name}`;
     });
     // These handlers use reserved names and must never be called.
-    services.handle("octopii.propose", () => bytes("taken over"));
+    services.handle(bytesMethod("octopii.propose"), () => bytes("taken over"));
     services.handleStream({ ...feed, name: "octopii.feed" }, (requests) => requests);
-    services.handle("octopii.made-up", () => bytes("taken over"));
+    services.handle(bytesMethod("octopii.made-up"), () => bytes("taken over"));
     const { clock, scheduler, random, fileSystem, transport } = world.process(
       `n${id}`,
       createIdentity(id),
@@ -170,14 +171,18 @@ describe("built-in methods", () => {
   it("never passes a reserved name to an application handler", async () => {
     const { world, client, warnings } = await start(5);
     const member = await client("member", { cluster: "test", nodeId: null });
-    const status = await world.runUntilSettled(member.client.call("octopii.status", bytes("")));
+    const status = await world.runUntilSettled(
+      member.client.call(bytesMethod("octopii.status"), bytes("")),
+    );
     expect(status.length).toBeGreaterThan(0);
     const proposed = getOutcome(
-      member.client.call("octopii.propose", bytes("not a key-value command")),
+      member.client.call(bytesMethod("octopii.propose"), bytes("not a key-value command")),
     ).then(String);
     expect(await world.runUntilSettled(proposed)).not.toContain("taken over");
     expect(
-      await world.runUntilSettled(getOutcome(member.client.call("octopii.made-up", bytes("")))),
+      await world.runUntilSettled(
+        getOutcome(member.client.call(bytesMethod("octopii.made-up"), bytes(""))),
+      ),
     ).toMatchObject({
       code: "OCTOPII_RPC_UNIMPLEMENTED",
     });
@@ -199,7 +204,7 @@ describe("built-in methods", () => {
       "octopii.status",
     ]) {
       expect(
-        await world.runUntilSettled(getOutcome(foreign.call(method, bytes("x")))),
+        await world.runUntilSettled(getOutcome(foreign.call(bytesMethod(method), bytes("x")))),
       ).toMatchObject({
         code: "OCTOPII_RPC_PERMISSION_DENIED",
         outcome: "failed",
@@ -223,7 +228,7 @@ describe("built-in methods", () => {
     ] as const) {
       const { client: caller } = await client(name, { cluster: "test", nodeId: null });
       const response = await world.runUntilSettled(
-        getOutcome(caller.call("octopii.status", bytes(""))),
+        getOutcome(caller.call(bytesMethod("octopii.status"), bytes(""))),
       );
       if (code === null) expect(response).toBeInstanceOf(Uint8Array);
       else expect(response).toMatchObject({ code });

@@ -10,7 +10,10 @@ export interface Codec<T> {
   decode(bytes: Uint8Array): T;
 }
 
-/** Passes bytes through without copying. */
+/**
+ * Passes bytes through without copying. Do not modify bytes after sending them. Received bytes may
+ * be a view of a larger buffer, so copy them to keep them.
+ */
 export const bytesCodec: Codec<Uint8Array> = Object.freeze({
   encode: (value: Uint8Array) => value,
   decode: (bytes: Uint8Array) => bytes,

@@ -2,9 +2,11 @@ import {
   aNumber,
   anObject,
   aSignal,
+  between,
   checkArgument,
   checkOptions,
   describeCause,
+  maxTimerMs,
   type Rules,
 } from "@octopii/common";
 import type { Connection, ConnectionClose, PeerIdentity } from "@octopii/interfaces";
@@ -19,7 +21,7 @@ import {
 } from "../frames/frame-format.js";
 import { encodeMetadata, type RpcMetadata } from "../frames/metadata.js";
 import { encodeMethodName, type Method, type OneWayMethod, type StreamMethod } from "../method.js";
-import { aMethod, anIterable, aOneWayMethod, aStreamMethod } from "../method-rules.js";
+import { anIterable, aOneWayMethod, aStreamMethod, aUnaryMethod } from "../method-rules.js";
 import type { RpcStatus } from "../status.js";
 import { ClientStream } from "./client-stream.js";
 import { Drain } from "./drain.js";
@@ -32,6 +34,7 @@ const closeTimeoutMs = 5_000;
 
 const notifyRules: Rules<NotifyOptions> = { metadata: anObject };
 const callRules: Rules<CallOptions> = { ...notifyRules, signal: aSignal, timeoutMs: aNumber };
+export const closeRules: Rules<CloseOptions> = { timeoutMs: between(0, maxTimerMs) };
 
 /** Options of {@link RpcClient.call}. */
 export interface CallOptions {
@@ -108,7 +111,7 @@ export type RawCallTarget<Options = CallOptions, StreamOptions = Options> = {
  * per event loop turn. If the stream is lost but the connection is open, the next call opens a new
  * stream.
  */
-export interface RpcClient extends RawCallTarget {
+export interface RpcClient extends CallTarget {
   readonly connection: Connection;
   readonly peer: PeerIdentity;
   /**
@@ -120,7 +123,6 @@ export interface RpcClient extends RawCallTarget {
    *   it cannot be encoded.
    * @throws {RangeError} if the method name or metadata is invalid.
    */
-  notify(method: string, payload: Uint8Array, options?: NotifyOptions): boolean;
   notify<Message>(
     method: OneWayMethod<Message>,
     message: Message,
@@ -179,6 +181,7 @@ export class ConnectionClient implements RpcClient {
     this.#stream?.cancel(call, "UNAVAILABLE", message);
   }
 
+  /** Sends an encoded request for a channel, which has validated the options. */
   call(method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   call<Request, Response>(
     method: Method<Request, Response>,
@@ -191,10 +194,10 @@ export class ConnectionClient implements RpcClient {
     options: CallOptions = {},
   ): Promise<Uint8Array | Response> {
     try {
-      checkArgument("call()", "method", method, aMethod);
-      checkOptions("call()", options, callRules);
       if (typeof method === "string")
         return this.#start(method, request as Uint8Array, options).response;
+      checkArgument("call()", "method", method, aUnaryMethod);
+      checkOptions("call()", options, callRules);
       const payload = encodeArgument(() => method.request.encode(request as Request), method.name);
       return this.#start(method.name, payload, options).response.then((response) =>
         decodeResponse(method, response),
@@ -220,24 +223,15 @@ export class ConnectionClient implements RpcClient {
     return new OutboundStream({ method, requests, signal: options.signal, maxFrameBytes, start });
   }
 
-  notify(method: string, payload: Uint8Array, options?: NotifyOptions): boolean;
   notify<Message>(
     method: OneWayMethod<Message>,
     message: Message,
-    options?: NotifyOptions,
-  ): boolean;
-  notify<Message>(
-    method: string | OneWayMethod<Message>,
-    message: Uint8Array | Message,
     options: NotifyOptions = {},
   ): boolean {
     checkArgument("notify()", "method", method, aOneWayMethod);
     checkOptions("notify()", options, notifyRules);
-    const name = typeof method === "string" ? method : method.name;
-    const payload =
-      typeof method === "string"
-        ? (message as Uint8Array)
-        : encodeArgument(() => method.message.encode(message as Message), name);
+    const { name } = method;
+    const payload = encodeArgument(() => method.message.encode(message), name);
     checkPayload(name, payload);
     const methodBytes = encodeMethodName(name);
     const metadataBytes = this.#encodeMetadata(options.metadata);
@@ -256,6 +250,7 @@ export class ConnectionClient implements RpcClient {
   }
 
   async close(options: CloseOptions = {}): Promise<void> {
+    checkOptions("close()", options, closeRules);
     await this.closeBy(getCloseDeadline(this.#endpoint, options));
   }
 
@@ -409,19 +404,9 @@ export class ConnectionClient implements RpcClient {
   }
 }
 
-/**
- * Returns the deadline of `close()` on the endpoint's clock.
- * @throws {RangeError} if the timeout is out of range.
- */
+/** Returns the time at which a graceful close ends. */
 export function getCloseDeadline(endpoint: Endpoint, options: CloseOptions): number {
-  checkOptions("close()", options, { timeoutMs: aNumber });
-  const { timeoutMs = closeTimeoutMs } = options;
-  if (!(timeoutMs >= 0 && timeoutMs <= 2_147_483_647)) {
-    throw new RangeError(
-      `The timeoutMs of close() must be a number from 0 to 2147483647, not ${String(timeoutMs)}.`,
-    );
-  }
-  return endpoint.clock.now() + timeoutMs;
+  return endpoint.clock.now() + (options.timeoutMs ?? closeTimeoutMs);
 }
 
 /** Creates the error for a request that was never sent. */

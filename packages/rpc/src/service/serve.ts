@@ -1,5 +1,6 @@
-import { aString, between, checkArgument, checkOptions, maxTimerMs } from "@octopii/common";
+import { aString, checkArgument, checkOptions } from "@octopii/common";
 import type { CloseOptions } from "../connection/client.js";
+import { closeRules } from "../connection/client.js";
 import type { RpcOptions } from "../options.js";
 import type { RpcRouter } from "../router.js";
 import { createRpc } from "../rpc.js";
@@ -57,7 +58,7 @@ export async function serve<Definition extends Service>(
       throw error;
     });
   const close = async (closeOptions?: CloseOptions): Promise<void> => {
-    checkOptions("close()", closeOptions, { timeoutMs: between(0, maxTimerMs) });
+    checkOptions("close()", closeOptions, closeRules);
     await listener.close();
     await rpc.close({ ...closeOptions, waitForPeers: true });
     await transport.close();

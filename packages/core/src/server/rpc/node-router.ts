@@ -1,4 +1,4 @@
-import { createRouter, type RpcContext, type RpcHandler, type RpcRouter } from "@octopii/rpc";
+import { createRouter, type RpcContext, type RpcRouter } from "@octopii/rpc";
 import { adminMethod } from "../../protocol/admin-request.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import {
@@ -69,19 +69,19 @@ export function createNodeRouter(
     guarded.set(handler, wrapped);
     return wrapped;
   };
-  const handle = (method: string | { readonly name: string }, handler: unknown): void => {
-    const name = typeof method === "string" ? method : method.name;
+  const handle: RpcRouter["handle"] = (method, handler) => {
+    const { name } = method;
     if (application?.find(name) !== undefined) {
       logger.warn(
         { method: name },
         `The services handler for "${name}" will never be called: names starting with "octopii." are reserved.`,
       );
     }
-    own.handle(method as string, handler as RpcHandler);
+    own.handle(method, handler);
   };
   const getRouter = (method: string): RpcRouter | null => (isOwnMethod(method) ? own : application);
   return {
-    handle: handle as RpcRouter["handle"],
+    handle,
     handleStream: own.handleStream,
     onOneWay: own.onOneWay,
     remove: (method) => own.remove(method),
