@@ -1,4 +1,4 @@
-import { toDataView } from "@octopii/common";
+import { concatBytes, readU32, readU64, toDataView, writeU32, writeU64 } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import {
   decodeConfiguration,
@@ -7,16 +7,14 @@ import {
   listMembers,
   maxChangeContextBytes,
 } from "@octopii/raft";
-import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
+import { type ChunkReader, encodeListHeader } from "../storage/snapshots/chunk-reader.js";
 import type { Member } from "../types/node-options.js";
 
 /** Far more than any address needs. */
 const maxAddressBytes = 1_024;
 const maxMembers = 65_536;
 const formatVersion = 1;
-const headerBytes = 5;
 const memberHeaderBytes = 10;
-const twoTo32 = 2 ** 32;
 /** Set in the length field of a secondhand address. */
 const secondhandFlag = 0x8000;
 
@@ -117,29 +115,16 @@ export class AddressBook {
    * `id u64, length u15, secondhand u1, address`, then the removed nodes.
    */
   encode(): Uint8Array {
-    const members = sorted(this.#replicated).map(({ id, address }) => ({
-      id,
-      bytes: new TextEncoder().encode(address),
-    }));
-    const length = members.reduce(
-      (sum, { bytes }) => sum + memberHeaderBytes + bytes.length,
-      headerBytes,
-    );
-    const removed = this.removed.encode();
-    const encoded = new Uint8Array(length + removed.length);
-    const view = new DataView(encoded.buffer);
-    view.setUint8(0, formatVersion);
-    view.setUint32(1, members.length, true);
-    let at = headerBytes;
-    for (const { id, bytes } of members) {
-      view.setUint32(at, id % twoTo32, true);
-      view.setUint32(at + 4, id / twoTo32, true);
-      view.setUint16(at + 8, bytes.length | (this.#secondhand.has(id) ? secondhandFlag : 0), true);
-      encoded.set(bytes, at + memberHeaderBytes);
-      at += memberHeaderBytes + bytes.length;
-    }
-    encoded.set(removed, at);
-    return encoded;
+    const members = sorted(this.#replicated).flatMap(({ id, address }) => {
+      const bytes = new TextEncoder().encode(address);
+      const header = new Uint8Array(memberHeaderBytes);
+      writeU64(header, 0, id);
+      const flag = this.#secondhand.has(id) ? secondhandFlag : 0;
+      toDataView(header).setUint16(8, bytes.length | flag, true);
+      return [header, bytes];
+    });
+    const header = encodeListHeader(formatVersion, this.#replicated.size);
+    return concatBytes([header, ...members, this.removed.encode()]);
   }
 
   /**
@@ -147,23 +132,14 @@ export class AddressBook {
    * kept.
    */
   async restore(reader: ChunkReader): Promise<void> {
-    const header = toDataView(await reader.expect(headerBytes));
-    const version = header.getUint8(0);
-    if (version !== formatVersion)
-      throw new Error(
-        `The snapshot has format ${version}, but this release reads format ${formatVersion}. Run the release that wrote it, or a newer one.`,
-      );
-    const count = header.getUint32(1, true);
-    if (count > maxMembers)
-      throw new Error(
-        `The snapshot is corrupt: it declares ${count} members, but the limit is ${maxMembers}.`,
-      );
+    await reader.expectVersion("members", formatVersion);
+    const count = await reader.expectCount("members", maxMembers);
     this.#replicated.clear();
     this.#secondhand.clear();
     for (let i = 0; i < count; i++) {
-      const member = toDataView(await reader.expect(memberHeaderBytes));
-      const id = member.getUint32(4, true) * twoTo32 + member.getUint32(0, true);
-      const length = member.getUint16(8, true);
+      const member = await reader.expect(memberHeaderBytes);
+      const id = readU64(member, 0);
+      const length = toDataView(member).getUint16(8, true);
       this.#replicated.set(
         id,
         new TextDecoder().decode(await reader.expect(length & ~secondhandFlag)),
@@ -184,7 +160,7 @@ const recordBytes = 9;
  * The nodes that were removed and not added again. This is replicated state, so a removal survives
  * restarts and log compaction, and is known to members that join later.
  */
-export class RemovedNodes {
+class RemovedNodes {
   /** Has every node that a membership entry has named. */
   readonly #isRemoved = new Map<NodeId, boolean>();
 
@@ -211,12 +187,11 @@ export class RemovedNodes {
   /** Encodes `count u32`, then `id u64, isRemoved u8` for each node, little-endian. */
   encode(): Uint8Array {
     const bytes = new Uint8Array(countBytes + this.#isRemoved.size * recordBytes);
-    const view = toDataView(bytes);
-    view.setUint32(0, this.#isRemoved.size, true);
+    writeU32(bytes, 0, this.#isRemoved.size);
     let at = countBytes;
     for (const [id, isRemoved] of this.#isRemoved) {
-      view.setBigUint64(at, BigInt(id), true);
-      view.setUint8(at + 8, Number(isRemoved));
+      writeU64(bytes, at, id);
+      bytes[at + 8] = Number(isRemoved);
       at += recordBytes;
     }
     return bytes;
@@ -227,10 +202,10 @@ export class RemovedNodes {
    * so nothing is cleared, and a removed node stays removed during the restore.
    */
   async restore(reader: ChunkReader): Promise<void> {
-    const count = toDataView(await reader.expect(countBytes)).getUint32(0, true);
+    const count = readU32(await reader.expect(countBytes), 0);
     for (let i = 0; i < count; i++) {
-      const record = toDataView(await reader.expect(recordBytes));
-      this.#isRemoved.set(Number(record.getBigUint64(0, true)), record.getUint8(8) === 1);
+      const record = await reader.expect(recordBytes);
+      this.#isRemoved.set(readU64(record, 0), record[8] === 1);
     }
   }
 }

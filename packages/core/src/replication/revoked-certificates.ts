@@ -1,8 +1,6 @@
-import { toDataView } from "@octopii/common";
+import { addLengthPrefix, concatBytes, readU32 } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
-
-const lengthBytes = 4;
 
 /**
  * The serial numbers of the revoked certificates. This is replicated state, so a revocation
@@ -51,15 +49,12 @@ export class RevokedCertificates {
   /** Encodes `length u32` (little-endian), then the serial numbers, separated by spaces. */
   encode(): Uint8Array {
     const text = new TextEncoder().encode(this.list().join(" "));
-    const bytes = new Uint8Array(lengthBytes + text.length);
-    toDataView(bytes).setUint32(0, text.length, true);
-    bytes.set(text, lengthBytes);
-    return bytes;
+    return concatBytes(addLengthPrefix([text]));
   }
 
   /** Adds the output of {@link encode}. */
   async restore(reader: ChunkReader): Promise<void> {
-    const length = toDataView(await reader.expect(lengthBytes)).getUint32(0, true);
+    const length = readU32(await reader.expect(4), 0);
     if (length > 0) this.apply(new TextDecoder().decode(await reader.expect(length)).split(" "));
   }
 }

@@ -1,6 +1,6 @@
-import { toDataView } from "@octopii/common";
+import { readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { SessionCommand } from "../protocol/envelope.js";
-import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
+import { type ChunkReader, encodeListHeader } from "../storage/snapshots/chunk-reader.js";
 
 /** A command's outcome, kept for retries. */
 export type CachedResult = { readonly result: Uint8Array } | { readonly rejection: string };
@@ -95,53 +95,35 @@ export class SessionTable {
    * `sequence u64, kind u8, length u32, bytes`.
    */
   *encode(): Generator<Uint8Array, void, void> {
-    const head = new Uint8Array(5);
-    head[0] = formatVersion;
-    toDataView(head).setUint32(1, this.#sessions.size, true);
-    yield head;
+    yield encodeListHeader(formatVersion, this.#sessions.size);
     for (const session of this.#sessions.values()) yield encodeSession(session);
   }
 
   /** Replaces the table with the output of {@link encode}. */
   async restore(reader: ChunkReader): Promise<void> {
     this.clear();
-    const head = toDataView(await reader.expect(5));
-    const version = head.getUint8(0);
-    if (version !== formatVersion) {
-      throw new Error(
-        `The snapshot's sessions have format ${version}, but this release reads format ${formatVersion}. Run the release that wrote it.`,
-      );
-    }
-    const count = head.getUint32(1, true);
-    if (count > maxSessions)
-      throw new Error(
-        `The snapshot is corrupt: it declares ${count} sessions, but the limit is ${maxSessions}.`,
-      );
+    await reader.expectVersion("sessions", formatVersion);
+    const count = await reader.expectCount("sessions", maxSessions);
     for (let i = 0; i < count; i++) await this.#restoreOne(reader);
   }
 
   async #restoreOne(reader: ChunkReader): Promise<void> {
-    const head = toDataView(await reader.expect(20));
+    const head = await reader.expect(16);
     const session: Session = {
-      id: getU64(head, 0),
-      lowestPendingSequence: getU64(head, 8),
+      id: readU64(head, 0),
+      lowestPendingSequence: readU64(head, 8),
       results: new Map(),
       bytes: 0,
     };
-    const count = head.getUint32(16, true);
-    if (count > maxResults)
-      throw new Error(
-        `The snapshot is corrupt: it declares ${count} results in one session, but the limit is ${maxResults}.`,
-      );
+    const count = await reader.expectCount("results in one session", maxResults);
     this.#sessions.set(session.id, session);
     for (let i = 0; i < count; i++) {
-      const result = toDataView(await reader.expect(13));
-      const length = result.getUint32(9, true);
+      const result = await reader.expect(13);
+      const length = readU32(result, 9);
       // No length check: a single result may exceed `maxResultBytes`.
       const bytes = (await reader.expect(length)).slice();
-      const kept =
-        result.getUint8(8) === 1 ? { rejection: decoder.decode(bytes) } : { result: bytes };
-      session.results.set(getU64(result, 0), kept);
+      const kept = result[8] === 1 ? { rejection: decoder.decode(bytes) } : { result: bytes };
+      session.results.set(readU64(result, 0), kept);
       this.#count(session, getCost(kept));
     }
   }
@@ -195,14 +177,6 @@ const copyResult = (kept: CachedResult): CachedResult =>
 const getBytes = (kept: CachedResult): Uint8Array =>
   "result" in kept ? kept.result : encoder.encode(kept.rejection);
 const getCost = (kept: CachedResult): number => getBytes(kept).length + resultOverheadBytes;
-const twoTo32 = 2 ** 32;
-const getU64 = (view: DataView, at: number): number =>
-  view.getUint32(at + 4, true) * twoTo32 + view.getUint32(at, true);
-
-function setU64(view: DataView, at: number, value: number): void {
-  view.setUint32(at, value % twoTo32, true);
-  view.setUint32(at + 4, value / twoTo32, true);
-}
 
 function encodeSession({ id, lowestPendingSequence, results }: Session): Uint8Array {
   const all = [...results].map(([sequence, kept]) => ({
@@ -211,15 +185,14 @@ function encodeSession({ id, lowestPendingSequence, results }: Session): Uint8Ar
     bytes: getBytes(kept),
   }));
   const encoded = new Uint8Array(all.reduce((sum, { bytes }) => sum + 13 + bytes.length, 20));
-  const view = toDataView(encoded);
-  setU64(view, 0, id);
-  setU64(view, 8, lowestPendingSequence);
-  view.setUint32(16, all.length, true);
+  writeU64(encoded, 0, id);
+  writeU64(encoded, 8, lowestPendingSequence);
+  writeU32(encoded, 16, all.length);
   let at = 20;
   for (const { sequence, isRejection, bytes } of all) {
-    setU64(view, at, sequence);
-    view.setUint8(at + 8, isRejection ? 1 : 0);
-    view.setUint32(at + 9, bytes.length, true);
+    writeU64(encoded, at, sequence);
+    encoded[at + 8] = Number(isRejection);
+    writeU32(encoded, at + 9, bytes.length);
     encoded.set(bytes, at + 13);
     at += 13 + bytes.length;
   }

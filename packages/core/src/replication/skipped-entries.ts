@@ -1,11 +1,10 @@
+import { concatBytes, readU64, writeU64 } from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
+import { type ChunkReader, encodeListHeader } from "../storage/snapshots/chunk-reader.js";
 
 const formatVersion = 1;
-const headerBytes = 5;
 /** Each skip is a manual decision, so a larger count means corruption. */
 const maxSkipped = 65_536;
-const twoTo32 = 2 ** 32;
 
 /**
  * Tracks which entries the cluster has decided to skip, and which of them the current state was
@@ -44,36 +43,16 @@ export class SkippedEntries {
 
   /** `version u8, count u32`, then each index as a u64; little-endian. */
   encode(): Uint8Array {
-    const bytes = new Uint8Array(headerBytes + 8 * this.#skipped.size);
-    const view = new DataView(bytes.buffer);
-    view.setUint8(0, formatVersion);
-    view.setUint32(1, this.#skipped.size, true);
-    [...this.#skipped].forEach((index, i) => {
-      view.setUint32(headerBytes + 8 * i, index % twoTo32, true);
-      view.setUint32(headerBytes + 8 * i + 4, index / twoTo32, true);
-    });
-    return bytes;
+    const indexes = new Uint8Array(8 * this.#skipped.size);
+    for (const [i, index] of [...this.#skipped].entries()) writeU64(indexes, 8 * i, index);
+    return concatBytes([encodeListHeader(formatVersion, this.#skipped.size), indexes]);
   }
 
   /** Replaces the set of applied skips with the output of {@link encode}. */
   async restore(reader: ChunkReader): Promise<void> {
-    const head = await reader.expect(headerBytes);
-    const version = head[0];
-    const count = new DataView(head.buffer, head.byteOffset).getUint32(1, true);
-    if (version !== formatVersion) {
-      throw new Error(
-        `The snapshot's skipped entries have format ${version}, but this release reads format ${formatVersion}.`,
-      );
-    }
-    if (count > maxSkipped)
-      throw new Error(
-        `The snapshot is corrupt: it declares ${count} skipped entries, but the limit is ${maxSkipped}.`,
-      );
+    await reader.expectVersion("skipped entries", formatVersion);
+    const count = await reader.expectCount("skipped entries", maxSkipped);
     this.#skipped.clear();
-    for (let i = 0; i < count; i++) {
-      const item = await reader.expect(8);
-      const view = new DataView(item.buffer, item.byteOffset);
-      this.#skipped.add(view.getUint32(4, true) * twoTo32 + view.getUint32(0, true));
-    }
+    for (let i = 0; i < count; i++) this.#skipped.add(readU64(await reader.expect(8), 0));
   }
 }

@@ -1,4 +1,4 @@
-import { writeU32 } from "@octopii/common";
+import { concatBytes, readU32, writeU32 } from "@octopii/common";
 import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
 
 const snapshotVersion = 1;
@@ -26,21 +26,11 @@ export function* snapshotChunks(
     parts.push(lengths, keyBytes, value);
     bytes += lengthsBytes + keyBytes.length + value.length;
     if (bytes < snapshotChunkBytes) continue;
-    yield joined(parts, bytes);
+    yield concatBytes(parts);
     parts = [];
     bytes = 0;
   }
-  if (bytes > 0) yield joined(parts, bytes);
-}
-
-function joined(parts: readonly Uint8Array[], bytes: number): Uint8Array {
-  const whole = new Uint8Array(bytes);
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
+  if (bytes > 0) yield concatBytes(parts);
 }
 
 /** Decodes the output of {@link snapshotChunks}. */
@@ -50,19 +40,14 @@ export async function* readSnapshot(
   const reader = new ChunkReader(chunks);
   // Keep a byte order mark, as the codec does, or this replica's keys would diverge.
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-  const version = (await reader.expect(1))[0];
-  if (version !== snapshotVersion)
-    throw new Error(
-      `The key-value snapshot has format ${String(version)}, but this release reads format ${snapshotVersion}.`,
-    );
+  await reader.expectVersion("key-value pairs", snapshotVersion);
   for (
     let lengths = await reader.read(lengthsBytes);
     lengths !== null;
     lengths = await reader.read(lengthsBytes)
   ) {
-    const view = new DataView(lengths.buffer);
-    const key = await readField(reader, view.getUint32(0, true));
-    yield [decoder.decode(key), await readField(reader, view.getUint32(4, true))];
+    const key = await readField(reader, readU32(lengths, 0));
+    yield [decoder.decode(key), await readField(reader, readU32(lengths, 4))];
   }
 }
 

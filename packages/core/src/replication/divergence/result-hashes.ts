@@ -84,13 +84,8 @@ export class ResultHashes {
 
   /** Replaces the hashes with the output of {@link encode}. */
   async restore(reader: ChunkReader): Promise<void> {
-    const head = await reader.expect(headerBytes);
-    if (head[0] !== formatVersion) {
-      throw new Error(
-        `The snapshot's result hashes have format ${head[0]}, but this release reads format ${formatVersion}.`,
-      );
-    }
-    this.#count = readU64(head, 1);
+    await reader.expectVersion("result hashes", formatVersion);
+    this.#count = readU64(await reader.expect(8), 0);
     for (const slots of this.#getUsedSlots()) slots.set(await reader.expect(slots.length));
     [, this.#index, this.#hash] = this.list().at(-1) ?? [0, 0, 0];
   }

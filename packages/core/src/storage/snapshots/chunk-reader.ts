@@ -1,8 +1,17 @@
+import { readU32, writeU32 } from "@octopii/common";
+
 /**
  * The most that is allocated up front for a declared length. Beyond it, the buffer grows as data
  * arrives.
  */
 const maxPreallocatedBytes = 16 * 1024 * 1024;
+
+/** Encodes the header of a list in a snapshot: `version u8, count u32`, little-endian. */
+export function encodeListHeader(version: number, count: number): Uint8Array {
+  const header = Uint8Array.of(version, 0, 0, 0, 0);
+  writeU32(header, 1, count);
+  return header;
+}
 
 /** Reads fixed-length fields from a stream of chunks with arbitrary boundaries. */
 export class ChunkReader {
@@ -44,6 +53,27 @@ export class ChunkReader {
     if (bytes === null)
       throw new Error(`The snapshot is truncated: ${length} more bytes were expected.`);
     return bytes;
+  }
+
+  /**
+   * Reads a version byte, and throws unless it is `expected`.
+   * @param items - Names the data that follows, in the plural.
+   */
+  async expectVersion(items: string, expected: number): Promise<void> {
+    const [version] = await this.expect(1);
+    if (version === expected) return;
+    throw new Error(
+      `The snapshot's ${items} have format ${version}, but this release reads format ${expected}. Run the release that wrote it, or a newer one.`,
+    );
+  }
+
+  /** Reads a u32 count. A count above `max` means corruption, and throws. */
+  async expectCount(items: string, max: number): Promise<number> {
+    const count = readU32(await this.expect(4), 0);
+    if (count <= max) return count;
+    throw new Error(
+      `The snapshot is corrupt: it declares ${count} ${items}, but the limit is ${max}.`,
+    );
   }
 
   /** Yields the unread chunks. */

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { defineError, toDataView } from "@octopii/common";
+import { defineError, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { CodedError, CodedErrorClass } from "@octopii/interfaces";
 import {
   decodeConfiguration,
@@ -98,13 +98,10 @@ export function encodeHeader(
   const encoded = encodeConfiguration(configuration);
   const end = configurationOffset + encoded.length;
   const header = new Uint8Array(end + checksumBytes);
-  const view = new DataView(header.buffer);
   header.set(magic);
-  view.setUint32(versionOffset, snapshotFormatVersion, true);
-  view.setUint32(configurationLengthOffset, encoded.length, true);
-  [group, index, term].forEach((id, at) => {
-    view.setBigUint64(idsOffset + 8 * at, BigInt(id), true);
-  });
+  writeU32(header, versionOffset, snapshotFormatVersion);
+  writeU32(header, configurationLengthOffset, encoded.length);
+  for (const [at, id] of [group, index, term].entries()) writeU64(header, idsOffset + 8 * at, id);
   header.set(encoded, configurationOffset);
   header.set(computeChecksum(header.subarray(0, end)), end);
   return header;
@@ -120,14 +117,13 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
     throw corruptionError(path, bytes.length, "the header is truncated");
   if (!bytesEqual(bytes.subarray(0, magic.length), magic))
     throw corruptionError(path, 0, "the magic number is wrong");
-  const view = toDataView(bytes);
-  const version = view.getUint32(versionOffset, true);
-  const configurationLength = view.getUint32(configurationLengthOffset, true);
+  const version = readU32(bytes, versionOffset);
+  const configurationLength = readU32(bytes, configurationLengthOffset);
   const end = configurationOffset + configurationLength;
   if (version !== snapshotFormatVersion) {
     // If the checksum fits this release's version, the field itself is corrupt.
     const header = bytes.slice(0, end);
-    toDataView(header).setUint32(versionOffset, snapshotFormatVersion, true);
+    writeU32(header, versionOffset, snapshotFormatVersion);
     if (!bytesEqual(bytes.subarray(end, end + checksumBytes), computeChecksum(header)))
       throw unknownVersionError(path, version, snapshotFormatVersion);
   }
@@ -138,15 +134,16 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   const checksum = bytes.slice(end, end + checksumBytes);
   if (!bytesEqual(checksum, computeChecksum(bytes.subarray(0, end))))
     throw corruptionError(path, 0, "the header checksum does not match");
-  const [group, index, term] = [0, 8, 16].map((at) =>
-    Number(view.getBigUint64(idsOffset + at, true)),
-  ) as [number, number, number];
   const configuration = decodeConfiguration(bytes.subarray(configurationOffset, end));
   if (!configuration.accepted)
     throw corruptionError(path, configurationOffset, configuration.rejection.message);
   return {
-    group,
-    metadata: { index, term, configuration: configuration.value },
+    group: readU64(bytes, idsOffset),
+    metadata: {
+      index: readU64(bytes, idsOffset + 8),
+      term: readU64(bytes, idsOffset + 16),
+      configuration: configuration.value,
+    },
     byteLength: end + checksumBytes,
     checksum,
   };
@@ -155,9 +152,8 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
 /** @param checksum - The checksum that precedes the footer. */
 export function encodeFooter({ chunks, bytes }: SnapshotExtent, checksum: Uint8Array): Uint8Array {
   const footer = new Uint8Array(footerBytes);
-  const view = new DataView(footer.buffer);
-  view.setBigUint64(chunkLengthBytes, BigInt(chunks), true);
-  view.setBigUint64(chunkLengthBytes + 8, BigInt(bytes), true);
+  writeU64(footer, chunkLengthBytes, chunks);
+  writeU64(footer, chunkLengthBytes + 8, bytes);
   const end = footerBytes - checksumBytes;
   footer.set(computeChecksum(checksum, footer.subarray(0, end)), end);
   return footer;
@@ -169,11 +165,11 @@ export function decodeFooter(footer: Uint8Array, checksum: Uint8Array): Snapshot
   const end = footerBytes - checksumBytes;
   if (!bytesEqual(footer.subarray(end), computeChecksum(checksum, footer.subarray(0, end))))
     return null;
-  const view = toDataView(footer);
-  if (view.getUint32(0, true) !== 0) return null;
-  const chunks = Number(view.getBigUint64(chunkLengthBytes, true));
-  const bytes = Number(view.getBigUint64(chunkLengthBytes + 8, true));
-  return { chunks, bytes };
+  if (readU32(footer, 0) !== 0) return null;
+  return {
+    chunks: readU64(footer, chunkLengthBytes),
+    bytes: readU64(footer, chunkLengthBytes + 8),
+  };
 }
 
 /**
