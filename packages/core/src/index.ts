@@ -45,7 +45,6 @@ export {
 export { RetryState } from "./protocol/retry.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntriesOptions, LogEntry } from "./replication/log-entries.js";
-export * from "./runtime/index.js";
 export { closeOnSignal } from "./server/adapters/close-on-signal.js";
 export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
 export {

@@ -4,10 +4,10 @@ import {
   createClient,
   createNetworkFaults,
   createNode,
-  createRuntime,
   keyValueClient,
   keyValueStore,
 } from "../src/index.js";
+import { createRuntime } from "../src/runtime/index.js";
 
 const bytes = new Uint8Array(1);
 const transport = createMemoryTransport(createMemoryNetwork(createManualTime().scheduler), {

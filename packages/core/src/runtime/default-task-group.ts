@@ -1,11 +1,11 @@
-import { setMaxListeners } from "node:events";
 import {
+  aFunction,
   anArray,
-  anything,
   aSignal,
   aString,
   checkArgument,
   checkOptions,
+  oneOf,
   type Rules,
   rule,
   validateOptions,
@@ -15,7 +15,6 @@ import { RuntimeError } from "./errors.js";
 import { closeDeadlineMs, errorPolicies, type RuntimeConfig } from "./options.js";
 import {
   FunctionTask,
-  type RunningTask,
   type RuntimeEvent,
   type Task,
   type TaskContext,
@@ -36,8 +35,8 @@ import type { WorkerTask } from "./worker-task.js";
 const spawnRules: Rules<TaskOptions> = {
   name: aString,
   signal: aSignal,
-  onError: anything,
-  onClose: anything,
+  onError: oneOf(...errorPolicies),
+  onClose: oneOf("join", "cancel"),
 };
 const runRules: Rules<RunOptions> = { transfer: anArray, signal: aSignal };
 const aWorkerTask = rule(
@@ -80,9 +79,6 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     this.#host = host;
     this.clock = host.clock;
     this.scheduler = new TaskGroupScheduler(host.scheduler);
-    // Each pending `run` adds a listener. Their number is bounded, so disable Node.js's leak
-    // warning.
-    setMaxListeners(0, this.#endOfRuns.signal);
   }
 
   get isOwnerClosing(): boolean {
@@ -97,6 +93,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     run: (context: TaskContext) => Value | PromiseLike<Value>,
     options: TaskOptions = {},
   ): Task<Value> {
+    checkArgument("spawn()", "run", run, aFunction);
     checkOptions("spawn()", options, spawnRules);
     const {
       name = "task",
@@ -104,20 +101,12 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
       onError = this.#host.config.onError,
       onClose = "join",
     } = options;
-    if (typeof run !== "function")
-      throw new TypeError(`A task must be a function, got ${typeof run}.`);
-    if (!errorPolicies.includes(onError))
-      throw new TypeError(
-        `onError must be one of ${errorPolicies.join(", ")}, got ${String(onError)}.`,
-      );
-    if (onClose !== "join" && onClose !== "cancel")
-      throw new TypeError(`onClose must be join or cancel, got ${String(onClose)}.`);
     this.#admit(name);
     const task = new FunctionTask<Value>(
       { name, policy: onError, onClose, signal, scheduler: this.scheduler },
       this,
     );
-    this.#tasks.add(task as FunctionTask<unknown>);
+    this.#tasks.add(task);
     task.start(run);
     return task;
   }
@@ -170,12 +159,12 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     if (this.#isClosed) this.scheduler.close();
   }
 
-  settled(task: RunningTask): void {
-    this.#tasks.delete(task as FunctionTask<unknown>);
+  settled(task: FunctionTask<unknown>): void {
+    this.#tasks.delete(task);
     this.#checkIdle();
   }
 
-  failed({ name, policy }: RunningTask, error: unknown): void {
+  failed({ name, policy }: FunctionTask<unknown>, error: unknown): void {
     const { logger } = this.#host;
     if (policy === "ignore")
       return logger.debug(

@@ -1,11 +1,5 @@
 import { defineError, defineErrorGuard } from "@octopii/common";
-import type {
-  CodedError,
-  CodedErrorClass,
-  CodedErrorGuard,
-  CodedErrorOptions,
-  Outcome,
-} from "@octopii/interfaces";
+import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
 /**
  * The codes of {@link RuntimeError}:
@@ -23,9 +17,6 @@ export type RuntimeErrorCode =
   | "OCTOPII_RUNTIME_TASK_CANCELLED"
   | "OCTOPII_RUNTIME_BUSY"
   | "OCTOPII_RUNTIME_WORKER_LOST";
-
-/** Constructor options of {@link RuntimeError}. `outcome` defaults to `failed`. */
-export type RuntimeErrorOptions = CodedErrorOptions;
 
 /** An error from a runtime. Check its `code` with {@link isRuntimeError}. */
 export interface RuntimeError extends CodedError {

@@ -2,12 +2,28 @@ import { isDeepStrictEqual } from "node:util";
 import { describeCause } from "@octopii/common";
 import type { Piscina as PiscinaPool } from "piscina";
 import { RuntimeError } from "./errors.js";
-import { type WorkerCall, WorkerLostError, type WorkerPool } from "./worker-runs.js";
 
 /**
  * Idle threads exit after this long. Starting one takes about 50 ms; keeping one costs a few MB.
  */
 const idleTimeoutMs = 30_000;
+
+/** One call for a worker thread. */
+interface WorkerCall {
+  readonly module: string;
+  readonly name: string;
+  readonly input: unknown;
+  readonly transfer: readonly object[];
+  /** Terminates the call's thread. */
+  readonly signal: AbortSignal;
+}
+
+/** A pool of worker threads. */
+export interface WorkerPool {
+  run(call: WorkerCall): Promise<unknown>;
+  /** Terminates all threads and resolves when they have exited. */
+  close(): Promise<void>;
+}
 
 /** A thrown value. For an Error, `fields` and `cause` carry what structured cloning drops. */
 interface Thrown {
@@ -22,6 +38,7 @@ type CallOutcome = { readonly value: unknown } | { readonly thrown: Thrown };
 /**
  * Creates a worker pool backed by piscina. It is an optional peer dependency, loaded only when
  * `run` is first called.
+ * @param onFailure - Called when an idle thread crashes.
  * @throws {RuntimeError} `INVALID_CONFIGURATION` if piscina is not installed.
  */
 export async function createPiscinaPool(
@@ -72,7 +89,11 @@ async function callWorker(
     );
   } catch (error) {
     if (error instanceof Error && error.message.startsWith("worker exited with code")) {
-      throw new WorkerLostError(error.message, { cause: error });
+      const message = `The worker thread running "${name}" exited before returning a result. Check that the function does not call process.exit() or run out of memory.`;
+      throw new RuntimeError("OCTOPII_RUNTIME_WORKER_LOST", message, {
+        outcome: "unknown",
+        cause: error,
+      });
     }
     // Node.js 20 turns a DataCloneError into an empty object when it crosses threads.
     if (isDeepStrictEqual(error, {})) {

@@ -6,9 +6,10 @@ import {
   checkDependencies,
   checkOptions,
   noopLogger,
+  settlesWithin,
   validateOptions,
 } from "@octopii/common";
-import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
+import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { DefaultTaskGroup, type TaskGroupDependencies } from "./default-task-group.js";
 import { RuntimeError } from "./errors.js";
@@ -18,7 +19,6 @@ import {
   type RuntimeOptions,
   resolveRuntimeOptions,
 } from "./options.js";
-import { createPiscinaPool } from "./piscina-pool.js";
 import type { RuntimeEvent, Task, TaskContext, TaskOptions } from "./task.js";
 import {
   type CloseSummary,
@@ -27,7 +27,7 @@ import {
   type TaskGroup,
   type TaskInfo,
 } from "./task-group.js";
-import { type CreateWorkerPool, type RunOptions, WorkerRuns } from "./worker-runs.js";
+import { type RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
 
 /** The objects and callbacks that a runtime uses. */
@@ -40,8 +40,6 @@ export interface RuntimeDependencies {
   readonly logger?: Logger;
   /** Called synchronously for every event. Must not throw. */
   readonly onEvent?: (event: RuntimeEvent) => void;
-  /** Default: a piscina pool, loaded on the first `run`. The piscina package must be installed. */
-  readonly createWorkerPool?: CreateWorkerPool;
 }
 
 /** The current counters of a runtime. */
@@ -92,10 +90,7 @@ export function createRuntime(
   options: RuntimeOptions = {},
   dependencies: RuntimeDependencies = {},
 ): Runtime {
-  checkDependencies("createRuntime()", dependencies, {
-    onEvent: aFunction,
-    createWorkerPool: aFunction,
-  });
+  checkDependencies("createRuntime()", dependencies, { onEvent: aFunction });
   return new GroupedRuntime(resolveRuntimeOptions(options), dependencies);
 }
 
@@ -117,14 +112,10 @@ class GroupedRuntime implements Runtime {
     const { clock = systemClock, scheduler = systemScheduler, onEvent = null } = dependencies;
     const logger = adaptLogger(dependencies.logger ?? noopLogger);
     this.#onEvent = onEvent;
-    this.#runs = new WorkerRuns(
-      config,
-      dependencies.createWorkerPool ?? createPiscinaPool,
-      (error) => {
-        logger.warn({ error }, "Idle worker thread crashed");
-        this.#emit({ type: "workersFailed", error });
-      },
-    );
+    this.#runs = new WorkerRuns(config, (error) => {
+      logger.warn({ error }, "Idle worker thread crashed");
+      this.#emit({ type: "workersFailed", error });
+    });
     this.#host = {
       ...{ config, clock, scheduler, logger, runs: this.#runs },
       taskCount: () => this.#sum((group) => group.taskCount),
@@ -201,18 +192,20 @@ class GroupedRuntime implements Runtime {
   }
 
   async #close(deadlineMs: number): Promise<CloseSummary> {
-    const { clock } = this.#host;
+    const { clock, scheduler } = this.#host;
     const deadline = clock.now() + deadlineMs;
     const leftMs = (): number => Math.max(0, deadline - clock.now());
     const groups = [...this.#groups];
-    const owners = groups.flatMap(([group, { beforeClose }]) =>
-      beforeClose === undefined ? [] : [group.closeOwner(beforeClose)],
+    const owners = Promise.all(
+      groups.flatMap(([group, { beforeClose }]) =>
+        beforeClose === undefined ? [] : [group.closeOwner(beforeClose)],
+      ),
     );
-    await this.#waitUpTo(deadlineMs / 2, owners);
+    await settlesWithin(owners, deadlineMs / 2, scheduler);
     const summaries = await Promise.all(
       [...this.#groups.keys()].map((group) => group.close({ deadlineMs: leftMs() })),
     );
-    await this.#waitUpTo(leftMs(), owners);
+    await settlesWithin(owners, leftMs(), scheduler);
     await this.#runs
       .close()
       .catch((error: unknown) =>
@@ -222,18 +215,6 @@ class GroupedRuntime implements Runtime {
     this.#emit({ type: "closed" });
     const late = groups.flatMap(([{ name, isOwnerClosing }]) => (isOwnerClosing ? [name] : []));
     return { abandoned: [...summaries.flatMap(({ abandoned }) => abandoned), ...late] };
-  }
-
-  /** Resolves when all promises have resolved or `limitMs` has passed. */
-  async #waitUpTo(limitMs: number, all: readonly Promise<void>[]): Promise<void> {
-    if (all.length === 0) return;
-    await new Promise<void>((resolve) => {
-      const timer: Timer = this.#host.scheduler.setTimer(limitMs, resolve);
-      void Promise.all(all).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
   }
 
   #add(name: string, options: GroupOptions): DefaultTaskGroup {

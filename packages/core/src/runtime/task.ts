@@ -1,4 +1,4 @@
-import { orAborted, sleep } from "@octopii/common";
+import { onAbort, orAborted, sleep } from "@octopii/common";
 import type { Outcome, Scheduler } from "@octopii/interfaces";
 import { RuntimeError } from "./errors.js";
 
@@ -62,18 +62,8 @@ export interface Task<Value> {
 
 /** Notified once when a task ends, unless it was abandoned. */
 export interface TaskOwner {
-  settled(task: RunningTask): void;
-  failed(task: RunningTask, error: unknown): void;
-}
-
-/** The view that a group has of a {@link Task}. */
-export interface RunningTask {
-  readonly name: string;
-  readonly policy: ErrorPolicy;
-  readonly onClose: "join" | "cancel";
-  cancel(reason?: unknown): void;
-  /** Stops waiting for the task. `join` rejects with an unknown outcome. */
-  abandon(): void;
+  settled(task: FunctionTask<unknown>): void;
+  failed(task: FunctionTask<unknown>, error: unknown): void;
 }
 
 /** The resolved options of a task. */
@@ -89,7 +79,7 @@ export interface TaskSettings {
  * Implements {@link Task}. When {@link start} returns, the function has run up to its first
  * `await`.
  */
-export class FunctionTask<Value> implements Task<Value>, RunningTask {
+export class FunctionTask<Value> implements Task<Value> {
   readonly name: string;
   readonly policy: ErrorPolicy;
   readonly onClose: "join" | "cancel";
@@ -97,9 +87,9 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
   readonly #scheduler: Scheduler;
   readonly #outerSignal: AbortSignal | undefined;
   readonly #abort = new AbortController();
-  readonly #onOuterAbort = (): void => this.cancel(this.#outerSignal?.reason);
+  #stopListening: () => void = () => undefined;
   #status: TaskStatus = "running";
-  #resolve: (value: Value) => void = () => undefined;
+  #resolve: (value: never) => void = () => undefined;
   #reject: (error: unknown) => void = () => undefined;
   readonly #settled = new Promise<Value>((resolve, reject) => {
     this.#resolve = resolve;
@@ -125,7 +115,7 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     const { signal } = this.#abort;
     if (this.#outerSignal?.aborted === true)
       return this.#cancelBeforeStart(this.#outerSignal.reason);
-    this.#outerSignal?.addEventListener("abort", this.#onOuterAbort, { once: true });
+    this.#stopListening = onAbort(this.#outerSignal, (reason) => this.cancel(reason));
     const context = {
       name: this.name,
       signal,
@@ -150,6 +140,7 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     if (this.#status === "running" && !this.#abort.signal.aborted) this.#abort.abort(reason);
   }
 
+  /** Stops waiting for the task. `join` rejects with an unknown outcome. */
   abandon(): void {
     const message = `Task "${this.name}" did not stop before the close deadline and may still be running. Make it observe its signal.`;
     this.#end("abandoned");
@@ -159,7 +150,7 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
   #succeeded(value: Value): void {
     if (this.#status !== "running") return;
     this.#end("succeeded");
-    this.#resolve(value);
+    this.#resolve(value as never);
     this.#owner.settled(this);
   }
 
@@ -189,7 +180,7 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
 
   #end(status: TaskStatus): void {
     this.#status = status;
-    this.#outerSignal?.removeEventListener("abort", this.#onOuterAbort);
+    this.#stopListening();
   }
 }
 

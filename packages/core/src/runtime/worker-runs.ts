@@ -1,5 +1,6 @@
-import { Semaphore } from "@octopii/common";
+import { onAbort, Semaphore } from "@octopii/common";
 import { RuntimeError } from "./errors.js";
+import { createPiscinaPool, type WorkerPool } from "./piscina-pool.js";
 import type { WorkerTask } from "./worker-task.js";
 
 /** Options of `run`. */
@@ -20,7 +21,6 @@ export interface RunOptions {
 export class WorkerRuns {
   readonly #workers: number;
   readonly #maxQueued: number;
-  readonly #createPool: CreateWorkerPool;
   readonly #onFailure: (error: unknown) => void;
   #pool: Promise<WorkerPool> | null = null;
   #pending = 0;
@@ -28,12 +28,10 @@ export class WorkerRuns {
 
   constructor(
     limits: { readonly workers: number; readonly maxQueuedRuns: number },
-    createPool: CreateWorkerPool,
     onFailure: (error: unknown) => void,
   ) {
     this.#workers = limits.workers;
     this.#maxQueued = limits.maxQueuedRuns;
-    this.#createPool = createPool;
     this.#onFailure = onFailure;
     this.#slots = new Semaphore(limits.workers);
   }
@@ -53,10 +51,8 @@ export class WorkerRuns {
     this.#admit(task);
     this.#pending += 1;
     const call = new AbortController();
-    const onAbort = (): void => call.abort(options.signal?.reason);
-    const onClose = (): void => call.abort(closing.reason);
-    options.signal?.addEventListener("abort", onAbort, { once: true });
-    closing.addEventListener("abort", onClose, { once: true });
+    const abort = (reason: unknown): void => call.abort(reason);
+    const stopListening = [onAbort(options.signal, abort), onAbort(closing, abort)];
     try {
       await this.#slots.acquire(call.signal);
       try {
@@ -74,12 +70,10 @@ export class WorkerRuns {
         this.#slots.release();
       }
     } catch (error) {
-      if (call.signal.aborted) throw call.signal.reason;
-      throw error instanceof WorkerLostError ? workerLostError(task, error) : error;
+      throw call.signal.aborted ? call.signal.reason : error;
     } finally {
       this.#pending -= 1;
-      options.signal?.removeEventListener("abort", onAbort);
-      closing.removeEventListener("abort", onClose);
+      for (const stop of stopListening) stop();
     }
   }
 
@@ -100,7 +94,7 @@ export class WorkerRuns {
   }
 
   #open(): Promise<WorkerPool> {
-    this.#pool ??= this.#createPool(this.#workers, this.#onFailure).catch((error: unknown) => {
+    this.#pool ??= createPiscinaPool(this.#workers, this.#onFailure).catch((error: unknown) => {
       // Try again on the next call: the missing package may have been installed by then.
       this.#pool = null;
       throw error;
@@ -108,42 +102,3 @@ export class WorkerRuns {
     return this.#pool;
   }
 }
-
-function workerLostError(task: WorkerTask<unknown, unknown>, cause: Error): RuntimeError {
-  const message = `The worker thread running "${task.name}" exited before returning a result. Check that the function does not call process.exit() or run out of memory.`;
-  return new RuntimeError("OCTOPII_RUNTIME_WORKER_LOST", message, { outcome: "unknown", cause });
-}
-
-/** One call for a worker thread. */
-export interface WorkerCall {
-  readonly module: string;
-  readonly name: string;
-  readonly input: unknown;
-  /** Objects to transfer instead of copying. */
-  readonly transfer: readonly object[];
-  /** Aborts the call. A queued call is dropped; a running one has its thread terminated. */
-  readonly signal: AbortSignal;
-}
-
-/** A pool of worker threads. The default implementation uses piscina. */
-export interface WorkerPool {
-  /**
-   * @throws the function's error; {@link WorkerLostError} if the thread exits first; any error once
-   *   `signal` has aborted.
-   */
-  run(call: WorkerCall): Promise<unknown>;
-  /** Terminates all threads and resolves when they have exited. */
-  close(): Promise<void>;
-}
-
-/**
- * Creates a pool of `workers` threads. Called on the first `run`.
- * @param onFailure - Called when an idle thread crashes.
- */
-export type CreateWorkerPool = (
-  workers: number,
-  onFailure: (error: unknown) => void,
-) => Promise<WorkerPool>;
-
-/** A worker thread exited before returning its result. */
-export class WorkerLostError extends Error {}

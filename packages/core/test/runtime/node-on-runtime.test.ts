@@ -3,14 +3,12 @@ import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
   createNode,
-  createRuntime,
   keyValueClient,
   keyValueStore,
   type Node,
   type NodeDependencies,
-  type Runtime,
-  type RuntimeEvent,
 } from "../../src/index.js";
+import { createRuntime, type Runtime, type RuntimeEvent } from "../../src/runtime/index.js";
 import { bytes, createIdentity, text } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());

@@ -1,6 +1,11 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createRuntime, isRuntimeError, type Runtime, type RuntimeEvent } from "../../src/index.js";
+import {
+  createRuntime,
+  isRuntimeError,
+  type Runtime,
+  type RuntimeEvent,
+} from "../../src/runtime/index.js";
 import { getOutcome } from "../support/promises.js";
 
 interface Harness {

@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import { threadId } from "node:worker_threads";
 import { afterEach, describe, expect, it } from "vitest";
 import {
-  type CreateWorkerPool,
   createRuntime,
   defineWorkerTask,
   type Runtime,
@@ -10,7 +9,7 @@ import {
   type RuntimeOptions,
   transferred,
   type WorkerTask,
-} from "../../src/index.js";
+} from "../../src/runtime/index.js";
 import { getOutcome } from "../support/promises.js";
 
 const module = new URL("./workers.mjs", import.meta.url);
@@ -191,24 +190,6 @@ describe("closing a runtime with workers", () => {
 });
 
 describe("worker pool setup", () => {
-  it("creates the pool only on the first run()", async () => {
-    let pools = 0;
-    const createWorkerPool: CreateWorkerPool = async () => {
-      pools += 1;
-      return { run: async ({ input }) => input, close: async () => undefined };
-    };
-    const runtime = createRuntime({ workers: 1 }, { createWorkerPool });
-    expect(await runtime.spawn(() => 1).join()).toBe(1);
-    expect(pools).toBe(0);
-    expect(
-      await Promise.all(
-        [1, 2].map((n) => runtime.run(defineWorkerTask<(n: number) => number>(module), n)),
-      ),
-    ).toEqual([1, 2]);
-    expect(pools).toBe(1);
-    await runtime.close();
-  });
-
   it("fails with INVALID_CONFIGURATION if workers is 0", async () => {
     expect(await getOutcome(open({ workers: 0 }).run(hash, new Uint8Array(1)))).toMatchObject({
       code: "OCTOPII_RUNTIME_INVALID_CONFIGURATION",
