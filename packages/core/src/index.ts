@@ -19,7 +19,6 @@ export {
   createClient,
 } from "./client/client.js";
 export {
-  type KeyPageOptions,
   type KeyValueClient,
   keyValueClient,
 } from "./machines/key-value/key-value-client.js";
@@ -28,7 +27,6 @@ export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-valu
 export type { MessageTap } from "./network/raft/network-faults.js";
 export {
   createNetworkFaults,
-  type LinkFaults,
   type NetworkFaults,
 } from "./network/raft/network-faults.js";
 export {
@@ -44,7 +42,7 @@ export {
 } from "./protocol/error-mapping.js";
 export { RetryState } from "./protocol/retry.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
-export type { LogEntriesOptions, LogEntry } from "./replication/log-entries.js";
+export type { LogEntry } from "./replication/log-entries.js";
 export { closeOnSignal } from "./server/adapters/close-on-signal.js";
 export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
 export {
@@ -54,20 +52,17 @@ export {
   type StorageDependencies,
 } from "./server/backup/recover-cluster.js";
 export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
-export { identifyReplica } from "./server/bootstrap/replica.js";
 export { createNode } from "./server/cluster-node.js";
 export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
 export type { LeaderCallOptions, Node } from "./server/node.js";
 export type { NodeDependencies } from "./server/options/dependencies.js";
 export { nodeOptionNames } from "./server/options/resolve-options.js";
-export type { NodeLane, NodeSendOptions } from "./server/rpc/node-lane.js";
-export { UnreadableRecordError } from "./storage/log/entry-record.js";
-export { type LoadObserver, WalrusLogStorage } from "./storage/log/walrus-log-storage.js";
+export type { NodeLane } from "./server/rpc/node-lane.js";
+export { createWalrusLogStorage } from "./storage/log/walrus-log-storage.js";
 export type {
   BackupInfo,
   BackupOptions,
   BackupProgress,
-  BackupSchedule,
   BackupTarget,
 } from "./types/backup.js";
 export type { CallOptions, Consistency, QueryOptions, Replicated } from "./types/call-options.js";
@@ -75,18 +70,11 @@ export {
   type CallErrorCode,
   CoreError,
   type CoreErrorCode,
-  type CoreErrorOptions,
   isCoreError,
 } from "./types/errors.js";
 export type {
   Alarm,
-  AlarmChanged,
-  DigestFailedAlarm,
-  LogDivergedAlarm,
   NodeEvent,
-  ReplicaHalted,
-  SpaceAlarm,
-  StateDivergedAlarm,
 } from "./types/events.js";
 export type {
   DiscoveryOptions,
@@ -106,8 +94,6 @@ export {
   type StatePersistence,
 } from "./types/state-machine.js";
 export type {
-  CommitLatency,
-  DiskUsage,
   Instrumentation,
   MemberStatus,
   MetricSample,

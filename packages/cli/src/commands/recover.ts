@@ -1,4 +1,4 @@
-import { identifyReplica, inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
+import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
 import { type Command, Option } from "commander";
 import type { CommandContext } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
@@ -37,9 +37,8 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
     .action(async (options: { config?: string; yes?: true; json?: true }) => {
       const node = readNodeConfig(options.config);
       const { cluster, discovery } = node;
-      const id = discovery === undefined ? Number(node.id) : identifyReplica(discovery).id;
       const recovered = options.yes === true;
-      const log = await (recovered ? recoverCluster(node) : inspectNode(node));
+      const { nodeId: id, ...log } = await (recovered ? recoverCluster(node) : inspectNode(node));
       const rejoin =
         discovery === undefined
           ? "Start it, have others join with empty directories and new IDs"
@@ -55,7 +54,10 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
     });
 }
 
-function describeLog(id: number, { lastIndex, lastTerm, commitIndex }: RecoveryInfo): string {
+function describeLog(
+  id: number,
+  { lastIndex, lastTerm, commitIndex }: Omit<RecoveryInfo, "nodeId">,
+): string {
   const known =
     commitIndex < lastIndex ? `; entries up to ${commitIndex} are known to be committed` : "";
   const lost =

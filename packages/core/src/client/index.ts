@@ -8,7 +8,6 @@
 
 export { readCertificateDirectory } from "@octopii/certificates";
 export {
-  type KeyPageOptions,
   type KeyValueClient,
   keyValueClient,
 } from "../machines/key-value/key-value-client.js";
@@ -32,15 +31,9 @@ export {
   type CallErrorCode,
   CoreError,
   type CoreErrorCode,
-  type CoreErrorOptions,
   isCoreError,
 } from "../types/errors.js";
-export type {
-  Alarm,
-  DigestFailedAlarm,
-  LogDivergedAlarm,
-  StateDivergedAlarm,
-} from "../types/events.js";
+export type { Alarm } from "../types/events.js";
 export type { TransportName } from "../types/node-options.js";
 export type { Halt } from "../types/state-machine.js";
 export { isRejection, Rejection } from "../types/state-machine.js";

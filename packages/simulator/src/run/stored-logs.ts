@@ -1,4 +1,5 @@
-import { UnreadableRecordError, WalrusLogStorage } from "@octopii/core";
+import { getErrorCode } from "@octopii/common";
+import { createWalrusLogStorage } from "@octopii/core";
 import type { Entry, HardState, Index } from "@octopii/raft";
 import type { SimulatedDisk, SimulatedProcess, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
@@ -35,7 +36,7 @@ export async function readStoredLog(
       isWalrusError(error, "OCTOPII_WALRUS_UNSUPPORTED_VERSION")
     )
       return null;
-    if (error instanceof UnreadableRecordError) return null;
+    if (getErrorCode(error) === "OCTOPII_CORE_UNREADABLE_RECORD") return null;
     throw error;
   } finally {
     process.kill();
@@ -64,7 +65,7 @@ async function readLog(process: SimulatedProcess, member: SimulatedMember): Prom
   const fileSystem = process.mount(member.process.disk);
   const { scheduler, random } = process;
   const walrus = await openWalrus({ directory: logDirectory }, { fileSystem, scheduler, random });
-  const storage = new WalrusLogStorage(walrus);
+  const storage = createWalrusLogStorage(walrus);
   const { hardState, compactedIndex, lastIndex } = await storage.load(group);
   const entries: Entry[] = [];
   for (let from = compactedIndex + 1; from <= lastIndex; ) {

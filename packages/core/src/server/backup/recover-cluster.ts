@@ -27,6 +27,8 @@ import { resolveNodeOptions } from "../options/resolve-options.js";
  * nodes, choose the one with the highest `lastTerm`, then the highest `lastIndex`.
  */
 export interface RecoveryInfo {
+  /** The ID of the node, which `discovery` derives from the host name. */
+  readonly nodeId: number;
   readonly lastTerm: number;
   /** The last entry that would be kept. No earlier entry is missing. */
   readonly lastIndex: number;
@@ -142,7 +144,7 @@ async function withSurvivor(
     const found = await inspectGroup(groupStorage);
     await use({ id: config.id, directory, wal, groupStorage, found });
     const { lastTerm, lastIndex, commitIndex } = found;
-    info = { lastTerm, lastIndex, commitIndex };
+    info = { nodeId: config.id, lastTerm, lastIndex, commitIndex };
   } catch (error) {
     // Report the original error, not a failure to close.
     await wal.close().catch(() => undefined);

@@ -25,16 +25,6 @@ const rules = {
   ),
 };
 
-/**
- * Returns the ID and address that the `discovery` option gives this replica.
- * @throws {CoreError} `CONFIGURATION_INVALID`
- * @internal
- */
-export function identifyReplica(options: DiscoveryOptions): Member {
-  const discovery = resolveDiscovery(options);
-  return getReplica(discovery, discovery.id);
-}
-
 /** @throws {CoreError} `CONFIGURATION_INVALID` */
 export function resolveDiscovery(options: DiscoveryOptions): DiscoveryConfig {
   const values = { ...options, hostname: options?.hostname ?? systemHostName() };

@@ -16,10 +16,7 @@ const baseBytes = 17;
 /** The array index is the value stored on disk, so only append to this list. */
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
-/**
- * A WAL record that cannot be decoded. It was written by a newer release, or not by Raft.
- * @internal
- */
+/** A WAL record that cannot be decoded. It was written by a newer release, or not by Raft. */
 export class UnreadableRecordError extends Error {
   readonly code = "OCTOPII_CORE_UNREADABLE_RECORD" as const;
 

@@ -40,10 +40,7 @@ export interface SkippedPrefix {
   readonly controlIndexes: readonly Index[];
 }
 
-/**
- * Observes the log while {@link WalrusLogStorage.load} reads it.
- * @internal
- */
+/** Observes the log while {@link WalrusLogStorage.load} reads it. */
 export interface LoadObserver {
   /** Awaited first. With null, the whole log is read. */
   readonly findPrefix?: (log: LogOutline) => Promise<SkippedPrefix | null>;
@@ -56,10 +53,18 @@ export interface LoadObserver {
 }
 
 /**
+ * Creates the log storage that nodes use, for `@octopii/raft`. It also reads the `log` directory of
+ * a stopped node, whose group is 0. The caller opens and closes `wal`. A read rejects with the code
+ * `OCTOPII_CORE_UNREADABLE_RECORD` if a record is from a newer release or was not written by Raft.
+ */
+export function createWalrusLogStorage(wal: Walrus): LogStorage {
+  return new WalrusLogStorage(wal);
+}
+
+/**
  * Stores Raft logs in a Walrus WAL. Each group has three topics: entries, hard states and bases.
  * One atomic batch and one fsync cover all three. A record's index in the entries topic is its Raft
  * index. In the other two topics, only the latest record matters.
- * @internal
  */
 export class WalrusLogStorage implements LogStorage {
   readonly #wal: Walrus;
