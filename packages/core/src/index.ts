@@ -24,9 +24,9 @@ export {
 } from "./machines/key-value/key-value-client.js";
 export type { KeyPage } from "./machines/key-value/key-value-codec.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
-export type { MessageTap } from "./network/raft/network-faults.js";
 export {
   createNetworkFaults,
+  type MessageTap,
   type NetworkFaults,
 } from "./network/raft/network-faults.js";
 export {
@@ -85,11 +85,12 @@ export type {
   TransportOptions,
 } from "./types/node-options.js";
 export type { Authorize, Operation } from "./types/operation.js";
-export type { Halt, Restorable } from "./types/state-machine.js";
 export {
   type ApplyContext,
+  type Halt,
   isRejection,
   Rejection,
+  type Restorable,
   type StateMachine,
   type StatePersistence,
 } from "./types/state-machine.js";

@@ -89,6 +89,7 @@ export class FunctionTask<Value> implements Task<Value> {
   readonly #abort = new AbortController();
   #stopListening: () => void = () => undefined;
   #status: TaskStatus = "running";
+  /** Takes `never`, so that a group can hold tasks of any value type. */
   #resolve: (value: never) => void = () => undefined;
   #reject: (error: unknown) => void = () => undefined;
   readonly #settled = new Promise<Value>((resolve, reject) => {

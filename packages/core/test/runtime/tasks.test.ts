@@ -322,7 +322,7 @@ describe("runtime limits and validation", () => {
       /onError must be one of report, ignore, close-runtime/,
     );
     expect(() => runtime.spawn(never, { onClose: "abandon" as never })).toThrow(
-      /onClose must be join or cancel, got abandon/,
+      /onClose must be one of join, cancel, not "abandon"/,
     );
   });
 });

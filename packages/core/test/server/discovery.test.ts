@@ -2,8 +2,9 @@ import type { Connection } from "@octopii/interfaces";
 import { createRpc } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNode, identifyReplica, keyValueStore } from "../../src/index.js";
+import { createNode, keyValueStore } from "../../src/index.js";
 import { statusMethod } from "../../src/protocol/methods.js";
+import { resolveNodeOptions } from "../../src/server/options/resolve-options.js";
 import { createReplicaIdentity, ReplicaSet } from "../support/replica-set.js";
 
 beforeAll(prepareWalrus);
@@ -28,7 +29,10 @@ describe("discovery options", () => {
     ["octopii-0", 1, "octopii-0"],
     ["my-2nd-app-12.octopii.ns.svc.cluster.local", 13, "my-2nd-app-12"],
   ])("derives the ID and address from %s", (hostname, id, label) => {
-    expect(identifyReplica({ name, size: 3, hostname })).toEqual({
+    const discovery = { name, size: 3, hostname };
+    expect(
+      resolveNodeOptions({ cluster: "test", directory: "/data", discovery }, true),
+    ).toMatchObject({
       id,
       address: `${label}.${name}`,
     });

@@ -48,7 +48,7 @@ describe("recovery after a permanent loss of quorum", () => {
     const cluster = await loseMajority(401);
     const { world, id, process } = cluster;
     const found = await world.runUntilSettled(inspectNode(getOptions(id), process));
-    expect(found).toMatchObject({ lastTerm: 1, lastIndex: 21 });
+    expect(found).toMatchObject({ nodeId: id, lastTerm: 1, lastIndex: 21 });
     expect(await world.runUntilSettled(recoverCluster(getOptions(id), process))).toEqual(found);
     const survivor = createTestNode(process, id, keyValueStore());
     await world.runUntilSettled(survivor.start());
