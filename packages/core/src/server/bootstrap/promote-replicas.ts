@@ -3,8 +3,8 @@ import type { AdminRequest } from "../../protocol/admin-request.js";
 import type { TaskContext } from "../../runtime/task.js";
 import { CoreError } from "../../types/errors.js";
 import type { DiscoveryConfig } from "../../types/node-options.js";
+import { getReplica } from "../options/discovery.js";
 import { type DiscoveryDependencies, fetchStatus } from "./probe-replicas.js";
-import { getReplica } from "./replica.js";
 
 /** While this node leads, promotes each replica that is a learner once it has caught up. */
 export async function promoteReplicas(

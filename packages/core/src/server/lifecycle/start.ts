@@ -18,7 +18,6 @@ import { RaftGroup } from "../../replication/raft-group.js";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
 import type { FileSnapshotStorage } from "../../storage/snapshots/file-snapshot-storage.js";
 import { Bootstrapper } from "../bootstrap/bootstrapper.js";
-import { pinInitialMembers } from "../bootstrap/replica.js";
 import { DiskMonitor } from "../disk/disk-monitor.js";
 import {
   createDataDirectory,
@@ -29,6 +28,7 @@ import {
 } from "../disk/open-storage.js";
 import { exchangeHashes } from "../monitoring/exchange-hashes.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { pinInitialMembers } from "../options/discovery.js";
 import { type FetchStatus, guardNetwork } from "../permissions/guard-network.js";
 import { createNodeRouter } from "../rpc/node-router.js";
 

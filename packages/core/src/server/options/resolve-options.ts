@@ -30,7 +30,7 @@ import {
   raftOnlyOptionNames,
   raftOptionNames,
 } from "../../types/node-options.js";
-import { deriveMembers, resolveDiscovery } from "../bootstrap/replica.js";
+import { deriveMembers, resolveDiscovery } from "./discovery.js";
 
 const memberRules: Rules<Member> = {
   id: integer(1),
