@@ -121,8 +121,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/protocol/error-mapping.ts",
     patches: [
       {
-        find: '(idempotent || error.outcome === "failed")',
-        replace: "(idempotent || error.outcome !== undefined)",
+        find: '(isIdempotent || getOutcome(error) === "failed")',
+        replace: "(isIdempotent || getOutcome(error) !== undefined)",
       },
     ],
     profile: "swarm",
@@ -232,7 +232,7 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/client/client.ts",
     patches: [
       {
-        find: "const invalid = validateCallOptions(options);",
+        find: "const invalid = findCallOptionsError(options);",
         replace:
           'const invalid = new CoreError("OCTOPII_UNAVAILABLE", "Mutant.", { outcome: "failed" });',
       },

@@ -25,8 +25,8 @@ import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@oct
 import {
   type AdminRequest,
   adminMethod,
+  findAdminRequestError,
   isIdempotent,
-  validateAdminRequest,
 } from "../protocol/admin-request.js";
 import { AdminBase, type ClusterAdmin } from "../protocol/cluster-admin.js";
 import { encodePlain } from "../protocol/envelope.js";
@@ -39,12 +39,12 @@ import {
   staleQueryMethod,
   statusMethod,
 } from "../protocol/methods.js";
-import { maxCallTimeoutMs, validateCallOptions } from "../protocol/retry.js";
+import { findCallOptionsError, maxCallTimeoutMs } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
-import { CoreError, configurationError, validateCommand } from "../types/errors.js";
+import { CoreError, configurationError, findCommandError } from "../types/errors.js";
 import { isAddress } from "../types/node-options.js";
 import type { NodeStatus } from "../types/status.js";
 import { classifyAttempt, createClosedError, isQuery, toClientError } from "./call-errors.js";
@@ -214,7 +214,7 @@ class ClusterClient extends AdminBase implements Client {
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const rejection = validateCommand(command, this.#maxEntryBytes);
+    const rejection = findCommandError(command, this.#maxEntryBytes);
     if (rejection !== null) return Promise.reject(rejection);
     return this.#call(proposeMethod, encodePlain(command), options);
   }
@@ -224,7 +224,7 @@ class ClusterClient extends AdminBase implements Client {
       clock: this.#clock,
       retryTimers: this.#retryTimers,
       requestTimeoutMs: this.#requestTimeoutMs,
-      validateCommand: (command: Uint8Array) => validateCommand(command, this.#maxEntryBytes),
+      findCommandError: (command: Uint8Array) => findCommandError(command, this.#maxEntryBytes),
       send: (bytes: Uint8Array, limits: CallOptions) => this.#call(proposeMethod, bytes, limits),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
     };
@@ -232,7 +232,7 @@ class ClusterClient extends AdminBase implements Client {
   }
 
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    const invalid = validateCommand(request, this.#maxEntryBytes, "The query");
+    const invalid = findCommandError(request, this.#maxEntryBytes, "The query");
     if (invalid !== null) return Promise.reject(invalid);
     const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
     return this.#call(method, request, options, { idempotent: true });
@@ -273,7 +273,7 @@ class ClusterClient extends AdminBase implements Client {
   }
 
   protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
-    const problem = validateAdminRequest(request);
+    const problem = findAdminRequestError(request);
     if (problem !== null)
       return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem));
     return this.#call(adminMethod, request, options, { idempotent: isIdempotent(request) });
@@ -295,7 +295,7 @@ class ClusterClient extends AdminBase implements Client {
     options: CallOptions,
     routing?: ChannelCallOptions,
   ): Promise<Response> {
-    const invalid = validateCallOptions(options);
+    const invalid = findCallOptionsError(options);
     if (invalid !== null) return Promise.reject(invalid);
     const { signal, stateMachine, retry } = options;
     return this.#channel.call(method, request, {

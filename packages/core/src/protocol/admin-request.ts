@@ -38,7 +38,7 @@ const withoutAddress: readonly unknown[] = [
  * Returns an error message, or null if the request is valid. It may come from a peer, so its shape
  * is not trusted.
  */
-export function validateAdminRequest(request: AdminRequest): string | null {
+export function findAdminRequestError(request: AdminRequest): string | null {
   if (request?.type === "revoke")
     return parseSerialNumber(request.serialNumber) === null
       ? `The serial number must be hexadecimal, got ${formatValue(request.serialNumber)}.`
@@ -73,7 +73,7 @@ export const isIdempotent = ({ type }: AdminRequest): boolean =>
   type === "updateAddress" || type === "revoke";
 
 function checkRequest(value: unknown): AdminRequest {
-  const problem = validateAdminRequest(value as AdminRequest);
+  const problem = findAdminRequestError(value as AdminRequest);
   if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem, { outcome: "failed" });
   return value as AdminRequest;
 }

@@ -33,7 +33,7 @@ export const maxCallTimeoutMs: number = 2 ** 31 - 1;
 export const noOptions: CallOptions = Object.freeze({});
 
 /** Returns the error that a call with these options rejects with, or null if they are valid. */
-export function validateCallOptions(options: CallOptions): Error | null {
+export function findCallOptionsError(options: CallOptions): Error | null {
   if (options === noOptions) return null;
   const wrong = validateOptions("Invalid call", options, callRules);
   if (wrong !== null || isDuration(options.timeoutMs ?? 0)) return wrong;
@@ -103,7 +103,7 @@ export class RetryContext {
     this.#describeCauses = describeCauses;
     this.#clock = clock;
     this.#retryTimers = retryTimers;
-    this.#invalid = validateCallOptions(options);
+    this.#invalid = findCallOptionsError(options);
     this.#options = this.#invalid === null ? options : { timeoutMs: 0 };
     const { timeoutMs = defaultTimeoutMs } = this.#options;
     this.#deadline = clock.now() + Math.min(timeoutMs, maxCallTimeoutMs);

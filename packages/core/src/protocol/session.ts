@@ -69,7 +69,7 @@ export interface SessionHost {
   readonly retryTimers: RetryTimers;
   readonly requestTimeoutMs: number;
   /** Returns an error if the command must not be sent, otherwise null. */
-  validateCommand(command: Uint8Array): Error | null;
+  findCommandError(command: Uint8Array): Error | null;
   /** Proposes an encoded envelope. */
   send(bytes: Uint8Array, options: CallOptions): Promise<Uint8Array>;
   query(request: Uint8Array, options: QueryOptions): Promise<Uint8Array>;
@@ -99,7 +99,7 @@ class OpenSession implements Session {
   async propose(command: Uint8Array, options: SessionCallOptions = {}): Promise<Uint8Array> {
     checkArgument("propose()", "options", options, anObject);
     const { again, ...callOptions } = options;
-    const rejection = this.#host.validateCommand(command);
+    const rejection = this.#host.findCommandError(command);
     if (rejection !== null) throw rejection;
     // A rejection is the command's final result.
     if (isRejection(again)) throw again;

@@ -1,4 +1,4 @@
-import { validateBytes } from "../types/errors.js";
+import { findBytesError } from "../types/errors.js";
 import type { StateMachine } from "../types/state-machine.js";
 
 /**
@@ -100,7 +100,7 @@ async function* yieldChunks(
   try {
     yield* head;
     for (let next = await first; next.done !== true; next = await iterator.next()) {
-      const invalid = validateBytes("Each chunk of snapshot()", next.value);
+      const invalid = findBytesError("Each chunk of snapshot()", next.value);
       if (invalid !== null) throw invalid;
       yield next.value;
     }

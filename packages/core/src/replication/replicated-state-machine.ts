@@ -1,7 +1,7 @@
 import type { Entry, Index, StateMachine as RaftStateMachine } from "@octopii/raft";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
-import { CoreError, validateBytes } from "../types/errors.js";
+import { CoreError, findBytesError } from "../types/errors.js";
 import {
   type Halt,
   haltedError,
@@ -166,7 +166,7 @@ export class ReplicatedStateMachine {
       );
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");
     const result = this.#machine.query(plainView(request));
-    const invalid = validateBytes("The return value of query()", result);
+    const invalid = findBytesError("The return value of query()", result);
     if (invalid !== null) throw invalid;
     return result;
   }
@@ -277,7 +277,7 @@ export class ReplicatedStateMachine {
       const result = this.#machine.apply(plainView(command), { index, term });
       // Check here, so that the mistake shows on the first command and not when the bytes are first
       // needed.
-      const invalid = validateBytes("The return value of apply()", result);
+      const invalid = findBytesError("The return value of apply()", result);
       if (invalid !== null) throw invalid;
       return { result };
     } catch (error) {

@@ -23,10 +23,15 @@ import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js"
 import { readIndexForClient } from "../replication/read-index.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
-import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
+import {
+  CoreError,
+  configurationError,
+  findBytesError,
+  findCommandError,
+} from "../types/errors.js";
 import type { NodeConfig, NodeOptions } from "../types/node-options.js";
 import type { Operation } from "../types/operation.js";
-import { validateAddressee } from "../types/state-machine.js";
+import { findAddresseeError } from "../types/state-machine.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
@@ -150,7 +155,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   propose(command: Uint8Array, options: CallOptions = noOptions): Promise<Uint8Array> {
-    const rejection = validateCommand(command, this.#context.config.maxEntryBytes);
+    const rejection = findCommandError(command, this.#context.config.maxEntryBytes);
     return rejection === null
       ? this.#proposeEntry(encodePlain(command), options)
       : Promise.reject(rejection);
@@ -158,7 +163,7 @@ class ClusterNode extends AdminBase implements Node {
 
   async proposeAsLeader(command: Uint8Array): Promise<Uint8Array> {
     const { maxEntryBytes, requestTimeoutMs } = this.#context.config;
-    const rejection = validateCommand(command, maxEntryBytes);
+    const rejection = findCommandError(command, maxEntryBytes);
     if (rejection !== null) throw rejection;
     const { group } = this.#expectRunning();
     this.#pending.begin();
@@ -195,7 +200,7 @@ class ClusterNode extends AdminBase implements Node {
       clock,
       retryTimers: this.#retryTimers,
       requestTimeoutMs,
-      validateCommand: (command: Uint8Array) => validateCommand(command, maxEntryBytes),
+      findCommandError: (command: Uint8Array) => findCommandError(command, maxEntryBytes),
       send: (bytes: Uint8Array, limits: CallOptions) => this.#proposeEntry(bytes, limits),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
     };
@@ -213,7 +218,7 @@ class ClusterNode extends AdminBase implements Node {
     remote?: RpcContext,
   ): Promise<Uint8Array> {
     const { consistency } = options ?? {};
-    const invalid = validateBytes("The query", request) ?? this.#validateAddressee(options);
+    const invalid = findBytesError("The query", request) ?? this.#findAddresseeError(options);
     if (invalid !== null) throw invalid;
     const wasAccepted = this.#isAccepting;
     return this.#createRetryContext(options).run(
@@ -344,13 +349,13 @@ class ClusterNode extends AdminBase implements Node {
     checkArgument("checkPermission()", "peer", peer, aPeer);
     checkArgument("checkPermission()", "operation", operation, anOperation);
     this.#expectRunning();
-    const denial = this.#context.permissions.validate(peer, operation);
+    const denial = this.#context.permissions.findDenial(peer, operation);
     if (denial !== null) throw denial;
   }
 
-  getSpaceShortage(pendingBytes = 0): string | null {
-    checkArgument("getSpaceShortage()", "pendingBytes", pendingBytes, aNumber);
-    return this.#running?.diskMonitor.getShortage(pendingBytes) ?? null;
+  getNoSpaceReason(pendingBytes = 0): string | null {
+    checkArgument("getNoSpaceReason()", "pendingBytes", pendingBytes, aNumber);
+    return this.#running?.diskMonitor.getNoSpaceReason(pendingBytes) ?? null;
   }
 
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
@@ -407,7 +412,7 @@ class ClusterNode extends AdminBase implements Node {
    * @param context - The call, if the entry came from another process.
    */
   #proposeEntry(data: Uint8Array, options: CallOptions, context?: RpcContext): Promise<Uint8Array> {
-    const mismatch = this.#validateAddressee(options);
+    const mismatch = this.#findAddresseeError(options);
     if (mismatch !== null) return Promise.reject(mismatch);
     const wasAccepted = this.#isAccepting;
     const attempt = (limits: AttemptLimits): Promise<Uint8Array> =>
@@ -415,8 +420,8 @@ class ClusterNode extends AdminBase implements Node {
     return this.#createRetryContext(options).run(attempt, undefined, this.#pending);
   }
 
-  #validateAddressee(options: CallOptions | null): CoreError | null {
-    return validateAddressee(options?.stateMachine, this.#context.dependencies.stateMachine.name);
+  #findAddresseeError(options: CallOptions | null): CoreError | null {
+    return findAddresseeError(options?.stateMachine, this.#context.dependencies.stateMachine.name);
   }
 
   #operate(request: AdminRequest, options: CallOptions, context?: RpcContext): Promise<void> {

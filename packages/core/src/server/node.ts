@@ -60,7 +60,8 @@ export interface Node extends ClusterAdmin {
    * `context` in turn. Waits up to 200 ms for a leader.
    * @param runHere - Runs the request on this node, with the remaining time. It is also called if
    *   no leader is known or the call was forwarded, and must reject unless this node can serve it.
-   * @throws the error of `runHere`, or a `CoreError` if the forwarded call failed.
+   * @throws the error of `runHere`, or a `CoreError` if the forwarded call failed. A handler
+   *   converts it with `toRpcError`, so that its caller can tell whether to retry.
    */
   runOnLeader<Request, Response>(
     method: Method<Request, Response>,
@@ -152,7 +153,7 @@ export interface Node extends ClusterAdmin {
    * accepted. For an application that decides about growth itself, as `@octopii/store` does.
    * @param pendingBytes - Growth that has been accepted but not applied yet. Default: 0.
    */
-  getSpaceShortage(pendingBytes?: number): string | null;
+  getNoSpaceReason(pendingBytes?: number): string | null;
   /** Bulk transfer to other members. */
   readonly shippingLane: NodeLane;
   /**

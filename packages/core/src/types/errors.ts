@@ -109,7 +109,7 @@ export function configurationError(problems: readonly string[], cause?: unknown)
 }
 
 /** Returns a TypeError if `value` is not a Uint8Array, otherwise null. For JavaScript callers. */
-export function validateBytes(what: string, value: unknown): TypeError | null {
+export function findBytesError(what: string, value: unknown): TypeError | null {
   if (value instanceof Uint8Array) return null;
   // An async method that throws must not also end the process with an unhandled rejection.
   if (value instanceof Promise) value.catch(() => undefined);
@@ -125,12 +125,12 @@ export function validateBytes(what: string, value: unknown): TypeError | null {
  * Returns an error if a command is invalid, otherwise null. Checked before sending, so that every
  * node and client reports the same error.
  */
-export function validateCommand(
+export function findCommandError(
   command: Uint8Array,
   maxEntryBytes: number,
   what = "The command",
 ): Error | null {
-  const invalid = validateBytes(what, command);
+  const invalid = findBytesError(what, command);
   if (invalid !== null || command.length <= maxEntryBytes) return invalid;
   const message = `${what} is ${command.length} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Split it, or raise the limit on every node.`;
   return new CoreError("OCTOPII_TOO_LARGE", message);

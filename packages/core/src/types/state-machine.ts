@@ -168,7 +168,7 @@ export function stateMachineMismatchError(
 }
 
 /** Returns an error if a call names another state machine than `actual`, otherwise null. */
-export function validateAddressee(
+export function findAddresseeError(
   expected: string | undefined,
   actual: string | undefined,
 ): CoreError | null {

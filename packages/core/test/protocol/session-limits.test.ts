@@ -48,7 +48,7 @@ it.each([
         clock: { now: () => now } as never,
         retryTimers: new RetryTimers(scheduler as Scheduler),
         requestTimeoutMs: 10_000,
-        validateCommand: () => null,
+        findCommandError: () => null,
         send: async (bytes) => unwrapResult(apply(bytes)),
         query: async (request) => request,
       },

@@ -77,7 +77,7 @@ async function openTestSession(table: SessionTable) {
     requestTimeoutMs: 1_000,
   };
   const session = await openSession(
-    { ...dependencies, validateCommand: () => null, send, query: async (request) => request },
+    { ...dependencies, findCommandError: () => null, send, query: async (request) => request },
     {},
   );
   const proposeAndLoseResponse = async (command: string, again?: unknown): Promise<unknown> => {
@@ -222,7 +222,7 @@ it("scales the attempt timeout with the number of bytes in flight", async () => 
     requestTimeoutMs: 60_000,
   };
   const session = await openSession(
-    { ...dependencies, validateCommand: () => null, send, query: async (request) => request },
+    { ...dependencies, findCommandError: () => null, send, query: async (request) => request },
     {},
   );
   const sent = [0, 5_000_000, 5_000_000, 60_000_000].map((length) =>

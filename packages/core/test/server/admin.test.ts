@@ -1,7 +1,7 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { type AdminRequest, validateAdminRequest } from "../../src/protocol/admin-request.js";
+import { type AdminRequest, findAdminRequestError } from "../../src/protocol/admin-request.js";
 import {
   adminIdentity,
   bytes,
@@ -310,9 +310,9 @@ describe("admin operations", () => {
       { type: "addVoter", id: 1, address: 7 },
     ];
     for (const request of [...wrong, { type: "replace", id: 1, address: "a:1" }]) {
-      expect(validateAdminRequest(request as AdminRequest)).toMatch(/^[A-Z].*\.$/);
+      expect(findAdminRequestError(request as AdminRequest)).toMatch(/^[A-Z].*\.$/);
     }
-    expect(validateAdminRequest({ type: "replace", id: 1, newId: 2, address: "a:1" })).toBeNull();
+    expect(findAdminRequestError({ type: "replace", id: 1, newId: 2, address: "a:1" })).toBeNull();
   });
 });
 

@@ -165,6 +165,20 @@ describe("retrying", () => {
   });
 });
 
+describe("a call with retry: false", () => {
+  it("sends one request, and leaves the next server for the next call", async () => {
+    const { channel, routers, settle } = await startServers();
+    replace(routers.a, () => {
+      throw new RpcError("UNAVAILABLE", "Not now.", { outcome: "failed" });
+    });
+    const call = () =>
+      settle(channel.call(ask, "", { retry: false }).catch((error: unknown) => error));
+    expect(await call()).toMatchObject({ status: "UNAVAILABLE", outcome: "failed" });
+    expect(await call()).toBe("b");
+    expect(channel.stats().callsStarted).toBe(2);
+  });
+});
+
 describe("a silent server", () => {
   it("loses later calls to the next server, but not the pending one", async () => {
     const { world, channel, settle } = await startServers();

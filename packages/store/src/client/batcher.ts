@@ -2,6 +2,7 @@ import { getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
 import { RetryState } from "@octopii/core/client";
 import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
 import { isStoreError, StoreError, toStoreError } from "../definition/errors.js";
+import { isStoreRejection } from "../definition/store.js";
 import {
   type Batch,
   type BatchResponse,
@@ -249,10 +250,12 @@ export class Batcher {
 function settle({ resolve, reject, stopListening }: PendingCall, result: Result): void {
   stopListening?.();
   try {
-    if (isFailure(result)) reject(result[1] ?? decodeError(result[0]));
-    else resolve(unpack(result));
+    if (!isFailure(result)) return resolve(unpack(result));
+    const error = result[1] ?? decodeError(result[0]);
+    reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
   } catch (error) {
-    reject(error);
+    // The call ran, but its result cannot be decoded.
+    reject(toStoreError(error, "unknown"));
   }
 }
 

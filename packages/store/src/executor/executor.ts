@@ -14,11 +14,11 @@ import { Overlay } from "./overlay.js";
 import { OverlayTransaction, type Submitter, type Transaction } from "./transaction.js";
 
 const maxQueuedJobs = 65_536;
-/** With `maxBatchBytes`, these bound the overlay. */
-const maxBatchesInFlight = 16;
+/** With `targetEntryBytes`, these bound the overlay. */
+const maxEntriesInFlight = 16;
 const maxBytesInFlight = 16 * 1024 * 1024;
 /** Keeps applying an entry short. Only an entry with a single transaction is larger. */
-const maxBatchBytes = 256 * 1024;
+const targetEntryBytes = 256 * 1024;
 const maxTurnMs = 10;
 /** The speed of store time while it is ahead of the wall clock. */
 const slewRate = 0.9;
@@ -28,8 +28,8 @@ export interface ExecutorDependencies {
   readonly machine: StoreMachine;
   readonly propose: (entry: Uint8Array) => Promise<Uint8Array>;
   readonly maxEntryBytes: number;
-  /** See `getSpaceShortage` of core's node. Default: space is never short. */
-  readonly getSpaceShortage?: (pendingBytes: number) => string | null;
+  /** See `getNoSpaceReason` of core's node. Default: space is never short. */
+  readonly getNoSpaceReason?: (pendingBytes: number) => string | null;
   readonly hasQuota?: boolean;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -46,7 +46,7 @@ interface Job {
 }
 
 /** An entry and the jobs that wait for it. */
-interface Batch extends Entry {
+interface PendingEntry extends Entry {
   readonly transactions: EntryTransaction[];
   readonly jobs: Job[];
   revision: number;
@@ -63,10 +63,13 @@ export class Executor implements Submitter {
   readonly #dependencies: ExecutorDependencies;
   readonly #overlay: Overlay;
   #queue: Job[] = [];
-  readonly #inFlight: Batch[] = [];
+  readonly #inFlight: PendingEntry[] = [];
   /** Null while this node does not execute. */
   #idPrefix: string | null = null;
-  /** The size up to which small steps may grow the data during the current shortage. */
+  /**
+   * While there is no space, commands that grow the data only slightly, such as an increment,
+   * still run until the data has this size. Null while there is space.
+   */
   #toleratedDataBytes: number | null = null;
   #sequence = 0;
   #isScheduled = false;
@@ -104,8 +107,9 @@ export class Executor implements Submitter {
   /** Starts to accept work, as the leader of `term`. */
   start(term: number): void {
     this.#abandon(0, "unknown", "the leader changed");
-    // A term has one leader. The random part covers terms that repeat after a forced recovery.
     this.#toleratedDataBytes = null;
+    // Entry IDs must never repeat. A term has one leader, and the random part covers terms that
+    // repeat after a forced recovery.
     this.#idPrefix = `${term.toString(36)}-${toHex(this.#dependencies.random.bytes(8))}-`;
   }
 
@@ -154,47 +158,47 @@ export class Executor implements Submitter {
   }
 
   #hasRoom(): boolean {
-    const bytes = this.#inFlight.reduce((sum, batch) => sum + batch.bytes, 0);
-    return this.#inFlight.length < maxBatchesInFlight && bytes < maxBytesInFlight;
+    const bytes = this.#inFlight.reduce((sum, entry) => sum + entry.bytes, 0);
+    return this.#inFlight.length < maxEntriesInFlight && bytes < maxBytesInFlight;
   }
 
   #runTurn(): void {
     if (this.#queue.length === 0 || !this.#hasRoom()) return;
     const { clock, maxEntryBytes } = this.#dependencies;
     const deadline = clock.now() + maxTurnMs;
-    const maxBytes = Math.min(maxEntryBytes, maxBatchBytes);
+    const maxBytes = Math.min(maxEntryBytes, targetEntryBytes);
     const jobs = this.#queue;
     this.#queue = [];
-    const batches = [this.#openBatch()];
-    let batch = batches[0] as Batch;
+    const entries = [this.#openEntry()];
+    let entry = entries[0] as PendingEntry;
     let count = 0;
     // A transaction that does not fit starts a second entry, which ends the turn.
     do {
       const job = jobs[count++] as Job;
-      const tx = this.#run(job, batch);
+      const tx = this.#run(job, entry);
       if (tx.writes.length > 0) {
         const bytes = transactionHeaderBytes + tx.bytes;
-        if (batch.bytes + bytes > maxBytes && batch.jobs.length > 0) {
-          batch = this.#openBatch(batch.time);
-          batches.push(batch);
+        if (entry.bytes + bytes > maxBytes && entry.jobs.length > 0) {
+          entry = this.#openEntry(entry.time);
+          entries.push(entry);
         }
         for (const transaction of tx.split()) {
-          batch.revision = transaction.revision;
-          batch.transactions.push(transaction);
+          entry.revision = transaction.revision;
+          entry.transactions.push(transaction);
         }
-        batch.bytes += bytes;
-        batch.growthBytes += tx.growthBytes;
+        entry.bytes += bytes;
+        entry.growthBytes += tx.growthBytes;
       }
-      batch.jobs.push(job);
-    } while (count < jobs.length && batches.length === 1 && clock.now() < deadline);
+      entry.jobs.push(job);
+    } while (count < jobs.length && entries.length === 1 && clock.now() < deadline);
     // Also propose an entry without writes: applying it validates what its jobs read.
-    for (const one of batches) this.#propose(one);
+    for (const one of entries) this.#propose(one);
     this.#requeue(jobs.slice(count));
   }
 
-  #openBatch(now = this.now()): Batch {
+  #openEntry(now = this.now()): PendingEntry {
     const last = this.#inFlight.at(-1) ?? this.#dependencies.machine.head;
-    const batch = {
+    const entry = {
       id: `${this.#idPrefix}${(this.#sequence++).toString(36)}`,
       predecessor: last.id,
       time: now,
@@ -204,17 +208,23 @@ export class Executor implements Submitter {
       bytes: maxEntryHeaderBytes,
       growthBytes: 0,
     };
-    this.#inFlight.push(batch);
-    return batch;
+    this.#inFlight.push(entry);
+    return entry;
   }
 
-  #run(job: Job, { time, revision }: Batch): OverlayTransaction {
+  #run(job: Job, { time, revision }: PendingEntry): OverlayTransaction {
     const maxBytes =
       this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
     const isLimited =
-      this.#dependencies.hasQuota === true || this.#getShortage(0, Infinity) !== null;
-    const getShortage = isLimited ? this.#getShortage : null;
-    const tx = new OverlayTransaction(this.#overlay, time, revision + 1, maxBytes, getShortage);
+      this.#dependencies.hasQuota === true || this.#getNoSpaceReason(0, Infinity) !== null;
+    const getNoSpaceReason = isLimited ? this.#getNoSpaceReason : null;
+    const tx = new OverlayTransaction(
+      this.#overlay,
+      time,
+      revision + 1,
+      maxBytes,
+      getNoSpaceReason,
+    );
     try {
       job.result = job.work(tx);
       job.hasThrown = false;
@@ -228,35 +238,35 @@ export class Executor implements Submitter {
   }
 
   /** Counts the entries in flight, so that concurrent commands cannot overshoot the quota. */
-  readonly #getShortage = (growthBytes: number, stepBytes: number): string | null => {
+  readonly #getNoSpaceReason = (growthBytes: number, stepBytes: number): string | null => {
     let pendingBytes = growthBytes;
-    for (const batch of this.#inFlight) pendingBytes += batch.growthBytes;
-    const shortage = this.#dependencies.getSpaceShortage?.(pendingBytes) ?? null;
-    if (shortage === null) this.#toleratedDataBytes = null;
-    if (shortage === null || stepBytes > maxToleratedStepBytes) return shortage;
+    for (const entry of this.#inFlight) pendingBytes += entry.growthBytes;
+    const reason = this.#dependencies.getNoSpaceReason?.(pendingBytes) ?? null;
+    if (reason === null) this.#toleratedDataBytes = null;
+    if (reason === null || stepBytes > maxToleratedStepBytes) return reason;
     const dataBytes = this.#dependencies.machine.head.dataBytes + pendingBytes;
     this.#toleratedDataBytes ??= dataBytes + maxToleratedGrowthBytes;
-    return dataBytes + stepBytes > this.#toleratedDataBytes ? shortage : null;
+    return dataBytes + stepBytes > this.#toleratedDataBytes ? reason : null;
   };
 
-  #propose(batch: Batch): void {
-    this.#dependencies.propose(encodeEntry(batch)).then(
+  #propose(entry: PendingEntry): void {
+    this.#dependencies.propose(encodeEntry(entry)).then(
       (result) => {
-        const index = this.#inFlight.indexOf(batch);
+        const index = this.#inFlight.indexOf(entry);
         if (index >= 0 && isDiscarded(result)) this.#requeue(this.#drop(index));
       },
       (error: unknown) => {
-        const index = this.#inFlight.indexOf(batch);
+        const index = this.#inFlight.indexOf(entry);
         const outcome = Object(error).outcome === "failed" ? "failed" : "unknown";
         if (index >= 0) this.#abandon(index, outcome, error);
       },
     );
   }
 
-  #onApplied(entry: Entry): void {
-    const batch = this.#inFlight[0];
-    if (batch === undefined) return;
-    if (batch.id !== entry.id) {
+  #onApplied(applied: Entry): void {
+    const entry = this.#inFlight[0];
+    if (entry === undefined) return;
+    if (entry.id !== applied.id) {
       // Ids never repeat, so no entry in flight can pass the predecessor check any more.
       this.#requeue(this.#drop(0));
       return;
@@ -264,9 +274,9 @@ export class Executor implements Submitter {
     this.#inFlight.shift();
     if (this.#inFlight.length === 0) this.#overlay.clear();
     else
-      for (const { writes } of batch.transactions)
+      for (const { writes } of entry.transactions)
         for (const write of writes) this.#overlay.remove(write);
-    for (const job of batch.jobs) {
+    for (const job of entry.jobs) {
       if (job.hasThrown) job.reject(job.result);
       else job.resolve(job.result as never);
     }
@@ -275,7 +285,7 @@ export class Executor implements Submitter {
 
   /** Forgets the entries from `index` on, which build on each other, and returns their jobs. */
   #drop(index: number): Job[] {
-    const jobs = this.#inFlight.splice(index).flatMap((batch) => batch.jobs);
+    const jobs = this.#inFlight.splice(index).flatMap((entry) => entry.jobs);
     this.#overlay.clear();
     for (const { transactions } of this.#inFlight)
       for (const { writes } of transactions) for (const write of writes) this.#overlay.add(write);

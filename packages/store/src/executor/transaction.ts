@@ -93,7 +93,7 @@ export class ReadView implements ReadTransaction, RowAccess {
 }
 
 /** Returns why the data must not grow by `stepBytes` after this transaction's `growthBytes`. */
-export type GetShortage = (growthBytes: number, stepBytes: number) => string | null;
+export type GetNoSpaceReason = (growthBytes: number, stepBytes: number) => string | null;
 
 /** Writes directly to the overlay, and keeps an undo log. */
 export class OverlayTransaction extends ReadView implements Transaction {
@@ -106,22 +106,22 @@ export class OverlayTransaction extends ReadView implements Transaction {
   readonly #revisionEnds: number[] = [];
   readonly #overlay: Overlay;
   readonly #maxBytes: number;
-  readonly #getShortage: GetShortage | null;
+  readonly #getNoSpaceReason: GetNoSpaceReason | null;
   /** For each write, the growth of the data up to and including it. */
   readonly #growth: number[] = [];
 
-  /** @param getShortage - Null if space cannot be short. Growth is then not measured. */
+  /** @param getNoSpaceReason - Null if space cannot be short. Growth is then not measured. */
   constructor(
     overlay: Overlay,
     now: number,
     revision: number,
     maxBytes: number,
-    getShortage: GetShortage | null = null,
+    getNoSpaceReason: GetNoSpaceReason | null = null,
   ) {
     super(overlay, now, revision);
     this.#overlay = overlay;
     this.#maxBytes = maxBytes;
-    this.#getShortage = getShortage;
+    this.#getNoSpaceReason = getNoSpaceReason;
   }
 
   get growthBytes(): number {
@@ -139,7 +139,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
       );
     }
     this.bytes = bytes;
-    if (this.#getShortage !== null)
+    if (this.#getNoSpaceReason !== null)
       this.#growth.push(this.growthBytes + measureGrowth(this.#overlay, write));
     this.writes.push(write);
     this.#hidden.push(this.#overlay.add(write));
@@ -156,14 +156,14 @@ export class OverlayTransaction extends ReadView implements Transaction {
   }
 
   attemptIfSpace<T>(work: () => T): T {
-    const getShortage = this.#getShortage;
-    if (getShortage === null) return this.attempt(work);
+    const getNoSpaceReason = this.#getNoSpaceReason;
+    if (getNoSpaceReason === null) return this.attempt(work);
     const before = this.growthBytes;
     return this.attempt(() => {
       const result = work();
       const stepBytes = this.growthBytes - before;
-      const shortage = stepBytes > 0 ? getShortage(before, stepBytes) : null;
-      if (shortage !== null) throw new StoreError("OCTOPII_NO_SPACE", shortage);
+      const reason = stepBytes > 0 ? getNoSpaceReason(before, stepBytes) : null;
+      if (reason !== null) throw new StoreError("OCTOPII_NO_SPACE", reason);
       return result;
     });
   }

@@ -15,7 +15,7 @@ const rowOverheadBytes = 32;
  */
 export const maxToleratedStepBytes = 16;
 
-/** The total of those steps that one leader tolerates during one shortage. */
+/** The total of those steps that one leader tolerates until there is space again. */
 export const maxToleratedGrowthBytes: number = 64 * 1024;
 
 /** Returns by how many bytes a write changes the size of the data in `reader`. */

@@ -110,7 +110,7 @@ function createParts(
   const executor = new Executor({
     machine,
     propose: (entry) => cluster.proposeAsLeader(entry),
-    getSpaceShortage: (pendingBytes) => cluster.getSpaceShortage(pendingBytes),
+    getNoSpaceReason: (pendingBytes) => cluster.getNoSpaceReason(pendingBytes),
     hasQuota: options.maxDataBytes !== undefined,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
     clock,

@@ -175,7 +175,7 @@ describe("calls", () => {
     await expect(any(null)).rejects.toMatchObject({
       name: "StoreError",
       code: "OCTOPII_IDENTITY_REJECTED",
-      cause: { name: "CertificateError" },
+      cause: { code: expect.stringContaining("CERTIFICATE") },
       outcome: "failed",
     });
     await client.close();

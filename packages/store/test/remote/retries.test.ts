@@ -5,7 +5,7 @@ import { Overlay } from "../../src/executor/overlay.js";
 import { OverlayTransaction } from "../../src/executor/transaction.js";
 import { memoryEngine } from "../../src/index.js";
 import { runBatch } from "../../src/requests/run-batch.js";
-import { startCounter } from "./support.js";
+import { asClient, startCounter } from "./support.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -22,6 +22,32 @@ function onNextAdd({ hooks }: Cluster, fault: () => void): void {
 function advanceTime({ processes }: Cluster, ms: number): void {
   for (const process of processes) process.stepWallClock(ms);
 }
+
+describe("errors", () => {
+  it("fails every kind of call with a StoreError while there is no quorum", async () => {
+    const { connect, run, nodes, follower } = await startCounter(7);
+    for (const node of nodes) if (node !== follower.node) await run(node.close());
+    const options = { timeoutMs: 3_000 };
+    for (const store of [follower.node, connect()]) {
+      const calls = [
+        () => store.commands.add({ by: 1 }, options),
+        () => store.queries.count(undefined, options),
+        () => store.watch("counts").next(),
+      ];
+      for (const call of calls) expect(await run(call())).toMatchObject({ name: "StoreError" });
+    }
+  });
+
+  it("fails with a StoreError if the caller lacks the permission", async () => {
+    const { connect, run } = await startCounter(8);
+    const { commands } = connect(undefined, asClient("read-only"));
+    expect(await run(commands.add({ by: 1 }))).toMatchObject({
+      name: "StoreError",
+      code: "OCTOPII_PERMISSION_DENIED",
+      details: { role: "read-only", operation: "propose" },
+    });
+  });
+});
 
 describe("retries", () => {
   it("returns the first result if the response is lost", async () => {

@@ -1,5 +1,5 @@
 import { readU32, writeU32 } from "@octopii/common";
-import { validateBytes } from "../../types/errors.js";
+import { findBytesError } from "../../types/errors.js";
 
 /**
  * A command or query of the key-value store. Encoded little-endian as `version u8, operation u8,
@@ -46,7 +46,7 @@ export function encodeKeyValueRequest(request: KeyValueRequest): Uint8Array {
   let value: Uint8Array = empty;
   if (request.operation === "put") value = request.value;
   else if (request.operation === "keys") value = encodeRange(request);
-  const invalid = validateBytes("The value", value);
+  const invalid = findBytesError("The value", value);
   if (invalid !== null) throw invalid;
   const bytes = new Uint8Array(headerBytes + key.length + value.length);
   bytes[0] = formatVersion;

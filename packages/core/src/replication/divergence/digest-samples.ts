@@ -1,6 +1,6 @@
 import { describeCause } from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import { validateBytes } from "../../types/errors.js";
+import { findBytesError } from "../../types/errors.js";
 import type { StateMachine } from "../../types/state-machine.js";
 import { hashBytes, hashText } from "./hash.js";
 import type { Checkpoint } from "./result-hashes.js";
@@ -71,7 +71,7 @@ export class DigestSamples {
 
 function hashDigest(digest: Uint8Array | string): number {
   if (typeof digest === "string") return hashText(0, digest);
-  const invalid = validateBytes("A digest that is not a string", digest);
+  const invalid = findBytesError("A digest that is not a string", digest);
   if (invalid !== null) throw invalid;
   return hashBytes(0, digest);
 }

@@ -3,8 +3,8 @@ import type { RpcContext } from "@octopii/rpc";
 import {
   type AdminRequest,
   adminMethod,
+  findAdminRequestError,
   isIdempotent,
-  validateAdminRequest,
 } from "../../protocol/admin-request.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
@@ -38,7 +38,7 @@ export async function runAdminRequest(
   context?: RpcContext,
 ): Promise<void> {
   const { logger } = node.dependencies;
-  const problem = validateAdminRequest(request);
+  const problem = findAdminRequestError(request);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
   const { type: operation, ...rest } = request;
   // A peer can add any field to a request.

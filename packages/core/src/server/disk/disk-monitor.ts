@@ -60,8 +60,8 @@ export class DiskMonitor {
     void this.#runRound();
   }
 
-  /** See `Node.getSpaceShortage`. */
-  getShortage(pendingBytes: number): string | null {
+  /** See `Node.getNoSpaceReason`. */
+  getNoSpaceReason(pendingBytes: number): string | null {
     const overQuota = this.#checkQuota(pendingBytes);
     if (overQuota !== null) return overQuota;
     if (this.#isLow) return describeLowDisk(this.#context.config.id);
@@ -71,12 +71,12 @@ export class DiskMonitor {
 
   /** @throws {CoreError} `NO_SPACE` if space is short and the entry may grow the data. */
   checkEntry(data: Uint8Array): void {
-    const shortage = this.getShortage(0);
-    if (shortage === null) return;
+    const reason = this.getNoSpaceReason(0);
+    if (reason === null) return;
     const envelope = decodeEnvelope(data);
     const { stateMachine } = this.#context.dependencies;
     if ("command" in envelope && stateMachine.mayGrow?.(envelope.command) !== false)
-      throw new CoreError("OCTOPII_NO_SPACE", shortage);
+      throw new CoreError("OCTOPII_NO_SPACE", reason);
   }
 
   /** Raises the alarm at once, so that no command is rejected without it. Returns its message. */

@@ -23,7 +23,7 @@ export class SpaceReclaimer {
     this.#wal = wal;
   }
 
-  /** Ends the current shortage, so that the next one starts with a snapshot. */
+  /** Call it when there is space again, so that the next attempt starts with a snapshot. */
   reset(): void {
     this.#baseline = null;
   }

@@ -100,7 +100,7 @@ export class Permissions {
    * Returns null if `peer` may perform `operation`. Otherwise returns `PERMISSION_DENIED`, or
    * `UNAVAILABLE` until the node has loaded its revocations.
    */
-  validate(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
+  findDenial(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
     if (this.group === null && peer.serialNumber !== undefined)
       return new CoreError("OCTOPII_UNAVAILABLE", "The node is starting. Retry shortly.");
     const roles = permittedRoles[operation];
@@ -122,7 +122,7 @@ export class Permissions {
       this.#getRole(caller) !== "member";
     const targetsSelf =
       "id" in request && request.id === caller.nodeId && learnerOperations.includes(request.type);
-    const denial = this.validate(caller, isJoin ? "join" : request.type, targetsSelf);
+    const denial = this.findDenial(caller, isJoin ? "join" : request.type, targetsSelf);
     if (denial !== null) throw denial;
   }
 
@@ -134,7 +134,7 @@ export class Permissions {
    */
   getCaller(sender: PeerIdentity, caller: PeerIdentity | undefined): PeerIdentity {
     if (caller === undefined) return sender;
-    const denial = this.validate(sender, "internal");
+    const denial = this.findDenial(sender, "internal");
     if (denial === null && (!this.#isLearner(sender) || this.#getRole(caller) === "non-member"))
       return caller;
     if (sender.nodeId === null) throw denial;
@@ -145,7 +145,7 @@ export class Permissions {
   /** Wraps `handler` so that it sees only the offers of permitted peers. */
   guardOffers(handler: OfferHandler): OfferHandler {
     return (offer) => {
-      const denial = this.validate(offer.peer, "offer");
+      const denial = this.findDenial(offer.peer, "offer");
       return denial === null ? handler(offer) : offer.reject(denial.message);
     };
   }

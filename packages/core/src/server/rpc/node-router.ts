@@ -58,7 +58,7 @@ export function createNodeRouter(
       : (serviceOperations.get(method) ?? "service");
     const isAudited = isAdministrative(operation);
     const wrapped: Handler<Input, Result> = (input, context) => {
-      const denial = findDenial(permissions, context, operation);
+      const denial = findCallDenial(permissions, context, operation);
       if (isAudited) {
         const call = { operation, caller: context.peer };
         audit(logger, denial === null ? "allowed" : "denied", call, denial ?? undefined);
@@ -95,7 +95,7 @@ export function createNodeRouter(
       if (handler === undefined || !isOwnMethod(method)) return guard(handler, method);
       // A node that is catching up does not know all members yet, so this is not an error.
       return (message, context) =>
-        permissions.validate(context.peer, "internal") === null
+        permissions.findDenial(context.peer, "internal") === null
           ? handler(message, context)
           : logger.debug({ method, peer: context.peer.name }, "Dropped a report from a non-member");
     },
@@ -111,10 +111,10 @@ export function createNodeRouter(
  * Only a member may forward a call. The leader also checks the caller that the member names,
  * because the member's view of the membership and the revocations may be older.
  */
-function findDenial(permissions: Permissions, context: RpcContext, operation: AnyOperation) {
+function findCallDenial(permissions: Permissions, context: RpcContext, operation: AnyOperation) {
   if (!isForwarded(context) || isAdministrative(operation))
-    return permissions.validate(context.peer, operation);
-  const denial = permissions.validate(context.peer, "internal");
+    return permissions.findDenial(context.peer, operation);
+  const denial = permissions.findDenial(context.peer, "internal");
   const caller = denial === null ? getForwardedCaller(context) : undefined;
-  return caller === undefined ? denial : permissions.validate(caller, operation);
+  return caller === undefined ? denial : permissions.findDenial(caller, operation);
 }

@@ -2,7 +2,7 @@ import type { RpcContext } from "@octopii/rpc";
 import { decodeEnvelope, encodeOpenInCluster, isOpen } from "../../protocol/envelope.js";
 import { proposeMethod } from "../../protocol/methods.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
-import { CoreError, validateCommand } from "../../types/errors.js";
+import { CoreError, findCommandError } from "../../types/errors.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js";
 
@@ -53,7 +53,7 @@ export function validateRemoteEntry(
   const envelope = decodeEnvelope(data);
   const { kind } = envelope;
   if ("command" in envelope) {
-    const rejection = validateCommand(envelope.command, config.maxEntryBytes);
+    const rejection = findCommandError(envelope.command, config.maxEntryBytes);
     if (rejection !== null) throw rejection;
   } else if (kind !== "open" && kind !== "close" && kind !== "malformed") {
     // Every other kind is internal, and would bypass the permission and checks of its operation.

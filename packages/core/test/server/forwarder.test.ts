@@ -1,0 +1,104 @@
+import { createRouter, defineMethod, type RpcContext, textCodec } from "@octopii/rpc";
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it } from "vitest";
+import {
+  createClient,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  toRpcError,
+} from "../../src/index.js";
+import { bytes, startCluster, text } from "../support/cluster.js";
+import { captureError } from "../support/promises.js";
+
+beforeAll(() => prepareWalrus());
+
+describe("a follower's proposal", () => {
+  it("is visible to a stale query on that follower", async () => {
+    const { world, follower } = await startCluster(1);
+    const kv = keyValueClient(follower());
+    for (const value of ["a", "b", "c"]) {
+      const read = kv.put("k", bytes(value)).then(() => kv.get("k", { consistency: "stale" }));
+      expect(text(await world.runUntilSettled(read))).toBe(value);
+    }
+  });
+
+  it("is accepted if clients may not propose", async () => {
+    const { world, follower } = await startCluster(2, keyValueStore, {}, () => ({
+      remoteProposals: false,
+    }));
+    expect(await world.runUntilSettled(keyValueClient(follower()).put("k", bytes("v")))).toBe(
+      false,
+    );
+  });
+
+  it("has an unknown outcome soon after a frozen leader is replaced", async () => {
+    const { world, leader, follower } = await startCluster(3);
+    const kv = keyValueClient(follower());
+    world.process(`n${leader().id}`).pause();
+    const startedAt = world.now();
+    const error = await world.runUntilSettled(captureError(kv.put("k", bytes("v"))));
+    expect(error).toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "unknown" });
+    expect(world.now() - startedAt).toBeLessThan(900);
+  });
+
+  it("fails with proposeAsLeader, which forwards nothing", async () => {
+    const { world, leader, follower } = await startCluster(4);
+    const { lastIndex } = leader().status();
+    const error = await world.runUntilSettled(captureError(follower().proposeAsLeader(bytes("x"))));
+    expect(error).toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "failed" });
+    expect(leader().status().lastIndex).toBe(lastIndex);
+  });
+});
+
+describe("runOnLeader", () => {
+  const method = defineMethod("where", { request: textCodec, response: textCodec });
+
+  async function start(deniedOn: (leaderId: number) => number | null = () => null) {
+    const checks: string[] = [];
+    const run = (node: Node, context?: RpcContext) =>
+      node.runOnLeader(method, "", async () => `node ${node.id}`, { context });
+    const cluster = await startCluster(5, keyValueStore, {}, (id) => {
+      const services = createRouter();
+      services.handle(method, (_, context) =>
+        run(cluster.nodes[id - 1] as Node, context).catch((error: unknown) =>
+          Promise.reject(toRpcError(error)),
+        ),
+      );
+      return {
+        services,
+        serviceOperations: new Map([[method.name, "propose"]]),
+        authorize(peer, operation) {
+          if (operation === "propose") checks.push(`${peer.name} on ${id}`);
+          return id !== deniedOn(cluster.leader().id);
+        },
+      };
+    });
+    const identity = { name: "ada", cluster: "test", nodeId: null };
+    const { transport, clock, scheduler, random } = cluster.world.process("ada", { identity });
+    const addresses = [`n${cluster.follower().id}:7000`];
+    const client = createClient({ addresses }, { transport, clock, scheduler, random });
+    return { ...cluster, checks, client, run };
+  }
+
+  it("runs a node's own call on the leader without calling authorize", async () => {
+    const { world, nodes, leader, run, checks } = await start();
+    for (const node of nodes)
+      expect(await world.runUntilSettled(run(node))).toBe(`node ${leader().id}`);
+    expect(checks).toEqual([]);
+  });
+
+  it("checks a client once on the follower and once on the leader", async () => {
+    const { world, leader, follower, client, checks } = await start();
+    expect(await world.runUntilSettled(client.call(method, ""))).toBe(`node ${leader().id}`);
+    expect(checks).toEqual([`ada on ${follower().id}`, `ada on ${leader().id}`]);
+  });
+
+  it("passes the leader's denial on to the client", async () => {
+    const { world, client } = await start((leaderId) => leaderId);
+    expect(await world.runUntilSettled(captureError(client.call(method, "")))).toMatchObject({
+      code: "OCTOPII_PERMISSION_DENIED",
+      outcome: "failed",
+    });
+  });
+});
