@@ -1,4 +1,4 @@
-import { checkArgument, type Rule, rule } from "@octopii/common";
+import { checkArgument, rule } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 
 /**
@@ -26,8 +26,11 @@ export interface Configuration {
 /** The lists of a {@link Configuration}, in the order in which they are encoded. */
 export const memberLists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
 
-/** Checks the shape of a configuration, but not the ids in it. */
-export const aConfiguration: Rule = rule(
+/**
+ * Checks the shape of a configuration, but not the ids in it. Its type is not written as `Rule`,
+ * because users load this file's declarations and cannot resolve a private package.
+ */
+export const aConfiguration: { expected: string; accepts: (value: unknown) => boolean } = rule(
   "a configuration such as { ...emptyConfiguration, voters: [1, 2, 3] }",
   (value) =>
     memberLists.every((name) => Array.isArray(Object(value)[name])) &&
