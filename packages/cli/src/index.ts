@@ -5,8 +5,6 @@
  * @packageDocumentation
  */
 export type { Io } from "./command.js";
-export type { ClientConfig } from "./config/client-config.js";
-export { connect, connectStore } from "./config/client-config.js";
 export type { CoordinationClient } from "./coordination-client.js";
 export { type DevCluster, type DevClusterOptions, openDevCluster } from "./dev/cluster.js";
 export type { ProcessState } from "./dev/node-process.js";

@@ -1,5 +1,10 @@
 import { CliError } from "./errors.js";
-import { killProcess } from "./kill-process.js";
+
+/**
+ * Signals within this interval count as one stop request, because a terminal, npm and a supervisor
+ * may each send one.
+ */
+export const signalDebounceMs = 500;
 
 /** Aborts its signal on SIGINT or SIGTERM. A second signal exits the process immediately. */
 export class Interruption {
@@ -26,4 +31,15 @@ export class Interruption {
     if (this.signal.aborted) killProcess(signal);
     this.#controller.abort(new CliError("OCTOPII_CLI_FAILED", this.#message));
   };
+}
+
+/**
+ * Ends this process with `signal`. `process.exit()` joins the thread pool, so it would wait for a
+ * hung disk forever.
+ */
+export function killProcess(signal: NodeJS.Signals): never {
+  process.removeAllListeners(signal);
+  process.kill(process.pid, signal);
+  // The first process of a container ignores its own signals.
+  process.abort();
 }

@@ -1,4 +1,4 @@
-import { formatLogLine, getMessageWithCause } from "@octopii/common";
+import { getMessageWithCause } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 
 /** From most to least verbose. */
@@ -7,9 +7,6 @@ export type LogLevel = (typeof logLevels)[number];
 
 type Fields = Readonly<Record<string, unknown>>;
 type Format = (time: string, level: LogLevel, message: string, fields: Fields) => string;
-
-/** The text format: time, level, message, and the fields as `name=value`. */
-export const textLine: Format = formatLogLine;
 
 /** The JSON format: one object per line. Fields cannot override `time`, `level` or `message`. */
 export const jsonLine: Format = (time, level, message, fields) =>

@@ -1,5 +1,5 @@
 import type { NodeStatus } from "@octopii/core";
-import { getLag, getLeaderCommitIndex, type NodeRow } from "./dev/table.js";
+import { findLeader, getLag, getLeaderCommitIndex, type NodeRow } from "./dev/table.js";
 
 /** One node in the `--json` output. Unknown values are null. */
 export interface NodeJson {
@@ -48,12 +48,10 @@ export interface ClusterJson {
 
 export function toStatusJson(cluster: string, rows: readonly NodeRow[]): ClusterJson {
   const commit = getLeaderCommitIndex(rows);
-  const leaders = rows
-    .filter(({ status }) => status?.role === "leader")
-    .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0));
+
   return {
     cluster,
-    leader: leaders[0]?.id ?? null,
+    leader: findLeader(rows)?.id ?? null,
     nodes: rows.map((row) => ({
       id: row.id,
       address: row.address,

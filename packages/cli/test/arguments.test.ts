@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { connect, openDevCluster, run } from "../src/index.js";
+import { openDevCluster, run } from "../src/index.js";
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;
@@ -7,7 +7,6 @@ const wrong = (value: unknown): never => value as never;
 test.each<[string, () => unknown]>([
   ["args must be an array", () => run(wrong("status"), wrong({}))],
   ["io.stdout must be a stream", () => run([], wrong(undefined))],
-  ["config.transport must be one of", () => connect(wrong({ transport: "TCP" }))],
   ["options.directory must be a path", () => openDevCluster(wrong({}))],
 ])("rejects a wrong argument with: %s", async (message, call) => {
   await expect(async () => call()).rejects.toThrow(message);

@@ -1,7 +1,8 @@
+import { formatLogLine } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import { expect, test } from "vitest";
 import { describeError } from "../src/errors.js";
-import { jsonLine, textLine } from "../src/log.js";
+import { jsonLine } from "../src/log.js";
 
 const cause = Object.assign(new Error("too many open files"), { code: "EMFILE" });
 const error = new CoreError("OCTOPII_UNAVAILABLE", "The call failed.", { cause });
@@ -9,7 +10,7 @@ const error = new CoreError("OCTOPII_UNAVAILABLE", "The call failed.", { cause }
 test.each([
   ["an expected error", () => describeError(error)],
   ["an unexpected error", () => describeError(new Error("Bug", { cause }))],
-  ["a text log line", () => textLine("now", "warn", "Failed", { error })],
+  ["a text log line", () => formatLogLine("now", "warn", "Failed", { error })],
   ["a JSON log line", () => jsonLine("now", "warn", "Failed", { error })],
 ])("prints the cause of %s", (_, print) => {
   expect(print()).toContain("Cause: EMFILE: too many open files");

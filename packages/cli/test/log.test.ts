@@ -1,6 +1,7 @@
+import { formatLogLine } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { createLineLogger, jsonLine, textLine } from "../src/log.js";
+import { createLineLogger, jsonLine } from "../src/log.js";
 
 const time = "2026-01-02T03:04:05.678Z";
 const error = new CoreError("OCTOPII_TIMEOUT", "It took\ntoo long.", { outcome: "unknown" });
@@ -8,7 +9,7 @@ const error = new CoreError("OCTOPII_TIMEOUT", "It took\ntoo long.", { outcome: 
 describe("the node logger", () => {
   it("formats text lines with name=value fields", () => {
     expect(
-      textLine(time, "warn", "Peer unreachable", {
+      formatLogLine(time, "warn", "Peer unreachable", {
         peer: 2,
         address: "10.0.0.1:7001",
         reason: "no response",
@@ -39,7 +40,7 @@ describe("the node logger", () => {
 
   it("drops messages below its level", () => {
     const lines: string[] = [];
-    const logger = createLineLogger((line) => lines.push(line), "info", textLine);
+    const logger = createLineLogger((line) => lines.push(line), "info", formatLogLine);
     logger.debug({}, "Not this.");
     logger.info({}, "This.");
     expect(lines).toEqual([expect.stringMatching(/^\S+Z info {2}This\.\n$/)]);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import {
-  formatBytes,
   formatDuration,
+  formatSize,
   measureWidth,
   showBytes,
   truncate,
@@ -80,13 +80,13 @@ describe("wrap", () => {
   });
 });
 
-describe("formatBytes and formatDuration", () => {
+describe("formatSize and formatDuration", () => {
   it("choose a suitable unit", () => {
-    expect([0, 1_023, 1_024, 10 * 1_024, 3_500_000].map(formatBytes)).toEqual([
+    expect([0, 1_023, 1_024, 10 * 1_024, 3_500_000].map(formatSize)).toEqual([
       "0 B",
       "1023 B",
       "1.0 KiB",
-      "10 KiB",
+      "10.0 KiB",
       "3.3 MiB",
     ]);
     expect([1.234, 99.6, 1_540].map(formatDuration)).toEqual(["1.2 ms", "100 ms", "1.5 s"]);

@@ -2,8 +2,9 @@ import { type BackupInfo, verifyBackup } from "@octopii/core";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import { type CommandContext, usageError } from "../command.js";
+import { formatSize } from "../dev/text.js";
 import { Interruption } from "../interruption.js";
-import { formatSize, ProgressLine } from "../lane/progress.js";
+import { ProgressLine } from "../lane/progress.js";
 import { fetchLeaderStatus } from "../leader-status.js";
 
 const help = `

@@ -9,6 +9,7 @@ import {
   issueNodeCertificate,
   readCertificate,
 } from "@octopii/certificates";
+import { findPemCertificates } from "@octopii/common";
 import type { ClientRole } from "@octopii/interfaces";
 import { type Command, Option } from "commander";
 import { integerParser, parseNodeId } from "../argument-parsers.js";
@@ -237,8 +238,8 @@ function describe(file: string, info: CertificateInfo): string {
 
 /** A PEM file may hold several certificates, for example while a cluster changes its authority. */
 function readAll(path: string): CertificateInfo[] {
-  const blocks = readText(path).match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs);
-  if (blocks !== null) return blocks.map((block) => readCertificate(block));
+  const blocks = findPemCertificates(readText(path));
+  if (blocks.length > 0) return blocks.map((block) => readCertificate(block));
   throw new CliError(
     "OCTOPII_CLI_INVALID_INPUT",
     `${path} contains no PEM certificate. Pass the .pem file that was issued.`,

@@ -8,7 +8,7 @@ import { serveDashboard } from "../dev/dashboard.js";
 import { Shell } from "../dev/shell.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
-import { signalDebounceMs } from "../signal-debounce.js";
+import { signalDebounceMs } from "../interruption.js";
 import { toStatusJson } from "../status-json.js";
 
 const help = `

@@ -90,7 +90,7 @@ interface KeyRange {
   readonly limit?: number;
 }
 
-/** What a write requires of the key's current entry. */
+/** The condition that the key's current entry must meet for a write. */
 type Condition = Pick<Comparison, "value" | "modRevision">;
 
 interface ConditionOptions {

@@ -24,7 +24,7 @@ interface MembershipChange {
   /** The completed change as a clause, such as "node 4 was removed". */
   readonly what: string;
   /** Returns why the change makes no sense for the current membership, or null if it does. */
-  readonly validate: (status: NodeStatus) => string | null;
+  readonly findProblem: (status: NodeStatus) => string | null;
   readonly apply: (client: Client, options: { readonly timeoutMs: number }) => Promise<void>;
   /**
    * Completes the change after an unknown outcome. Only removals have it, because a delayed first
@@ -47,7 +47,7 @@ const isVoter = ({ members }: NodeStatus, id: number): boolean =>
 const add = (id: number, address: string): MembershipChange => ({
   what: `node ${id} was added at ${address}`,
   // Adding an existing voter would only change its address, so the ID is probably a typo.
-  validate: (status) =>
+  findProblem: (status) =>
     isVoter(status, id)
       ? `Node ${id} is already a voter. Use "move" to change its address, or "demote" to make it a learner.`
       : null,
@@ -56,20 +56,20 @@ const add = (id: number, address: string): MembershipChange => ({
 
 const promote = (id: number): MembershipChange => ({
   what: `node ${id} was promoted to voter`,
-  validate: requireMember(id),
+  findProblem: requireMember(id),
   apply: (client, options) => client.promote(id, options),
   waitsForCatchUp: true,
 });
 
 const demote = (id: number): MembershipChange => ({
   what: `node ${id} was demoted to learner`,
-  validate: requireMember(id),
+  findProblem: requireMember(id),
   apply: (client, options) => client.demote(id, options),
 });
 
 const replace = (oldId: number, id: number, address: string): MembershipChange => ({
   what: `node ${id} replaced node ${oldId}`,
-  validate: (status) =>
+  findProblem: (status) =>
     requireMember(oldId)(status) ??
     (isVoter(status, id)
       ? `Node ${id} is already a voter. Use another ID, or run "octopii members remove ${oldId}".`
@@ -89,14 +89,14 @@ const replace = (oldId: number, id: number, address: string): MembershipChange =
 
 const remove = (id: number): MembershipChange => ({
   what: `node ${id} was removed`,
-  validate: requireMember(id),
+  findProblem: requireMember(id),
   apply: (client, options) => client.remove(id, options),
   resume: ({ client }, options) => client.remove(id, options),
 });
 
 const move = (id: number, address: string): MembershipChange => ({
   what: `node ${id} was moved to ${address}`,
-  validate: requireMember(id),
+  findProblem: requireMember(id),
   apply: (client, options) => client.updateAddress(id, address, options),
 });
 
@@ -139,11 +139,11 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
 }
 
 async function applyChange(
-  { what, validate, apply, resume, waitsForCatchUp }: MembershipChange,
+  { what, findProblem, apply, resume, waitsForCatchUp }: MembershipChange,
   call: ClusterCall,
 ): Promise<void> {
   const { client, config, timeoutMs, json, io } = call;
-  const problem = validate(await fetchLeaderStatus(client, config, timeoutMs));
+  const problem = findProblem(await fetchLeaderStatus(client, config, timeoutMs));
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
   await runChange((limit) => apply(client, { timeoutMs: limit }), {
     what,

@@ -1,3 +1,4 @@
+import { formatLogLine } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import { isCoreError } from "@octopii/core";
 import { createHttpHandler, type HttpServer, serveHttp } from "@octopii/http";
@@ -9,10 +10,9 @@ import { type CommandContext, type Io, usageError } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
 import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
-import { killProcess } from "../kill-process.js";
+import { killProcess, signalDebounceMs } from "../interruption.js";
 import { logInboxEvent, openInbox } from "../lane/inbox.js";
-import { createLineLogger, jsonLine, type LogLevel, logLevels, textLine } from "../log.js";
-import { signalDebounceMs } from "../signal-debounce.js";
+import { createLineLogger, jsonLine, type LogLevel, logLevels } from "../log.js";
 
 const help = `
 The node runs until SIGTERM or Ctrl-C. It then transfers leadership and finishes
@@ -99,7 +99,7 @@ async function runNode(
   const logger = createLineLogger(
     (line) => io.stderr.write(line),
     level,
-    isJson ? jsonLine : textLine,
+    isJson ? jsonLine : formatLogLine,
   );
   const onOffer: OfferHandler =
     inbox === undefined

@@ -73,12 +73,8 @@ async function send(
   { to, name, config, json, maxBytesPerSecond = 0 }: SendOptions,
   io: Io,
 ): Promise<0 | 1> {
-  const remedies =
-    config === defaultClientConfigPath
-      ? { unreadable: 'Run "octopii dev" in this directory, or pass --config' }
-      : {};
   for (const file of files) if (file !== "-") assertRegularFile(file);
-  const transport = openTransport(config, { remedies });
+  const transport = openTransport(config);
   const lane = createShippingLane({}, { maxBytesPerSecond });
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const { signal } = interruption;

@@ -27,7 +27,7 @@ export function addTransferCommand(program: Command, { io }: CommandContext): vo
 async function transfer(id: number, call: ClusterCall): Promise<void> {
   const { client, config, timeoutMs, json, io } = call;
   const status = await fetchLeaderStatus(client, config, timeoutMs);
-  const problem = validateTarget(status, id);
+  const problem = findTargetProblem(status, id);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
   const what = `node ${id} is the leader`;
   if (status.leaderId !== id)
@@ -40,7 +40,7 @@ async function transfer(id: number, call: ClusterCall): Promise<void> {
 }
 
 /** Returns why the node cannot become leader, or null if it can. */
-function validateTarget({ members }: NodeStatus, id: number): string | null {
+function findTargetProblem({ members }: NodeStatus, id: number): string | null {
   const member = members.find((candidate) => candidate.id === id);
   if (member === undefined)
     return `Node ${id} is not a member. Run "octopii members" to list the members.`;

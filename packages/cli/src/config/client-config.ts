@@ -1,14 +1,4 @@
 import { identifyForCluster } from "@octopii/certificates";
-import {
-  aNumber,
-  anObject,
-  arrayOf,
-  aString,
-  checkArgument,
-  checkOptions,
-  oneOf,
-  type Rules,
-} from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import {
   type Client,
@@ -27,15 +17,6 @@ import {
   readTransportConfig,
   type TransportConfig,
 } from "./transport-config.js";
-
-const configRules: Rules<ClientConfig> = {
-  cluster: aString,
-  addresses: arrayOf(aString),
-  credentials: anObject,
-  transport: oneOf("auto", "quic", "tcp"),
-  transportOptions: anObject,
-  connectTimeoutMs: aNumber,
-};
 
 /** The settings that a client needs to connect to a cluster. */
 export interface ClientConfig extends TransportConfig {
@@ -82,15 +63,8 @@ export function readClientConfig(path: string): ClientConfig {
     "privateKey",
     "authorities",
   ];
-  // The user did not name the default file, so explain where it comes from.
-  const remedies =
-    path === defaultClientConfigPath
-      ? { unreadable: 'Run "octopii dev" in this directory, or pass --config' }
-      : {};
-  const file = new ConfigFile(path, known, remedies);
-  const cluster = file.get("cluster");
-  if (typeof cluster !== "string" || cluster === "")
-    file.problems.push(`cluster must be a non-empty string, but it is ${formatValue(cluster)}`);
+  const file = openClientConfig(path, known);
+  const cluster = readClusterName(file);
   const addresses = file.get("addresses");
   const isList =
     Array.isArray(addresses) &&
@@ -112,34 +86,35 @@ export function readClientConfig(path: string): ClientConfig {
   }
   const credentials = readCredentials(file);
   file.check();
-  const config = {
-    cluster: cluster as string,
-    addresses: addresses as string[],
-    credentials,
-    ...transport,
-  };
-  return connectTimeoutMs === undefined
-    ? config
-    : { ...config, connectTimeoutMs: connectTimeoutMs as number };
+  return { cluster, addresses, credentials, connectTimeoutMs, ...transport } as ClientConfig;
+}
+
+/** Opens a client's configuration. The user did not name the default file, so errors explain it. */
+export function openClientConfig(path: string, known: readonly string[]): ConfigFile {
+  const unreadable = 'Run "octopii dev" in this directory, or pass --config';
+  return new ConfigFile(path, known, path === defaultClientConfigPath ? { unreadable } : {});
+}
+
+/** Reads the field `cluster`, and records a problem if it is invalid. */
+export function readClusterName(file: ConfigFile): string {
+  const cluster = file.get("cluster");
+  if (typeof cluster !== "string" || cluster === "")
+    file.problems.push(`cluster must be a non-empty string, but it is ${formatValue(cluster)}`);
+  return cluster as string;
 }
 
 /** Creates a client that administers a cluster. The caller must close it. */
 export function connect(config: ClientConfig): Client {
-  return createClient(...toClientArguments("connect()", config));
+  return createClient(...toClientArguments(config));
 }
 
 /** Creates a client for the store of `octopii node`. The caller must close it. */
 export function connectStore(config: ClientConfig): CoordinationClient {
-  const [options, dependencies] = toClientArguments("connectStore()", config);
+  const [options, dependencies] = toClientArguments(config);
   return connectToStore({ ...options, name: coordinationStore.name }, dependencies);
 }
 
-function toClientArguments(
-  caller: string,
-  config: ClientConfig,
-): [ClientOptions, ClientDependencies] {
-  checkArgument(caller, "config", config, anObject);
-  checkOptions(caller, config, configRules, "config");
+function toClientArguments(config: ClientConfig): [ClientOptions, ClientDependencies] {
   const { cluster, addresses, credentials, connectTimeoutMs } = config;
   const transport = createConfiguredTransport(config, {
     credentials,

@@ -9,6 +9,7 @@ import {
   aString,
   checkArgument,
   checkOptions,
+  onAbort,
   type Rules,
   rule,
 } from "@octopii/common";
@@ -28,6 +29,7 @@ import { createLayout } from "./layout.js";
 import { NodeProcess } from "./node-process.js";
 import { type NodeReport, NodeWatch } from "./node-watch.js";
 import { prepareCluster } from "./prepare.js";
+import { findLeader } from "./table.js";
 
 const optionRules: Rules<DevClusterOptions> = {
   directory: anything,
@@ -82,8 +84,7 @@ export interface DevCluster {
   readonly client: Client;
   /** A client for the cluster's keys, leases and locks. `close()` closes it. */
   readonly store: CoordinationClient;
-  /** The configuration for creating additional clients with `connect` or `connectStore`. */
-  readonly clientConfig: ClientConfig;
+
   /** Returns the last known state of each node, ordered by ID. */
   report(): readonly NodeReport[];
   /** Queries the status of all nodes now, without waiting for the next poll. */
@@ -137,12 +138,7 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
   const layout = createLayout(resolve(options.directory));
   const lock = await lockDirectory(layout.directory);
   try {
-    const request = {
-      cluster,
-      ...(nodes !== undefined && { nodes }),
-      ...(basePort !== undefined && { basePort }),
-    };
-    const { members, updates } = await prepareCluster(layout, request);
+    const { members, updates } = await prepareCluster(layout, { cluster, nodes, basePort });
     if (updates !== null) options.onUpdate?.(updates);
     signal?.throwIfAborted();
     const clientConfig = readClientConfig(layout.client.config);
@@ -153,8 +149,9 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
         onChange,
       );
     });
-    const dev = new ProcessCluster(cluster, layout.directory, members, clientConfig, watches, lock);
-    await dev.open(signal);
+    const description = { name: cluster, directory: layout.directory, members };
+    const dev = createCluster(description, clientConfig, watches, lock);
+    await startAll(dev, signal);
     return dev;
   } catch (error) {
     await lock.release();
@@ -182,116 +179,72 @@ async function lockDirectory(directory: string): Promise<FileLock> {
   }
 }
 
-class ProcessCluster implements DevCluster {
-  readonly name: string;
-  readonly directory: string;
-  readonly members: readonly Member[];
-  readonly client: Client;
-  readonly store: CoordinationClient;
-  readonly clientConfig: ClientConfig;
-  readonly #watches: readonly NodeWatch[];
-  readonly #lock: FileLock;
-  #closing: Promise<void> | null = null;
-
-  constructor(
-    name: string,
-    directory: string,
-    members: readonly Member[],
-    clientConfig: ClientConfig,
-    watches: readonly NodeWatch[],
-    lock: FileLock,
-  ) {
-    this.name = name;
-    this.directory = directory;
-    this.members = members;
-    this.clientConfig = clientConfig;
-    this.client = connect(clientConfig);
-    this.store = connectStore(clientConfig);
-    this.#watches = watches;
-    this.#lock = lock;
+/** Starts all nodes concurrently. If one fails to start, stops them all. */
+async function startAll(cluster: DevCluster, signal: AbortSignal | undefined): Promise<void> {
+  const stopListening = onAbort(signal, () => void cluster.close().catch(() => undefined));
+  try {
+    await Promise.all(cluster.members.map(({ id }) => cluster.start(id)));
+    signal?.throwIfAborted();
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  } finally {
+    stopListening();
   }
+}
 
-  /** Starts all nodes concurrently. If one fails to start, stops them all. */
-  async open(signal: AbortSignal | undefined): Promise<void> {
-    const onAbort = (): void => {
-      this.close().catch(() => undefined);
-    };
-    signal?.addEventListener("abort", onAbort, { once: true });
-    try {
-      await Promise.all(this.#watches.map((watch) => watch.process.start()));
-      signal?.throwIfAborted();
-    } catch (error) {
-      await this.close();
-      throw error;
-    } finally {
-      signal?.removeEventListener("abort", onAbort);
-    }
-  }
-
-  report(): readonly NodeReport[] {
-    return this.#watches.map((watch) => watch.report());
-  }
-
-  async refresh(): Promise<void> {
-    await Promise.all(this.#watches.map((watch) => watch.refresh()));
-  }
-
-  leader(): number | null {
-    const leaders = this.report().filter(({ status }) => status?.role === "leader");
-    const [newest] = leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0));
-    return newest?.id ?? null;
-  }
-
-  async waitForLeader({
-    timeoutMs,
-    signal,
-  }: {
-    readonly timeoutMs: number;
-    readonly signal?: AbortSignal;
-  }): Promise<number> {
-    const deadline = performance.now() + timeoutMs;
-    for (;;) {
-      signal?.throwIfAborted();
-      const leader = this.leader();
-      if (leader !== null) return leader;
-      if (performance.now() >= deadline) {
-        const message = `No leader was elected within ${timeoutMs} ms; see the logs in ${this.directory}/node-*/log.txt.`;
-        throw new CliError("OCTOPII_CLI_UNAVAILABLE", message);
-      }
-      await new Promise((next) => setTimeout(next, pollMs));
-    }
-  }
-
-  kill(id: number): Promise<void> {
-    return this.#watch(id).process.kill();
-  }
-
-  stop(id: number): Promise<void> {
-    return this.#watch(id).process.stop();
-  }
-
-  start(id: number): Promise<void> {
-    return this.#watch(id).process.start();
-  }
-
-  killAll(): void {
-    for (const { process } of this.#watches) process.kill().catch(() => undefined);
-  }
-
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
-  }
-
-  async #close(): Promise<void> {
-    await Promise.all(this.#watches.map((watch) => watch.close()));
-    await Promise.all([this.client.close(), this.store.close()]);
-    await this.#lock.release();
-  }
-
-  #watch(id: number): NodeWatch {
-    const watch = this.#watches.find(({ process }) => process.id === id);
+function createCluster(
+  description: Pick<DevCluster, "name" | "directory" | "members">,
+  clientConfig: ClientConfig,
+  watches: readonly NodeWatch[],
+  lock: FileLock,
+): DevCluster {
+  const client = connect(clientConfig);
+  const store = connectStore(clientConfig);
+  const report = (): NodeReport[] => watches.map((watch) => watch.report());
+  const leader = (): number | null => findLeader(report())?.id ?? null;
+  const getProcess = (id: number): NodeProcess => {
+    const watch = watches.find(({ process }) => process.id === id);
     if (watch === undefined) throw new RangeError(`Node ${id} is not a member of this cluster.`);
-    return watch;
-  }
+    return watch.process;
+  };
+  const close = async (): Promise<void> => {
+    await Promise.all(watches.map((watch) => watch.close()));
+    await Promise.all([client.close(), store.close()]);
+    await lock.release();
+  };
+  let closing: Promise<void> | undefined;
+  return {
+    ...description,
+    client,
+    store,
+    report,
+    leader,
+    async refresh() {
+      await Promise.all(watches.map((watch) => watch.refresh()));
+    },
+    async waitForLeader({ timeoutMs, signal }) {
+      const deadline = performance.now() + timeoutMs;
+      for (;;) {
+        signal?.throwIfAborted();
+        const id = leader();
+        if (id !== null) return id;
+        if (performance.now() >= deadline) {
+          const message = `No leader was elected within ${timeoutMs} ms; see the logs in ${description.directory}/node-*/log.txt.`;
+          throw new CliError("OCTOPII_CLI_UNAVAILABLE", message);
+        }
+        await new Promise((next) => setTimeout(next, pollMs));
+      }
+    },
+    kill: (id) => getProcess(id).kill(),
+    stop: (id) => getProcess(id).stop(),
+    start: (id) => getProcess(id).start(),
+    killAll() {
+      for (const { process } of watches) process.kill().catch(() => undefined);
+    },
+    close() {
+      closing ??= close();
+      return closing;
+    },
+  };
 }

@@ -13,11 +13,11 @@ import { findFreePorts, isFree, portsFrom } from "./ports.js";
  */
 export interface ClusterRequest {
   readonly cluster: string;
-  readonly nodes?: number;
+  readonly nodes?: number | undefined;
   /**
    * The first of the nodes' consecutive ports. `auto` finds free ports, even if others are stored.
    */
-  readonly basePort?: number | "auto";
+  readonly basePort?: number | "auto" | undefined;
 }
 
 const defaultNodeCount = 3;

@@ -1,4 +1,5 @@
 import { createInterface, type Interface } from "node:readline";
+import { isDeepStrictEqual } from "node:util";
 import { measureWidth, type Paint } from "./text.js";
 
 const hideCursor = "\x1b[?25l";
@@ -75,7 +76,7 @@ export class Screen {
    * terminal's width.
    */
   show(block: readonly string[]): void {
-    if (this.#drawn !== null && sameLines(block, this.#block)) return;
+    if (this.#drawn !== null && isDeepStrictEqual(block, this.#block)) return;
     this.#block = block;
     this.#draw([]);
   }
@@ -143,8 +144,4 @@ export class Screen {
   }
 
   readonly #onResize = (): void => this.#draw([]);
-}
-
-function sameLines(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((line, i) => line === b[i]);
 }

@@ -5,8 +5,8 @@ import { runChange, runQuery } from "../requests.js";
 import { suggest } from "../suggest.js";
 import type { DevCluster } from "./cluster.js";
 import {
-  formatBytes,
   formatDuration,
+  formatSize,
   measureWidth,
   type Paint,
   showBytes,
@@ -24,11 +24,7 @@ export interface ShellOutput {
   readonly status: () => void;
 }
 
-interface ShellCommand {
-  readonly usage: string;
-  readonly description: string;
-  readonly run: (rest: string) => Promise<void> | void;
-}
+type ShellCommand = [usage: string, description: string, run: (rest: string) => unknown];
 
 /** Executes the commands entered at the `octopii dev` prompt. */
 export class Shell {
@@ -49,54 +45,25 @@ export class Shell {
     this.#output = output;
     this.#quit = quit;
     this.#signal = signal;
-    this.#commands = new Map<string, ShellCommand>([
+    const commands: ShellCommand[] = [
       [
-        "put",
-        {
-          usage: "put KEY VALUE",
-          description: "store a value durably on a majority of the nodes",
-          run: (rest) => this.#put(rest),
-        },
+        "put KEY VALUE",
+        "store a value durably on a majority of the nodes",
+        (rest) => this.#put(rest),
       ],
+      ["get KEY", "read a value (linearizable)", (rest) => this.#get(rest)],
+      ["del KEY", "remove a key", (rest) => this.#delete(rest)],
+      ["kill N", "send SIGKILL to node N", (rest) => this.#kill(rest)],
       [
-        "get",
-        {
-          usage: "get KEY",
-          description: "read a value (linearizable)",
-          run: (rest) => this.#get(rest),
-        },
+        "restart N",
+        "start node N, stopping it first if it is running",
+        (rest) => this.#restart(rest),
       ],
-      ["del", { usage: "del KEY", description: "remove a key", run: (rest) => this.#delete(rest) }],
-      [
-        "kill",
-        {
-          usage: "kill N",
-          description: "send SIGKILL to node N",
-          run: (rest) => this.#kill(rest),
-        },
-      ],
-      [
-        "restart",
-        {
-          usage: "restart N",
-          description: "start node N, stopping it first if it is running",
-          run: (rest) => this.#restart(rest),
-        },
-      ],
-      [
-        "status",
-        { usage: "status", description: "show the status of the nodes", run: () => this.#status() },
-      ],
-      ["help", { usage: "help", description: "show this help", run: () => this.#help() }],
-      [
-        "quit",
-        {
-          usage: "quit",
-          description: "stop all nodes and exit (same as Ctrl-C)",
-          run: () => this.#quit(),
-        },
-      ],
-    ]);
+      ["status", "show the status of the nodes", () => this.#status()],
+      ["help", "show this help", () => this.#help()],
+      ["quit", "stop all nodes and exit (same as Ctrl-C)", () => this.#quit()],
+    ];
+    this.#commands = new Map(commands.map((command) => [command[0].replace(/ .*/, ""), command]));
   }
 
   /** Executes a line. Errors are printed, not thrown. */
@@ -112,7 +79,8 @@ export class Shell {
       );
     }
     try {
-      await command.run(rest);
+      const [, , run] = command;
+      await run(rest);
     } catch (error) {
       if (this.#signal.aborted)
         this.#printWarning(
@@ -153,7 +121,7 @@ export class Shell {
     await this.#write(key, "stored", (limits) =>
       this.#cluster.store.commands.kvPut({ key, value: bytes }, limits),
     );
-    this.#printResult(`stored ${formatBytes(bytes.length)} under "${this.#show(key)}"`, started);
+    this.#printResult(`stored ${formatSize(bytes.length)} under "${this.#show(key)}"`, started);
   }
 
   async #get(rest: string): Promise<void> {
@@ -200,7 +168,7 @@ export class Shell {
   async #kill(rest: string): Promise<void> {
     const id = this.#nodeId("kill", rest);
     if (id === null) return;
-    if (this.#getNodeReport(id).pid === null)
+    if (!this.#cluster.report().some((node) => node.id === id && node.pid !== null))
       return this.#printWarning(`Node ${id} is not running. Start it with "restart ${id}"`);
     await this.#cluster.kill(id);
   }
@@ -225,9 +193,9 @@ export class Shell {
   }
 
   #help(): void {
-    const width = Math.max(...[...this.#commands.values()].map(({ usage }) => usage.length));
+    const width = Math.max(...[...this.#commands.values()].map(([usage]) => usage.length));
     const { paint, columns, print } = this.#output;
-    const lines = [...this.#commands.values()].flatMap(({ usage, description: what }) => {
+    const lines = [...this.#commands.values()].flatMap(([usage, what]) => {
       const [first = "", ...more] = wrap(`  ${usage.padEnd(width)}  ${what}`, columns(), width + 4);
       return [`  ${paint("strong", first.slice(2, 2 + width))}${first.slice(2 + width)}`, ...more];
     });
@@ -244,10 +212,6 @@ export class Shell {
         : `Unknown node "${this.#show(rest)}"; the nodes are ${ids.join(", ")}`,
     );
     return null;
-  }
-
-  #getNodeReport(id: number): { readonly pid: number | null } {
-    return this.#cluster.report().find((report) => report.id === id) ?? { pid: null };
   }
 
   #show(text: string): string {

@@ -1,4 +1,5 @@
 import type { NodeReport } from "./node-watch.js";
+import { findLeader } from "./table.js";
 import { formatDuration, type Tone } from "./text.js";
 
 /** A change in the cluster, described for the user. */
@@ -71,10 +72,8 @@ export class StatusChangeReporter {
   }
 
   #detectLeaderChange(reports: readonly NodeReport[]): StatusChange[] {
-    const leaders = reports.flatMap(({ id, status }) =>
-      status?.role === "leader" ? [{ id, term: status.term }] : [],
-    );
-    const newest = leaders.sort((a, b) => b.term - a.term)[0] ?? null;
+    const leader = findLeader(reports);
+    const newest = leader?.status ? { id: leader.id, term: leader.status.term } : null;
     const old = this.#leader;
     if (newest === null) {
       if (old !== null) this.#leaderlessSince = this.#now();

@@ -84,11 +84,17 @@ export function renderAlarms(rows: readonly NodeRow[], paint: Paint): string[] {
   );
 }
 
-/** Returns the commit index of the leader with the highest term, or null if there is no leader. */
+/** Returns the row of the leader with the highest term, if there is a leader. */
+export function findLeader<Row extends Pick<NodeRow, "status">>(
+  rows: readonly Row[],
+): Row | undefined {
+  const leaders = rows.filter(({ status }) => status?.role === "leader");
+  return leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
+}
+
+/** Returns the commit index of the leader, or null if there is no leader. */
 export function getLeaderCommitIndex(rows: readonly NodeRow[]): number | null {
-  const leaders = rows.flatMap(({ status }) => (status?.role === "leader" ? [status] : []));
-  const newest = leaders.sort((a, b) => b.term - a.term)[0];
-  return newest?.commitIndex ?? null;
+  return findLeader(rows)?.status?.commitIndex ?? null;
 }
 
 /** Returns how many committed entries a node has not applied, or null if that is unknown. */

@@ -100,7 +100,7 @@ function measureFittingPrefix(text: string, columns: number, begin: number): num
  */
 export function showBytes(bytes: Uint8Array, columns: number): string {
   const text = decode(bytes);
-  if (text === null) return `${formatBytes(bytes.length)} of binary data`;
+  if (text === null) return `${formatSize(bytes.length)} of binary data`;
   const shown = text.replace(/\p{Cc}|\p{Cf}|\p{Zl}|\p{Zp}/gu, (character) => {
     if (character === "\n") return "\\n";
     if (character === "\t") return "\\t";
@@ -117,17 +117,17 @@ function decode(bytes: Uint8Array): string | null {
   }
 }
 
-/** Formats a size in binary units, such as `3.3 MiB`. */
-export function formatBytes(bytes: number): string {
-  if (bytes < 1024) return `${bytes} B`;
-  const units = ["KiB", "MiB", "GiB", "TiB"];
+const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+
+/** Formats a size in binary units, with one decimal below 100. */
+export function formatSize(bytes: number): string {
   let value = bytes;
-  let unit = -1;
+  let unit = 0;
   while (value >= 1024 && unit < units.length - 1) {
     value /= 1024;
     unit += 1;
   }
-  return `${value.toFixed(value < 10 ? 1 : 0)} ${units[unit]}`;
+  return `${unit === 0 || value >= 100 ? Math.round(value) : value.toFixed(1)} ${units[unit] ?? ""}`;
 }
 
 /** Formats a duration, such as `100 ms` or `1.5 s`. */

@@ -1,31 +1,20 @@
 import { relative } from "node:path";
 import type { DevCluster } from "./cluster.js";
+import type { ScreenHandlers } from "./screen.js";
 import { Screen } from "./screen.js";
+import type { ShellOutput } from "./shell.js";
 import { StatusChangeReporter } from "./status-change-reporter.js";
 import { renderTable } from "./table.js";
 import { formatClockTime, measureWidth, type Paint, truncate, wrap } from "./text.js";
 
 /** The display of a development cluster. */
-export interface View {
-  readonly paint: Paint;
-  /** The maximum line width. Infinite if the output is not a terminal. */
-  readonly columns: () => number;
-  /** Prints lines as they are. */
-  readonly print: (lines: readonly string[]) => void;
+export interface View extends ShellOutput {
   /** Prints a message, wrapped to the line width. */
   readonly printMessage: (message: string) => void;
   /** Called when the state of the cluster may have changed. */
   readonly update: () => void;
-  /** Prints the status table. */
-  readonly status: () => void;
-  readonly close: () => void;
-}
 
-/** The callbacks through which a view delivers user input. */
-export interface ViewInput {
-  readonly line: (text: string) => void;
-  readonly interrupt: () => void;
-  readonly complete: (text: string) => string[];
+  readonly close: () => void;
 }
 
 /**
@@ -73,7 +62,7 @@ export function createLiveView(
   input: NodeJS.ReadStream,
   output: NodeJS.WriteStream,
   paint: Paint,
-  handlers: ViewInput,
+  handlers: ScreenHandlers,
 ): View {
   const reporter = new StatusChangeReporter(() => performance.now());
   const screen = new Screen(input, output, paint, handlers);

@@ -1,40 +1,27 @@
 import { identifyForCluster, readCertificate } from "@octopii/certificates";
 import { getErrorMessage, hasTransportCode } from "@octopii/common";
 import type { Connection, Listener, Transport } from "@octopii/interfaces";
-import { ConfigFile, formatValue, type Remedies } from "../config/config-file.js";
+import { readCredentials } from "../config/certificate-config.js";
+import { openClientConfig, readClusterName } from "../config/client-config.js";
 import { nodeConfigFields } from "../config/node-config.js";
 import { createConfiguredTransport, readTransportConfig } from "../config/transport-config.js";
 import { CliError } from "../errors.js";
 
 /**
- * Creates a transport from the `cluster`, `certificate`, `privateKey`, `authorities` and optional
- * `transport` and `transportOptions` fields of a node or client configuration. Ignores the other
- * fields.
+ * Creates a transport from the cluster name, certificates and transport fields of a node or client
+ * configuration. Ignores the other fields.
  * @param mustListen - Requires a node certificate, because peers reject a client certificate on a
  *   listener.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
 export function openTransport(
   path: string,
-  {
-    remedies = {},
-    mustListen = false,
-  }: { readonly remedies?: Remedies; readonly mustListen?: boolean } = {},
+  { mustListen = false }: { readonly mustListen?: boolean } = {},
 ): Transport {
-  const file = new ConfigFile(
-    path,
-    [...nodeConfigFields, "addresses", "connectTimeoutMs"],
-    remedies,
-  );
-  const cluster = file.get("cluster");
-  if (typeof cluster !== "string" || cluster === "")
-    file.problems.push(`cluster must be a non-empty string, but it is ${formatValue(cluster)}`);
+  const file = openClientConfig(path, [...nodeConfigFields, "addresses", "connectTimeoutMs"]);
+  const cluster = readClusterName(file);
   const transport = readTransportConfig(file);
-  const credentials = {
-    certificate: file.fileText("certificate"),
-    privateKey: file.fileText("privateKey"),
-    authorities: file.fileText("authorities"),
-  };
+  const credentials = readCredentials(file);
   if (
     mustListen &&
     credentials.certificate !== "" &&
@@ -45,7 +32,7 @@ export function openTransport(
   file.check();
   return createConfiguredTransport(transport, {
     credentials,
-    identify: identifyForCluster({ cluster: cluster as string }),
+    identify: identifyForCluster({ cluster }),
   });
 }
 

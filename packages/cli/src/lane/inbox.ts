@@ -2,7 +2,9 @@ import { access, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "@octopii/interfaces";
 import type {
+  IncomingOffer,
   OfferHandler,
+  OnProgress,
   SinkFunction,
   TransferProgress,
   TransferResult,
@@ -49,26 +51,16 @@ export async function openInbox(
     const message = `Cannot receive files into ${directory}: ${describeFileError(error, directory)}. Pass the path of a directory.`;
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
   }
-  return async (offer) => {
-    const { name } = offer;
-    const peer = offer.peer.name;
-    try {
-      const result = await offer.saveTo(join(directory, name), {
-        replace: options.replace,
-        ...(options.maxBytes !== null && { maxBytes: options.maxBytes }),
-        onProgress: (progress) => onEvent({ event: "progress", name, peer, progress }),
-      });
-      onEvent({ event: "received", result });
-    } catch (error) {
-      onEvent({ event: "failed", name, peer, error });
-    }
-  };
+  return (offer) =>
+    receive(offer, options, onEvent, (limits) =>
+      offer.saveTo(join(directory, offer.name), { ...limits, replace: options.replace }),
+    );
 }
 
 /** Returns a handler that writes the first offer to `output` and rejects all later ones. */
 export function pipeFirstOffer(
   output: NodeJS.WritableStream,
-  { maxBytes }: InboxOptions,
+  options: InboxOptions,
   onEvent: (update: InboxEvent) => void,
 ): OfferHandler {
   let isTaken = false;
@@ -82,18 +74,30 @@ export function pipeFirstOffer(
   return async (offer) => {
     if (isTaken) return offer.reject("this receiver accepts only one transfer.");
     isTaken = true;
-    const { name } = offer;
-    const peer = offer.peer.name;
-    try {
-      const result = await offer.pipeTo(sink, {
-        ...(maxBytes !== null && { maxBytes }),
-        onProgress: (progress) => onEvent({ event: "progress", name, peer, progress }),
-      });
-      onEvent({ event: "received", result: { ...result, path: "-" } });
-    } catch (error) {
-      onEvent({ event: "failed", name, peer, error });
-    }
+    await receive(offer, options, onEvent, async (limits) => ({
+      ...(await offer.pipeTo(sink, limits)),
+      path: "-",
+    }));
   };
+}
+
+/** Runs `accept`, and reports its progress and its result. */
+async function receive(
+  { name, peer: { name: peer } }: IncomingOffer,
+  { maxBytes }: InboxOptions,
+  onEvent: (update: InboxEvent) => void,
+  accept: (limits: {
+    maxBytes?: number;
+    onProgress: OnProgress;
+  }) => Promise<TransferResult & { path: string }>,
+): Promise<void> {
+  const onProgress: OnProgress = (progress) => onEvent({ event: "progress", name, peer, progress });
+  try {
+    const result = await accept({ ...(maxBytes !== null && { maxBytes }), onProgress });
+    onEvent({ event: "received", result });
+  } catch (error) {
+    onEvent({ event: "failed", name, peer, error });
+  }
 }
 
 /** Logs completed and failed transfers. */

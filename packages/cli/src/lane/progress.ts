@@ -1,5 +1,6 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import type { Io } from "../command.js";
+import { formatSize } from "../dev/text.js";
 
 /** The minimum time between progress updates on a terminal, and on other streams. */
 const terminalIntervalMs = 100;
@@ -56,17 +57,4 @@ export function formatSummary({ bytes, resumedBytes, durationMs }: TransferResul
   const resumed =
     resumedBytes === 0 ? "" : `, resumed with ${formatSize(resumedBytes)} from an earlier attempt`;
   return `${formatSize(bytes)} in ${(durationMs / 1_000).toFixed(1)} s${resumed}`;
-}
-
-const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-
-/** Formats a size in binary units, with one decimal below 100. */
-export function formatSize(bytes: number): string {
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1024 && unit < units.length - 1) {
-    value /= 1024;
-    unit += 1;
-  }
-  return `${unit === 0 || value >= 100 ? Math.round(value) : value.toFixed(1)} ${units[unit] ?? ""}`;
 }

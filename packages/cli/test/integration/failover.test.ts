@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { connectStore } from "../../src/config/client-config.js";
+import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, program } from "../support/program.js";
@@ -47,7 +47,10 @@ async function expectEveryNodeToHoldEverything(): Promise<void> {
   await cluster.store.queries.kvGet("any", { timeoutMs: 30_000 });
   await eventually(hasConverged, "the nodes converge", 30_000);
   for (const { id, address } of cluster.members) {
-    await using node = connectStore({ ...cluster.clientConfig, addresses: [address] });
+    await using node = connectStore({
+      ...readClientConfig(`${cluster.directory}/client.json`),
+      addresses: [address],
+    });
     const keys: string[] = [];
     let cursor: string | undefined;
     do {
@@ -100,7 +103,7 @@ describe("three nodes in separate processes", () => {
     const leader = await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs });
     const follower = cluster.members.find(({ id }) => id !== leader);
     await using client = connectStore({
-      ...cluster.clientConfig,
+      ...readClientConfig(`${cluster.directory}/client.json`),
       addresses: [follower?.address ?? ""],
     });
     const write = () =>

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
-import { connectStore } from "../../src/config/client-config.js";
+import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
 import { createLayout } from "../../src/dev/layout.js";
 import type { ClusterJson } from "../../src/status-json.js";
@@ -124,7 +124,10 @@ describe("the administration commands", () => {
     expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
       membership: "voter",
     });
-    await using joined = connectStore({ ...cluster.clientConfig, addresses: [address] });
+    await using joined = connectStore({
+      ...readClientConfig(`${cluster.directory}/client.json`),
+      addresses: [address],
+    });
     expect(await joined.queries.kvGet("before")).toMatchObject({ value: "it came" });
     expect(await runCommand("members", "demote", "4")).toMatchObject({ code: 0 });
     expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
