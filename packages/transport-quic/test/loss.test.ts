@@ -1,5 +1,4 @@
 import type { Connection } from "@octopii/interfaces";
-import { openUdpProxy } from "@octopii/testing/udp-proxy";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createQuicTransport, type QuicTransportOptions } from "../src/index.js";
 import { type Faults, faultySockets } from "./faulty-sockets.js";
@@ -178,102 +177,85 @@ describe("QUIC over a lossy network", () => {
   );
 });
 
-describe("QUIC through a lossy UDP proxy", () => {
+describe("QUIC over a corrupting, slow or interrupted link", () => {
   it.each([11, 12])(
     "survives 10% loss with reordering, duplication and corruption, seed %i",
     async (seed) => {
-      const [server, client] = await Promise.all([
-        getNodeOptions(cluster, 1).then((options) =>
-          createQuicTransport({ ...options, idleTimeoutMs: 60_000 }),
-        ),
-        getNodeOptions(cluster, 2).then((options) =>
-          createQuicTransport({ ...options, idleTimeoutMs: 60_000 }),
-        ),
-      ]);
-      const accepted: Connection[] = [];
-      const { address } = await server.listen({
-        address: "127.0.0.1:0",
-        onConnection: (connection) => accepted.push(connection),
-      });
-      const proxy = await openUdpProxy({ target: address, seed });
-      const dialer = await client.connect(proxy.address);
-      await until(() => accepted.length === 1);
-      const [acceptor] = accepted;
-      if (acceptor === undefined) throw new Error("not accepted");
-      const kilo = 1_000;
-      proxy.configure({
-        lossPerMillion: 100 * kilo,
-        duplicatePerMillion: 20 * kilo,
-        corruptPerMillion: 10 * kilo,
-        maxDelayMs: 4,
-      });
+      const losses: boolean[] = [];
+      // Only the 70% of the datagrams that are not reordered can be lost.
+      const pair = await badPair(
+        seed,
+        {},
+        {
+          loss: 0.1 / 0.7,
+          delay: 0.3,
+          duplication: 0.02,
+          corruption: 0.01,
+          onSend: (isLost) => losses.push(isLost),
+        },
+      );
       const bytes = pattern(1024 * 1024, seed);
-      const received = nextStream(acceptor).then(readAll);
+      const received = nextStream(pair.acceptor).then(readAll);
       const pieces = Array.from({ length: 64 }, (_, i) =>
         bytes.subarray(i * 16_384, (i + 1) * 16_384),
       );
-      await writeAll(dialer.openStream("bulk", { unidirectional: true }), pieces);
+      await writeAll(pair.dialer.openStream("bulk", { unidirectional: true }), pieces);
       expect(Buffer.compare(await received, bytes)).toBe(0);
-      const { received: all, lost } = proxy.stats;
-      expect(lost / all).toBeGreaterThan(0.05);
-      await Promise.all([client.close(), server.close()]);
-      await proxy.close();
+      expect(losses.filter(Boolean).length / losses.length).toBeGreaterThan(0.05);
+      await pair.close();
     },
   );
 
   it.each([0, 10])(
     "delivers a close on a slow link %i datagrams after a large write",
     async (datagrams) => {
-      const [server, client] = await Promise.all(
-        [1, 2].map(async (id) => createQuicTransport(await getNodeOptions(cluster, id))),
-      );
-      if (server === undefined || client === undefined) throw new Error("missing transport");
+      let sent = 0;
+      const sockets = faultySockets({ seed: 1, loss: 0, latencyMs: 200, onSend: () => sent++ });
+      const make = async (id: number) =>
+        createQuicTransport(await getNodeOptions(cluster, id), { sockets });
+      const [server, client] = await Promise.all([make(1), make(2)]);
       const accepted: Connection[] = [];
       const { address } = await server.listen({
         address: "127.0.0.1:0",
         onConnection: (connection) => accepted.push(connection),
       });
-      const proxy = await openUdpProxy({
-        target: address,
-        seed: 1,
-        minDelayMs: 200,
-        maxDelayMs: 200,
-      });
-      const dialer = await client.connect(proxy.address);
-      const before = proxy.stats.received;
+      const dialer = await client.connect(address);
+      const before = sent;
       dialer.openStream("bulk").write(pattern(1024 * 1024));
-      if (datagrams > 0) await until(() => proxy.stats.received >= before + datagrams);
+      if (datagrams > 0) await until(() => sent >= before + datagrams);
       dialer.close(7, "enough");
       await until(() => accepted.length === 1);
       const started = performance.now();
       expect(await accepted[0]?.closed).toMatchObject({ by: "remote", code: 7, reason: "enough" });
       expect(performance.now() - started).toBeLessThan(4_000);
       await Promise.all([client.close(), server.close()]);
-      await proxy.close();
     },
   );
 
   it("survives a short outage and times out on a long one", () =>
     repeatIfStalled(300, async () => {
-      const make = async (id: number) =>
-        createQuicTransport({ ...(await getNodeOptions(cluster, id)), idleTimeoutMs: 1_500 });
-      const [server, client] = await Promise.all([make(1), make(2)]);
+      const fromServer: Faults = { seed: 1, loss: 0 };
+      const fromClient: Faults = { seed: 2, loss: 0 };
+      const make = async (id: number, network: Faults) =>
+        createQuicTransport(
+          { ...(await getNodeOptions(cluster, id)), idleTimeoutMs: 1_500 },
+          { sockets: faultySockets(network) },
+        );
+      const [server, client] = await Promise.all([make(1, fromServer), make(2, fromClient)]);
       const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: echo });
-      const proxy = await openUdpProxy({ target: address, seed: 1 });
       onTestFinished(async () => {
         await Promise.all([client.close(), server.close()]);
-        await proxy.close();
       });
-      const dialer = await client.connect(proxy.address);
+      const dialer = await client.connect(address);
       const stream = dialer.openStream("p");
-      proxy.cut();
+      for (const network of [fromServer, fromClient]) network.loss = 1;
       stream.write(text("through the gap"));
       // The outage takes real time, because the QUIC engine reads the OS clock.
       await new Promise((resolve) => setTimeout(resolve, 500));
-      proxy.heal();
+      for (const network of [fromServer, fromClient]) network.loss = 0;
       stream.end();
       expect(toText(await readAll(stream))).toBe("through the gap");
-      proxy.cut("fromTarget");
+      fromServer.loss = 1;
       expect(await dialer.closed).toMatchObject({ by: "timeout" });
     }));
 });
