@@ -1,13 +1,12 @@
-import { readdir, rename, unlink } from "node:fs";
+import { close, constants, fsync, mkdir, open, readdir, rename, stat, unlink } from "node:fs";
 import { statfs } from "node:fs/promises";
+import { dirname } from "node:path";
 import type { FileSystem } from "@octopii/interfaces";
 import { statPath } from "./file-system/attributes.js";
 import { openBlockingFile } from "./file-system/blocking-file.js";
-import { callForValue, callVoid } from "./file-system/callbacks.js";
+import { callAsync, errnoCode } from "./file-system/callbacks.js";
 import { lockDirectory } from "./file-system/directory-lock.js";
-import { makeDirectory } from "./file-system/make-directory.js";
 import { openNodeFile } from "./file-system/node-file.js";
-import { syncDirectory } from "./file-system/sync-directory.js";
 import { ThreadQuota } from "./file-system/thread-quota.js";
 
 const poolThreads = Number(process.env.UV_THREADPOOL_SIZE) || 4;
@@ -36,10 +35,9 @@ export const nodeFileSystem: FileSystem = {
     const { bsize, blocks, bavail } = await statfs(path);
     return { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
   },
-  readDirectory: async (path) =>
-    (await callForValue<string[]>((done) => readdir(path, done))).sort(),
-  rename: (from, to) => callVoid((done) => rename(from, to, done)),
-  remove: (path) => callVoid((done) => unlink(path, done)),
+  readDirectory: async (path) => (await callAsync<string[]>((done) => readdir(path, done))).sort(),
+  rename: (from, to) => callAsync((done) => rename(from, to, done)),
+  remove: (path) => callAsync((done) => unlink(path, done)),
   makeDirectory,
   syncDirectory,
   lock: lockDirectory,
@@ -50,3 +48,61 @@ export const nodeFileSystem: FileSystem = {
  * Directory operations stay asynchronous.
  */
 export const blockingFileSystem: FileSystem = { ...nodeFileSystem, open: openBlockingFile };
+
+/**
+ * Creates a directory and any missing parents, accessible only to their owner. Node's recursive
+ * `mkdir` loops forever on file systems such as `/proc`, which return `ENOENT` although the parent
+ * exists.
+ */
+async function makeDirectory(path: string): Promise<void> {
+  try {
+    return await makeOne(path);
+  } catch (error) {
+    const parent = dirname(path);
+    if (errnoCode(error) !== "ENOENT" || parent === path) throw error;
+    await makeDirectory(parent);
+  }
+  await makeOne(path);
+}
+
+async function makeOne(path: string): Promise<void> {
+  try {
+    await callAsync((done) => mkdir(path, 0o700, done));
+  } catch (error) {
+    if (errnoCode(error) === "EEXIST" && (await isDirectory(path))) return;
+    throw error;
+  }
+}
+
+async function isDirectory(path: string): Promise<boolean> {
+  return (await callAsync<{ isDirectory(): boolean }>((done) => stat(path, done))).isDirectory();
+}
+
+/**
+ * Windows cannot open or fsync a directory, and journals directory entries itself. On other
+ * platforms the error is real.
+ */
+function isUnsupportedOnWindows(error: unknown): boolean {
+  const code = errnoCode(error);
+  return process.platform === "win32" && (code === "EPERM" || code === "EISDIR");
+}
+
+/** Fsyncs the directory at `path`, which makes its entries durable. */
+async function syncDirectory(path: string): Promise<void> {
+  let descriptor: number;
+  try {
+    descriptor = await callAsync<number>((done) =>
+      open(path, constants.O_RDONLY | constants.O_NONBLOCK, done),
+    );
+  } catch (error) {
+    if (isUnsupportedOnWindows(error)) return;
+    throw error;
+  }
+  try {
+    await callAsync((done) => fsync(descriptor, done));
+  } catch (error) {
+    if (!isUnsupportedOnWindows(error)) throw error;
+  } finally {
+    await callAsync((done) => close(descriptor, done));
+  }
+}

@@ -1,5 +1,6 @@
 import { lookup } from "node:dns";
 import { isIP } from "node:net";
+import { hostname } from "node:os";
 import type { ResolvedHost } from "@octopii/interfaces";
 
 /**
@@ -38,4 +39,9 @@ export function systemResolveHost(
       else settle([first, ...others]);
     });
   });
+}
+
+/** Returns this machine's host name. */
+export function systemHostName(): string {
+  return hostname();
 }

@@ -1,7 +1,7 @@
 import { type BigIntStats, stat } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FileStats } from "@octopii/interfaces";
-import { callForValue } from "./callbacks.js";
+import { callAsync } from "./callbacks.js";
 
 /** Windows has no bits for the group and others, and Node.js reports them as writable. */
 const permissionMask = process.platform === "win32" ? 0o755 : 0o777;
@@ -20,7 +20,7 @@ export function toFileStats(stats: BigIntStats): FileStats {
 
 /** Implements `FileSystem.stat()`. */
 export async function statPath(path: string): Promise<FileStats> {
-  return toFileStats(await callForValue<BigIntStats>((done) => stat(path, { bigint: true }, done)));
+  return toFileStats(await callAsync<BigIntStats>((done) => stat(path, { bigint: true }, done)));
 }
 
 /**

@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import type { File, FileAttributes, FileStats, OpenOptions } from "@octopii/interfaces";
 import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.js";
+import { createSystemError } from "./callbacks.js";
 import {
   accessFlags,
   checkPosition,
@@ -126,11 +127,7 @@ class BlockingFile implements File {
   }
 
   #assertOpen(): void {
-    if (!this.#isClosed) return;
-    const error: NodeJS.ErrnoException = new Error(
-      `EBADF: ${this.#path} is closed. Reopen the file.`,
-    );
-    error.code = "EBADF";
-    throw error;
+    if (this.#isClosed)
+      throw createSystemError("EBADF", `${this.#path} is closed. Reopen the file.`);
   }
 }

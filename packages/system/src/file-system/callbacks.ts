@@ -1,33 +1,15 @@
-/** Wraps a callback-style `node:fs` call that has no result in a promise. */
-export function callVoid(
-  call: (done: (error: NodeJS.ErrnoException | null) => void) => void,
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    call((error) => {
-      if (error === null || error === undefined) resolve();
-      else reject(error);
-    });
-  });
-}
-
-/** Wraps a callback-style `node:fs` call that has a result in a promise. */
-export function callForValue<T>(
-  call: (done: (error: NodeJS.ErrnoException | null, value: T) => void) => void,
+/** Wraps a callback-style `node:fs` call in a promise. */
+export function callAsync<T = void>(
+  call: (done: (error: Error | null, value?: T) => void) => void,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    call((error, value) => {
-      if (error === null || error === undefined) resolve(value);
-      else reject(error);
-    });
+    call((error, value) => (error ? reject(error) : resolve(value as T)));
   });
 }
 
 /** Returns the `code` of a system error, or undefined if it has none. */
-export function errnoCode(error: unknown): string | undefined {
-  return typeof error === "object" &&
-    error !== null &&
-    "code" in error &&
-    typeof error.code === "string"
-    ? error.code
-    : undefined;
-}
+export const errnoCode = (error: unknown): string | undefined => Object(error).code;
+
+/** Creates an error like those of `node:fs`. */
+export const createSystemError = (code: string, message: string): NodeJS.ErrnoException =>
+  Object.assign(new Error(`${code}: ${message}`), { code });

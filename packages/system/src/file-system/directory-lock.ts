@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { constants } from "node:fs";
 import { copyFile, link, readdir, realpath, rename, unlink } from "node:fs/promises";
 import type { FileLock } from "@octopii/interfaces";
-import { errnoCode } from "./callbacks.js";
+import { createSystemError, errnoCode } from "./callbacks.js";
 import {
   createLockedError,
   createOwner,
@@ -212,9 +212,7 @@ class DirectoryLock implements FileLock {
   confirm(): Promise<void> {
     if (this.#released !== null) {
       return Promise.reject(
-        Object.assign(new Error(`EBADF: the lock of ${this.#directory} was released`), {
-          code: "EBADF",
-        }),
+        createSystemError("EBADF", `the lock of ${this.#directory} was released`),
       );
     }
     this.#confirmed ??= this.#confirm();
@@ -223,8 +221,8 @@ class DirectoryLock implements FileLock {
 
   verify(path: string, minBytes: number, listRequired?: () => Iterable<string>): void {
     if (this.#check === null) {
-      const message = `EBADF: the lock of ${this.#directory} is provisional or was released`;
-      throw Object.assign(new Error(message), { code: "EBADF" });
+      const message = `the lock of ${this.#directory} is provisional or was released`;
+      throw createSystemError("EBADF", message);
     }
     this.#check.verify(this.#path, path, minBytes);
     if (listRequired !== undefined) this.#check.verifyNames(this.#directory, listRequired);

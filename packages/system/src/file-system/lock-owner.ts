@@ -1,5 +1,5 @@
 import { open, readFile } from "node:fs/promises";
-import { errnoCode } from "./callbacks.js";
+import { createSystemError, errnoCode } from "./callbacks.js";
 import { type Location, ownLocation } from "./owner-state.js";
 import { ownIdentity, type ProcessIdentity } from "./process-identity.js";
 
@@ -17,9 +17,7 @@ export async function createOwner(directory: string, nonce: string): Promise<Own
 
 /** Creates the `ELOCKED` error. `by` describes the owner and the remedy. */
 export function createLockedError(directory: string, by: string): NodeJS.ErrnoException {
-  const error: NodeJS.ErrnoException = new Error(`ELOCKED: ${directory} is in use by ${by}`);
-  error.code = "ELOCKED";
-  return error;
+  return createSystemError("ELOCKED", `${directory} is in use by ${by}`);
 }
 
 export function ignoreMissing(error: unknown): void {

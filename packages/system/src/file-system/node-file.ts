@@ -16,7 +16,7 @@ import {
 } from "node:fs";
 import type { File, FileAttributes, FileStats, OpenOptions } from "@octopii/interfaces";
 import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.js";
-import { callForValue, callVoid } from "./callbacks.js";
+import { callAsync, createSystemError } from "./callbacks.js";
 
 /**
  * On other platforms `O_DSYNC` is missing or does not reach the drive, so an fsync follows each
@@ -58,7 +58,7 @@ export const durableFlags: number = supportsDsync ? constants.O_DSYNC : 0;
 export async function openNodeFile(path: string, options: OpenOptions): Promise<File> {
   const durable = options.durableWrites === true && options.mode !== "read";
   const flags = accessFlags[options.mode] | (durable ? durableFlags : 0);
-  const descriptor = await callForValue<number>((done) =>
+  const descriptor = await callAsync<number>((done) =>
     open(path, flags, options.permissions ?? 0o644, done),
   );
   return new NodeFile(path, descriptor, durable && !supportsDsync);
@@ -79,11 +79,10 @@ export function skipBytes(buffers: readonly Uint8Array[], written: number): Uint
 
 /** Creates the error for a write that succeeds with zero bytes. Retrying it could loop forever. */
 export function createZeroWriteError(path: string): NodeJS.ErrnoException {
-  const error: NodeJS.ErrnoException = new Error(
-    `EIO: a write to ${path} wrote 0 bytes. Check the disk and its free space.`,
+  return createSystemError(
+    "EIO",
+    `a write to ${path} wrote 0 bytes. Check the disk and its free space.`,
   );
-  error.code = "EIO";
-  return error;
 }
 
 /**
@@ -118,14 +117,14 @@ class NodeFile implements File {
     return this.#syncAfterWrite ? written.then(() => this.sync()) : written;
   }
 
+  #call<T = void>(call: Parameters<typeof callAsync<T>>[0]): Promise<T> {
+    return callAsync<T>((done) => void (this.#rejectIfClosed(done) || call(done)));
+  }
+
   /** Rejects if the file is closed, because its descriptor may already refer to another file. */
   #rejectIfClosed(reject: (error: Error) => void): boolean {
     if (this.#closed === null) return false;
-    const error: NodeJS.ErrnoException = new Error(
-      `EBADF: ${this.#path} is closed. Reopen the file.`,
-    );
-    error.code = "EBADF";
-    reject(error);
+    reject(createSystemError("EBADF", `${this.#path} is closed. Reopen the file.`));
     return true;
   }
 
@@ -173,23 +172,19 @@ class NodeFile implements File {
   }
 
   sync(): Promise<void> {
-    if (this.#closed !== null) return new Promise((_, reject) => void this.#rejectIfClosed(reject));
-    return callVoid((done) => (this.#needsFullSync ? fsync : fdatasync)(this.#descriptor, done));
+    return this.#call((done) => (this.#needsFullSync ? fsync : fdatasync)(this.#descriptor, done));
   }
 
   truncate(size: number): Promise<void> {
-    if (this.#closed !== null) return new Promise((_, reject) => void this.#rejectIfClosed(reject));
-    return callVoid((done) => ftruncate(this.#descriptor, size, done));
+    return this.#call((done) => ftruncate(this.#descriptor, size, done));
   }
 
   async size(): Promise<number> {
-    if (this.#closed !== null) return new Promise((_, reject) => void this.#rejectIfClosed(reject));
-    return (await callForValue<Stats>((done) => fstat(this.#descriptor, done))).size;
+    return (await this.#call<Stats>((done) => fstat(this.#descriptor, done))).size;
   }
 
   async stat(): Promise<FileStats> {
-    if (this.#closed !== null) return new Promise((_, reject) => void this.#rejectIfClosed(reject));
-    const stats = await callForValue<BigIntStats>((done) =>
+    const stats = await this.#call<BigIntStats>((done) =>
       fstat(this.#descriptor, { bigint: true }, done),
     );
     await waitForNextTimestamp(stats);
@@ -198,16 +193,17 @@ class NodeFile implements File {
 
   async setAttributes({ permissions, modifiedAtMs }: Partial<FileAttributes>): Promise<void> {
     this.#needsFullSync = true;
-    const run = (call: Parameters<typeof callVoid>[0]): Promise<void> =>
-      callVoid((done) => void (this.#rejectIfClosed(done) || call(done)));
+
     if (permissions !== undefined)
-      await run((done) => fchmod(this.#descriptor, permissions & 0o777, done));
+      await this.#call((done) => fchmod(this.#descriptor, permissions & 0o777, done));
     if (modifiedAtMs !== undefined)
-      await run((done) => futimes(this.#descriptor, new Date(), toUnixTime(modifiedAtMs), done));
+      await this.#call((done) =>
+        futimes(this.#descriptor, new Date(), toUnixTime(modifiedAtMs), done),
+      );
   }
 
   close(): Promise<void> {
-    this.#closed ??= callVoid((done) => close(this.#descriptor, done));
+    this.#closed ??= callAsync((done) => close(this.#descriptor, done));
     return this.#closed;
   }
 }

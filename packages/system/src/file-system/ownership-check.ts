@@ -7,13 +7,13 @@ import {
   type Stats,
   statSync,
 } from "node:fs";
-import { errnoCode } from "./callbacks.js";
+import { createSystemError, errnoCode } from "./callbacks.js";
 
 /** File timestamps advance in steps of up to 10 ms, so a recent one may hide a second change. */
 const timestampStepMs = 20;
 
 function createStaleError(path: string, change: string): NodeJS.ErrnoException {
-  return Object.assign(new Error(`ESTALE: ${path} was ${change} while in use`), { code: "ESTALE" });
+  return createSystemError("ESTALE", `${path} was ${change} while in use`);
 }
 
 function statSameFile(path: string, expected: Stats | undefined): Stats {

@@ -1,4 +1,5 @@
 import type { File } from "@octopii/interfaces";
+import { createSystemError } from "./callbacks.js";
 
 /** New work is rejected at this many pending operations, so that retries use bounded memory. */
 const maxPending = 4_096;
@@ -20,8 +21,8 @@ export class ThreadQuota {
   /** Runs an operation on `path` once a thread is free. Rejects with `EAGAIN` if too many wait. */
   run<Value>(path: string, operation: () => Promise<Value>): Promise<Value> {
     if (this.#waiting.size < maxPending) return this.#enqueue(path, operation);
-    const message = `EAGAIN: ${maxPending} file operations are waiting. Check the mounts of ${[...this.#running].join(", ")}.`;
-    return Promise.reject(Object.assign(new Error(message), { code: "EAGAIN" }));
+    const message = `${maxPending} file operations are waiting. Check the mounts of ${[...this.#running].join(", ")}.`;
+    return Promise.reject(createSystemError("EAGAIN", message));
   }
 
   /** Returns a file whose operations count against the quota. */
