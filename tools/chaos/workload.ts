@@ -3,8 +3,8 @@ import {
   type Coordinator,
   type coordinationStore,
   createCoordinator,
-  type Entry,
   type KeyValue,
+  type KeyValueEntry,
 } from "../../packages/coordination/src/index.js";
 import type {
   RegisterInput,
@@ -92,10 +92,10 @@ export class Workload {
   }
 
   /** Reads all registers through each client. */
-  readAll(): Promise<Entry[][]> {
+  readAll(): Promise<KeyValueEntry[][]> {
     return Promise.all(
       this.#clients.map(async ({ kv }) => {
-        const entries: Entry[] = [];
+        const entries: KeyValueEntry[] = [];
         let cursor: string | undefined;
         do {
           const page = await kv.range({ prefix, cursor }, { timeoutMs: 60_000 });

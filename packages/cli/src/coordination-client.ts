@@ -1,4 +1,4 @@
-import type { coordinationStore, Entry } from "@octopii/coordination";
+import type { coordinationStore, KeyValueEntry } from "@octopii/coordination";
 import type { Store } from "@octopii/store";
 
 /**
@@ -8,7 +8,7 @@ import type { Store } from "@octopii/store";
 export type CoordinationClient = Store<typeof coordinationStore>;
 
 /** Returns the bytes of a value. Other clients may have stored a string. */
-export function toBytes({ value }: Entry): Buffer {
+export function toBytes({ value }: KeyValueEntry): Buffer {
   return typeof value === "string"
     ? Buffer.from(value)
     : Buffer.from(value.buffer, value.byteOffset, value.length);

@@ -23,12 +23,12 @@ export { coordination, coordinationStore } from "./module/coordination.js";
 export type {
   Comparison,
   CoordinationTypes,
-  Entry,
   KeyPage,
   KeyRange,
+  KeyValueEntry,
   Leader,
-  Operation,
   Transaction,
+  TransactionOperation,
   TransactionResult,
   Value,
 } from "./module/types.js";

@@ -15,7 +15,7 @@ import { type MemberReport, Monitor } from "./dashboard/monitor.js";
 import { createDashboardRoutes } from "./dashboard/page.js";
 import { createHealthRoutes } from "./health.js";
 import { collectMetrics } from "./metrics/collect-metrics.js";
-import type { ObservedNode } from "./observed-node.js";
+import type { ObservedNode } from "./metrics/node-series.js";
 import { createReply, createRouter, type HttpHandler } from "./router.js";
 
 /** Options of {@link createHttpHandler}. */

@@ -16,5 +16,5 @@ export {
   collectMetrics,
   type MetricsCollector,
 } from "./metrics/collect-metrics.js";
-export type { ObservedNode } from "./observed-node.js";
+export type { ObservedNode } from "./metrics/node-series.js";
 export type { HttpHandler } from "./router.js";

@@ -43,11 +43,11 @@ export type {
   Corruption,
   Cursor,
   CursorOptions,
-  Entry,
   IndexRange,
   ReadOptions,
   TailOptions,
   Walrus,
   WalrusDependencies,
+  WalrusEntry,
   WalrusStatus,
 } from "./types.js";

@@ -21,7 +21,7 @@ export interface WalrusDependencies {
 }
 
 /** One entry of a topic. */
-export interface Entry {
+export interface WalrusEntry {
   readonly index: number;
   /**
    * Owned by the caller, who may keep and modify it. Payloads read together, including by an
@@ -109,13 +109,13 @@ export interface Cursor {
    * Returns the next entries without advancing the position.
    * @throws {WalrusError} as {@link Walrus.read}
    */
-  peek(options?: ReadOptions): Promise<Entry[]>;
+  peek(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
    * Returns the next entries and advances the position past them. Returns an empty array if there
    * are none, or if back truncations keep replacing all of them.
    * @throws {WalrusError} as {@link Walrus.read} and {@link Walrus.append}
    */
-  consume(options?: ReadOptions): Promise<Entry[]>;
+  consume(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
    * Stores the current position durably.
    * @throws {WalrusError} as {@link Walrus.append}
@@ -241,25 +241,25 @@ export interface Walrus {
    * Returns the entry at `index`, or null if the topic does not have it.
    * @throws {WalrusError} as {@link Walrus.read}, except `_TRUNCATED`
    */
-  get(topic: string, index: number): Promise<Entry | null>;
+  get(topic: string, index: number): Promise<WalrusEntry | null>;
   /**
    * Reads entries starting at `from`, oldest first, and verifies their checksums. Returns at least
    * one entry if any exists.
    * @throws {WalrusError} `OCTOPII_WALRUS_TRUNCATED` if `from` is below the topic's first,
    *   `OCTOPII_WALRUS_CORRUPT`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
    */
-  read(topic: string, from: number, options?: ReadOptions): Promise<Entry[]>;
+  read(topic: string, from: number, options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
    * Reads entries backwards from `from`, newest first. Starts at the last entry if `from` is past
    * the end.
    * @throws {WalrusError} as {@link Walrus.read}
    */
-  readReverse(topic: string, from: number, options?: ReadOptions): Promise<Entry[]>;
+  readReverse(topic: string, from: number, options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
    * Iterates from `from` to the last entry, reading in batches.
    * @throws {WalrusError} as {@link Walrus.read}
    */
-  entries(topic: string, from: number, options?: ReadOptions): AsyncIterableIterator<Entry>;
+  entries(topic: string, from: number, options?: ReadOptions): AsyncIterableIterator<WalrusEntry>;
   /**
    * Iterates from `from`, then waits for new entries as they are acknowledged. `from` may be past
    * the end. The iterator ends, even while waiting, when the log is closed or `return()` is called,
@@ -270,7 +270,7 @@ export interface Walrus {
    * truncation passes the end, iteration resumes at the new first index.
    * @throws {WalrusError} as {@link Walrus.read}, or the signal's reason
    */
-  tail(topic: string, from: number, options?: TailOptions): AsyncIterableIterator<Entry>;
+  tail(topic: string, from: number, options?: TailOptions): AsyncIterableIterator<WalrusEntry>;
   /**
    * Returns the lowest remaining index and the index of the next append, including calls that are
    * admitted but not yet written. Returns `{ first: 1, next: 1 }` for an unknown topic.

@@ -19,11 +19,11 @@ import type {
   BatchOperation,
   Cursor,
   CursorOptions,
-  Entry,
   IndexRange,
   ReadOptions,
   TailOptions,
   Walrus,
+  WalrusEntry,
   WalrusStatus,
 } from "./types.js";
 import type { ActiveSegment } from "./write/active-segment.js";
@@ -201,7 +201,7 @@ export class WalrusLog implements Walrus {
     }
   }
 
-  async get(topic: string, index: number): Promise<Entry | null> {
+  async get(topic: string, index: number): Promise<WalrusEntry | null> {
     checkArgument("get()", "topic", topic, aString);
     this.#checkOpen();
     checkIndex(index);
@@ -211,7 +211,7 @@ export class WalrusLog implements Walrus {
     return entry ?? null;
   }
 
-  async read(topic: string, from: number, options: ReadOptions = {}): Promise<Entry[]> {
+  async read(topic: string, from: number, options: ReadOptions = {}): Promise<WalrusEntry[]> {
     checkArgument("read()", "topic", topic, aString);
     checkOptions("read()", options, readRules);
     this.#checkOpen();
@@ -219,7 +219,11 @@ export class WalrusLog implements Walrus {
     return this.#reader.read(topic, from, options);
   }
 
-  async readReverse(topic: string, from: number, options: ReadOptions = {}): Promise<Entry[]> {
+  async readReverse(
+    topic: string,
+    from: number,
+    options: ReadOptions = {},
+  ): Promise<WalrusEntry[]> {
     checkArgument("readReverse()", "topic", topic, aString);
     checkOptions("readReverse()", options, readRules);
     this.#checkOpen();
@@ -231,7 +235,7 @@ export class WalrusLog implements Walrus {
     topic: string,
     from: number,
     options: ReadOptions = {},
-  ): AsyncIterableIterator<Entry> {
+  ): AsyncIterableIterator<WalrusEntry> {
     let next = from;
     for (
       let batch = await this.read(topic, next, options);
@@ -243,7 +247,7 @@ export class WalrusLog implements Walrus {
     }
   }
 
-  tail(topic: string, from: number, options: TailOptions = {}): AsyncIterableIterator<Entry> {
+  tail(topic: string, from: number, options: TailOptions = {}): AsyncIterableIterator<WalrusEntry> {
     checkArgument("tail()", "topic", topic, aString);
     checkOptions("tail()", options, tailRules);
     this.#checkOpen();

@@ -7,11 +7,11 @@ import { beforeAll, expect, test } from "vitest";
 import {
   type BatchOperation,
   type Cursor,
-  type Entry,
   isWalrusError,
   openWalrus,
   prepareWalrus,
   type Walrus,
+  type WalrusEntry,
 } from "../src/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
@@ -150,7 +150,7 @@ class History {
       topic.position - topic.first + count,
     );
     const cursor: Cursor = this.#opened.cursor(name, "reader", { mode: "at-most-once" });
-    const check = (found: readonly Entry[]): void => {
+    const check = (found: readonly WalrusEntry[]): void => {
       const isRight =
         found.length === due.length && found.every((entry, at) => same(entry.payload) === due[at]);
       if (!isRight)
@@ -159,7 +159,7 @@ class History {
         );
     };
     if (this.#below(2) === 0) return check(await cursor.peek({ maxEntries: count }));
-    let found: readonly Entry[] = [];
+    let found: readonly WalrusEntry[] = [];
     const consumed = cursor.consume({ maxEntries: count }).then((entries) => {
       found = entries;
     });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Entry, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
+import { openWalrus, type Walrus, type WalrusEntry, type WalrusOptions } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const replacementByte = 42;
@@ -61,7 +61,7 @@ test.each(["checkpoint", "consume", "close"] as const)(
       ];
       const beside = how === "close" ? log.close() : cursor[how]();
       await Promise.all([...replaced, beside]);
-      const given = how === "consume" ? ((await beside) as Entry[]) : [];
+      const given = how === "consume" ? ((await beside) as WalrusEntry[]) : [];
       if (how !== "close") await log.close();
       log = await openWalrus(options, { fileSystem: disk });
       cursor = log.cursor("a", "reader", placement);

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from "vitest";
-import { type Entry, openWalrus, type Walrus } from "../src/index.js";
+import { openWalrus, type Walrus, type WalrusEntry } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const open = (): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: new CrashDisk() });
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const shown = ({ index, payload }: Entry): string =>
+const shown = ({ index, payload }: WalrusEntry): string =>
   `${index}:${new TextDecoder().decode(payload)}`;
 
 /** Collects the entries of a tail in the background. */
@@ -71,13 +71,13 @@ describe("a tail whose topic is truncated", () => {
     const log = await open();
     await five(log);
     const tail = log.tail("a", 1);
-    expect(shown((await tail.next()).value as Entry)).toBe("1:old1");
+    expect(shown((await tail.next()).value as WalrusEntry)).toBe("1:old1");
     await log.appendBatch([
       { topic: "a", truncateBack: 3 },
       { topic: "a", append: [bytes("new3")] },
     ]);
     const rest = [(await tail.next()).value, (await tail.next()).value].map((entry) =>
-      shown(entry as Entry),
+      shown(entry as WalrusEntry),
     );
     expect(rest).toEqual(["2:old2", "3:new3"]);
     await log.close();
@@ -103,7 +103,7 @@ describe("a tail whose topic is truncated", () => {
     await tail.next();
     await log.truncateFront("a", 8);
     // Buffered entries existed when they were read, so they are still yielded.
-    const entries: (Entry | undefined)[] = [];
+    const entries: (WalrusEntry | undefined)[] = [];
     const error = await (async () => {
       for (;;) entries.push((await tail.next()).value);
     })().catch((reason: unknown) => reason);
@@ -234,10 +234,10 @@ describe("a tail that waits", () => {
     expect(read.mock.calls.length).toBe(before);
     await log.append("a", bytes("mine"));
     await log.append("later", bytes("first"));
-    expect([shown((await given).value as Entry), shown((await unborn).value as Entry)]).toEqual([
-      "6:mine",
-      "1:first",
-    ]);
+    expect([
+      shown((await given).value as WalrusEntry),
+      shown((await unborn).value as WalrusEntry),
+    ]).toEqual(["6:mine", "1:first"]);
     await log.close();
   });
 
@@ -247,7 +247,11 @@ describe("a tail that waits", () => {
     const calls = [tail.next(), tail.next(), tail.next()];
     await five(log);
     const given = await Promise.all(calls);
-    expect(given.map(({ value }) => shown(value as Entry))).toEqual(["1:old1", "2:old2", "3:old3"]);
+    expect(given.map(({ value }) => shown(value as WalrusEntry))).toEqual([
+      "1:old1",
+      "2:old2",
+      "3:old3",
+    ]);
     await log.close();
   });
 });

@@ -31,7 +31,7 @@ import type { Connection, Stream } from "../../../packages/interfaces/src/index.
 import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
 import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
 import { inputLimitMethod, queryMethod } from "../../../packages/store/src/rpc/protocol.js";
-import { reportMethod } from "../../../packages/store/src/schema/schema-keeper.js";
+import { reportMethod } from "../../../packages/store/src/schema/schema-migrator.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
 

@@ -5,7 +5,7 @@ import type { Claim, CoordinationTypes } from "../module/types.js";
 
 export type CoordinationStore = Store<ModuleDefinition<CoordinationTypes>>;
 
-/** What the parts of a coordinator share. */
+/** The state that the locks, leases and elections of one coordinator share. */
 export interface Host {
   readonly store: CoordinationStore;
   readonly clock: Clock;

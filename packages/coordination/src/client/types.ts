@@ -1,9 +1,9 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { CallOptions, CommandOptions, QueryOptions } from "@octopii/store";
 import type {
-  Entry,
   KeyPage,
   KeyRange,
+  KeyValueEntry,
   Leader,
   Transaction,
   TransactionResult,
@@ -33,12 +33,12 @@ export interface KeyValueEvent {
   readonly revision: number;
   readonly key: string;
   /** Undefined if the key was deleted. */
-  readonly entry: Entry | undefined;
+  readonly entry: KeyValueEntry | undefined;
 }
 
 /** A key-value store with etcd's data model. Keys are strings of 1 to 960 bytes. */
 export interface KeyValue {
-  get(key: string, options?: QueryOptions): Promise<Entry | undefined>;
+  get(key: string, options?: QueryOptions): Promise<KeyValueEntry | undefined>;
   /**
    * Sets a key and returns the revision. With `lease`, the key is deleted when that lease ends.
    * @throws {StoreRejection} `LEASE_NOT_FOUND`

@@ -25,7 +25,7 @@ export interface CronJob {
   /** An IANA time zone, such as `Europe/Paris`. Default: `UTC`. */
   readonly timeZone?: string;
   /**
-   * What happens to the times that passed while the cluster had no leader. `latest` runs only the
+   * Handles the times that passed while the cluster had no leader. `latest` runs only the
    * last one, `all` runs each in order, and `skip` runs only those that are at most a minute late.
    * Default: `latest`.
    */
@@ -123,7 +123,8 @@ function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
   } while (cursor !== undefined);
   for (const job of jobs.values()) {
     const row = db.cronJobs.get(job.name);
-    // Every time that has run is before `row.next` and not after `now`, so none can repeat.
+    // A changed schedule resumes just before the pending run, or now if that is earlier. All
+    // completed runs precede that time, so the new schedule repeats none of them.
     const start = Math.min(now, (row?.next ?? Number.POSITIVE_INFINITY) - 1);
     // Sets the timer of an unchanged job too: a leader without withCron() may have dropped it.
     setNext(context, job, row?.source === job.source ? row.next : job.schedule.getNext(start));

@@ -2,10 +2,10 @@ import type { CommandContext, QueryContext } from "@octopii/store";
 import type {
   Comparison,
   CoordinationTables,
-  Entry,
   EntryRow,
   KeyPage,
   KeyRange,
+  KeyValueEntry,
   LeaseNotFound,
   PutInput,
   Transaction,
@@ -21,12 +21,12 @@ const maxDeletedBytes = 128 * 1024;
 /** An upper estimate of what deleting a key writes besides the key and its value. */
 const deletionOverheadBytes = 128;
 
-export function toEntry(key: string, row: EntryRow): Entry {
+export function toEntry(key: string, row: EntryRow): KeyValueEntry {
   const [value, createRevision, modRevision, version, lease] = row;
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-export function getKey({ db }: ReadContext, key: string): Entry | undefined {
+export function getKey({ db }: ReadContext, key: string): KeyValueEntry | undefined {
   const row = db.kv.get(key);
   return row && toEntry(key, row);
 }
@@ -54,7 +54,7 @@ export function putKey(context: Context, input: PutInput): number | LeaseNotFoun
 }
 
 /** Returns the deleted entry. */
-export function deleteKey(context: Context, key: string): Entry | undefined {
+export function deleteKey(context: Context, key: string): KeyValueEntry | undefined {
   const entry = getKey(context, key);
   if (entry === undefined) return undefined;
   if (entry.lease !== 0) context.db.leaseKeys.delete([entry.lease, key]);
@@ -86,7 +86,7 @@ export function runTransaction(
   { compare = [], success = [], failure = [] }: Transaction,
 ): TransactionResult | LeaseNotFound {
   const succeeded = compare.every((one) => isTrue(one, getKey(context, one.key)));
-  const results: (Entry | undefined)[] = [];
+  const results: (KeyValueEntry | undefined)[] = [];
   let hasWritten = false;
   for (const operation of succeeded ? success : failure) {
     results.push("get" in operation ? getKey(context, operation.get) : undefined);
@@ -111,7 +111,7 @@ const operators = {
 const toBytes = (value: Value): Uint8Array =>
   typeof value === "string" ? Buffer.from(value) : value;
 
-function isTrue(comparison: Comparison, entry: Entry | undefined): boolean {
+function isTrue(comparison: Comparison, entry: KeyValueEntry | undefined): boolean {
   const accepts = operators[comparison.operator ?? "="];
   for (const field of ["version", "createRevision", "modRevision", "lease"] as const) {
     const expected = comparison[field];

@@ -4,7 +4,7 @@ import type { StoreRejection, TableDefinition } from "@octopii/store";
 export type Value = string | Uint8Array;
 
 /** A key with its value and metadata, as in etcd. */
-export interface Entry {
+export interface KeyValueEntry {
   readonly key: string;
   readonly value: Value;
   /** The revision that created the key. */
@@ -34,7 +34,7 @@ export interface KeyRange {
 
 /** One page of a range. */
 export interface KeyPage {
-  readonly entries: Entry[];
+  readonly entries: KeyValueEntry[];
   /** Pass it with the same range to get the next page. Undefined on the last page. */
   readonly cursor: string | undefined;
   /** The revision at which this page was read. Pass it to `watch` as `afterRevision`. */
@@ -55,7 +55,7 @@ export interface Comparison {
 }
 
 /** One step of a transaction. It sees the writes of the steps before it. */
-export type Operation =
+export type TransactionOperation =
   | { readonly get: string }
   | { readonly put: string; readonly value: Value; readonly lease?: number | undefined }
   | { readonly delete: string };
@@ -64,9 +64,9 @@ export type Operation =
 export interface Transaction {
   readonly compare?: readonly Comparison[] | undefined;
   /** Runs if every comparison is true. */
-  readonly success?: readonly Operation[] | undefined;
+  readonly success?: readonly TransactionOperation[] | undefined;
   /** Runs otherwise. */
-  readonly failure?: readonly Operation[] | undefined;
+  readonly failure?: readonly TransactionOperation[] | undefined;
 }
 
 /** The result of a {@link Transaction}. */
@@ -76,7 +76,7 @@ export interface TransactionResult {
   /** The revision of the transaction's writes or, without writes, the revision that it read. */
   readonly revision: number;
   /** One item per operation: the entry that a `get` found, otherwise undefined. */
-  readonly results: (Entry | undefined)[];
+  readonly results: (KeyValueEntry | undefined)[];
 }
 
 /** The winner of an election. */
@@ -87,7 +87,7 @@ export interface Leader {
   readonly token: number;
 }
 
-/** The stored form of an {@link Entry}. A tuple is smaller and faster to encode than an object. */
+/** The stored form of a {@link KeyValueEntry}. A tuple is smaller and faster to encode than an object. */
 export type EntryRow = readonly [
   value: Value,
   createRevision: number,
@@ -163,7 +163,7 @@ export interface CoordinationTypes {
     >;
   };
   readonly queries: {
-    readonly kvGet: Signature<string, Entry | undefined>;
+    readonly kvGet: Signature<string, KeyValueEntry | undefined>;
     readonly kvRange: Signature<KeyRange, KeyPage>;
     readonly lockClaim: Signature<ClaimKey, { claim: Claim | undefined; revision: number }>;
     readonly lockHolder: Signature<string, { claim: Claim | undefined; revision: number }>;

@@ -1,7 +1,7 @@
 import { checkArgument, checkOptions, withMethods } from "@octopii/common";
 import { type Registry, type RegistryContentType, register } from "prom-client";
-import type { ObservedNode } from "../observed-node.js";
 import { Exporter } from "./exporter.js";
+import type { ObservedNode } from "./node-series.js";
 
 /** Options of {@link collectMetrics}. */
 export interface CollectMetricsOptions {

@@ -1,9 +1,9 @@
 import type { MetricSample } from "@octopii/core";
 import type { MetricLabels } from "@octopii/interfaces";
 import { Counter, Gauge, Histogram, type Registry, type RegistryContentType } from "prom-client";
-import type { ObservedNode } from "../observed-node.js";
 import { watchEventLoopDelay } from "./adapters/event-loop-delay.js";
 import { buckets, descriptions } from "./descriptions.js";
+import type { ObservedNode } from "./node-series.js";
 import { NodeSeries } from "./node-series.js";
 
 const eventLoopDelay = "octopii_event_loop_delay_seconds";

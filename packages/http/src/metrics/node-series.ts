@@ -1,7 +1,9 @@
-import type { Instrumentation, MetricSample } from "@octopii/core";
+import type { Instrumentation, MetricSample, Node } from "@octopii/core";
 import type { Counter, Gauge, Histogram, MetricLabels, Metrics } from "@octopii/interfaces";
 import type { Histogram as PromHistogram } from "prom-client";
-import type { ObservedNode } from "../observed-node.js";
+
+/** A node of `@octopii/core`, or a node of `@octopii/store`, which has one as `cluster`. */
+export type ObservedNode = Node | (Pick<Node, "instrument"> & { readonly cluster: Node });
 
 /**
  * A counter or gauge. prom-client hashes the labels on every update, so it is updated at scrapes.

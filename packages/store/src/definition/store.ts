@@ -59,7 +59,7 @@ export type RejectionOf<D extends ModuleDefinition> =
   | RejectionsIn<TypesOf<D>["commands"]>
   | RejectionsIn<TypesOf<D>["queries"]>;
 
-/** What a node and a remote client have in common. */
+/** The interface that a node and a remote client both implement. */
 export interface Store<D extends ModuleDefinition = ModuleDefinition> {
   /** Each runs a command as a transaction, and resolves when a quorum has persisted its writes. */
   readonly commands: Callers<TypesOf<D>["commands"], CommandOptions>;

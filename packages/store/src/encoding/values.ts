@@ -1,6 +1,7 @@
 import { describeCause } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
 import { StoreError } from "../definition/errors.js";
+import type { EngineReader } from "../engine/engine.js";
 
 const codec: Codec<unknown> = cborCodec();
 
@@ -20,3 +21,9 @@ export function encodeValue(value: unknown, subject = "The value"): Uint8Array {
 
 /** Decodes a value. The result shares no memory with `bytes`. */
 export const decodeValue = (bytes: Uint8Array): unknown => codec.decode(bytes);
+
+/** Reads and decodes a row. Returns undefined if it does not exist. */
+export function readValue<Value>(reader: EngineReader, rowKey: string): Value | undefined {
+  const bytes = reader.get(rowKey);
+  return bytes && (decodeValue(bytes) as Value);
+}

@@ -3,10 +3,10 @@ import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
 import { StoreError } from "../definition/errors.js";
 import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../machine/data-size.js";
 import {
-  type Entry,
   type EntryTransaction,
   encodeEntry,
   maxEntryHeaderBytes,
+  type StoreEntry,
   transactionHeaderBytes,
 } from "../machine/entry.js";
 import { isDiscarded, type StoreMachine } from "../machine/store-machine.js";
@@ -46,7 +46,7 @@ interface Job {
 }
 
 /** An entry and the jobs that wait for it. */
-interface PendingEntry extends Entry {
+interface PendingEntry extends StoreEntry {
   readonly transactions: EntryTransaction[];
   readonly jobs: Job[];
   revision: number;
@@ -263,7 +263,7 @@ export class Executor implements Submitter {
     );
   }
 
-  #onApplied(applied: Entry): void {
+  #onApplied(applied: StoreEntry): void {
     const entry = this.#inFlight[0];
     if (entry === undefined) return;
     if (entry.id !== applied.id) {

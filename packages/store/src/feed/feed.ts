@@ -13,8 +13,8 @@ export interface FeedRequest {
   readonly after?: Position | undefined;
 }
 
-/** What a {@link Feed} needs from its node. */
-export interface FeedHost {
+/** The dependencies of a {@link Feed}. */
+export interface FeedDependencies {
   readonly engine: EngineReader;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -31,7 +31,7 @@ export const catchUpTimeoutMs = 3_000;
 
 /** Serves watches from this node's history. It buffers nothing for them. */
 export class Feed {
-  readonly #host: FeedHost;
+  readonly #dependencies: FeedDependencies;
   /** The idle watches of each table. */
   readonly #waiters = new Map<string, Set<() => void>>();
   /** When this node last had evidence that it is connected to a quorum. */
@@ -39,14 +39,14 @@ export class Feed {
   #confirming: Promise<void> | null = null;
   #hasCaughtUp = false;
 
-  constructor(host: FeedHost) {
-    this.#host = host;
+  constructor(dependencies: FeedDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Reports an applied entry and the tables that it changed, or without them a restore. */
   notify(tables: Iterable<string> = this.#waiters.keys()): void {
     if (this.#waiters.size === 0) return;
-    this.#confirmedAt = this.#host.clock.now();
+    this.#confirmedAt = this.#dependencies.clock.now();
     for (const table of tables) for (const wake of this.#waiters.get(table) ?? []) wake();
   }
 
@@ -55,11 +55,11 @@ export class Feed {
    * @throws {StoreError} `REVISION_UNAVAILABLE`, or `UNAVAILABLE` if the node has no quorum.
    */
   async *read(request: FeedRequest, signal: AbortSignal): AsyncGenerator<ChangePage> {
-    const { engine, clock, scheduler } = this.#host;
+    const { engine, clock, scheduler } = this.#dependencies;
     let position = await this.#findStart(request);
     let heartbeatAt = Number.NEGATIVE_INFINITY;
     while (!signal.aborted) {
-      const revision = this.#host.getRevision();
+      const revision = this.#dependencies.getRevision();
       // A node that rebuilds its state passes through old revisions.
       const page =
         revision < position.revision
@@ -82,10 +82,10 @@ export class Feed {
   async #findStart({ table, after }: FeedRequest): Promise<Position> {
     // A node that has just started may still be replaying its log.
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
-    if (after === undefined) return { revision: this.#host.getRevision() };
+    if (after === undefined) return { revision: this.#dependencies.getRevision() };
     // A shared confirmation may have started before the revision was committed.
-    if (after.revision > this.#host.getRevision()) await this.#catchUp();
-    const currentRevision = this.#host.getRevision();
+    if (after.revision > this.#dependencies.getRevision()) await this.#catchUp();
+    const currentRevision = this.#dependencies.getRevision();
     if (after.revision <= currentRevision) return after;
     const message = `Revision ${after.revision} does not exist: the store is at revision ${currentRevision}. Read the table again and watch from the revision of that read.`;
     const details = { table, currentRevision };
@@ -101,13 +101,13 @@ export class Feed {
 
   async #catchUp(): Promise<void> {
     try {
-      await this.#host.catchUp(catchUpTimeoutMs);
+      await this.#dependencies.catchUp(catchUpTimeoutMs);
     } catch (cause) {
       if (getErrorCode(cause) === "OCTOPII_CLOSED") throw cause;
       const message = `The node cannot confirm that its change feed is current: ${getErrorMessage(cause)}`;
       throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
     }
-    this.#confirmedAt = this.#host.clock.now();
+    this.#confirmedAt = this.#dependencies.clock.now();
     this.#hasCaughtUp = true;
   }
 
@@ -120,7 +120,7 @@ export class Feed {
         if (waiters.delete(wake) && waiters.size === 0) this.#waiters.delete(table);
         resolve();
       };
-      const timer = this.#host.scheduler.setTimer(delayMs, wake);
+      const timer = this.#dependencies.scheduler.setTimer(delayMs, wake);
       const stopListening = onAbort(signal, wake);
       this.#waiters.set(table, waiters.add(wake));
     });

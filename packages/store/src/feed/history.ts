@@ -1,10 +1,10 @@
 import { StoreError } from "../definition/errors.js";
 import { decodeKey, encodeKey, getPrefixRange, getTableName } from "../encoding/keys.js";
 import type { Write } from "../encoding/rows.js";
-import { decodeValue, encodeValue } from "../encoding/values.js";
+import { encodeValue, readValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
-import { decodeEntry, type Entry, encodeEntry } from "../machine/entry.js";
+import { decodeEntry, encodeEntry, type StoreEntry } from "../machine/entry.js";
 import { checkNotLost } from "./recovery.js";
 
 // Each table has its own history, so that a busy table cannot evict the changes of a quiet one.
@@ -54,7 +54,7 @@ export function setHistoryLimit(tx: Transaction, bytes: number): void {
  * Adds the changes of an applied entry to the history.
  * @returns The tables that changed.
  */
-export function recordChanges(engine: Engine, entry: Entry): Iterable<string> {
+export function recordChanges(engine: Engine, entry: StoreEntry): Iterable<string> {
   const byTable = new Map<string, Commit[]>();
   for (const { revision, writes } of entry.transactions) {
     for (const write of writes) {
@@ -73,7 +73,7 @@ export function recordChanges(engine: Engine, entry: Entry): Iterable<string> {
 
 function append(engine: Engine, table: string, transactions: Commit[]): void {
   const row = encodeEntry({ id: "", predecessor: "", time: 0, transactions });
-  const limit = read<number>(engine, limitKey) ?? 0;
+  const limit = readValue<number>(engine, limitKey) ?? 0;
   let [bytes, compacted] = getExtent(engine, table);
   bytes += row.length + rowOverheadBytes;
   const evicted: string[] = [];
@@ -153,9 +153,4 @@ const scan = (engine: EngineReader, table: string, first: number): Iterable<[str
   );
 
 const getExtent = (engine: EngineReader, table: string): Extent =>
-  read<Extent>(engine, encodeKey("$historyExtent", table)) ?? [0, 0];
-
-function read<T>(engine: EngineReader, key: string): T | undefined {
-  const bytes = engine.get(key);
-  return bytes && (decodeValue(bytes) as T);
-}
+  readValue<Extent>(engine, encodeKey("$historyExtent", table)) ?? [0, 0];

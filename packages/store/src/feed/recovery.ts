@@ -1,7 +1,7 @@
 import type { Node } from "@octopii/core";
 import { StoreError } from "../definition/errors.js";
 import { encodeKey } from "../encoding/keys.js";
-import { decodeValue } from "../encoding/values.js";
+import { readValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
 
@@ -35,9 +35,8 @@ export function skipLostRevisions(
  * @throws {StoreError} `REVISION_UNAVAILABLE` if a watch at `revision` may have seen lost changes.
  */
 export function checkNotLost(engine: EngineReader, table: string, revision: number): void {
-  const bytes = engine.get(recoveryKey);
-  if (bytes === undefined) return;
-  const oldestRevision = decodeValue(bytes) as number;
+  const oldestRevision = readValue<number>(engine, recoveryKey);
+  if (oldestRevision === undefined) return;
   // Even the survivor's last revision is unsafe: its log may end with entries that never committed.
   if (revision >= oldestRevision) return;
   const message = `Revision ${revision} precedes a forced recovery or the restore of a backup, which may have discarded changes. Read the table again and watch from the revision of that read.`;

@@ -8,7 +8,7 @@ export interface EntryTransaction {
 }
 
 /** One log entry: the writes of the transactions that a leader ran in one turn. */
-export interface Entry {
+export interface StoreEntry {
   /** Never repeats. At most 64 ASCII characters. */
   readonly id: string;
   /** The id of the entry whose state the transactions read. */
@@ -23,7 +23,7 @@ const formatVersion = 1;
 export const maxEntryHeaderBytes: number = 1 + 2 * 65 + 8;
 export const transactionHeaderBytes = 12;
 
-export function encodeEntry({ id, predecessor, time, transactions }: Entry): Uint8Array {
+export function encodeEntry({ id, predecessor, time, transactions }: StoreEntry): Uint8Array {
   let size = 11 + id.length + predecessor.length;
   for (const { writes } of transactions) {
     size += transactionHeaderBytes;
@@ -47,7 +47,7 @@ export function encodeEntry({ id, predecessor, time, transactions }: Entry): Uin
  * Decodes an entry. Its values are views of `bytes`.
  * @throws {RangeError} if the entry is malformed.
  */
-export function decodeEntry(bytes: Uint8Array): Entry {
+export function decodeEntry(bytes: Uint8Array): StoreEntry {
   const buffer = asBuffer(bytes);
   if (buffer[0] !== formatVersion) throw new RangeError("unknown format");
   let at = 1;

@@ -2,10 +2,10 @@ import { describeCause } from "@octopii/common";
 import { Rejection, type StateMachine, type StatePersistence } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import { encodeKey } from "../encoding/keys.js";
-import { decodeValue, encodeValue } from "../encoding/values.js";
+import { encodeValue, readValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
 import { measureGrowth } from "./data-size.js";
-import { decodeEntry, type Entry } from "./entry.js";
+import { decodeEntry, type StoreEntry } from "./entry.js";
 import { readSnapshot, writeSnapshot } from "./snapshot.js";
 
 /** The position of a replica: its last applied entry. It is stored as a row. */
@@ -20,7 +20,7 @@ export interface Head {
 /** Called synchronously when the rows change. A listener must not throw. */
 export interface MachineListener {
   /** The entry's values are views of the log entry. Copy the ones that you keep. */
-  onApplied(entry: Entry): void;
+  onApplied(entry: StoreEntry): void;
   onRestored(): void;
 }
 
@@ -135,11 +135,10 @@ async function* noChunks(): AsyncGenerator<Uint8Array, void, void> {
 }
 
 function readHead(reader: EngineReader): Head {
-  const bytes = reader.get(headKey);
-  return bytes === undefined ? emptyHead : { ...emptyHead, ...(decodeValue(bytes) as Head) };
+  return { ...emptyHead, ...readValue<Head>(reader, headKey) };
 }
 
-function parseEntry(command: Uint8Array): Entry {
+function parseEntry(command: Uint8Array): StoreEntry {
   try {
     const entry = decodeEntry(command);
     if (entry.id === "" || entry.id === entry.predecessor) throw new RangeError("invalid id");

@@ -26,7 +26,7 @@ import { StoreMachine } from "../machine/store-machine.js";
 import { addServices } from "../rpc/add-services.js";
 import { commandMethod, queryMethod } from "../rpc/protocol.js";
 import { watchMethod } from "../rpc/serve-feed.js";
-import { reportMethod, SchemaKeeper } from "../schema/schema-keeper.js";
+import { reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
 import { resolveTaskOptions } from "../tasks/options.js";
 import { TaskRunner } from "../tasks/task-runner.js";
 import { createHandlers } from "./create-handlers.js";
@@ -127,7 +127,7 @@ function createParts(
     { clock, scheduler },
     options.requestTimeoutMs,
   );
-  const schema = new SchemaKeeper({ ...taskHost, cluster, engine }, router);
+  const schema = new SchemaMigrator({ ...taskHost, cluster, engine }, router);
   const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
   return { ...taskHost, feed, schema, cluster, leadership, router, clock };
 }
@@ -139,7 +139,7 @@ function createLeadership(
     executor: Executor;
   },
   taskOptions: ReturnType<typeof resolveTaskOptions>,
-  schema: SchemaKeeper,
+  schema: SchemaMigrator,
   cluster: Node,
 ): Leadership {
   const { definition, executor, handlers, reads, scheduler, logger } = host;

@@ -7,7 +7,7 @@ const retryDelayMs = 100;
 /** How long a command waits for this new leader. A migration takes longer, so callers retry. */
 const maxHoldMs = 200;
 
-/** What {@link Leadership} uses. */
+/** The dependencies of {@link Leadership}. */
 export interface LeadershipDependencies {
   readonly executor: Executor;
   readonly scheduler: Scheduler;

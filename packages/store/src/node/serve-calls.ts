@@ -12,7 +12,7 @@ import type { WatchSource } from "../feed/watch.js";
 import { runBatch } from "../requests/run-batch.js";
 import { Gateway, type LocalStore } from "../rpc/gateway.js";
 import { serveFeed } from "../rpc/serve-feed.js";
-import type { SchemaKeeper } from "../schema/schema-keeper.js";
+import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Leadership } from "./leadership.js";
 import type { StoreMetrics } from "./store-metrics.js";
 
@@ -23,7 +23,7 @@ interface Parts extends BatcherDependencies {
   readonly handlers: Handlers;
   readonly reads: Reads;
   readonly leadership: Leadership;
-  readonly schema: SchemaKeeper;
+  readonly schema: SchemaMigrator;
   readonly feed: WatchSource;
   readonly metrics: StoreMetrics;
 }

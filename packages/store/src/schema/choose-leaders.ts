@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import { isMatching, type StoredSchema } from "./stored-schema.js";
 
-/** What a node's code can do with the stored data. */
+/** The schema versions that a node's code can serve and migrate. */
 export interface CodeReport {
   readonly id: NodeId;
   readonly version: number;

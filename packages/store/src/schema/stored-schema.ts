@@ -1,5 +1,5 @@
 import { encodeKey } from "../encoding/keys.js";
-import { decodeValue } from "../encoding/values.js";
+import { readValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
 
@@ -21,8 +21,7 @@ export const isMatching = (stored: StoredSchema, version: number): boolean =>
 
 /** Returns the committed schema state. */
 export function readSchema(engine: EngineReader): StoredSchema | undefined {
-  const bytes = engine.get(rowKey);
-  return bytes && (decodeValue(bytes) as StoredSchema);
+  return readValue(engine, rowKey);
 }
 
 export const getSchema = (tx: Transaction): StoredSchema | undefined =>

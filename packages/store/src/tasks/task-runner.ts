@@ -35,8 +35,8 @@ const resubmitDelayMs = 250;
 const noSpaceDelayMs = 5_000;
 const maxMessageChars = 1_000;
 
-/** What a {@link TaskRunner} needs from its node. */
-interface TaskHost {
+/** The dependencies of a {@link TaskRunner}. */
+interface TaskDependencies {
   readonly definition: ModuleDefinition;
   readonly machine: StoreMachine;
   readonly executor: Executor;
@@ -58,7 +58,7 @@ interface Failure {
  * its task is still queued, so repeating one is harmless, on this leader or on another.
  */
 export class TaskRunner {
-  readonly #host: TaskHost;
+  readonly #dependencies: TaskDependencies;
   readonly #options: Required<TaskOptions>;
   readonly #signal: AbortSignal;
   /** The ids of the tasks in progress, by queue. */
@@ -66,14 +66,14 @@ export class TaskRunner {
   #timer: Timer | undefined;
   #isWaking = false;
 
-  constructor(host: TaskHost, options: Required<TaskOptions>, signal: AbortSignal) {
-    this.#host = host;
+  constructor(dependencies: TaskDependencies, options: Required<TaskOptions>, signal: AbortSignal) {
+    this.#dependencies = dependencies;
     this.#signal = signal;
     this.#options = options;
   }
 
   start(): void {
-    const unsubscribe = this.#host.machine.subscribe({
+    const unsubscribe = this.#dependencies.machine.subscribe({
       onApplied: ({ transactions }) => {
         if (transactions.some(({ writes }) => writes.some(isTaskWrite))) this.#wake();
       },
@@ -89,15 +89,15 @@ export class TaskRunner {
   #wake(): void {
     if (this.#isWaking || this.#signal.aborted) return;
     this.#isWaking = true;
-    this.#host.scheduler.nextTurn(() => {
+    this.#dependencies.scheduler.nextTurn(() => {
       this.#isWaking = false;
       if (!this.#signal.aborted)
-        this.#host.reads.read((view) => this.#scan(view.table(tasksTable)));
+        this.#dependencies.reads.read((view) => this.#scan(view.table(tasksTable)));
     });
   }
 
   #scan(tasks: ReadonlyTable<Task, TaskKey>): void {
-    const now = this.#host.executor.now();
+    const now = this.#dependencies.executor.now();
     const findFirst = (gt?: TaskKey) => tasks.range({ gt, limit: 1 }).entries[0]?.key;
     let nextDueAt = Infinity;
     // The queues come from the table, because one may belong to an effect that this code lacks.
@@ -110,7 +110,7 @@ export class TaskRunner {
     this.#timer?.cancel();
     if (nextDueAt === Infinity || this.#signal.aborted) return;
     const delayMs = Math.min(nextDueAt - now, maxSleepMs);
-    this.#timer = this.#host.scheduler.setTimer(delayMs, () => this.#wake());
+    this.#timer = this.#dependencies.scheduler.setTimer(delayMs, () => this.#wake());
   }
 
   #startDue(tasks: ReadonlyTable<Task, TaskKey>, queue: string, now: number): void {
@@ -143,13 +143,13 @@ export class TaskRunner {
       tx.table<Task, TaskKey>(tasksTable).get(key) === undefined ? undefined : settle(tx);
     while (!this.#signal.aborted) {
       try {
-        const failure = await this.#host.executor.submit(work);
+        const failure = await this.#dependencies.executor.submit(work);
         if (failure !== undefined) this.#logFailure(key[2], failure);
         return;
       } catch (error) {
         if (this.#signal.aborted) return;
-        this.#host.logger.debug({ id: key[2], error }, "Task transaction failed");
-        await sleep(this.#host.scheduler, resubmitDelayMs, this.#signal);
+        this.#dependencies.logger.debug({ id: key[2], error }, "Task transaction failed");
+        await sleep(this.#dependencies.scheduler, resubmitDelayMs, this.#signal);
       }
     }
   }
@@ -160,7 +160,7 @@ export class TaskRunner {
         const input = readInput(tx, key[2]);
         // Deleting first lets the command schedule the same key again.
         completeTask(tx, key, task);
-        this.#host.handlers.runCommand(tx, task.name, input);
+        this.#dependencies.handlers.runCommand(tx, task.name, input);
       });
       return undefined;
     } catch (error) {
@@ -174,7 +174,7 @@ export class TaskRunner {
 
   /** Settles at the timeout or when the runner stops, even if the effect ignores its signal. */
   async #runEffect(id: string, { name, attempts }: Task): Promise<void> {
-    const { definition, scheduler, reads } = this.#host;
+    const { definition, scheduler, reads } = this.#dependencies;
     const { effectTimeoutMs } = this.#options;
     const payload = reads.read((view) => readInput(view, id));
     const effect = bindEffect(definition, name, payload);
@@ -215,7 +215,7 @@ export class TaskRunner {
       tx.table<DeadLetterRow>(deadLettersTable).set(id, letter);
     } else {
       const delayMs = Math.min(retryDelayMs * 2 ** previous.attempts, maxRetryDelayMs);
-      const jitter = 1 - this.#host.random.uint32() / 2 ** 33;
+      const jitter = 1 - this.#dependencies.random.uint32() / 2 ** 33;
       requeue(tx, [queue, tx.now + Math.ceil(delayMs * jitter), id], task, heldKey);
     }
     return { task, error, isFinal };
@@ -224,8 +224,8 @@ export class TaskRunner {
   #logFailure(id: string, { task, error, isFinal }: Failure): void {
     const kind = task.key === undefined ? "effect" : "timer";
     const fields = { id, kind, task: task.name, key: task.key, attempts: task.attempts, error };
-    if (isFinal) this.#host.logger.error(fields, "Task moved to the dead-letter table");
-    else this.#host.logger.warn(fields, "Task failed and will be retried");
+    if (isFinal) this.#dependencies.logger.error(fields, "Task moved to the dead-letter table");
+    else this.#dependencies.logger.warn(fields, "Task failed and will be retried");
   }
 }
 

@@ -4,7 +4,7 @@ import type { WalrusConfig } from "../options.js";
 import type { LogReader } from "../read/log-reader.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
-import type { CursorOptions, Entry, ReadOptions } from "../types.js";
+import type { CursorOptions, ReadOptions, WalrusEntry } from "../types.js";
 import type { AppendAdmission } from "../write/append-admission.js";
 import { checkTopicName } from "../write/batch-plan.js";
 import type { DiskBudget } from "../write/disk-budget.js";
@@ -173,7 +173,11 @@ export class CursorRegistry {
     throw new WalrusError("OCTOPII_WALRUS_CLOSED", message, { outcome: "failed" });
   }
 
-  async #read(cursor: LogCursor, options: ReadOptions, onEntries?: OnEntries): Promise<Entry[]> {
+  async #read(
+    cursor: LogCursor,
+    options: ReadOptions,
+    onEntries?: OnEntries,
+  ): Promise<WalrusEntry[]> {
     const { budget, admission, reader } = this.#context;
     const { topic } = cursor;
     for (let isRepeated = false; ; isRepeated = true) {

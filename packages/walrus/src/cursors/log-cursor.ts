@@ -1,10 +1,10 @@
 import { checkOptions, formatValue } from "@octopii/common";
 import { readRules } from "../call-options.js";
 import type { LiveCursor } from "../state/topic-index.js";
-import type { Cursor, Entry, ReadOptions } from "../types.js";
+import type { Cursor, ReadOptions, WalrusEntry } from "../types.js";
 
 /** Called with entries as soon as they are read, before a truncation can replace them. */
-export type OnEntries = (entries: readonly Entry[]) => Promise<void>;
+export type OnEntries = (entries: readonly WalrusEntry[]) => Promise<void>;
 
 /** The log operations that a cursor uses. */
 export interface CursorHost {
@@ -15,7 +15,7 @@ export interface CursorHost {
     cursor: LogCursor,
     options: ReadOptions,
     onEntries?: OnEntries,
-  ) => Promise<Entry[]>;
+  ) => Promise<WalrusEntry[]>;
   /** Whether an append lacks space that dropping consumed entries would free. */
   readonly isSpaceNeeded: () => boolean;
   /**
@@ -72,14 +72,14 @@ export class LogCursor implements Cursor, LiveCursor {
     return this.#unstored > this.#unhandled;
   }
 
-  peek(options: ReadOptions = {}): Promise<Entry[]> {
+  peek(options: ReadOptions = {}): Promise<WalrusEntry[]> {
     return this.#enqueue(() => {
       checkOptions("peek()", options, readRules);
       return this.#host.read(this, options);
     });
   }
 
-  consume(options: ReadOptions = {}): Promise<Entry[]> {
+  consume(options: ReadOptions = {}): Promise<WalrusEntry[]> {
     return this.#enqueue(async () => {
       checkOptions("consume()", options, readRules);
       // Calling `consume()` again acknowledges the previous batch, but not the one returned now.
@@ -124,7 +124,7 @@ export class LogCursor implements Cursor, LiveCursor {
    * Advances the position immediately, so that later truncations adjust it. Moves it back if it
    * cannot be stored.
    */
-  async #advance(entries: readonly Entry[]): Promise<void> {
+  async #advance(entries: readonly WalrusEntry[]): Promise<void> {
     const last = entries.at(-1);
     if (last === undefined) return;
     const next = last.index + 1;

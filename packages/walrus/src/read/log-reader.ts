@@ -8,7 +8,7 @@ import { readExactly } from "../recovery/read-exactly.js";
 import type { Run } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
-import type { Entry, ReadOptions } from "../types.js";
+import type { ReadOptions, WalrusEntry } from "../types.js";
 import type { IndexCache } from "./index-cache.js";
 import type { SegmentFiles } from "./segment-files.js";
 import { type Span, SpanPlan } from "./span.js";
@@ -69,12 +69,12 @@ export class LogReader {
   }
 
   /** Reads entries starting at `from`, oldest first. */
-  async read(name: string, from: number, options: ReadOptions): Promise<Entry[]> {
+  async read(name: string, from: number, options: ReadOptions): Promise<WalrusEntry[]> {
     return this.#begin(name, from, 1, options);
   }
 
   /** Reads entries backwards from `from`, or from the last entry if `from` is past the end. */
-  async readReverse(name: string, from: number, options: ReadOptions): Promise<Entry[]> {
+  async readReverse(name: string, from: number, options: ReadOptions): Promise<WalrusEntry[]> {
     return this.#begin(name, from, -1, options);
   }
 
@@ -83,7 +83,7 @@ export class LogReader {
     from: number,
     step: 1 | -1,
     options: ReadOptions,
-  ): Entry[] | Promise<Entry[]> {
+  ): WalrusEntry[] | Promise<WalrusEntry[]> {
     const maxEntries = resolveLimit("maxEntries", options.maxEntries, readDefaults.maxEntries);
     const maxBytes = resolveLimit("maxBytes", options.maxBytes, readDefaults.maxBytes);
     const topic = this.#state.topic(name);
@@ -103,10 +103,10 @@ export class LogReader {
    * Captures the runs and holds their segments synchronously. The read therefore sees one state of
    * the topic, despite concurrent truncation, sealing or rewriting.
    */
-  async #collect(request: ReadRequest): Promise<Entry[]> {
+  async #collect(request: ReadRequest): Promise<WalrusEntry[]> {
     const pieces = capturePieces(request);
     for (const { table } of pieces) this.#files.hold(table.segment);
-    const entries: Entry[] = [];
+    const entries: WalrusEntry[] = [];
     try {
       const { spans } = await this.#plan(pieces, request);
       const ahead = spans.slice(0, spansAhead).map((span) => this.#load(span));
@@ -164,7 +164,7 @@ export class LogReader {
     span: Span,
     bytes: Uint8Array,
     { topic: { id }, step }: ReadRequest,
-    entries: Entry[],
+    entries: WalrusEntry[],
   ): void {
     const { locations, start, segment, firstIndex } = span;
     const view = toDataView(bytes);

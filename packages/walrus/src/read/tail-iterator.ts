@@ -1,11 +1,11 @@
 import { onAbort } from "@octopii/common";
 import type { LiveCursor } from "../state/topic-index.js";
-import type { Entry, IndexRange, TailOptions } from "../types.js";
+import type { IndexRange, TailOptions, WalrusEntry } from "../types.js";
 
 /** The operations on one topic that a {@link TailIterator} uses. */
 export interface TailSource {
   /** As `Walrus.read`. */
-  readonly read: (from: number, options: TailOptions) => Promise<Entry[]>;
+  readonly read: (from: number, options: TailOptions) => Promise<WalrusEntry[]>;
   /**
    * Resolves once `isDue` returns true. It is evaluated now, after each write, and when the log
    * closes or fails.
@@ -28,7 +28,7 @@ export interface TailSource {
  * Yields existing and then new entries until the signal aborts, `return()` is called or the log
  * closes. After a back truncation it yields the replacement entries.
  */
-export class TailIterator implements AsyncIterableIterator<Entry>, LiveCursor {
+export class TailIterator implements AsyncIterableIterator<WalrusEntry>, LiveCursor {
   /**
    * An index past everything yielded or read ahead. A back truncation lowers it; entries below it
    * are still valid.
@@ -42,7 +42,7 @@ export class TailIterator implements AsyncIterableIterator<Entry>, LiveCursor {
   readonly #removeAbortListener: () => void;
   /** The index of the next entry to yield. */
   #next: number;
-  #batch: readonly Entry[] = [];
+  #batch: readonly WalrusEntry[] = [];
   #yielded = 0;
   #backTruncations: number;
   #isDone = false;
@@ -75,19 +75,19 @@ export class TailIterator implements AsyncIterableIterator<Entry>, LiveCursor {
     return this;
   }
 
-  next(): Promise<IteratorResult<Entry, undefined>> {
+  next(): Promise<IteratorResult<WalrusEntry, undefined>> {
     const result = this.#last.then(() => this.#step());
     this.#last = result.catch(() => undefined);
     return result;
   }
 
   /** Also ends a pending `next()`. */
-  return(): Promise<IteratorResult<Entry, undefined>> {
+  return(): Promise<IteratorResult<WalrusEntry, undefined>> {
     this.#end();
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  async #step(): Promise<IteratorResult<Entry, undefined>> {
+  async #step(): Promise<IteratorResult<WalrusEntry, undefined>> {
     try {
       const entry = this.#isDone ? null : await this.#nextEntry();
       if (entry !== null && !this.#isDone) return { done: false, value: entry };
@@ -102,7 +102,7 @@ export class TailIterator implements AsyncIterableIterator<Entry>, LiveCursor {
   }
 
   /** Waits for the next entry. Returns null once the log is closed. */
-  async #nextEntry(): Promise<Entry | null> {
+  async #nextEntry(): Promise<WalrusEntry | null> {
     for (;;) {
       this.#stop.signal.throwIfAborted();
       this.#handleTruncations();
@@ -130,7 +130,7 @@ export class TailIterator implements AsyncIterableIterator<Entry>, LiveCursor {
     return this.#next < next || this.#next < first;
   };
 
-  #take(): Entry | undefined {
+  #take(): WalrusEntry | undefined {
     const entry = this.#batch[this.#yielded];
     if (entry === undefined) return undefined;
     this.#yielded++;

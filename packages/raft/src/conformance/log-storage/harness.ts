@@ -7,8 +7,8 @@ import {
   buildModel,
   type LogContents,
   modelContents,
-  type Operation,
   perform,
+  type StorageOperation,
   toContents,
 } from "./model.js";
 
@@ -74,7 +74,7 @@ export class LogUnderTest {
   }
 
   /** Performs the operations sequentially. */
-  async perform(operations: readonly Operation[], group = 0): Promise<void> {
+  async perform(operations: readonly StorageOperation[], group = 0): Promise<void> {
     for (const operation of operations) await perform(this.storage, group, operation);
   }
 
@@ -84,7 +84,7 @@ export class LogUnderTest {
    *   of them.
    */
   begin(
-    operations: readonly Operation[],
+    operations: readonly StorageOperation[],
     group = 0,
   ): { acknowledged: Set<number>; resolved: number[]; all: Promise<unknown> } {
     const acknowledged = new Set<number>();
@@ -144,7 +144,7 @@ export class LogUnderTest {
   }
 
   /** Asserts that the log is the result of `operations`. */
-  async expect(operations: readonly Operation[], group = 0): Promise<void> {
+  async expect(operations: readonly StorageOperation[], group = 0): Promise<void> {
     assert.deepEqual(await this.contents(group), modelContents(buildModel(operations)));
   }
 
@@ -152,7 +152,11 @@ export class LogUnderTest {
    * Asserts that the log is the result of a prefix of at least `least` operations.
    * @returns its length.
    */
-  async expectPrefix(operations: readonly Operation[], least: number, group = 0): Promise<number> {
+  async expectPrefix(
+    operations: readonly StorageOperation[],
+    least: number,
+    group = 0,
+  ): Promise<number> {
     const found = await this.contents(group);
     for (let count = operations.length; count >= least; count--) {
       if (isDeepStrictEqual(found, modelContents(buildModel(operations.slice(0, count)))))
@@ -189,7 +193,10 @@ export class LogHarness implements Disposable {
    * and in order, including at least the acknowledged ones. Repeats with the crash one step later
    * each time.
    */
-  async crashDuring(before: readonly Operation[], operations: readonly Operation[]): Promise<void> {
+  async crashDuring(
+    before: readonly StorageOperation[],
+    operations: readonly StorageOperation[],
+  ): Promise<void> {
     for (let steps = 0; steps < this.crashPoints; steps++) {
       const subject = await this.open();
       await subject.perform(before);

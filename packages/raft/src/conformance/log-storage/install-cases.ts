@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { CaseTable } from "../case.js";
 import { sampleEntries, sampleHardState, sampleSnapshot, sizedEntries } from "../samples.js";
 import type { LogHarness } from "./harness.js";
-import { append, assertEntries, buildModel, install, type Operation } from "./model.js";
+import { append, assertEntries, buildModel, install, type StorageOperation } from "./model.js";
 
 async function reads(harness: LogHarness): Promise<void> {
   const subject = await harness.open();
@@ -71,7 +71,7 @@ async function compactedTwice(harness: LogHarness): Promise<void> {
 /** Checks that a crash during compaction leaves the log compacted up to `index` at most. */
 async function expectCompactedAtMost(
   harness: LogHarness,
-  operations: readonly Operation[],
+  operations: readonly StorageOperation[],
   index: number,
   steps: number,
 ): Promise<void> {
@@ -139,7 +139,7 @@ async function compactionAmongAppends(harness: LogHarness): Promise<void> {
 }
 
 async function installed(harness: LogHarness): Promise<void> {
-  const histories: readonly (readonly Operation[])[] = [
+  const histories: readonly (readonly StorageOperation[])[] = [
     [install(sampleSnapshot(5, 2), sampleHardState(2, 1, 5))],
     [
       append(sampleEntries(1, 9, 1), sampleHardState(1, 1, 2)),

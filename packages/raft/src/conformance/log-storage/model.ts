@@ -4,7 +4,7 @@ import type { Entry, HardState, SnapshotMetadata } from "../../types.js";
 import { LogImage } from "../memory/log-image.js";
 
 /** One call that changes the log. */
-export type Operation =
+export type StorageOperation =
   | {
       readonly type: "append";
       readonly hardState: HardState | null;
@@ -19,7 +19,7 @@ export type Operation =
 export const append = (
   entries: readonly Entry[],
   hardState: HardState | null = null,
-): Operation => ({
+): StorageOperation => ({
   type: "append",
   hardState,
   entries,
@@ -28,7 +28,7 @@ export const append = (
 export const install = (
   snapshot: SnapshotMetadata,
   hardState: HardState | null = null,
-): Operation => ({
+): StorageOperation => ({
   type: "install",
   hardState,
   snapshot,
@@ -38,7 +38,7 @@ export const install = (
 export function perform(
   storage: LogStorage,
   group: number,
-  operation: Operation,
+  operation: StorageOperation,
 ): Promise<void> | undefined {
   const { hardState } = operation;
   if (operation.type === "append") return storage.append(group, hardState, operation.entries);
@@ -46,7 +46,7 @@ export function perform(
 }
 
 /** Returns the expected log after `operations`. */
-export function buildModel(operations: readonly Operation[]): LogImage {
+export function buildModel(operations: readonly StorageOperation[]): LogImage {
   const image = new LogImage();
   for (const operation of operations) {
     const { hardState } = operation;

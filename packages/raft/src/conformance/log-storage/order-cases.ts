@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import type { CaseTable } from "../case.js";
 import { sampleEntries, sampleHardState, sampleSnapshot, sizedEntries } from "../samples.js";
 import type { LogHarness } from "./harness.js";
-import { append, install, type Operation } from "./model.js";
+import { append, install, type StorageOperation } from "./model.js";
 
 /** Writes the same indexes three times, truncating the log in between. */
-const overwrites: readonly Operation[] = [
+const overwrites: readonly StorageOperation[] = [
   append(sampleEntries(1, 6, 1), sampleHardState(1, 1, 0)),
   append(sampleEntries(7, 8, 1)),
   append(sampleEntries(3, 9, 2), sampleHardState(2, 3, 2)),
@@ -14,7 +14,7 @@ const overwrites: readonly Operation[] = [
   append(sampleEntries(4, 7, 3), sampleHardState(3, 2, 3)),
 ];
 
-const installs: readonly Operation[] = [
+const installs: readonly StorageOperation[] = [
   append(sampleEntries(1, 6, 1), sampleHardState(1, 1, 0)),
   install(sampleSnapshot(20, 2), sampleHardState(2, 1, 20)),
   append(sampleEntries(21, 24, 2)),

@@ -16,7 +16,7 @@ import {
   setSchema,
 } from "./stored-schema.js";
 
-/** What a {@link SchemaKeeper} uses. */
+/** The dependencies of a {@link SchemaMigrator}. */
 export interface SchemaDependencies {
   readonly definition: StoreDefinition;
   readonly cluster: Node;
@@ -42,7 +42,7 @@ const maxQuietPolls = 4;
  * Moves leadership to a node whose code can use the stored data, and runs migrations. Every node
  * stays eligible in elections, because the only one with the whole log may have the wrong code.
  */
-export class SchemaKeeper {
+export class SchemaMigrator {
   readonly #dependencies: SchemaDependencies;
   readonly #version: number;
   #migratesFrom: number;
