@@ -84,7 +84,7 @@ export type {
   TransportName,
   TransportOptions,
 } from "./types/node-options.js";
-export type { Authorize, Operation } from "./types/operation.js";
+export type { Authorize, NodeOperation } from "./types/operation.js";
 export {
   type ApplyContext,
   type Halt,

@@ -30,7 +30,7 @@ import {
   findCommandError,
 } from "../types/errors.js";
 import type { NodeConfig, NodeOptions } from "../types/node-options.js";
-import type { Operation } from "../types/operation.js";
+import type { NodeOperation } from "../types/operation.js";
 import { findAddresseeError } from "../types/state-machine.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { serveSerialNumbers } from "./admin/revoke-certificate.js";
@@ -345,7 +345,7 @@ class ClusterNode extends AdminBase implements Node {
     return this.#expectRunning().memberCalls.notify(member, method, message, options);
   }
 
-  checkPermission(peer: PeerIdentity, operation: Operation | "internal"): void {
+  checkPermission(peer: PeerIdentity, operation: NodeOperation | "internal"): void {
     checkArgument("checkPermission()", "peer", peer, aPeer);
     checkArgument("checkPermission()", "operation", operation, anOperation);
     this.#expectRunning();

@@ -5,7 +5,7 @@ import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
-import type { Operation } from "../types/operation.js";
+import type { NodeOperation } from "../types/operation.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeEvents } from "./monitoring/node-event-emitter.js";
 import type { NodeLane } from "./rpc/node-lane.js";
@@ -147,7 +147,7 @@ export interface Node extends ClusterAdmin {
    * @param operation - `internal` permits only voters and learners, and skips `authorize`.
    * @throws {CoreError} `PERMISSION_DENIED`, or `CLOSED` while the membership is unknown.
    */
-  checkPermission(peer: PeerIdentity, operation: Operation | "internal"): void;
+  checkPermission(peer: PeerIdentity, operation: NodeOperation | "internal"): void;
   /**
    * Returns why commands that grow the data are rejected now, with the remedy, or null if they are
    * accepted. For an application that decides about growth itself, as `@octopii/store` does.

@@ -6,7 +6,7 @@ import type { PeerIdentity } from "@octopii/interfaces";
  * - `join`: a node that is not a member adds its own ID as a learner.
  * - `offer`: a shipping lane transfer.
  */
-export type Operation =
+export type NodeOperation =
   | "status"
   | "query"
   | "propose"
@@ -26,4 +26,4 @@ export type Operation =
   | "skip";
 
 /** Returns true to permit an operation that the peer's role already permits. */
-export type Authorize = (peer: PeerIdentity, operation: Operation) => boolean;
+export type Authorize = (peer: PeerIdentity, operation: NodeOperation) => boolean;

@@ -6,8 +6,8 @@ import {
   type ConnectionPool,
   type Link,
   minBackoffMs,
-  type Operation,
   type PoolSettings,
+  type StartOperation,
 } from "./connection-pool.js";
 import { type ChannelPolicy, classify, type Failure } from "./policy.js";
 import type { SlowCalls } from "./slow-calls.js";
@@ -184,7 +184,7 @@ export class Attempts {
    * Runs an operation until it ends, the call is cancelled or the channel closes. Returns null if
    * another address is assigned first.
    */
-  async #wait<Value>(start: Operation<Value>): Promise<Value | null> {
+  async #wait<Value>(start: StartOperation<Value>): Promise<Value | null> {
     let stops: (() => void)[] = [];
     try {
       return await new Promise<Value | null>((resolve, reject) => {

@@ -35,7 +35,7 @@ export interface PoolSettings {
 }
 
 /** Starts an operation and returns a function that stops it. */
-export type Operation<Value> = (
+export type StartOperation<Value> = (
   resolve: (value: Value) => void,
   reject: (error: unknown) => void,
 ) => () => void;
@@ -132,7 +132,7 @@ export class ConnectionPool {
   }
 
   /** Connects to `pinned`, or else to the first reachable address from the preferred one on. */
-  connect(pinned: string | undefined, timeoutMs: number): Operation<Link> {
+  connect(pinned: string | undefined, timeoutMs: number): StartOperation<Link> {
     const { addresses, scheduler } = this.#settings;
     const first = this.preferred;
     const at = addresses.indexOf(first);

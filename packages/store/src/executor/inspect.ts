@@ -8,10 +8,7 @@ import { decodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import { ReadView } from "./transaction.js";
 
-/**
- * Returns a live, read-only view of the tables in an engine, for tests and tools.
- * @internal
- */
+/** Returns a live, read-only view of the tables in an engine, for tests and tools. */
 export function readTables<D extends ModuleDefinition>(
   definition: D,
   engine: EngineReader,
@@ -23,10 +20,7 @@ export function readTables<D extends ModuleDefinition>(
   return Object.fromEntries(tables);
 }
 
-/**
- * Decodes a row of an application's table, as an engine stores it, for tests and tools.
- * @internal
- */
+/** Decodes a row of an application's table, as an engine stores it, for tests and tools. */
 export function decodeRow(
   rowKey: string,
   value: Uint8Array,

@@ -4,7 +4,7 @@ import type { OfferHandler } from "@octopii/shipping-lane";
 import type { AdminRequest } from "../../protocol/admin-request.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
-import type { Authorize, Operation } from "../../types/operation.js";
+import type { Authorize, NodeOperation } from "../../types/operation.js";
 import { RevocationGate } from "./revocation-gate.js";
 
 /**
@@ -18,7 +18,7 @@ type Role = ClientRole | "member" | "learner" | "non-member" | "removed" | "revo
  * - `internal`: any unlisted built-in method.
  * - `service`: an application method, whose handler authorizes the caller.
  */
-export type AnyOperation = Operation | "internal" | "service";
+export type AnyOperation = NodeOperation | "internal" | "service";
 
 const admins: readonly Role[] = ["admin", "member"];
 const writers: readonly Role[] = [...admins, "learner", "read-write"];
@@ -59,7 +59,7 @@ export const anOperation: Rule = oneOf(...Object.keys(permittedRoles));
  * The changes that a learner may make to itself. Any node certificate can become a learner, which
  * therefore must not be able to promote itself or remove the voters.
  */
-const learnerOperations: readonly Operation[] = ["addLearner", "updateAddress", "remove"];
+const learnerOperations: readonly NodeOperation[] = ["addLearner", "updateAddress", "remove"];
 
 /**
  * Decides what a peer may do. Nothing is cached per connection, so a membership change takes effect
@@ -167,7 +167,7 @@ export class Permissions {
     return this.group?.raft.status().configuration.learners.includes(peer.nodeId) === true;
   }
 
-  #isAuthorized(peer: PeerIdentity, operation: Operation): boolean {
+  #isAuthorized(peer: PeerIdentity, operation: NodeOperation): boolean {
     try {
       // The promise of an async function is truthy, and must not permit everything.
       const result: unknown = this.#authorize === null || this.#authorize(peer, operation);
