@@ -24,7 +24,7 @@ export function checkArgument(call: string, name: string, value: unknown, expect
  * Returns the error that {@link checkOptions} would throw, or null. Allocates nothing for valid
  * options, so that it can run on every request.
  */
-export function validateOptions(
+export function findOptionsError(
   call: string,
   options: unknown,
   rules: RuleTable,
@@ -61,7 +61,7 @@ export function checkOptions<Options>(
   rules: RulesFor<keyof NonNullable<Options>>,
   name = "options",
 ): void {
-  const error = validateOptions(call, options, rules, name);
+  const error = findOptionsError(call, options, rules, name);
   if (error !== null) throw error;
 }
 

@@ -22,8 +22,8 @@ export {
   checkArgument,
   checkDependencies,
   checkOptions,
+  findOptionsError,
   systemRules,
-  validateOptions,
   withMethods,
 } from "./arguments.js";
 export { anAsyncIterable, withStream } from "./byte-stream.js";

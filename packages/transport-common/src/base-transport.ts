@@ -7,12 +7,12 @@ import {
   checkArgument,
   checkOptions,
   describeCause,
+  findOptionsError,
   formatAddress,
   hasTransportCode,
   isLoopback,
   noopLogger,
   TransportError,
-  validateOptions,
 } from "@octopii/common";
 import type {
   Connection,
@@ -61,7 +61,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
   protected abstract closeSockets(): Promise<void>;
 
   connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
-    const invalid = validateOptions("connect()", options, { signal: aSignal, timeoutMs: aNumber });
+    const invalid = findOptionsError("connect()", options, { signal: aSignal, timeoutMs: aNumber });
     if (invalid !== null) return Promise.reject(invalid);
     const { signal, timeoutMs = this.context.config.connectTimeoutMs } = options;
     if (signal?.aborted) return Promise.reject(signal.reason);

@@ -2,12 +2,12 @@ import {
   anything,
   aSignal,
   boolean,
+  findOptionsError,
   formatValue,
   getErrorMessage,
   oneOf,
   type PendingWork,
   type Rules,
-  validateOptions,
 } from "@octopii/common";
 import type { Clock, Outcome } from "@octopii/interfaces";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
@@ -35,7 +35,7 @@ export const noOptions: CallOptions = Object.freeze({});
 /** Returns the error that a call with these options rejects with, or null if they are valid. */
 export function findCallOptionsError(options: CallOptions): Error | null {
   if (options === noOptions) return null;
-  const wrong = validateOptions("Invalid call", options, callRules);
+  const wrong = findOptionsError("Invalid call", options, callRules);
   if (wrong !== null || isDuration(options.timeoutMs ?? 0)) return wrong;
   return new RangeError(
     `timeoutMs must be a finite number of at least 0, got ${formatValue(options.timeoutMs)}.`,

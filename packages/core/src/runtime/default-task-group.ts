@@ -5,10 +5,10 @@ import {
   aString,
   checkArgument,
   checkOptions,
+  findOptionsError,
   oneOf,
   type Rules,
   rule,
-  validateOptions,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { RuntimeError } from "./errors.js";
@@ -134,7 +134,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   }
 
   close(options: RuntimeCloseOptions = {}): Promise<CloseSummary> {
-    const invalid = validateOptions("close()", options, closeRules);
+    const invalid = findOptionsError("close()", options, closeRules);
     if (invalid !== null) return Promise.reject(invalid);
     this.#closing ??= this.#close(options.deadlineMs ?? closeDeadlineMs);
     return this.#closing;

@@ -5,9 +5,9 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  findOptionsError,
   noopLogger,
   settlesWithin,
-  validateOptions,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
@@ -173,7 +173,7 @@ class GroupedRuntime implements Runtime {
   }
 
   close(options: RuntimeCloseOptions = {}): Promise<CloseSummary> {
-    const invalid = validateOptions("close()", options, closeRules);
+    const invalid = findOptionsError("close()", options, closeRules);
     if (invalid !== null) return Promise.reject(invalid);
     return this.#startClosing(null, options);
   }

@@ -6,7 +6,7 @@ import {
   aSignal,
   checkArgument,
   checkOptions,
-  validateOptions,
+  findOptionsError,
   withMethods,
 } from "@octopii/common";
 import type { ChannelCallOptions } from "../channel/types.js";
@@ -69,7 +69,7 @@ function intercept(
   const isStream = kind === "serverStream" || kind === "bidiStream";
   const label = `${name}()`;
   return (request, options) => {
-    const error = validateOptions(label, options, callRules);
+    const error = findOptionsError(label, options, callRules);
     if (error !== null) {
       if (isStream) throw error;
       return Promise.reject(error);

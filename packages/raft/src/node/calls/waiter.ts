@@ -3,9 +3,9 @@ import {
   anything,
   aSignal,
   boolean,
+  findOptionsError,
   type Rules,
   removeAbortListener,
-  validateOptions,
 } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { Index, Term } from "../../types.js";
@@ -23,7 +23,7 @@ const callRules: Rules<ReadOptions & LearnerOptions> = {
 
 /** Returns the error for invalid options of a call to a node, or null. */
 export function findCallOptionsError(options: WaitOptions): Error | null {
-  return validateOptions("RaftNode", options, callRules) ?? findTimeoutError(options);
+  return findOptionsError("RaftNode", options, callRules) ?? findTimeoutError(options);
 }
 
 /** Deadline and cancellation of one call. */
