@@ -87,7 +87,7 @@ export interface Leader {
   readonly token: number;
 }
 
-/** The stored form of a {@link KeyValueEntry}. A tuple is smaller and faster to encode than an object. */
+/** The stored form of a {@link KeyValueEntry}. A tuple encodes faster than an object. */
 export type EntryRow = readonly [
   value: Value,
   createRevision: number,

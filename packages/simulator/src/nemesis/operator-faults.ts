@@ -71,7 +71,7 @@ function swappedDisks(context: FaultContext, { member, random }: Injection): boo
   return true;
 }
 
-/** Starts a node on a wrong disk, checks that it fails without changing it, and restores `original`. */
+/** Starts a node on a wrong disk, expects it to fail without a write, and restores `original`. */
 function expectStartFailure(
   context: FaultContext,
   member: SimulatedMember,

@@ -1,7 +1,6 @@
 import { describeCause } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
 import { StoreError } from "../definition/errors.js";
-import type { EngineReader } from "../engine/engine.js";
 
 const codec: Codec<unknown> = cborCodec();
 
@@ -23,7 +22,10 @@ export function encodeValue(value: unknown, subject = "The value"): Uint8Array {
 export const decodeValue = (bytes: Uint8Array): unknown => codec.decode(bytes);
 
 /** Reads and decodes a row. Returns undefined if it does not exist. */
-export function readValue<Value>(reader: EngineReader, rowKey: string): Value | undefined {
+export function readValue<Value>(
+  reader: { get(key: string): Uint8Array | undefined },
+  rowKey: string,
+): Value | undefined {
   const bytes = reader.get(rowKey);
   return bytes && (decodeValue(bytes) as Value);
 }

@@ -83,8 +83,8 @@ export const callbackCases: CaseTable = {
   async "never runs a callback inside a call or another callback"(harness) {
     const guard = new ReentrancyGuard();
     const { client, server } = await harness.pair();
-    // Six opened ends and two accepted echo ends must close. The transport need not deliver the other
-    // streams to the peer.
+    // Six opened ends and two accepted echo ends must close. The transport need not deliver the
+    // other streams to the peer.
     const closes = new Countdown(8);
     const echoes = new Countdown(2);
     const onStream = guard.callback("onStream", (stream: Stream) => {
@@ -151,7 +151,7 @@ export const callbackCases: CaseTable = {
     await harness.expectFinalClose(probes);
   },
 
-  /** Closed peers and failed attempts must cause no unhandled rejection. The harness checks this. */
+  /** The harness checks that closed peers and failed attempts cause no unhandled rejection. */
   async "leaves no rejection unhandled"(harness) {
     const listener = await harness.listen();
     const pair = await harness.pairAt(listener.address);
