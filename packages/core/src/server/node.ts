@@ -38,7 +38,7 @@ export interface Node extends ClusterAdmin {
   /**
    * Replicates a command and resolves with the state machine's result once a quorum has persisted
    * it. Any node accepts it, and waits for an election if necessary. A follower forwards it to the
-   * leader, then catches up so that its stale queries see the command, unless it loses the leader.
+   * leader, then catches up so that its stale queries see the command.
    *
    * If an error's `outcome` is `failed`, the command was not applied. If it is `unknown`, the
    * command may have been applied: retry only if it is idempotent, or use a session.

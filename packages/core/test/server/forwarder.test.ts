@@ -23,6 +23,16 @@ describe("a follower's proposal", () => {
     }
   });
 
+  it("has an unknown outcome if the follower cannot apply it in time", async () => {
+    const { world, leader, follower } = await startCluster(6);
+    const { id } = follower();
+    const { lastIndex } = leader().status();
+    world.process(`n${id}`).disk.stall(60_000);
+    const put = keyValueClient(follower()).put("k", bytes("v"), { timeoutMs: 500 });
+    expect(await world.runUntilSettled(captureError(put))).toMatchObject({ outcome: "unknown" });
+    expect(leader().status().commitIndex).toBe(lastIndex + 1);
+  });
+
   it("is accepted if clients may not propose", async () => {
     const { world, follower } = await startCluster(2, keyValueStore, {}, () => ({
       remoteProposals: false,

@@ -1,8 +1,10 @@
 import type { RpcContext } from "@octopii/rpc";
 import { decodeEnvelope, encodeOpenInCluster, isOpen } from "../../protocol/envelope.js";
+import { toCallerError } from "../../protocol/error-mapping.js";
 import { proposeMethod } from "../../protocol/methods.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import { CoreError, findCommandError } from "../../types/errors.js";
+import { type AttemptLimits, RetryContext, RetryState } from "../../protocol/retry.js";
+import { CoreError, findCommandError, isCoreError } from "../../types/errors.js";
+import { isRejection, type Rejection } from "../../types/state-machine.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js";
 
@@ -11,7 +13,7 @@ import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js"
  * @param context - The call, if the entry came from another process.
  */
 export async function proposeOnce(
-  { dependencies: { clock } }: NodeContext,
+  { dependencies: { clock }, retryTimers }: NodeContext,
   { group, diskMonitor, bootstrapper, forwarder }: RunningNode & { readonly forwarder: Forwarder },
   data: Uint8Array,
   limits: AttemptLimits,
@@ -25,17 +27,32 @@ export async function proposeOnce(
     return group.propose(isOpen(data) ? encodeOpenInCluster(bootstrapper.clusterId) : data, left);
   };
   const startedAt = clock.now();
-  const result = await forwarder.run(
-    { method: proposeMethod, request: data, runHere, context, onLeaderChange: "drain" },
-    limits,
-  );
-  if (isAppliedHere) return result;
-  // Wait for the entry, so that a stale query on this follower sees it. The command has been
-  // committed, so a failure to catch up must not fail the call.
-  const timeoutMs = Math.max(0, limits.timeoutMs - (clock.now() - startedAt));
-  await group.raft.readIndex({ ...limits, timeoutMs }).catch(() => undefined);
-  // The response is a view of a transport buffer.
-  return result.slice();
+  const call = {
+    method: proposeMethod,
+    request: data,
+    runHere,
+    context,
+    onLeaderChange: "drain",
+  } as const;
+  const result = await forwarder.run(call, limits).catch((error: unknown): Rejection => {
+    const converted = toCallerError(error);
+    if (isRejection(converted)) return converted;
+    throw converted;
+  });
+  if (!isAppliedHere) {
+    // Wait until this follower has applied the entry, so that its stale queries see the command.
+    const timeoutMs = Math.max(0, startedAt + limits.timeoutMs - clock.now());
+    await new RetryContext(clock, retryTimers, { ...limits, timeoutMs }, timeoutMs)
+      .run((left) => group.raft.readIndex(left), new RetryState(true))
+      .catch((cause: unknown) => {
+        if (!isCoreError(cause)) throw cause;
+        const message = `The command was committed, but this node has not applied it: ${cause.message}`;
+        throw new CoreError(cause.code, message, { outcome: "unknown", cause });
+      });
+  }
+  if (isRejection(result)) throw result;
+  // The leader's response is a view of a transport buffer.
+  return isAppliedHere ? result : result.slice();
 }
 
 /** @throws {CoreError} if another process may not propose the entry. */
