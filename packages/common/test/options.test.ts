@@ -31,11 +31,11 @@ describe("rules", () => {
 });
 
 describe("withDefaults", () => {
-  it("replaces undefined, drops unknown keys and replaces null only on request", () => {
-    const defaults = { a: 1, b: 2, c: 3 };
-    const options = { a: 0, b: undefined, c: null, d: 4 };
-    expect(withDefaults(defaults, options)).toEqual({ a: 0, b: 2, c: null });
-    expect(withDefaults(defaults, options, { nullIsDefault: true })).toEqual({ a: 0, b: 2, c: 3 });
+  it("replaces the defaults of a table and keeps its rules", () => {
+    const size = integer(1);
+    expect(withDefaults<{ size: number }>({ size: [1, size] }, { size: 5 })).toEqual({
+      size: [5, size],
+    });
   });
 });
 
