@@ -1,8 +1,6 @@
 import { noopLogger } from "@octopii/common";
 import type { Clock, Connection, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import type { Hasher } from "./hasher.js";
-import { sha256Hasher } from "./sha256-hasher.js";
 
 /**
  * The dependencies of a shipping lane. Each defaults to the system implementation; tests and
@@ -19,8 +17,6 @@ export interface ShippingLaneDependencies {
   readonly random?: Random;
   /** Default: a logger that discards all messages. */
   readonly logger?: Logger;
-  /** Computes content digests. Default: SHA-256 from `node:crypto`. */
-  readonly hasher?: Hasher;
 }
 
 /** {@link ShippingLaneDependencies} after defaults. */
@@ -41,6 +37,5 @@ export function resolveDependencies(dependencies: ShippingLaneDependencies): Res
     scheduler: dependencies.scheduler ?? systemScheduler,
     random: dependencies.random ?? systemRandom,
     logger: dependencies.logger ?? noopLogger,
-    hasher: dependencies.hasher ?? sha256Hasher,
   };
 }

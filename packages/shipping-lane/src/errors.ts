@@ -43,9 +43,6 @@ export type LaneErrorCode =
   | "OCTOPII_LANE_PROTOCOL"
   | "OCTOPII_LANE_CLOSED";
 
-/** Constructor options of {@link LaneError}. `outcome` defaults to `failed`. */
-export type LaneErrorOptions = CodedErrorOptions;
-
 /** The error of a failed transfer. Use {@link isLaneError} to test for it. */
 export interface LaneError extends CodedError {
   readonly code: LaneErrorCode;
@@ -58,7 +55,7 @@ export interface LaneError extends CodedError {
   readonly details: Readonly<Record<string, unknown>>;
 }
 
-/** The class of {@link LaneError}. */
+/** The class of {@link LaneError}. `outcome` defaults to `failed`. */
 export const LaneError: CodedErrorClass<LaneError> = defineError("LaneError", {
   outcome: "failed",
   details: {},
@@ -66,3 +63,51 @@ export const LaneError: CodedErrorClass<LaneError> = defineError("LaneError", {
 
 /** Tests for a {@link LaneError}, optionally with a given code. Works across package copies. */
 export const isLaneError: CodedErrorGuard<LaneError> = defineErrorGuard("LaneError");
+
+/**
+ * Copies a {@link LaneError} and adds details. Other values, such as abort reasons, pass through.
+ */
+export function withDetails(error: unknown, extra: Readonly<Record<string, unknown>>): unknown {
+  if (!(error instanceof LaneError)) return error;
+  const { code, message, outcome, cause, details } = error;
+  return new LaneError(code, message, { outcome, cause, details: { ...details, ...extra } });
+}
+
+/**
+ * Creates an error whose message and cause stay local, because they may contain paths.
+ * @param reason - The explanation that is sent to the peer instead.
+ */
+export function createLocalError(
+  code: LaneErrorCode,
+  message: string,
+  reason: string,
+  options: CodedErrorOptions = {},
+): LaneError {
+  return new LaneError(code, message, { ...options, details: { ...options.details, reason } });
+}
+
+/** Returns the system error code, such as `ENOENT`, for use in messages. */
+export function getSystemCode(error: unknown): string {
+  const { code } = error as { code?: unknown };
+  return typeof code === "string" ? code : "no code";
+}
+
+/**
+ * Creates a `STORAGE_FAILED` error. The peer sees the system error code but not the path.
+ * @param action - The operation that failed, such as `write`.
+ */
+export function createStorageError(
+  path: string,
+  action: string,
+  cause: unknown,
+  outcome: "failed" | "unknown" = "failed",
+): LaneError {
+  const code = getSystemCode(cause);
+  const message = `Failed to ${action} ${path} (${code}). Check the disk and its free space.`;
+  return createLocalError(
+    "OCTOPII_LANE_STORAGE_FAILED",
+    message,
+    `the receiver could not store it (${code})`,
+    { cause, outcome },
+  );
+}

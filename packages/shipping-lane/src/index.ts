@@ -6,8 +6,7 @@
  */
 
 export type { LaneConnection, ShippingLaneDependencies } from "./dependencies.js";
-export { isLaneError, LaneError, type LaneErrorCode, type LaneErrorOptions } from "./errors.js";
-export type { Hasher, RunningHash } from "./hasher.js";
+export { isLaneError, LaneError, type LaneErrorCode } from "./errors.js";
 export { createShippingLane } from "./lane.js";
 export {
   resolveShippingLaneOptions,

@@ -24,15 +24,14 @@ import {
   resolveDependencies,
   type ShippingLaneDependencies,
 } from "./dependencies.js";
-import { createLocalError, withDetails } from "./error-details.js";
-import { LaneError } from "./errors.js";
+import { createLocalError, LaneError, withDetails } from "./errors.js";
 import { baseName, checkName, encodeMetadata } from "./name.js";
 import {
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
   type ShippingLaneOptions,
 } from "./options.js";
-import { toFailureNumber } from "./protocol/failure-codes.js";
+import { failureNumbers, toFailureNumber } from "./protocol/failure-codes.js";
 import { idBytes, laneProtocol } from "./protocol/frame-format.js";
 import { createAbortFrame } from "./protocol/incoming-protocol.js";
 import { Inbox } from "./receiver/inbox.js";
@@ -42,10 +41,9 @@ import { MemoryBudget } from "./receiver/target.js";
 import { CongestionWindow } from "./sender/congestion-window.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
 import type { Pacing } from "./sender/paced-writer.js";
-import { RateLimit } from "./sender/rate-limit.js";
+import { RateLimit } from "./sender/paced-writer.js";
 import { Sender } from "./sender/sender.js";
-import { createMemorySource, type Source } from "./sender/source.js";
-import { StreamSource } from "./sender/stream-source.js";
+import { createMemorySource, type Source, StreamSource } from "./sender/source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 import type { OfferHandler, OnProgress, SendOptions, TransferResult } from "./transfer.js";
 
@@ -69,7 +67,7 @@ export function createShippingLane(
   dependencies: ShippingLaneDependencies = {},
   options: ShippingLaneOptions = {},
 ): ShippingLane {
-  checkDependencies("createShippingLane()", dependencies, { hasher: anObject });
+  checkDependencies("createShippingLane()", dependencies);
   return new Lane(resolveDependencies(dependencies), resolveShippingLaneOptions(options));
 }
 
@@ -169,7 +167,7 @@ class Lane implements ShippingLane {
     checkArgument("serve()", "connection", connection, aConnection);
     connection.onStream = (stream) => {
       if (this.acceptStream(stream, connection)) return;
-      const code = toFailureNumber(new LaneError("OCTOPII_LANE_PROTOCOL", ""));
+      const code = failureNumbers.OCTOPII_LANE_PROTOCOL;
       stream.reset(code);
       stream.stop(code);
     };

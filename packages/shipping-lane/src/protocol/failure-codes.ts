@@ -5,7 +5,7 @@ import { LaneError, type LaneErrorCode } from "../errors.js";
  * The wire number of each error code, used in `abort` frames and as the stream reset code. The
  * numbers are part of the format and must not change.
  */
-const numbers: Readonly<Record<LaneErrorCode, number>> = {
+export const failureNumbers: Readonly<Record<LaneErrorCode, number>> = {
   OCTOPII_LANE_REJECTED: 1,
   OCTOPII_LANE_TOO_LARGE: 2,
   OCTOPII_LANE_EXISTS: 3,
@@ -22,7 +22,7 @@ const numbers: Readonly<Record<LaneErrorCode, number>> = {
 };
 
 const codes = new Map(
-  Object.entries(numbers).map(([code, number]) => [number, code as LaneErrorCode]),
+  Object.entries(failureNumbers).map(([code, number]) => [number, code as LaneErrorCode]),
 );
 
 /**
@@ -30,7 +30,9 @@ const codes = new Map(
  * reason, and maps to `CANCELLED`.
  */
 export function toFailureNumber(error: unknown): number {
-  return error instanceof LaneError ? numbers[error.code] : numbers.OCTOPII_LANE_CANCELLED;
+  return error instanceof LaneError
+    ? failureNumbers[error.code]
+    : failureNumbers.OCTOPII_LANE_CANCELLED;
 }
 
 /**

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { sanitizeText, toDataView } from "@octopii/common";
 import type { FileAttributes, Outcome } from "@octopii/interfaces";
@@ -235,7 +236,7 @@ export function matchesTotal(bytes: Uint8Array, { size, digest }: Total): boolea
 
 /** Encodes `abort`: number u16, outcome u8 (0 failed, 1 unknown), then the reason in UTF-8. */
 export function encodeAbort({ number, outcome, reason }: Abort): Uint8Array {
-  const text = encoder.encode(sanitizeReason(reason));
+  const text = encoder.encode(sanitizeText(reason, maxReasonChars));
   const { frame: whole, view, at } = frame(frameKinds.abort, 3 + text.length);
   view.setUint16(at, number, true);
   view.setUint8(at + 2, outcome === "unknown" ? 1 : 0);
@@ -247,7 +248,7 @@ export function encodeAbort({ number, outcome, reason }: Abort): Uint8Array {
 export function decodeAbort(bytes: Uint8Array): Abort | null {
   if (bytes.length < 4) return null;
   const view = toDataView(bytes);
-  const reason = sanitizeReason(new TextDecoder().decode(bytes.subarray(4)));
+  const reason = sanitizeText(new TextDecoder().decode(bytes.subarray(4)), maxReasonChars);
   // Later versions may add outcomes, so only 0 counts as a definite failure.
   return {
     number: view.getUint16(1, true),
@@ -256,6 +257,10 @@ export function decodeAbort(bytes: Uint8Array): Abort | null {
   };
 }
 
-function sanitizeReason(reason: string): string {
-  return sanitizeText(reason, maxReasonChars);
+/**
+ * Computes the SHA-256 digest of a buffer on the calling thread. With CPU acceleration that is
+ * faster than any Octopii transport: a 256 KiB chunk blocks the event loop for about 0.14 ms.
+ */
+export function computeDigest(bytes: Uint8Array): Uint8Array {
+  return createHash("sha256").update(bytes).digest();
 }

@@ -1,12 +1,14 @@
 import type { File, FileAttributes, FileSystem, Logger } from "@octopii/interfaces";
-import { getSystemCode } from "../error-details.js";
-import { LaneError, type LaneErrorCode } from "../errors.js";
+import {
+  createLocalError,
+  createStorageError,
+  getSystemCode,
+  LaneError,
+  type LaneErrorCode,
+} from "../errors.js";
 import { dirName } from "../name.js";
 import type { BasisFile } from "./basis-file.js";
-import { checkDestination } from "./destination.js";
-import type { DirectorySyncer } from "./directory-syncer.js";
 import type { PartialFileStore } from "./partial-file-store.js";
-import { createStorageError } from "./storage-error.js";
 import type { Target } from "./target.js";
 
 /**
@@ -173,6 +175,75 @@ export class FileTarget implements Target {
       throw error instanceof LaneError
         ? error
         : createStorageError(this.#options.path, action, error);
+    }
+  }
+}
+
+/**
+ * Checks that a file may be published at `path`.
+ * @returns the permission bits that the file may have: those of the file it replaces, or all.
+ * @throws {LaneError} `EXISTS`, `NAME_INVALID`, `STORAGE_FAILED`
+ */
+export async function checkDestination(
+  fileSystem: FileSystem,
+  path: string,
+  replace: boolean,
+): Promise<number> {
+  const stats = await fileSystem.stat(path).catch((cause: unknown) => {
+    const code = getSystemCode(cause);
+    if (code === "ENOENT") return null;
+    if (code !== "ENAMETOOLONG" && code !== "EILSEQ")
+      throw createStorageError(path, "check for", cause);
+    throw createLocalError(
+      "OCTOPII_LANE_NAME_INVALID",
+      `The file system cannot store the name ${path} (${code}). Choose another name.`,
+      `the receiver's file system cannot store the name (${code})`,
+      { cause },
+    );
+  });
+  if (stats === null) return 0o777;
+  if (replace && stats.isFile) return stats.permissions;
+  throw createLocalError(
+    "OCTOPII_LANE_EXISTS",
+    stats.isFile
+      ? `${path} already exists. Choose another path or set the 'replace' option.`
+      : `${path} already exists and is not a regular file. Choose another path.`,
+    "a file with that name already exists",
+  );
+}
+
+/** Wraps the error so that two failures with the same error can be distinguished. */
+interface Failure {
+  readonly error: unknown;
+}
+
+/**
+ * Fsyncs directories for all transfers of a lane, and records failures. A failed fsync may also
+ * discard other transfers' new directory entries, and their own fsyncs would then succeed without
+ * them. Failures are not tracked per directory, because one directory can have several paths.
+ */
+export class DirectorySyncer {
+  readonly #fileSystem: FileSystem;
+  #lastFailure: Failure | null = null;
+
+  constructor(fileSystem: FileSystem) {
+    this.#fileSystem = fileSystem;
+  }
+
+  /** Returns a function that throws if any directory fsync has failed since this call. */
+  watch(): () => void {
+    const before = this.#lastFailure;
+    return () => {
+      if (this.#lastFailure !== before) throw this.#lastFailure?.error;
+    };
+  }
+
+  async sync(directory: string): Promise<void> {
+    try {
+      await this.#fileSystem.syncDirectory(directory);
+    } catch (error) {
+      this.#lastFailure = { error };
+      throw error;
     }
   }
 }

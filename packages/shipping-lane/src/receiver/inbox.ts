@@ -1,14 +1,10 @@
-import type { FileAttributes } from "@octopii/interfaces";
-import type { ResolvedDependencies } from "../dependencies.js";
-import { LaneError } from "../errors.js";
+import type { FileAttributes, PeerIdentity } from "@octopii/interfaces";
+import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
+import { createLocalError, createStorageError, LaneError } from "../errors.js";
 import { dirName } from "../name.js";
 import { BasisFile } from "./basis-file.js";
-import { checkDestination } from "./destination.js";
-import { DirectorySyncer } from "./directory-syncer.js";
-import { FileTarget } from "./file-target.js";
+import { checkDestination, DirectorySyncer, FileTarget } from "./file-target.js";
 import type { PartialFileStore } from "./partial-file-store.js";
-import { type LockRequester, PathLocks } from "./path-locks.js";
-import { createStorageError } from "./storage-error.js";
 
 /** Creates the {@link FileTarget} of each incoming file. */
 export class Inbox {
@@ -37,7 +33,7 @@ export class Inbox {
     const { fileSystem, logger } = this.#dependencies;
     const partials = this.#partials;
     const directories = this.#directories;
-    const key = await partials.computeKey(requester.connection.peer, path);
+    const key = partials.computeKey(requester.connection.peer, path);
     const unlock = await this.#locks.acquire(path, requester);
     const temporary = partials.reserve(dirName(path), key);
     try {
@@ -71,3 +67,64 @@ export class Inbox {
     }
   }
 }
+
+/** A transfer that holds or requests the lock on a path. */
+interface LockRequester {
+  readonly connection: LaneConnection;
+  /** Aborts when the transfer fails. */
+  readonly signal: AbortSignal;
+  /** Aborts the transfer, unless it is being published. */
+  readonly abort: (reason: unknown) => void;
+}
+
+/** Allows one incoming transfer at a time per destination path. */
+class PathLocks {
+  readonly #held = new Map<
+    string,
+    { readonly holder: LockRequester; readonly released: Promise<void> }
+  >();
+
+  /**
+   * Locks `path`. A transfer from the same peer on a new connection replaces the current holder,
+   * because a crashed sender may reconnect before its old connection times out.
+   * @returns a function that releases the lock.
+   * @throws {LaneError} `EXISTS` if another transfer holds the lock.
+   * @throws the reason of the requester's signal if it aborts while waiting.
+   */
+  async acquire(path: string, requester: LockRequester): Promise<() => void> {
+    for (let held = this.#held.get(path); held !== undefined; held = this.#held.get(path)) {
+      const { holder, released } = held;
+      if (!holder.signal.aborted && !isReconnection(holder.connection, requester.connection)) {
+        throw createLocalError(
+          "OCTOPII_LANE_EXISTS",
+          `Another transfer to ${path} is in progress.`,
+          "another transfer to the same name is in progress",
+        );
+      }
+      const reason = "the sender restarted it on another connection";
+      holder.abort(
+        createLocalError(
+          "OCTOPII_LANE_INTERRUPTED",
+          `The transfer to ${path} was aborted: ${reason}.`,
+          reason,
+        ),
+      );
+      await released;
+      requester.signal.throwIfAborted();
+    }
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    this.#held.set(path, { holder: requester, released });
+    return () => {
+      this.#held.delete(path);
+      release();
+    };
+  }
+}
+
+const isReconnection = (old: LaneConnection, next: LaneConnection): boolean =>
+  old !== next && isSamePeer(old.peer, next.peer);
+const isSamePeer = (one: PeerIdentity, other: PeerIdentity): boolean =>
+  one.name === other.name && one.cluster === other.cluster && one.nodeId === other.nodeId;

@@ -1,10 +1,10 @@
 import { toHex } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import type { ResolvedDependencies } from "../dependencies.js";
-import { getSystemCode } from "../error-details.js";
-import { computeDigest } from "../hasher.js";
+import { getSystemCode } from "../errors.js";
 import { baseName, dirName, temporaryPrefix } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
+import { computeDigest } from "../protocol/frames.js";
 
 /** Per directory. Enough to resume every transfer in progress at shutdown, by default. */
 const maxPartialFiles = 128;
@@ -47,11 +47,9 @@ export class PartialFileStore {
    * The key includes the peer, because chunk digests would leak a partial file's content to other
    * peers.
    */
-  async computeKey({ cluster, name, nodeId }: PeerIdentity, path: string): Promise<string> {
+  computeKey({ cluster, name, nodeId }: PeerIdentity, path: string): string {
     const text = JSON.stringify([cluster, name, nodeId, baseName(path)]);
-    return toHex(
-      await computeDigest(this.#dependencies.hasher, new TextEncoder().encode(text)),
-    ).slice(0, 32);
+    return toHex(computeDigest(new TextEncoder().encode(text))).slice(0, 32);
   }
 
   /** Returns the partial file with the given key, or null. Never rejects. */

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import {
   aFunction,
   aPath,
@@ -13,15 +14,14 @@ import {
 } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
-import { createLocalError, withDetails } from "../error-details.js";
-import { LaneError } from "../errors.js";
-import { computeDigest } from "../hasher.js";
+import { createLocalError, LaneError, withDetails } from "../errors.js";
 import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
 import type { Offer } from "../protocol/frames.js";
+import { computeDigest } from "../protocol/frames.js";
 import { IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
-import { FrameStream } from "../stream/frame-stream.js";
+import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type {
   IncomingOffer,
@@ -33,9 +33,7 @@ import type {
   TransferResult,
 } from "../transfer.js";
 import type { Inbox } from "./inbox.js";
-import { ReceiptSender } from "./receipt-sender.js";
-import { SinkTarget } from "./sink-target.js";
-import { aSink, createSinkWriter } from "./sink-writer.js";
+import { aSink, createSinkWriter, SinkTarget } from "./sink-target.js";
 import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
 
 const receiveRules: Rules<ReceiveOptions> = {
@@ -282,7 +280,7 @@ export class Receiver {
     maxBytes: number,
     onProgress: OnProgress,
   ): Promise<Uint8Array> {
-    const hash = this.#options.dependencies.hasher.begin();
+    const hash = createHash("sha256");
     await this.#frames.write([this.#protocol.accept(target.basis?.size ?? 0)]);
     let writing = Promise.resolve();
     for (;;) {
@@ -295,7 +293,7 @@ export class Receiver {
       if (transferredBytes > maxBytes) throw createTooLargeError(offer, maxBytes);
       const isCopy = frame.type === "copy";
       const data = isCopy ? await readBasis(target, frame) : frame.data;
-      await hash.update(data);
+      hash.update(data);
       await writing;
       this.#controller.signal.throwIfAborted();
       // The next chunk is received and hashed while this one is written.
@@ -320,10 +318,7 @@ export class Receiver {
     for (let span = this.#protocol.nextHave(); span !== null; span = this.#protocol.nextHave()) {
       const data = await readBasis(target, span).catch(() => null);
       // An all-zero digest matches no chunk, so the sender resends an unreadable one.
-      const digest =
-        data === null
-          ? new Uint8Array(digestBytes)
-          : await computeDigest(this.#options.dependencies.hasher, data);
+      const digest = data === null ? new Uint8Array(digestBytes) : computeDigest(data);
       this.#controller.signal.throwIfAborted();
       await this.#frames.write([this.#protocol.have(digest)]);
     }

@@ -1,5 +1,4 @@
-import { createLocalError } from "../error-details.js";
-import { LaneError } from "../errors.js";
+import { createLocalError, LaneError } from "../errors.js";
 import type { BasisFile } from "./basis-file.js";
 
 /** The destination of an incoming transfer. Only `abandon()` may overlap with a write. */

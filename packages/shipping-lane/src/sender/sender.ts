@@ -1,11 +1,11 @@
+import { createHash } from "node:crypto";
 import { toHex } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import type { ResolvedDependencies } from "../dependencies.js";
-import { withDetails } from "../error-details.js";
-import { LaneError } from "../errors.js";
-import { computeDigest } from "../hasher.js";
+import { LaneError, withDetails } from "../errors.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { maxResponseBytes } from "../protocol/frame-format.js";
+import { computeDigest } from "../protocol/frames.js";
 import { OutgoingProtocol, type OutgoingTransfer } from "../protocol/outgoing-protocol.js";
 import { FrameStream } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
@@ -104,8 +104,8 @@ export class Sender {
   }
 
   async #sendContent(responses: Promise<void>): Promise<Uint8Array> {
-    const { source, dependencies } = this.#options;
-    const hash = dependencies.hasher.begin();
+    const { source } = this.#options;
+    const hash = createHash("sha256");
     let reading = this.#read(0);
     for (let offset = 0; ; ) {
       const data = await this.#waitForSource(reading, responses);
@@ -113,7 +113,7 @@ export class Sender {
       offset += data.length;
       // Read the next chunk while this one is hashed and sent.
       reading = this.#read(offset);
-      await hash.update(data);
+      hash.update(data);
       await this.#write(await this.#buildFrame(data, responses), responses);
     }
     await source.assertUnchanged();
@@ -133,7 +133,7 @@ export class Sender {
 
   async #buildFrame(data: Uint8Array, responses: Promise<void>): Promise<Uint8Array[]> {
     if (!this.#protocol.isNextKept) return this.#protocol.chunk(data);
-    const digest = await computeDigest(this.#options.dependencies.hasher, data);
+    const digest = computeDigest(data);
     await this.#waitForReceiver(responses);
     return this.#protocol.chunkOrCopy(data, digest);
   }

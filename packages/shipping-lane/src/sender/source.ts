@@ -1,4 +1,6 @@
-import type { FileAttributes } from "@octopii/interfaces";
+import { describeCause, formatValue } from "@octopii/common";
+import type { FileAttributes, Scheduler } from "@octopii/interfaces";
+import { LaneError } from "../errors.js";
 
 /** The content of an outgoing transfer. */
 export interface Source {
@@ -28,5 +30,67 @@ export function createMemorySource(bytes: Uint8Array): Source {
     read: async (offset, length) => bytes.subarray(offset, offset + length),
     assertUnchanged: async () => undefined,
     close: async () => undefined,
+  };
+}
+
+/** Reads a stream of unknown length, one piece at a time. */
+export class StreamSource implements Source {
+  readonly size = null;
+  readonly #stream: AsyncIterable<unknown>;
+  readonly #scheduler: Scheduler;
+  #iterator: AsyncIterator<unknown> | null = null;
+  #rest: Uint8Array = new Uint8Array(0);
+  #isClosed = false;
+
+  constructor(stream: AsyncIterable<unknown>, scheduler: Scheduler) {
+    this.#stream = stream;
+    this.#scheduler = scheduler;
+  }
+
+  async read(_offset: number, length: number): Promise<Uint8Array> {
+    while (this.#rest.length === 0 && !this.#isClosed) {
+      const piece = await this.#next();
+      if (piece === null) break;
+      this.#rest = piece;
+      // An endless run of empty pieces must not starve the timeout.
+      if (piece.length === 0) await new Promise<void>((next) => this.#scheduler.nextTurn(next));
+    }
+    // Copied, because the stream may reuse its buffer while the transport still holds the bytes.
+    const bytes = new Uint8Array(this.#rest.subarray(0, length));
+    this.#rest = this.#rest.subarray(bytes.length);
+    return bytes;
+  }
+
+  async assertUnchanged(): Promise<void> {
+    // A stream is read only once, so it cannot change.
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    // Not awaited: a generator that hangs in `next()` never handles `return()`.
+    (async () => this.#iterator?.return?.())().catch(() => undefined);
+  }
+
+  async #next(): Promise<Uint8Array | null> {
+    try {
+      this.#iterator ??= iterate(this.#stream);
+      const { done, value } = await this.#iterator.next();
+      if (done === true) return null;
+      if (value instanceof Uint8Array) return value;
+      throw new TypeError(`it must yield Uint8Arrays, but it yielded ${formatValue(value)}`);
+    } catch (error) {
+      const message = `The source stream failed: ${describeCause(error)}. Send it again from the start.`;
+      throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", message, { cause: error });
+    }
+  }
+}
+
+function iterate(stream: AsyncIterable<unknown>): AsyncIterator<unknown> {
+  if (!(stream instanceof ReadableStream)) return stream[Symbol.asyncIterator]();
+  // Unlike the stream's own iterator, a reader can cancel it during a pending read.
+  const reader = stream.getReader();
+  return {
+    next: () => reader.read() as Promise<IteratorResult<unknown>>,
+    return: async () => ({ done: true, value: await reader.cancel() }),
   };
 }

@@ -1,6 +1,8 @@
 import { FrameReader } from "@octopii/common";
-import type { Stream, StreamClose } from "@octopii/interfaces";
+import type { Scheduler, Stream, StreamClose } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
+import { minFlightBytes } from "../protocol/frame-format.js";
+import { encodeCount } from "../protocol/frames.js";
 
 /** Enough for a final frame and the `receipt` and `ack` frames before it. */
 const maxEagerReads = 8;
@@ -197,5 +199,31 @@ export class FrameStream {
     });
     if (this.#failure !== null) throw this.#failure.reason;
     return this.#closure === null;
+  }
+}
+
+/** Reports the bytes read to the sender's congestion window, at most once per event loop turn. */
+export class ReceiptSender {
+  readonly #frames: FrameStream;
+  readonly #scheduler: Scheduler;
+  #reported = 0;
+  #isScheduled = false;
+
+  constructor(frames: FrameStream, scheduler: Scheduler) {
+    this.#frames = frames;
+    this.#scheduler = scheduler;
+  }
+
+  /** Call this after a read, and when the stream has buffer space again. */
+  schedule(): void {
+    if (this.#isScheduled || this.#frames.bytesRead === this.#reported) return;
+    // A small transfer needs no receipts.
+    if (this.#frames.bytesRead < minFlightBytes) return;
+    this.#isScheduled = true;
+    this.#scheduler.nextTurn(() => {
+      const { bytesRead } = this.#frames;
+      if (this.#frames.tryWrite(encodeCount("receipt", bytesRead))) this.#reported = bytesRead;
+      this.#isScheduled = false;
+    });
   }
 }
