@@ -2,15 +2,10 @@ import { createPrivateKey } from "node:crypto";
 import { checkArgument, checkDependencies, resolveOptions, rule } from "@octopii/common";
 import type { Clock, Random } from "@octopii/interfaces";
 import { systemClock, systemRandom } from "@octopii/system";
-import {
-  type CertificateRequest,
-  type IssuedCertificate,
-  issueSelfSigned,
-  issueSigned,
-} from "./adapters/issue.js";
+import { type CertificateRequest, type IssuedCertificate, issue } from "./adapters/issue.js";
 import { type CertificateInfo, parseCertificate, readCertificate } from "./certificate-info.js";
 import { CertificatesError } from "./errors.js";
-import { formatSubject, nodeServerName } from "./names.js";
+import type { CertificateSubject } from "./names.js";
 import {
   type AuthorityOptions,
   authorityTable,
@@ -64,20 +59,14 @@ export async function createAuthority(
 ): Promise<IssuedCertificate> {
   checkDependencies("createAuthority()", dependencies);
   const { cluster, validityDays } = resolveOptions("authority", authorityTable, options);
-  return issueSelfSigned({
-    commonName: `${cluster} authority`.slice(0, 64),
-    uri: formatSubject({ kind: "authority", cluster }),
-    dnsName: null,
-    authority: true,
-    serverUse: false,
-    clientUse: false,
-    ...createValidity(validityDays, dependencies),
-  });
+  const commonName = `${cluster} authority`.slice(0, 64);
+  const subject = { kind: "authority", cluster } as const;
+  return issue({ commonName, subject, ...createValidity(validityDays, dependencies) }, null);
 }
 
 /**
  * Issues a key pair and a certificate for a node. The certificate is valid for server and client
- * authentication, and contains the DNS name {@link nodeServerName}.
+ * authentication, and contains the DNS name `nodeServerName`.
  *
  * @throws RangeError if an option is invalid.
  * @throws {CertificatesError} if `authority` cannot sign it; see {@link CertificatesErrorCode}.
@@ -94,24 +83,7 @@ export async function issueNodeCertificate(
     nodeTable,
     options,
   );
-  const period = checkAuthority(
-    authority,
-    cluster,
-    createValidity(validityDays, dependencies),
-    dependencies,
-  );
-  return issueSigned(
-    {
-      commonName: name,
-      uri: formatSubject({ kind: "node", cluster, nodeId }),
-      dnsName: nodeServerName,
-      authority: false,
-      serverUse: true,
-      clientUse: true,
-      ...period,
-    },
-    authority,
-  );
+  return sign(authority, name, { kind: "node", cluster, nodeId }, validityDays, dependencies);
 }
 
 /**
@@ -133,36 +105,18 @@ export async function issueClientCertificate(
     clientTable,
     options,
   );
-  const period = checkAuthority(
-    authority,
-    cluster,
-    createValidity(validityDays, dependencies),
-    dependencies,
-  );
-  return issueSigned(
-    {
-      commonName: name,
-      uri: formatSubject({ kind: "client", cluster, name, role }),
-      dnsName: null,
-      authority: false,
-      serverUse: false,
-      clientUse: true,
-      ...period,
-    },
-    authority,
-  );
+  return sign(authority, name, { kind: "client", cluster, name, role }, validityDays, dependencies);
 }
 
-/**
- * Checks that `authority` can sign for `cluster` now. Returns `wanted`, clamped to the authority's
- * validity period.
- */
-function checkAuthority(
+/** Checks that `authority` can sign for `subject` now, and signs within its validity period. */
+function sign(
   authority: IssuedCertificate,
-  cluster: string,
-  wanted: Validity,
+  commonName: string,
+  subject: CertificateSubject,
+  days: number,
   dependencies: CertificateDependencies,
-): Validity {
+): Promise<IssuedCertificate> {
+  const { cluster } = subject;
   const info = readCertificate(authority.certificate);
   if (info.kind !== "authority") {
     const message = `The certificate of ${info.subject} is not an Octopii certificate authority. Use one from createAuthority().`;
@@ -176,11 +130,10 @@ function checkAuthority(
   }
   checkKey(authority);
   checkAuthorityValidity(info, (dependencies.clock ?? systemClock).wallTime());
-  return {
-    ...wanted,
-    notBeforeMs: Math.max(wanted.notBeforeMs, info.notBeforeMs),
-    notAfterMs: Math.min(wanted.notAfterMs, info.notAfterMs),
-  };
+  const wanted = createValidity(days, dependencies);
+  const notBeforeMs = Math.max(wanted.notBeforeMs, info.notBeforeMs);
+  const notAfterMs = Math.min(wanted.notAfterMs, info.notAfterMs);
+  return issue({ ...wanted, commonName, subject, notBeforeMs, notAfterMs }, authority);
 }
 
 function checkKey(authority: IssuedCertificate): void {

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
 import type { ClientRole, NodeId } from "@octopii/interfaces";
-import { parseValidity } from "./adapters/validity.js";
+import { parseValidity } from "./adapters/issue.js";
 import { CertificatesError } from "./errors.js";
 import { type CertificateSubject, isName, parseSubject } from "./names.js";
 

@@ -31,8 +31,12 @@ export function identifyForCluster(options: IdentifyOptions): Identify {
     throw new RangeError(
       `identifyForCluster: cluster must be a valid cluster name, not '${cluster}'.`,
     );
-  return (chain) => {
-    const [leaf] = chain;
+  return identifyLeaf((info) => verifyPeer(info, cluster, accept));
+}
+
+/** Creates an `identify` function that passes the peer's parsed certificate to `verify`. */
+function identifyLeaf(verify: (info: CertificateInfo) => Identification): Identify {
+  return ([leaf]) => {
     if (leaf === undefined) return reject("the peer presented no certificate");
     let info: CertificateInfo;
     try {
@@ -40,7 +44,7 @@ export function identifyForCluster(options: IdentifyOptions): Identify {
     } catch {
       return reject("the peer's certificate cannot be read");
     }
-    return verifyPeer(info, cluster, accept);
+    return verify(info);
   };
 }
 
@@ -79,4 +83,42 @@ function verifyPeer(
     ...(info.role !== null && { role: info.role }),
   };
   return { accepted: true, peer };
+}
+
+/** Options of {@link identifyByName}. */
+export interface IdentifyByNameOptions {
+  /**
+   * The accepted DNS names and URIs. A peer's certificate must contain one of them exactly.
+   * Default: any name is accepted.
+   */
+  readonly names?: readonly string[];
+}
+
+/**
+ * Creates a transport's `identify` function for certificates that come from your own authority and
+ * name no cluster.
+ *
+ * The peer's name is the first accepted DNS name or URI in its certificate. The common name is
+ * ignored (RFC 9525). The returned function never throws: it rejects a certificate that it cannot
+ * parse.
+ *
+ * @throws RangeError if `names` is empty.
+ */
+export function identifyByName(options: IdentifyByNameOptions = {}): Identify {
+  checkOptions("identifyByName()", options, { names: arrayOf(aString) });
+  const names = options.names === undefined ? null : new Set(options.names);
+  if (names?.size === 0)
+    throw new RangeError(
+      "identifyByName: names must not be empty. Omit it to accept every certificate.",
+    );
+  return identifyLeaf((info) => {
+    const own = [...info.dnsNames, ...info.uris];
+    const name = own.find((one) => names === null || names.has(one));
+    if (name !== undefined) return { accepted: true, peer: { name, cluster: null, nodeId: null } };
+    const reason =
+      own.length === 0
+        ? "has no DNS name or URI"
+        : `is for ${own.join(", ")}, which is not in the list of accepted names`;
+    return { accepted: false, reason: `the certificate of '${info.subject}' ${reason}` };
+  });
 }

@@ -21,8 +21,12 @@ export {
 } from "./certificate-directory.js";
 export { type CertificateInfo, readCertificate } from "./certificate-info.js";
 export { CertificatesError, type CertificatesErrorCode, isCertificatesError } from "./errors.js";
-export { type IdentifyOptions, identifyForCluster } from "./identify.js";
-export { type IdentifyByNameOptions, identifyByName } from "./identify-by-name.js";
+export {
+  type IdentifyByNameOptions,
+  type IdentifyOptions,
+  identifyByName,
+  identifyForCluster,
+} from "./identify.js";
 export { nodeServerName } from "./names.js";
 export type {
   AuthorityOptions,

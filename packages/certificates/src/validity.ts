@@ -48,32 +48,16 @@ export function checkValidity(
       : certificate;
   const now = clock.wallTime();
   const remainingMs = info.notAfterMs - now;
-  const who = info.name ?? info.subject;
-  if (now < info.notBeforeMs) {
-    return {
-      state: "notYetValid",
-      remainingMs,
-      message: `The certificate of '${who}' is not valid yet; check this machine's clock.`,
-    };
-  }
-  if (remainingMs < 0) {
-    return {
-      state: "expired",
-      remainingMs,
-      message: `The certificate of '${who}' has expired; issue a new one.`,
-    };
-  }
-  const days = Math.floor(remainingMs / dayMs);
-  if (remainingMs <= warnBeforeDays * dayMs) {
-    return {
-      state: "expiring",
-      remainingMs,
-      message: `The certificate of '${who}' expires in ${days} days; issue a new one.`,
-    };
-  }
-  return {
-    state: "valid",
+  const report = (state: ValidityReport["state"], text: string): ValidityReport => ({
+    state,
     remainingMs,
-    message: `The certificate of '${who}' is valid for ${days} days.`,
-  };
+    message: `The certificate of '${info.name ?? info.subject}' ${text}.`,
+  });
+  if (now < info.notBeforeMs)
+    return report("notYetValid", "is not valid yet; check this machine's clock");
+  if (remainingMs < 0) return report("expired", "has expired; issue a new one");
+  const days = Math.floor(remainingMs / dayMs);
+  return remainingMs <= warnBeforeDays * dayMs
+    ? report("expiring", `expires in ${days} days; issue a new one`)
+    : report("valid", `is valid for ${days} days`);
 }

@@ -1,15 +1,12 @@
 import { createPrivateKey, webcrypto } from "node:crypto";
+import { type CertificateSubject, formatSubject, nodeServerName } from "../names.js";
 
 /** The fields of a certificate to issue. */
 export interface CertificateRequest {
   /** The common name of the subject. */
   readonly commonName: string;
-  /** URI and DNS names for the subject alternative name. */
-  readonly uri: string;
-  readonly dnsName: string | null;
-  readonly authority: boolean;
-  readonly serverUse: boolean;
-  readonly clientUse: boolean;
+  /** The identity to encode in the subject alternative name. It also selects the key usage. */
+  readonly subject: CertificateSubject;
   /** 16 random bytes. The sign bit is cleared before use. */
   readonly serialNumber: Uint8Array;
   readonly notBeforeMs: number;
@@ -50,36 +47,39 @@ async function createExtensions(
   publicKey: webcrypto.CryptoKey,
   issuerKey: webcrypto.CryptoKey,
 ) {
-  const crypto = webcrypto;
   const { digitalSignature, keyCertSign, cRLSign } = x509.KeyUsageFlags;
+  const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
+  const { kind } = request.subject;
+  const isAuthority = kind === "authority";
   const alternatives: { type: "url" | "dns"; value: string }[] = [
-    { type: "url", value: request.uri },
+    { type: "url", value: formatSubject(request.subject) },
   ];
-  if (request.dnsName !== null) alternatives.push({ type: "dns", value: request.dnsName });
-  const usages = [
-    ...(request.serverUse ? [x509.ExtendedKeyUsage.serverAuth] : []),
-    ...(request.clientUse ? [x509.ExtendedKeyUsage.clientAuth] : []),
-  ];
+  if (kind === "node") alternatives.push({ type: "dns", value: nodeServerName });
+  const usages = kind === "node" ? [serverAuth, clientAuth] : [clientAuth];
   return [
     // Path length 0: the authority cannot sign intermediate authorities.
-    request.authority
+    isAuthority
       ? new x509.BasicConstraintsExtension(true, 0, true)
       : new x509.BasicConstraintsExtension(false, undefined, true),
-    new x509.KeyUsagesExtension(request.authority ? keyCertSign | cRLSign : digitalSignature, true),
-    ...(usages.length > 0 ? [new x509.ExtendedKeyUsageExtension(usages)] : []),
+    new x509.KeyUsagesExtension(isAuthority ? keyCertSign | cRLSign : digitalSignature, true),
+    ...(isAuthority ? [] : [new x509.ExtendedKeyUsageExtension(usages)]),
     new x509.SubjectAlternativeNameExtension(alternatives),
-    await x509.SubjectKeyIdentifierExtension.create(publicKey, false, crypto),
-    await x509.AuthorityKeyIdentifierExtension.create(issuerKey, false, crypto),
+    await x509.SubjectKeyIdentifierExtension.create(publicKey, false, webcrypto),
+    await x509.AuthorityKeyIdentifierExtension.create(issuerKey, false, webcrypto),
   ];
 }
 
-async function build(
+/**
+ * Generates a key pair and a certificate.
+ * @param authority - The signer, whose key must match its certificate. Null for self-signed.
+ */
+export async function issue(
   request: CertificateRequest,
-  issuer: { name: string | null; keys: webcrypto.CryptoKeyPair } | null,
+  authority: IssuedCertificate | null,
 ): Promise<IssuedCertificate> {
   const x509 = await loadX509();
-  const crypto = webcrypto;
-  const keys = await crypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
+  const issuer = authority && (await importIssuer(x509, authority));
+  const keys = await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
   const signer = issuer?.keys ?? keys;
   const subject = [{ CN: [request.commonName] }];
   const certificate = await x509.X509CertificateGenerator.create(
@@ -94,10 +94,10 @@ async function build(
       signingKey: signer.privateKey,
       extensions: await createExtensions(x509, request, keys.publicKey, signer.publicKey),
     },
-    crypto,
+    webcrypto,
   );
   const privateKey = x509.PemConverter.encode(
-    await crypto.subtle.exportKey("pkcs8", keys.privateKey),
+    await webcrypto.subtle.exportKey("pkcs8", keys.privateKey),
     "PRIVATE KEY",
   );
   return {
@@ -106,28 +106,21 @@ async function build(
   };
 }
 
-/** Generates a key pair and a self-signed certificate. */
-export function issueSelfSigned(request: CertificateRequest): Promise<IssuedCertificate> {
-  return build(request, null);
-}
-
-/**
- * Generates a key pair and a certificate signed by `authority`, whose key must match its
- * certificate.
- */
-export async function issueSigned(
-  request: CertificateRequest,
-  authority: IssuedCertificate,
-): Promise<IssuedCertificate> {
-  const x509 = await loadX509();
-  const crypto = webcrypto;
+async function importIssuer(x509: X509, authority: IssuedCertificate) {
   const pkcs8 = createPrivateKey(authority.privateKey).export({ type: "pkcs8", format: "der" });
   const certificate = new x509.X509Certificate(authority.certificate);
   const keys = {
-    privateKey: await crypto.subtle.importKey("pkcs8", new Uint8Array(pkcs8), algorithm, false, [
+    privateKey: await webcrypto.subtle.importKey("pkcs8", new Uint8Array(pkcs8), algorithm, false, [
       "sign",
     ]),
-    publicKey: await certificate.publicKey.export(algorithm, ["verify"], crypto),
+    publicKey: await certificate.publicKey.export(algorithm, ["verify"], webcrypto),
   };
-  return build(request, { name: certificate.subject, keys });
+  return { name: certificate.subject, keys };
+}
+
+/**
+ * Converts an OpenSSL date such as `Nov 22 19:26:00 2026 GMT` to milliseconds since the Unix epoch.
+ */
+export function parseValidity(text: string): number {
+  return Date.parse(text);
 }
