@@ -4,11 +4,12 @@ import {
   aString,
   checkArgument,
   checkOptions,
+  type Rule,
   withMethods,
 } from "@octopii/common";
 import type { Codec } from "./codecs/codec.js";
 
-const aCodec = withMethods("a codec", "encode", "decode");
+export const aCodec: Rule = withMethods("a codec", "encode", "decode");
 
 /** A method's name and codecs, shared by client and server. See {@link defineMethod}. */
 export interface Method<Request, Response> {

@@ -4,7 +4,6 @@ import type { RpcContext } from "./context.js";
 import { isRpcError, RpcError } from "./errors.js";
 import type { Method, OneWayMethod, StreamMethod } from "./method.js";
 import { aOneWayMethod, aStreamMethod, aUnaryMethod } from "./method-rules.js";
-import { isThenable } from "./thenable.js";
 
 /** A registered call handler, including its codecs. */
 export type RpcHandler = (
@@ -131,4 +130,14 @@ function decodeArgument<T>(codec: Codec<T>, payload: Uint8Array, method: string)
       options,
     );
   }
+}
+
+/** Tests for a promise by its shape, to include promises from other realms and libraries. */
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return (
+    typeof value === "object" &&
+    value !== null &&
+    "then" in value &&
+    typeof value.then === "function"
+  );
 }

@@ -20,7 +20,8 @@ import {
 } from "./connection/client.js";
 import { DeadlineQueue } from "./connection/deadline-queue.js";
 import type { Endpoint } from "./connection/endpoint.js";
-import { RpcServer, rejectStream } from "./connection/server.js";
+import { rejectStream } from "./connection/frame-stream.js";
+import { RpcServer } from "./connection/server.js";
 import { rpcProtocol, rpcStreamCodes } from "./frames/frame-format.js";
 import { type RpcOptions, resolveRpcOptions } from "./options.js";
 import { createRouter, type RpcRouter } from "./router.js";

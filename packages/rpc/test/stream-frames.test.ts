@@ -1,8 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FrameDecoder } from "../src/frames/frame-decoder.js";
-import { frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
-import { encodeCredit } from "../src/frames/stream-frames.js";
+import { encodeCredit, frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
 import { isRpcError, rpcStreamCodes } from "../src/index.js";
 import { bytesMethod } from "./support/bytes-method.js";
 import type { FakeStream } from "./support/fake-connection.js";

@@ -3,9 +3,14 @@ import type { Outcome, Stream } from "@octopii/interfaces";
 import { RpcError } from "../errors.js";
 import { decodeErrorBody } from "../frames/error-body.js";
 import type { FrameProblem } from "../frames/frame-decoder.js";
-import { type OutgoingFrame, PlainFrame } from "../frames/frame-encoder.js";
-import { cancelReasons, frameFlags, frameTypes, rpcStreamCodes } from "../frames/frame-format.js";
-import { isStreamFrame } from "../frames/stream-frames.js";
+import { PlainFrame } from "../frames/frame-encoder.js";
+import {
+  cancelReasons,
+  frameFlags,
+  frameTypes,
+  isStreamFrame,
+  rpcStreamCodes,
+} from "../frames/frame-format.js";
 import { type RpcStatus, statusFromNumber } from "../status.js";
 import type { Endpoint } from "./endpoint.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
@@ -22,7 +27,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   readonly #endpoint: Endpoint;
   readonly #owner: ClientStreamOwner;
   readonly #peerName: string;
-  readonly #frames: FrameStream;
+  readonly frames: FrameStream;
   readonly #pending = new Map<number, OutboundCall>();
   #lastId = 0;
   #idsWrapped = false;
@@ -34,21 +39,17 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     this.#endpoint = endpoint;
     this.#owner = owner;
     this.#peerName = peerName;
-    this.#frames = new FrameStream(stream, endpoint, this);
+    this.frames = new FrameStream(stream, endpoint, this);
   }
 
   /** Whether new calls can use this stream. */
   get open(): boolean {
-    return this.#frames.open && !this.#ended;
+    return this.frames.open && !this.#ended;
   }
 
   /** Whether the server has announced that it runs no more requests. */
   get hasGoneAway(): boolean {
     return this.#hasGoneAway;
-  }
-
-  get queuedBytes(): number {
-    return this.#frames.queuedBytes;
   }
 
   /** The number of calls awaiting a response. */
@@ -63,11 +64,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
 
   /** Whether no call is pending and the write queue is empty. */
   get idle(): boolean {
-    return this.#pending.size === 0 && this.#frames.idle;
-  }
-
-  hasRoom(bytes: number): boolean {
-    return this.#frames.hasRoom(bytes);
+    return this.#pending.size === 0 && this.frames.idle;
   }
 
   /** Registers a call and queues its request. */
@@ -77,17 +74,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     this.#endpoint.counters.pendingCalls += 1;
     if (call.deadline !== Number.POSITIVE_INFINITY) this.#endpoint.deadlines.add(call);
     if (call.signal !== undefined) addAbortListener(call.signal, call);
-    this.#frames.send(call);
-  }
-
-  /** Queues a frame that has no response. */
-  send(frame: OutgoingFrame): void {
-    this.#frames.send(frame);
-  }
-
-  /** See {@link FrameStream.grow}. */
-  grow(bytes: number): void {
-    this.#frames.grow(bytes);
+    this.frames.send(call);
   }
 
   isPending(call: OutboundCall): boolean {
@@ -117,7 +104,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
 
   /** Aborts the stream after its connection has closed. */
   abandon(reason: string): void {
-    this.#frames.abort(rpcStreamCodes.closed, reason);
+    this.frames.abort(rpcStreamCodes.closed, reason);
   }
 
   onFrame(
@@ -130,7 +117,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     end: number,
   ): FrameProblem | null {
     const { counters } = this.#endpoint;
-    if (!this.#frames.open) return null;
+    if (!this.frames.open) return null;
     counters.framesReceived += 1;
     if (isStreamFrame(type) && type !== frameTypes.end) {
       const streaming = this.#pending.get(callId);
@@ -169,14 +156,8 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     } else {
       counters.callsFailed += 1;
       const outcome = (flags & frameFlags.notExecuted) !== 0 ? "failed" : "unknown";
-      const details = body.details === undefined ? {} : { details: body.details };
-      call.reject(
-        new RpcError(statusFromNumber(extra), body.message, {
-          outcome,
-          method: call.method,
-          ...details,
-        }),
-      );
+      const options = { outcome, method: call.method, details: body.details } as const;
+      call.reject(new RpcError(statusFromNumber(extra), body.message, options));
     }
     this.#owner.onProgress();
     return null;
@@ -227,8 +208,8 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
    */
   #cancel(call: OutboundCall, reason: number): Outcome {
     this.#forget(call);
-    if (this.#frames.drop(call)) return "failed";
-    this.#frames.send(
+    if (this.frames.writer.drop(call)) return "failed";
+    this.frames.send(
       new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId }),
     );
     return "unknown";
@@ -243,7 +224,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
         this.#createUnavailableError(call, reason, this.#hasGoneAway ? "failed" : outcome),
       );
     }
-    this.#frames.end();
+    this.frames.end();
   }
 
   #forget(call: OutboundCall): void {
@@ -260,8 +241,8 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
         ? `The request was not ${this.#hasGoneAway ? "run" : "sent"}, so it is safe to retry.`
         : "Retry only if the method is idempotent.";
     const message = `Call to "${call.method}" on ${this.#peerName} failed. ${reason} ${advice}`;
-    const details = this.#abortCode ? { details: { streamCode: this.#abortCode } } : {};
-    return new RpcError("UNAVAILABLE", message, { outcome, method: call.method, ...details });
+    const details = this.#abortCode ? { streamCode: this.#abortCode } : undefined;
+    return new RpcError("UNAVAILABLE", message, { outcome, method: call.method, details });
   }
 
   /**

@@ -33,7 +33,11 @@ import { OutboundStream } from "./outbound-stream.js";
 const closeTimeoutMs = 5_000;
 
 const notifyRules: Rules<NotifyOptions> = { metadata: anObject };
-const callRules: Rules<CallOptions> = { ...notifyRules, signal: aSignal, timeoutMs: aNumber };
+export const callRules: Rules<CallOptions> = {
+  ...notifyRules,
+  signal: aSignal,
+  timeoutMs: aNumber,
+};
 export const closeRules: Rules<CloseOptions> = { timeoutMs: between(0, maxTimerMs) };
 
 /** Options of {@link RpcClient.call}. */
@@ -243,7 +247,7 @@ export class ConnectionClient implements RpcClient {
       return false;
     }
     counters.oneWaySent += 1;
-    stream.send(
+    stream.frames.send(
       new PlainFrame({ frameType: frameTypes.oneWay, methodBytes, metadataBytes, payload }),
     );
     return true;
@@ -276,7 +280,7 @@ export class ConnectionClient implements RpcClient {
   onProgress(): void {
     this.#drain?.check();
     const { maxFrameBytes, maxQueuedBytes } = this.#endpoint.config;
-    const queuedBytes = this.#stream?.queuedBytes ?? 0;
+    const queuedBytes = this.#stream?.frames.writer.queuedBytes ?? 0;
     if (!this.#needsDrain || queuedBytes + maxFrameBytes > maxQueuedBytes) return;
     this.#needsDrain = false;
     this.onDrain?.();
@@ -375,7 +379,7 @@ export class ConnectionClient implements RpcClient {
   #hasRoom(stream: ClientStream, size: number): boolean {
     // `hasRoom` may write and discover that the stream is lost, which would drop the frame
     // silently.
-    const room = stream.hasRoom(size) && stream.open;
+    const room = stream.frames.writer.hasRoom(size) && stream.open;
     if (!room) this.#needsDrain = true;
     return room;
   }

@@ -1,3 +1,4 @@
+import { maxTimerMs } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 
 /** An item with a deadline. It stores its own heap index, so adding it allocates nothing. */
@@ -9,9 +10,6 @@ export interface DeadlineEntry {
   /** Called once after the deadline, when the entry has been removed. Must not throw. */
   expire(): void;
 }
-
-/** The longest delay that every scheduler supports. Later deadlines take several timers. */
-const maxTimerDelayMs = 2_147_483_647;
 
 /**
  * Serves all deadlines of an endpoint with one timer. It is a binary heap whose entries know their
@@ -71,7 +69,7 @@ export class DeadlineQueue {
       this.#timer.cancel();
     }
     const now = this.#clock.now();
-    const delayMs = Math.min(maxTimerDelayMs, Math.max(1, Math.ceil(deadline - now)));
+    const delayMs = Math.min(maxTimerMs, Math.max(1, Math.ceil(deadline - now)));
     this.#firesAt = now + delayMs;
     this.#timer = this.#scheduler.setTimer(delayMs, () => this.#fire());
   }

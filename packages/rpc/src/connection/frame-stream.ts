@@ -29,8 +29,8 @@ export class FrameStream implements FrameWriterOwner {
   readonly #stream: Stream;
   readonly #endpoint: Endpoint;
   readonly #owner: FrameStreamOwner;
-  readonly #decoder: FrameDecoder;
-  readonly #writer: FrameWriter;
+  readonly decoder: FrameDecoder;
+  readonly writer: FrameWriter;
   #open = true;
   #reading = false;
   #ending = false;
@@ -40,8 +40,8 @@ export class FrameStream implements FrameWriterOwner {
     this.#stream = stream;
     this.#endpoint = endpoint;
     this.#owner = owner;
-    this.#decoder = new FrameDecoder(endpoint.config.maxFrameBytes, owner);
-    this.#writer = new FrameWriter(stream, endpoint, this);
+    this.decoder = new FrameDecoder(endpoint.config.maxFrameBytes, owner);
+    this.writer = new FrameWriter(stream, endpoint, this);
     endpoint.counters.openStreams += 1;
     stream.onReadable = () => this.read();
     stream.onDrain = () => this.#onDrain();
@@ -52,57 +52,18 @@ export class FrameStream implements FrameWriterOwner {
     return this.#open;
   }
 
-  /** The bytes queued for writing. */
-  get queuedBytes(): number {
-    return this.#writer.queuedBytes;
-  }
-
   /** Whether the write queue is empty. */
   get idle(): boolean {
-    return this.#writer.queuedBytes === 0;
-  }
-
-  /** Whether the peer is reading more slowly than frames are sent. */
-  get blocked(): boolean {
-    return this.#writer.blocked;
-  }
-
-  /** The memory used by frames that have not been sent. */
-  get sendingBytes(): number {
-    return this.#writer.memoryBytes;
-  }
-
-  /** The memory used by a frame that is still arriving. */
-  get receivingBytes(): number {
-    return this.#decoder.allocatedBytes;
-  }
-
-  /** See {@link FrameDecoder.skipFrame}. */
-  skipFrame(): number | null {
-    return this.#decoder.skipFrame();
-  }
-
-  hasRoom(bytes: number): boolean {
-    return this.#writer.hasRoom(bytes);
+    return this.writer.queuedBytes === 0;
   }
 
   send(frame: OutgoingFrame): void {
-    if (this.#open && !this.#ending) this.#writer.send(frame);
+    if (this.#open && !this.#ending) this.writer.send(frame);
   }
 
   /** See {@link FrameWriter.grow}. */
   grow(bytes: number): void {
-    if (!this.#ending) this.#writer.grow(bytes);
-  }
-
-  /** Writes the queued frames now instead of at the end of the event loop turn. */
-  flush(): void {
-    this.#writer.flush();
-  }
-
-  /** Removes a frame from the queue. Returns true if none of it will be sent. */
-  drop(frame: OutgoingFrame): boolean {
-    return this.#writer.drop(frame);
+    if (!this.#ending) this.writer.grow(bytes);
   }
 
   /**
@@ -115,7 +76,7 @@ export class FrameStream implements FrameWriterOwner {
       const bytes = this.#stream.read();
       if (bytes === null) break;
       this.#endpoint.counters.bytesReceived += bytes.length;
-      const problem = this.#decoder.push(bytes);
+      const problem = this.decoder.push(bytes);
       if (problem !== null) this.#abortMalformed(problem);
     }
     this.#reading = false;
@@ -148,8 +109,7 @@ export class FrameStream implements FrameWriterOwner {
   abort(code: number, reason: string, causeCode: number = code): void {
     if (!this.#open) return;
     this.#markLost(reason, causeCode);
-    ignoreErrors(() => this.#stream.reset(code));
-    ignoreErrors(() => this.#stream.stop(code));
+    rejectStream(this.#stream, code);
   }
 
   onFlushed(): void {
@@ -165,13 +125,13 @@ export class FrameStream implements FrameWriterOwner {
   }
 
   #onDrain(): void {
-    this.#writer.onDrain();
+    this.writer.onDrain();
     this.read();
   }
 
   #endOfInput(): void {
     this.#peerEnded = true;
-    if (this.#decoder.bufferedBytes > 0) {
+    if (this.decoder.bufferedBytes > 0) {
       this.#abortMalformed({
         code: rpcStreamCodes.malformedFrame,
         reason: "The stream ended in the middle of a frame.",
@@ -194,7 +154,7 @@ export class FrameStream implements FrameWriterOwner {
     this.#stream.onReadable = null;
     this.#stream.onDrain = null;
     this.#stream.onClose = null;
-    this.#writer.close();
+    this.writer.close();
     this.#endpoint.counters.openStreams -= 1;
     this.#owner.onLost(reason, code);
     if (this.#endpoint.counters.openStreams === 0) this.#endpoint.deadlines.release();
@@ -210,7 +170,7 @@ function getAbortCode(close: Partial<StreamClose> | undefined): number | undefin
  * Runs a teardown action and ignores errors, because a transport may throw if the stream is already
  * closed.
  */
-export function ignoreErrors(action: () => void): void {
+function ignoreErrors(action: () => void): void {
   try {
     action();
   } catch {
@@ -226,4 +186,10 @@ function describeClose(close: StreamClose): string {
   return code === rpcStreamCodes.closed
     ? "The peer closed the stream."
     : `The peer aborted the stream with code ${code}.`;
+}
+
+/** Aborts both directions of a stream. */
+export function rejectStream(stream: Stream, code: number): void {
+  ignoreErrors(() => stream.reset(code));
+  ignoreErrors(() => stream.stop(code));
 }

@@ -6,8 +6,8 @@ import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameTypes, noBytes } from "../frames/frame-format.js";
 import type { RpcMetadata } from "../frames/metadata.js";
 import type { RequestBody } from "../frames/request-body.js";
+import { isThenable } from "../router.js";
 import type { Duplex } from "../streaming/duplex.js";
-import { isThenable } from "../thenable.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";
 

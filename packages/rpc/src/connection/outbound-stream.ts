@@ -71,7 +71,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
     duplex.sender.run(requests).then(
       () => {
         if (stream.isPending(call))
-          stream.send(new PlainFrame({ frameType: frameTypes.end, callId: call.callId }));
+          stream.frames.send(new PlainFrame({ frameType: frameTypes.end, callId: call.callId }));
       },
       (cause: unknown) =>
         cancel(
@@ -87,8 +87,8 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
     return new Duplex(
       {
         callId: call.callId,
-        send: (frame) => stream.send(frame),
-        grow: (bytes) => stream.grow(bytes),
+        send: (frame) => stream.frames.send(frame),
+        grow: (bytes) => stream.frames.grow(bytes),
         hold: () => undefined,
         admit: (bytes) => {
           if (headerBytes + bytes <= maxFrameBytes) return true;

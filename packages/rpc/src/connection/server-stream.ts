@@ -7,12 +7,12 @@ import {
   cancelReasons,
   frameFlags,
   frameTypes,
+  isStreamFrame,
   lengthBytes,
   noTimeout,
   rpcStreamCodes,
 } from "../frames/frame-format.js";
 import { decodeRequestBody, type RequestBody } from "../frames/request-body.js";
-import { isStreamFrame } from "../frames/stream-frames.js";
 import type { RpcRouter } from "../router.js";
 import { rpcStatusNumbers } from "../status.js";
 import {
@@ -101,12 +101,15 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   mayRead(): boolean {
     const frames = this.#frames;
     this.memory.update();
-    if (frames.receivingBytes > 2 * smallPayloadBytes && !this.hasMemory(frames.receivingBytes))
+    if (
+      frames.decoder.allocatedBytes > 2 * smallPayloadBytes &&
+      !this.hasMemory(frames.decoder.allocatedBytes)
+    )
       this.#skipRequest();
     if (this.#framesThisTurn >= maxFramesPerTurn) return false;
     // Even rejections use memory, so a peer that does not read its responses must wait.
-    if (frames.blocked && !this.hasMemory()) return false;
-    return frames.queuedBytes < this.endpoint.config.maxQueuedBytes / 4;
+    if (frames.writer.blocked && !this.hasMemory()) return false;
+    return frames.writer.queuedBytes < this.endpoint.config.maxQueuedBytes / 4;
   }
 
   hasMemory(ownBytes = 0): boolean {
@@ -258,7 +261,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     const error = new RpcError("UNAVAILABLE", "The server closed while the handler was running.");
     for (const call of this.#requests.values()) if (!call.isAborted) this.#sendError(call, error);
     this.#abortAll(error);
-    this.#frames.flush();
+    this.#frames.writer.flush();
     if (this.#frames.idle) this.#frames.finish();
     else
       this.#frames.abort(
@@ -362,7 +365,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
 
   /** Rejects a request that is still arriving, without buffering the rest of it. */
   #skipRequest(): void {
-    const callId = this.#frames.open ? this.#frames.skipFrame() : null;
+    const callId = this.#frames.open ? this.#frames.decoder.skipFrame() : null;
     const { counters } = this.endpoint;
     const call = this.#requests.get(callId ?? 0);
     if (callId === 0) counters.oneWayDropped += 1;
@@ -418,7 +421,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
         `"${call.method}" ran, but its response was discarded. ${message}`,
       );
     }
-    if (call.duplex !== null || this.#frames.hasRoom(bytes)) return null;
+    if (call.duplex !== null || this.#frames.writer.hasRoom(bytes)) return null;
     return new RpcError(
       "RESOURCE_EXHAUSTED",
       `The response queue is full because the caller is not reading (maxQueuedBytes is ${maxQueuedBytes}).`,

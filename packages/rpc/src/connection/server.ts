@@ -3,7 +3,7 @@ import { rpcStreamCodes } from "../frames/frame-format.js";
 import type { RpcRouter } from "../router.js";
 import { Drain } from "./drain.js";
 import type { Endpoint } from "./endpoint.js";
-import { ignoreErrors } from "./frame-stream.js";
+import { rejectStream } from "./frame-stream.js";
 import { ServerStream, type ServerStreamOwner } from "./server-stream.js";
 import type { ConnectionLoad } from "./stream-memory.js";
 
@@ -108,10 +108,4 @@ export class RpcServer implements ServerStreamOwner {
     }
     return load;
   }
-}
-
-/** Aborts both directions of a stream. */
-export function rejectStream(stream: Stream, code: number): void {
-  ignoreErrors(() => stream.reset(code));
-  ignoreErrors(() => stream.stop(code));
 }

@@ -45,7 +45,7 @@ export class StreamMemory {
   /** Measures the stream's buffers again. */
   update(): void {
     const frames = this.#frames;
-    const bytes = frames.open ? frames.sendingBytes + frames.receivingBytes : 0;
+    const bytes = frames.open ? frames.writer.memoryBytes + frames.decoder.allocatedBytes : 0;
     if (this.bufferedBytes === 0 && bytes > 0) this.waitingSince = this.#endpoint.clock.now();
     this.add(bytes - this.bufferedBytes);
     this.bufferedBytes = bytes;

@@ -1,3 +1,5 @@
+import { readU32, writeU32 } from "@octopii/common";
+
 /*
  * Frame layout. Integers are little-endian.
  *
@@ -32,46 +34,26 @@
 export const rpcProtocol = "octopii/rpc/1";
 
 /** The codes used to reset an RPC stream. They are part of the wire format. */
-export const rpcStreamCodes: Readonly<{
+export const rpcStreamCodes = {
   /** No error: the endpoint has closed. */
-  closed: 0;
-  /** A frame was malformed. */
-  malformedFrame: 1;
-  /** A frame exceeded the receiver's `maxFrameBytes`. */
-  frameTooLarge: 2;
-  /** A frame had an unknown format version. */
-  unsupportedVersion: 3;
-  /** The connection has reached the receiver's limit on streams. */
-  tooManyStreams: 4;
-  /** The sender held memory for too long while the receiver had reached `maxMemoryBytes`. */
-  tooSlow: 5;
-  /** The sender exceeded its credit, or granted credit for bytes that it had not received. */
-  flowControl: 6;
-}> = Object.freeze({
   closed: 0,
+  /** A frame was malformed. */
   malformedFrame: 1,
+  /** A frame exceeded the receiver's `maxFrameBytes`. */
   frameTooLarge: 2,
+  /** A frame had an unknown format version. */
   unsupportedVersion: 3,
+  /** The connection has reached the receiver's limit on streams. */
   tooManyStreams: 4,
+  /** The sender held memory for too long while the receiver had reached `maxMemoryBytes`. */
   tooSlow: 5,
+  /** The sender exceeded its credit, or granted credit for bytes that it had not received. */
   flowControl: 6,
-});
+} as const;
 
 export const formatVersion = 1;
 
-export const frameTypes: Readonly<{
-  request: 1;
-  oneWay: 2;
-  response: 3;
-  error: 4;
-  cancel: 5;
-  message: 6;
-  batch: 7;
-  credit: 8;
-  end: 9;
-  fragment: 10;
-  goAway: 11;
-}> = Object.freeze({
+export const frameTypes = {
   request: 1,
   oneWay: 2,
   response: 3,
@@ -83,22 +65,22 @@ export const frameTypes: Readonly<{
   end: 9,
   fragment: 10,
   goAway: 11,
-});
+} as const;
 
-export const frameFlags: Readonly<{ metadata: 1; notExecuted: 2; stream: 4 }> = Object.freeze({
+export const frameFlags = {
   /** REQUEST, ONE_WAY: a metadata block follows the method name. */
   metadata: 1,
   /** ERROR: the handler did not run, or reported that it had no effect. */
   notExecuted: 2,
   /** REQUEST: opens a streaming call, which a RESPONSE or ERROR ends. */
   stream: 4,
-});
+} as const;
 
-export const cancelReasons: Readonly<{ caller: 0; deadline: 1; closed: 2 }> = Object.freeze({
+export const cancelReasons = {
   caller: 0,
   deadline: 1,
   closed: 2,
-});
+} as const;
 
 /** The size of the length field. */
 export const lengthBytes = 4;
@@ -118,4 +100,26 @@ export const noBytes: Uint8Array = new Uint8Array(0);
 
 export function readUint16(bytes: Uint8Array, offset: number): number {
   return (bytes[offset] ?? 0) | ((bytes[offset + 1] ?? 0) << 8);
+}
+
+const creditBytes = 4;
+
+/** Whether a frame type is MESSAGE, BATCH, CREDIT or END. */
+export function isStreamFrame(type: number): boolean {
+  return type >= frameTypes.message && type <= frameTypes.end;
+}
+
+export function encodeCredit(bytes: number): Uint8Array {
+  const body = new Uint8Array(creditBytes);
+  writeU32(body, 0, bytes);
+  return body;
+}
+
+/** Whether `body` is well-formed for a frame of a streaming call. */
+export function isValidStreamBody(type: number, body: Uint8Array): boolean {
+  if (type === frameTypes.credit) return body.length === creditBytes;
+  if (type !== frameTypes.batch) return true;
+  let offset = 0;
+  while (offset + lengthBytes <= body.length) offset += lengthBytes + readU32(body, offset);
+  return offset > 0 && offset === body.length;
 }

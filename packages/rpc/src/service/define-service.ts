@@ -1,14 +1,6 @@
-import {
-  anObject,
-  aString,
-  boolean,
-  checkArgument,
-  checkOptions,
-  rule,
-  withMethods,
-} from "@octopii/common";
+import { anObject, aString, boolean, checkArgument, checkOptions, rule } from "@octopii/common";
 import type { Codec } from "../codecs/codec.js";
-import { checkMethodName } from "../method.js";
+import { aCodec, checkMethodName } from "../method.js";
 import { isSchema, type StandardSchema } from "./schema.js";
 
 /** Which sides of a call send a stream of messages instead of a single one. */
@@ -70,7 +62,6 @@ export interface Service<Methods extends ServiceMethods = ServiceMethods> {
   readonly methods: Methods;
 }
 
-const aCodec = withMethods("a codec", "encode", "decode");
 const aMessageType = rule(
   "a Standard Schema or a codec",
   (value) => isSchema(value) || aCodec.accepts(value),

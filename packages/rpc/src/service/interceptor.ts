@@ -123,7 +123,7 @@ function addMethod(error: unknown, method: string): unknown {
     outcome,
     method,
     cause: error,
-    ...(details && { details }),
+    details,
   });
 }
 

@@ -1,7 +1,7 @@
 import { sanitizeText } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
 import { RpcError } from "../errors.js";
-import { isThenable } from "../thenable.js";
+import { isThenable } from "../router.js";
 import { wrapStream } from "./wrap-stream.js";
 
 /** A validator that implements Standard Schema v1, such as a zod, valibot or ArkType schema. */

@@ -1,9 +1,6 @@
 import {
   aFunction,
-  aNumber,
-  anObject,
   arrayOf,
-  aSignal,
   checkArgument,
   checkOptions,
   findOptionsError,
@@ -11,6 +8,7 @@ import {
 } from "@octopii/common";
 import type { ChannelCallOptions } from "../channel/types.js";
 import type { CallOptions, CallTarget } from "../connection/client.js";
+import { callRules } from "../connection/client.js";
 import { RpcError } from "../errors.js";
 import { defineMethod, defineStream } from "../method.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
@@ -39,8 +37,6 @@ export type ServiceClient<Definition extends Service> = {
 
 type Messages = AsyncIterable<unknown>;
 type Caller<Result> = (request: unknown, options?: CallOptions) => Result;
-
-const callRules = { metadata: anObject, signal: aSignal, timeoutMs: aNumber };
 
 /**
  * Creates a typed client on an existing channel or connection-level client, which several services

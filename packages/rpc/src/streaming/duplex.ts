@@ -1,8 +1,7 @@
 import { readU32 } from "@octopii/common";
 import type { Codec } from "../codecs/codec.js";
 import type { FrameProblem } from "../frames/frame-decoder.js";
-import { frameTypes, rpcStreamCodes } from "../frames/frame-format.js";
-import { isValidStreamBody } from "../frames/stream-frames.js";
+import { frameTypes, isValidStreamBody, rpcStreamCodes } from "../frames/frame-format.js";
 import { MessageReceiver, type ReceiverLink } from "./message-receiver.js";
 import { MessageSender, type SenderLink } from "./message-sender.js";
 

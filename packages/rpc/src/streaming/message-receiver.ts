@@ -2,12 +2,12 @@ import { readU32 } from "@octopii/common";
 import type { Codec } from "../codecs/codec.js";
 import { PlainFrame } from "../frames/frame-encoder.js";
 import {
+  encodeCredit,
   frameCostBytes,
   frameTypes,
   lengthBytes,
   streamWindowBytes,
 } from "../frames/frame-format.js";
-import { encodeCredit } from "../frames/stream-frames.js";
 
 /** Connects a {@link MessageReceiver} to its call. */
 export interface ReceiverLink {

@@ -1,5 +1,5 @@
 /** The only file of this package that uses other components, all of which are optional peers. */
-import { describeCause } from "@octopii/common";
+import { describeCause, noopLogger } from "@octopii/common";
 import type { Logger, Transport } from "@octopii/interfaces";
 import { RpcError } from "../../errors.js";
 
@@ -26,14 +26,9 @@ export interface TransportOptions {
   readonly logger?: Logger;
 }
 
-const discard = (): void => undefined;
-
 /** Prints errors. The caller of a failed handler gets no details, so they must appear here. */
 export const errorLogger: Logger = {
-  trace: discard,
-  debug: discard,
-  info: discard,
-  warn: discard,
+  ...noopLogger,
   error: (fields, message) => console.error(message, fields),
 };
 

@@ -1,9 +1,0 @@
-/** Tests for a promise by its shape, to include promises from other realms and libraries. */
-export function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    "then" in value &&
-    typeof value.then === "function"
-  );
-}
