@@ -1,9 +1,11 @@
 import { aString, boolean, checkArgument, checkOptions, TransportError } from "@octopii/common";
 import type {
+  Clock,
   Connection,
   ConnectionClose,
   ConnectionStats,
   Identification,
+  Logger,
   OpenStreamOptions,
   PeerIdentity,
   Stream,
@@ -11,7 +13,6 @@ import type {
 import { findPeerProblem } from "./certificate-policy.js";
 import { transportCodes, truncateReason, validateApplicationCode } from "./close.js";
 import type { SharedConfig, TransportContext } from "./context.js";
-import type { RejectionLog } from "./rejection-log.js";
 
 /** What a connection needs from the listener or socket that owns it. */
 export interface ConnectionOwner<Config extends SharedConfig> {
@@ -153,5 +154,44 @@ export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
       );
       return { accepted: false, reason: "internal error while verifying the identity" };
     }
+  }
+}
+
+/** A rejected peer keeps redialing until its configuration is fixed. */
+const warnIntervalMs = 10 * 60 * 1000;
+/** The peer can influence the reason, so the number of entries must be bounded. */
+const maxEntries = 64;
+
+/**
+ * Logs rejected incoming connections, which no caller would otherwise see. Each pair of host and
+ * reason is logged as a warning once every ten minutes, and at debug level in between.
+ */
+export class RejectionLog {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #warnedAt = new Map<string, number>();
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  /** @param remote - the peer's address. The port is ignored because it changes with each dial. */
+  record(remote: string, reason: string): void {
+    const key = `${remote.replace(/:\d+$/, "")} ${reason}`;
+    const now = this.#clock.now();
+    const warnedAt = this.#warnedAt.get(key);
+    const shouldWarn = warnedAt === undefined || now - warnedAt >= warnIntervalMs;
+    if (shouldWarn) this.#remember(key, now);
+    this.#logger[shouldWarn ? "warn" : "debug"]({ remote, reason }, "Peer identity rejected");
+  }
+
+  #remember(key: string, now: number): void {
+    this.#warnedAt.delete(key);
+    for (const oldest of this.#warnedAt.keys()) {
+      if (this.#warnedAt.size < maxEntries) break;
+      this.#warnedAt.delete(oldest);
+    }
+    this.#warnedAt.set(key, now);
   }
 }

@@ -9,9 +9,11 @@ import {
   describeCause,
   findOptionsError,
   formatAddress,
+  type HostPort,
   hasTransportCode,
   isLoopback,
   noopLogger,
+  parseAddress,
   TransportError,
 } from "@octopii/common";
 import type {
@@ -24,7 +26,6 @@ import type {
   TransportDependencies,
 } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemResolveHost, systemScheduler } from "@octopii/system";
-import { isWildcard, parseSocketAddress } from "./address.js";
 import type { BaseConnection } from "./base-connection.js";
 import type { SharedConfig, TransportContext } from "./context.js";
 import { validateCredentials } from "./credentials.js";
@@ -204,4 +205,20 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
     const message = `Cannot bind to ${address}: ${String(code)}. Check that the address belongs to this machine and that the process has permission to use it.`;
     return new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message, options);
   }
+}
+
+/**
+ * Parses an address to listen on (`minPort` 0) or to dial (`minPort` 1).
+ * @throws `INVALID_CONFIGURATION`.
+ */
+export function parseSocketAddress(address: string, minPort: 0 | 1): HostPort {
+  const parsed = parseAddress(address, { minPort });
+  if (parsed !== null) return parsed;
+  const message = `Invalid address '${address.slice(0, 300)}'. Use host:port with a port from ${minPort} to 65535, and put an IPv6 host in brackets.`;
+  throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message);
+}
+
+/** Whether `host` is the IP address that means "all interfaces". */
+export function isWildcard(host: string): boolean {
+  return host === "::" || host === "0.0.0.0";
 }

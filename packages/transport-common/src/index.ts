@@ -3,17 +3,20 @@
  *
  * @packageDocumentation
  */
-export { isWildcard, parseSocketAddress } from "./address.js";
-export { BaseConnection, type ConnectionOwner } from "./base-connection.js";
+
+export { BaseConnection, type ConnectionOwner, RejectionLog } from "./base-connection.js";
 export { BaseConnectionStreams, type StreamsHost } from "./base-connection-streams.js";
 export {
   BaseStream,
+  isProtocolName,
+  maxProtocolNameBytes,
   type StreamDirections,
   type StreamError,
   type StreamHost,
+  validateProtocolName,
 } from "./base-stream.js";
 export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-table.js";
-export { BaseTransport } from "./base-transport.js";
+export { BaseTransport, isWildcard, parseSocketAddress } from "./base-transport.js";
 export {
   closes,
   maxApplicationCode,
@@ -26,6 +29,4 @@ export type { SharedConfig, TransportContext } from "./context.js";
 export { validateCredentials } from "./credentials.js";
 export { createDialError, Dial } from "./dial.js";
 export { resolveTransportOptions, sharedTable } from "./options.js";
-export { isProtocolName, maxProtocolNameBytes, validateProtocolName } from "./protocol-name.js";
-export { RejectionLog } from "./rejection-log.js";
 export { SendQueue } from "./send-queue.js";

@@ -22,7 +22,6 @@ export interface EngineError {
 export interface EngineStats {
   readonly bytesSent: number;
   readonly bytesReceived: number;
-  readonly packetsLost: number;
   /** Null before the first sample. */
   readonly roundTripMs: number | null;
 }

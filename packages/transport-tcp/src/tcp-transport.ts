@@ -29,8 +29,7 @@ import {
   type TcpTransportConfig,
   type TcpTransportOptions,
 } from "./options.js";
-import { toDialError } from "./session/close.js";
-import { type ConnectionHost, TcpConnection } from "./session/tcp-connection.js";
+import { type ConnectionHost, TcpConnection, toDialError } from "./session/tcp-connection.js";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
 export const applicationProtocol: string = "octopii-tcp/1";

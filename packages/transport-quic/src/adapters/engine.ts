@@ -176,14 +176,13 @@ class NativeConnection implements EngineConnection {
   }
 
   stats(): EngineStats {
-    const { sentBytes, recvBytes, lost } = this.#native.stats();
+    const { sentBytes, recvBytes } = this.#native.stats();
     const [path] = this.#native.pathStats();
     // Until the handshake provides a sample, the round-trip time is only an initial guess.
     const measured = path !== undefined && this.#native.isEstablished();
     return {
       bytesSent: sentBytes,
       bytesReceived: recvBytes,
-      packetsLost: lost,
       roundTripMs: measured ? path.rtt : null,
     };
   }

@@ -247,18 +247,18 @@ export class Endpoint implements ConnectionHost {
    */
   readonly #turn = (): void => {
     const arrived = this.#dirty.length;
-    for (let i = 0; i < arrived; i += 1) this.#guard(this.#dirty[i], processConnection);
+    for (let i = 0; i < arrived; i += 1) this.#guard(this.#dirty[i], "process");
     const batch = this.#dirty;
     this.#dirty = [];
     this.#scheduled = false;
-    for (const connection of batch) this.#guard(connection, flushConnection);
+    for (const connection of batch) this.#guard(connection, "flush");
   };
 
   /** Confines an internal error to its connection, so that a peer can never crash the process. */
-  #guard(connection: QuicConnection | undefined, step: (connection: QuicConnection) => void): void {
+  #guard(connection: QuicConnection | undefined, step: "process" | "flush"): void {
     if (connection === undefined) return;
     try {
-      step(connection);
+      connection[step]();
     } catch (error) {
       this.context.logger.error(
         { remote: connection.remoteAddress, error },
@@ -427,12 +427,4 @@ export class Endpoint implements ConnectionHost {
       if (!this.#connections.has(key) && !this.#closedConnections.has(key)) return id;
     }
   }
-}
-
-function processConnection(connection: QuicConnection): void {
-  connection.process();
-}
-
-function flushConnection(connection: QuicConnection): void {
-  connection.flush();
 }

@@ -30,11 +30,6 @@ export class StreamTable extends BaseStreamTable<QuicStream> {
     return this.streams.size;
   }
 
-  /** The number of streams that wait for an ID. */
-  get waiting(): number {
-    return this.outgoing[0].waiting.size + this.outgoing[1].waiting.size;
-  }
-
   values(): IterableIterator<QuicStream> {
     return this.streams.values();
   }

@@ -13,7 +13,7 @@ export const quicVersion = 1;
  * prevents amplification.
  */
 export const minInitialDatagramBytes = 1_200;
-const maxConnectionIdBytes = 20;
+export const maxConnectionIdBytes = 20;
 
 /** The unencrypted fields of a long header (RFC 8999, RFC 9000 §17.2). */
 export interface LongHeader {

@@ -1,10 +1,10 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { Reader } from "./bytes.js";
+import { maxConnectionIdBytes } from "./packet.js";
 
 const tokenVersion = 1;
 const expiryBytes = 6;
 const macBytes = 32;
-const maxConnectionIdBytes = 20;
 
 /** The values that a token is bound to. */
 export interface TokenBinding {

@@ -292,7 +292,6 @@ class FakeConnection implements EngineConnection {
     return {
       bytesSent: this.#bytesSent,
       bytesReceived: this.#bytesReceived,
-      packetsLost: 0,
       roundTripMs: this.isEstablished() ? 1 : null,
     };
   }

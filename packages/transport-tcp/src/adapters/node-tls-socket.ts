@@ -3,8 +3,6 @@ import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { markAsUntransferable } from "node:worker_threads";
 import { formatAddress } from "@octopii/common";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
-import type { BufferPool } from "./buffer-pool.js";
-import { describeFailure, describeProblem } from "./tls-errors.js";
 
 /** The most writes in flight: one in the kernel and a few queued behind it. */
 const maxWrites = 4;
@@ -158,4 +156,67 @@ export function getRemoteAddress(socket: Socket): string {
   const { remoteAddress, remotePort } = socket;
   if (remoteAddress === undefined || remotePort === undefined) return "";
   return formatAddress(remoteAddress.replace(/^::ffff:/, ""), remotePort);
+}
+
+/** The size of one write: several TLS records, to amortize the cost of the call. */
+const writeBufferBytes: number = 128 * 1024;
+const maxPooledBuffers = 32;
+
+/** Write buffers shared by all sockets, so that an idle socket holds none. */
+export class BufferPool {
+  readonly #free: Uint8Array[] = [];
+
+  acquire(): Uint8Array {
+    return this.#free.pop() ?? new Uint8Array(writeBufferBytes);
+  }
+
+  release(buffer: Uint8Array): void {
+    if (this.#free.length < maxPooledBuffers) this.#free.push(buffer);
+  }
+}
+
+const unknownAuthority = "unknown authority: the certificate is not signed by a trusted authority";
+
+/** Descriptions of OpenSSL's certificate verification errors. */
+const certificateProblems: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: "certificate expired",
+  CERT_NOT_YET_VALID: "certificate not yet valid; check the clocks of both machines",
+  DEPTH_ZERO_SELF_SIGNED_CERT: "unknown authority: the certificate is self-signed",
+  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
+  UNABLE_TO_GET_ISSUER_CERT: "no certificate was presented, or its authority is unknown",
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
+  CERT_SIGNATURE_FAILURE: unknownAuthority,
+  INVALID_PURPOSE: "unsupported certificate: its key usage does not allow this role",
+  CERT_REVOKED: "certificate revoked",
+};
+
+/** Returns why OpenSSL rejected the peer's chain, without a trailing period, or null. */
+function describeProblem(socket: TLSSocket): string | null {
+  if (socket.authorized) return null;
+  const code = String(socket.authorizationError ?? "unknown");
+  return certificateProblems[code] ?? `certificate not acceptable (${code})`;
+}
+
+/** The alerts with which a peer rejects our certificate or the proof of owning its key. */
+const identityAlert =
+  /ALERT_(?:BAD_CERTIFICATE|UNSUPPORTED_CERTIFICATE|CERTIFICATE_\w+|UNKNOWN_CA|ACCESS_DENIED|DECRYPT_ERROR)/;
+const alert = /ALERT_([A-Z_]+)|(NO_APPLICATION_PROTOCOL|UNSUPPORTED_PROTOCOL|WRONG_VERSION_NUMBER)/;
+
+/** Converts a socket error to a {@link TlsFailure}. */
+export function describeFailure(error: Error): TlsFailure {
+  const { code = "" } = error as NodeJS.ErrnoException;
+  const name = alert.exec(code)?.slice(1).find(Boolean);
+  const message =
+    name !== undefined
+      ? `TLS alert ${name.toLowerCase().replaceAll("_", " ")}`
+      : code === "ECONNRESET"
+        ? "the connection was reset"
+        : error.message;
+  return {
+    isIdentityRejected: identityAlert.test(code),
+    code,
+    message: message.replace(/\.$/, ""),
+    cause: error,
+  };
 }

@@ -18,8 +18,7 @@ import type {
   TlsSocket,
   TlsSockets,
 } from "../dependencies.js";
-import { BufferPool } from "./buffer-pool.js";
-import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
+import { BufferPool, getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 
 /**
  * The handshake timeout of Node.js. It is the maximum of `handshakeTimeoutMs`, so ours fires first.

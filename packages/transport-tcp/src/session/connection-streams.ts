@@ -1,12 +1,12 @@
 import {
   BaseConnectionStreams,
+  BaseStreamTable,
   getStreamKind,
   type StreamsHost,
   validateProtocolName,
 } from "@octopii/transport-common";
 import { encodeOpen, encodeReset, encodeStop, encodeStreamCount } from "../wire/frame.js";
 import type { FrameSender } from "./frame-sender.js";
-import type { StreamTable } from "./stream-table.js";
 import { TcpStream, type TcpStreamHost } from "./tcp-stream.js";
 
 /** What the streams of a TCP connection need from it. */
@@ -155,5 +155,26 @@ export class ConnectionStreams
     this.openCount -= 1;
     this.removeIfDone(stream);
     stream.scheduleClose();
+  }
+}
+
+/** The stream table of a TCP connection, on which the peer's streams must arrive in order. */
+export class StreamTable extends BaseStreamTable<TcpStream> {
+  constructor(accepted: boolean, maxIncoming: number) {
+    // The hello frame announces the initial credit.
+    super(accepted, maxIncoming, { announced: maxIncoming, reserved: 0 });
+  }
+
+  /** Whether `id` is the peer's next stream of its kind and is within the peer's credit. */
+  mayOpen(id: number): boolean {
+    if (this.isLocal(id)) return false;
+    const { next, announced } = this.incoming[getStreamKind(id)];
+    return this.toSequence(id) === next && next < announced;
+  }
+
+  /** Whether either side has ever opened a stream with this ID. */
+  wasOpened(id: number): boolean {
+    const side = this.isLocal(id) ? this.outgoing : this.incoming;
+    return this.toSequence(id) < side[getStreamKind(id)].next;
   }
 }

@@ -1,9 +1,8 @@
 import { encodeConnectionLimit, encodePong, encodeStreamLimit, type Hello } from "../wire/frame.js";
 import type { FrameHandler } from "../wire/frame-reader.js";
-import type { ConnectionStreams } from "./connection-streams.js";
+import type { ConnectionStreams, StreamTable } from "./connection-streams.js";
 import type { FrameSender } from "./frame-sender.js";
 import type { KeepAlive } from "./keep-alive.js";
-import type { StreamTable } from "./stream-table.js";
 import type { TcpStream } from "./tcp-stream.js";
 
 /** What {@link FrameReceiver} needs from its connection. */

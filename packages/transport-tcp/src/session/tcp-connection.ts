@@ -1,8 +1,10 @@
+import { TransportError } from "@octopii/common";
 import type { ConnectionClose, ConnectionStats, Stream, Timer } from "@octopii/interfaces";
 import {
   BaseConnection,
   type ConnectionOwner,
   closes,
+  createDialError,
   toRemoteClose,
   transportCodes,
   truncateReason,
@@ -11,12 +13,10 @@ import type { TlsFailure, TlsSocket } from "../dependencies.js";
 import type { TcpTransportConfig } from "../options.js";
 import { encodeClose, encodeHello, type Hello } from "../wire/frame.js";
 import { FrameReader } from "../wire/frame-reader.js";
-import { toSocketClose } from "./close.js";
-import { ConnectionStreams, type TcpStreamsHost } from "./connection-streams.js";
+import { ConnectionStreams, StreamTable, type TcpStreamsHost } from "./connection-streams.js";
 import { FrameReceiver, type ReceiverHost } from "./frame-receiver.js";
 import { FrameSender } from "./frame-sender.js";
 import { KeepAlive } from "./keep-alive.js";
-import { StreamTable } from "./stream-table.js";
 import type { TcpStream } from "./tcp-stream.js";
 import { type TurnHost, TurnScheduler } from "./turn-scheduler.js";
 
@@ -299,3 +299,43 @@ export class TcpConnection
     this.resolveClosed(close);
   }
 }
+
+/** Describes a connection whose socket closed without a close frame. */
+function toSocketClose(failure: TlsFailure | null): ConnectionClose {
+  const code = failure?.isIdentityRejected
+    ? transportCodes.identityRejected
+    : transportCodes.connectionLost;
+  const reason = failure?.message ?? "the peer ended the connection without a close frame";
+  return { by: "error", code, reason };
+}
+
+/**
+ * Creates the error for a dial whose connection closed before it opened.
+ * @param failure - the socket's error, if that was the cause.
+ */
+export function toDialError(
+  address: string,
+  close: ConnectionClose,
+  failure: TlsFailure | null,
+): Error {
+  if (failure === null) return createDialError(address, close);
+  const options = { cause: failure.cause, details: { address } };
+  if (unreachable.includes(failure.code)) {
+    const message = `Cannot connect to ${address}: ${failure.message}. Check that an Octopii node or server is listening there and that the host is reachable.`;
+    return new TransportError("OCTOPII_TRANSPORT_CONNECT_REFUSED", message, options);
+  }
+  if (failure.code !== "ETIMEDOUT") return createDialError(address, close, failure.cause);
+  const message = `Connecting to ${address} timed out (ETIMEDOUT).`;
+  return new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message, options);
+}
+
+const unreachable = [
+  "ECONNREFUSED",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "EADDRNOTAVAIL",
+  "EHOSTDOWN",
+  "EACCES",
+  "EPERM",
+  "EINVAL",
+];
