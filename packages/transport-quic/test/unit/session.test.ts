@@ -116,7 +116,7 @@ describe("StreamTable", () => {
     }
     expect(opened(client)).toEqual([0, 4, 6]);
     expect(opened(server)).toEqual([1, 5, 7]);
-    expect(client.waiting).toBe(2);
+    expect(client.all().length - client.size).toBe(2);
     expect(client.countBeyondCredit(false)).toBe(1);
     client.addCredit(1, 9);
     expect(opened(client)).toEqual([10]);
