@@ -1,11 +1,5 @@
-import { defineError, defineErrorGuard, getErrorMessage } from "@octopii/common";
-import type {
-  CodedError,
-  CodedErrorClass,
-  CodedErrorGuard,
-  CodedErrorOptions,
-  Outcome,
-} from "@octopii/interfaces";
+import { defineError, defineErrorGuard, getErrorCode, getErrorMessage } from "@octopii/common";
+import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 import { segmentName } from "./format/format.js";
 
 /** The error codes of this package. */
@@ -48,14 +42,9 @@ export type WalrusErrorCode =
   /** The options are invalid, or a back truncation is below the topic's first index. */
   | "OCTOPII_INVALID_ARGUMENT";
 
-/** Constructor options of {@link WalrusError}. */
-export type WalrusErrorExtras = CodedErrorOptions;
-
 /** The error of this package. Test it with {@link isWalrusError}, not with `instanceof`. */
 export interface WalrusError extends CodedError {
   readonly code: WalrusErrorCode;
-  readonly outcome?: Outcome;
-  readonly details?: Readonly<Record<string, unknown>>;
 }
 
 /** The class of {@link WalrusError}. */
@@ -148,18 +137,15 @@ export function ioError(
   outcome?: Outcome,
 ): WalrusError {
   const why = getErrorMessage(cause).replace(/\.$/, "");
-  const remedy =
-    remedies.get((cause as { readonly code?: unknown } | null | undefined)?.code) ??
-    "Check the disk";
+  const remedy = remedies.get(getErrorCode(cause)) ?? "Check the disk";
   // A failed read or open can be retried. A failed write or close requires reopening the log.
   const next = outcome === undefined ? "try again" : "open the log again";
   const message = `Could not ${operation} ${path}: ${why}. ${remedy}, then ${next}.`;
-  const extras = { cause, details: { path } };
-  return new WalrusError(
-    "OCTOPII_WALRUS_IO_FAILED",
-    message,
-    outcome === undefined ? extras : { ...extras, outcome },
-  );
+  return new WalrusError("OCTOPII_WALRUS_IO_FAILED", message, {
+    cause,
+    details: { path },
+    ...(outcome && { outcome }),
+  });
 }
 
 /** Returns a {@link WalrusError} unchanged, and wraps any other error as an I/O error. */
@@ -172,8 +158,8 @@ export function asWalrusError(error: unknown, operation: string, path: string): 
  * corruption.
  */
 export function nullIfCorrupt(error: unknown): null {
-  if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return null;
-  throw error;
+  requireCorruption(error);
+  return null;
 }
 
 /**
@@ -194,4 +180,15 @@ export function unrepairableError(
     backup === null ? "nothing was changed" : `the files changed so far are in ${backup}`;
   const remedy = `The log cannot be repaired because every segment has a corrupt head; ${changed}. Restore it from a backup.`;
   return corruptionError(String(file), Number(offset), String(what), remedy);
+}
+
+/** Reports a call that was rejected, without any effect, because it exceeds a limit. */
+export function limitError(message: string): WalrusError {
+  return new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
+}
+
+/** Returns a corruption error and rethrows any other. */
+export function requireCorruption(error: unknown): WalrusError {
+  if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return error;
+  throw error;
 }

@@ -9,16 +9,14 @@ export {
   isWalrusError,
   WalrusError,
   type WalrusErrorCode,
-  type WalrusErrorExtras,
 } from "./errors.js";
-export { openWalrus } from "./open-walrus.js";
+export { openWalrus, prepareWalrus } from "./open-walrus.js";
 export {
   resolveWalrusOptions,
   type WalrusConfig,
   type WalrusOptions,
   walrusDefaults,
 } from "./options.js";
-export { prepareWalrus } from "./prepare-walrus.js";
 export { type DumpOptions, type DumpReport, dumpWalrus } from "./tools/dump.js";
 export type { DumpedRecord } from "./tools/dumped-record.js";
 export { inspectWalrus, type LogSummary, type SegmentSummary } from "./tools/inspect.js";
@@ -28,7 +26,7 @@ export {
   type RepairOptions,
   repairWalrus,
 } from "./tools/repair.js";
-export type { RepairReport } from "./tools/repair-report.js";
+export type { RepairReport } from "./tools/repair-journal.js";
 export { type TailLogDependencies, type TailLogOptions, tailWalrus } from "./tools/tail-log.js";
 export type { LostEntries } from "./tools/tail-loss.js";
 export {

@@ -9,23 +9,26 @@ import {
   systemScheduler,
 } from "@octopii/system";
 import { asWalrusError, wrongLogError } from "./errors.js";
-import { logIdBytes, segmentName, shutdownMarkerName } from "./format/format.js";
+import { logIdBytes, segmentPath, shutdownMarkerName } from "./format/format.js";
 import { type Hasher, openHasher } from "./format/hasher.js";
 import { resolveWalrusOptions, type WalrusConfig, type WalrusOptions } from "./options.js";
-import { classifyFiles, type DirectoryContents } from "./recovery/directory-contents.js";
-import { lockLog } from "./recovery/lock-log.js";
+import {
+  classifyFiles,
+  type DirectoryContents,
+  hasLogFiles,
+  lockLog,
+  prepareDirectory,
+  removeTemporaries,
+} from "./recovery/directory.js";
 import { type LogIdentity, readLogIdentity } from "./recovery/log-identity.js";
-import { hasLogFiles, prepareDirectory } from "./recovery/prepare-directory.js";
 import { recoverTail } from "./recovery/recover-tail.js";
 import { recover } from "./recovery/recovery.js";
-import { removeTemporaries } from "./recovery/remove-temporaries.js";
 import { LogState } from "./state/log-state.js";
 import { Replayer } from "./tools/replay.js";
 import type { Corruption, Walrus, WalrusDependencies, WalrusStatus } from "./types.js";
 import { WalrusLog } from "./walrus-log.js";
 import type { ActiveSegment } from "./write/active-segment.js";
-import { writeCleanShutdownMarker } from "./write/atomic-file.js";
-import { DirectorySyncer } from "./write/directory-syncer.js";
+import { DirectorySyncer, writeCleanShutdownMarker } from "./write/atomic-file.js";
 import { SegmentWriter } from "./write/segment-writer.js";
 
 const deadCorruptionWarning =
@@ -130,15 +133,11 @@ async function openLocked(context: OpenContext, lock: FileLock): Promise<Opened>
   checkLogId(context, name);
   await lock.confirm();
   await removeTemporaries(fileSystem, directory, contents);
+  const createSegmentWriter = (logId: Uint8Array): SegmentWriter =>
+    new SegmentWriter({ fileSystem, directorySyncer, logId, hasher, ...context.config });
   if (log === null || name === null) {
     const logId = random.bytes(logIdBytes);
-    const segments = new SegmentWriter({
-      fileSystem,
-      directorySyncer,
-      logId,
-      hasher,
-      ...context.config,
-    });
+    const segments = createSegmentWriter(logId);
     const state = new LogState();
     const active = await segments.create(1, 0n, state);
     return {
@@ -150,13 +149,7 @@ async function openLocked(context: OpenContext, lock: FileLock): Promise<Opened>
       recovery: { clean: true, tornBytes: 0, deadCorruption },
     };
   }
-  const segments = new SegmentWriter({
-    fileSystem,
-    directorySyncer,
-    logId: log.logId,
-    hasher,
-    ...context.config,
-  });
+  const segments = createSegmentWriter(log.logId);
   const { segment, end, previous } = log.end;
   if (!log.clean) {
     await recoverTail(fileSystem, directory, segments.path(segment), log, context.logger);
@@ -191,7 +184,7 @@ async function verifyAll(
   { fileSystem, directory, hasher, logger }: OpenContext,
   contents: DirectoryContents,
 ): Promise<readonly Corruption[]> {
-  const path = (segment: number): string => `${directory}/${segmentName(segment)}`;
+  const path = (segment: number): string => segmentPath(directory, segment);
   const { problem, deadCorruption } = await new Replayer({
     fileSystem,
     directory,
@@ -218,4 +211,13 @@ async function removeShutdownMarker({
 }: OpenContext): Promise<void> {
   await fileSystem.remove(`${directory}/${shutdownMarkerName}`);
   await directorySyncer.sync();
+}
+
+/**
+ * Compiles the WebAssembly checksum function ahead of time. Simulations need this so that the first
+ * `openWalrus()` does not wait on the real event loop. It also makes the first open as fast as
+ * later ones.
+ */
+export async function prepareWalrus(): Promise<void> {
+  await openHasher();
 }

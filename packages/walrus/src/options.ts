@@ -1,4 +1,7 @@
 import {
+  aNumber,
+  aSignal,
+  aString,
   boolean,
   getDefaults,
   integer,
@@ -6,10 +9,12 @@ import {
   type OptionTable,
   OptionValidator,
   oneOf,
+  type Rules,
   text,
 } from "@octopii/common";
 import { WalrusError } from "./errors.js";
 import { logIdBytes } from "./format/format.js";
+import type { AppendOptions, CursorOptions, ReadOptions, TailOptions } from "./types.js";
 
 const kib = 1024;
 const mib = 1024 * kib;
@@ -182,3 +187,9 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
 function createOptionsError(message: string, details: Record<string, unknown>): WalrusError {
   return new WalrusError("OCTOPII_INVALID_ARGUMENT", message, { details });
 }
+
+// The types of each call's options. The code that uses a value checks its range.
+export const appendRules: Rules<AppendOptions> = { sync: boolean, signal: aSignal };
+export const readRules: Rules<ReadOptions> = { maxEntries: aNumber, maxBytes: aNumber };
+export const tailRules: Rules<TailOptions> = { ...readRules, signal: aSignal };
+export const cursorRules: Rules<CursorOptions> = { mode: aString, persistEvery: aNumber };

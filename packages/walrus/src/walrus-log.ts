@@ -1,15 +1,14 @@
 import { anArray, aString, checkArgument, checkOptions, describeCause } from "@octopii/common";
 import type { Clock, FileLock, FileSystem, Logger, Scheduler } from "@octopii/interfaces";
-import { appendRules, cursorRules, readRules, tailRules } from "./call-options.js";
 import { CursorRegistry } from "./cursors/cursor-registry.js";
 import { ioError, WalrusError } from "./errors.js";
 import type { Hasher } from "./format/hasher.js";
 import type { WalrusConfig } from "./options.js";
-import { ChangeNotifier } from "./read/change-notifier.js";
+import { appendRules, cursorRules, readRules, tailRules } from "./options.js";
 import { IndexCache } from "./read/index-cache.js";
 import { LogReader } from "./read/log-reader.js";
 import { SegmentFiles } from "./read/segment-files.js";
-import { TailIterator } from "./read/tail-iterator.js";
+import { ChangeNotifier, TailIterator } from "./read/tail-iterator.js";
 import { Reclaimer } from "./reclaim/reclaimer.js";
 import { Rewriter } from "./reclaim/rewriter.js";
 import type { LogState } from "./state/log-state.js";
@@ -28,14 +27,13 @@ import type {
 } from "./types.js";
 import type { ActiveSegment } from "./write/active-segment.js";
 import { AppendAdmission } from "./write/append-admission.js";
+import type { DirectorySyncer } from "./write/atomic-file.js";
 import { writeCleanShutdownMarker } from "./write/atomic-file.js";
 import { checkIndex } from "./write/batch-plan.js";
 import { CommitQueue } from "./write/commit-queue.js";
-import type { DirectorySyncer } from "./write/directory-syncer.js";
 import { DiskBudget } from "./write/disk-budget.js";
-import { LogWriter } from "./write/log-writer.js";
+import { LogWriter, SyncPolicy } from "./write/log-writer.js";
 import type { SegmentWriter } from "./write/segment-writer.js";
-import { SyncPolicy } from "./write/sync-policy.js";
 
 /** The memory for indexes of sealed segments: eight million entries. */
 const indexCacheBytes = 64 * 1024 * 1024;
@@ -139,15 +137,9 @@ export class WalrusLog implements Walrus {
 
   append(topic: string, payload: Uint8Array, options?: AppendOptions): Promise<number> {
     try {
-      this.#checkOpen();
-      checkOptions("append()", options, appendRules);
-      options?.signal?.throwIfAborted();
-      const appended = this.#admission.append(
-        topic,
-        payload,
-        options?.sync ?? this.#policy.syncsEveryCall,
-        options?.signal,
-      );
+      const durable = this.#checkWrite("append()", options);
+
+      const appended = this.#admission.append(topic, payload, durable, options?.signal);
       this.#writer.wakeWriter();
       return appended;
     } catch (error) {
@@ -160,15 +152,10 @@ export class WalrusLog implements Walrus {
     options?: AppendOptions,
   ): Promise<readonly IndexRange[]> {
     try {
-      this.#checkOpen();
+      const durable = this.#checkWrite("appendBatch()", options);
       checkArgument("appendBatch()", "operations", operations, anArray);
-      checkOptions("appendBatch()", options, appendRules);
-      options?.signal?.throwIfAborted();
-      const appended = this.#admission.batch(
-        operations,
-        options?.sync ?? this.#policy.syncsEveryCall,
-        options?.signal,
-      );
+
+      const appended = this.#admission.batch(operations, durable, options?.signal);
       this.#writer.wakeWriter();
       return appended;
     } catch (error) {
@@ -187,18 +174,22 @@ export class WalrusLog implements Walrus {
   /** Returns the write's own promise. A chained one would resolve after those of later appends. */
   #truncate(call: string, operation: BatchOperation, options?: AppendOptions): Promise<void> {
     try {
-      this.#checkOpen();
-      checkOptions(call, options, appendRules);
-      options?.signal?.throwIfAborted();
-      const truncated = this.#admission.truncate(
-        operation,
-        options?.sync ?? this.#policy.syncsEveryCall,
-      );
+      const durable = this.#checkWrite(call, options);
+
+      const truncated = this.#admission.truncate(operation, durable);
       this.#writer.wakeWriter();
       return truncated;
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /** Validates a call that writes, and returns whether it must wait for an fsync. */
+  #checkWrite(call: string, options: AppendOptions | undefined): boolean {
+    this.#checkOpen();
+    checkOptions(call, options, appendRules);
+    options?.signal?.throwIfAborted();
+    return options?.sync ?? this.#policy.syncsEveryCall;
   }
 
   async get(topic: string, index: number): Promise<WalrusEntry | null> {

@@ -32,9 +32,9 @@ export const rpcMutants: readonly Mutant[] = [
     file: "packages/rpc/src/connection/client-stream.ts",
     patches: [
       {
-        find: 'this.#frames.send(new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId })); return "unknown";',
+        find: 'this.frames.send(new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId })); return "unknown";',
         replace:
-          'this.#frames.send(new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId })); return "failed";',
+          'this.frames.send(new PlainFrame({ frameType: frameTypes.cancel, extra: reason, callId: call.callId })); return "failed";',
       },
     ],
     profile: "swarm",

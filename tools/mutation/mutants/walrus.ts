@@ -29,8 +29,9 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/atomic-file.ts",
     patches: [
       {
-        find: "await file.write(buffers, 0); await file.sync();",
-        replace: "await file.write(buffers, 0);",
+        find: 'await writeAndSync(fileSystem, temporary, "create", (file) => file.write(buffers, 0));',
+        replace:
+          'const file = await fileSystem.open(temporary, { mode: "create" }); await file.write(buffers, 0); await file.close();',
       },
     ],
     profile: "swarm",
@@ -100,7 +101,7 @@ export const walrusMutants: readonly Mutant[] = [
   },
   {
     name: "skip the directory lock",
-    file: "packages/walrus/src/recovery/lock-log.ts",
+    file: "packages/walrus/src/recovery/directory.ts",
     patches: [
       {
         find: "return await fileSystem.lock(directory);",

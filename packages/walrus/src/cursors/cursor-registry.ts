@@ -1,12 +1,11 @@
-import { WalrusError } from "../errors.js";
-import { maxCursorNameBytes } from "../format/format.js";
+import { limitError, WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogReader } from "../read/log-reader.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
 import type { CursorOptions, ReadOptions, WalrusEntry } from "../types.js";
 import type { AppendAdmission } from "../write/append-admission.js";
-import { checkTopicName } from "../write/batch-plan.js";
+import { checkName } from "../write/batch-plan.js";
 import type { DiskBudget } from "../write/disk-budget.js";
 import { type CursorHost, LogCursor, type OnEntries } from "./log-cursor.js";
 
@@ -59,7 +58,7 @@ export class CursorRegistry {
     name: string,
     { mode = "at-least-once", persistEvery = defaultPersistEvery }: CursorOptions,
   ): LogCursor {
-    checkName(name);
+    checkName("cursor", name);
     if (mode !== "at-most-once" && mode !== "at-least-once")
       throw new TypeError("mode must be at-most-once or at-least-once.");
     if (!Number.isSafeInteger(persistEvery) || persistEvery < 1 || persistEvery > 1e9)
@@ -72,7 +71,7 @@ export class CursorRegistry {
     if (known?.persistEvery === interval) return known;
     if (known !== undefined) throw createMismatchError(known, interval);
     const index = this.#context.state.topic(topic);
-    if (index === undefined) checkTopicName(topic);
+    if (index === undefined) checkName("topic", topic);
     this.#checkLimit(key);
     const stored = this.#dropping.has(key) ? undefined : index?.cursors.get(name);
     const position = stored ?? index?.first ?? 1;
@@ -86,8 +85,9 @@ export class CursorRegistry {
     const { maxCursors } = this.#context.config;
     const known = this.#keys;
     if (!known.has(key) && known.size >= maxCursors) {
-      const message = `The log has ${known.size} cursors and maxCursors is ${maxCursors}. Drop unused cursors or raise the limit.`;
-      throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
+      throw limitError(
+        `The log has ${known.size} cursors and maxCursors is ${maxCursors}. Drop unused cursors or raise the limit.`,
+      );
     }
     known.add(key);
   }
@@ -102,7 +102,7 @@ export class CursorRegistry {
   }
 
   async drop(topic: string, name: string): Promise<void> {
-    checkName(name);
+    checkName("cursor", name);
     const key = toCursorKey(topic, name);
     const cursor = this.#open.get(key);
     if (cursor !== undefined)
@@ -266,13 +266,4 @@ function createMismatchError(
 
 function toCursorKey(topic: string, name: string): string {
   return JSON.stringify([topic, name]);
-}
-
-function checkName(name: string): void {
-  if (typeof name !== "string" || name === "" || /\p{Surrogate}/u.test(name))
-    throw new TypeError("A cursor name must be a non-empty, well-formed string.");
-  const bytes = new TextEncoder().encode(name).length;
-  if (bytes <= maxCursorNameBytes) return;
-  const message = `A cursor name of ${bytes} bytes is too long; the limit is ${maxCursorNameBytes}.`;
-  throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
 }

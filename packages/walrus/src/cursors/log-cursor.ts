@@ -1,5 +1,5 @@
 import { checkOptions, formatValue } from "@octopii/common";
-import { readRules } from "../call-options.js";
+import { readRules } from "../options.js";
 import type { LiveCursor } from "../state/topic-index.js";
 import type { Cursor, ReadOptions, WalrusEntry } from "../types.js";
 

@@ -16,3 +16,8 @@ export function getUint64(view: DataView, at: number): number {
 export function startsWith(bytes: Uint8Array, prefix: Uint8Array): boolean {
   return bytes.length >= prefix.length && prefix.every((byte, at) => bytes[at] === byte);
 }
+
+/** Whether two arrays have the same bytes. */
+export function isSame(one: Uint8Array, other: Uint8Array): boolean {
+  return one.length === other.length && startsWith(one, other);
+}

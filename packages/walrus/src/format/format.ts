@@ -6,24 +6,18 @@
 /** The version that this code writes, and the only one that it reads. */
 export const formatVersion = 2;
 
-/** The first eight bytes of a segment: `OCTOWAL1`. */
-export const segmentMagic: Uint8Array = new Uint8Array([
-  0x4f, 0x43, 0x54, 0x4f, 0x57, 0x41, 0x4c, 0x31,
-]);
+/** The first eight bytes of a segment. */
+export const segmentMagic: Uint8Array = new TextEncoder().encode("OCTOWAL1");
 
-/** The first eight bytes of the clean shutdown marker: `OCTOCLSD`. */
-export const shutdownMarkerMagic: Uint8Array = new Uint8Array([
-  0x4f, 0x43, 0x54, 0x4f, 0x43, 0x4c, 0x53, 0x44,
-]);
+/** The first eight bytes of the clean shutdown marker. */
+export const shutdownMarkerMagic: Uint8Array = new TextEncoder().encode("OCTOCLSD");
 
 /** The first four bytes of a frame: `WLFR`. */
 export const frameMagic = 0x52464c57;
 export const frameMagicFirstByte = 0x57;
 
-/** The first eight bytes of the repair marker: `OCTOREPD`. */
-export const repairMagic: Uint8Array = new Uint8Array([
-  0x4f, 0x43, 0x54, 0x4f, 0x52, 0x45, 0x50, 0x44,
-]);
+/** The first eight bytes of the repair marker. */
+export const repairMagic: Uint8Array = new TextEncoder().encode("OCTOREPD");
 
 export const segmentHeaderBytes = 64;
 export const markerBytes = 64;
@@ -77,11 +71,11 @@ export const maxRunEntries = 65_536;
 /** The bytes before the name in a topic record's payload. */
 export const topicPayloadPrefixBytes = 8;
 
-export const maxTopicNameBytes = 255;
-export const maxCursorNameBytes = 255;
+/** The longest name of a topic or cursor. */
+export const maxNameBytes = 255;
 /** The longest record that declares a topic. */
 export const maxTopicRecordBytes: number =
-  recordHeaderBytes + topicPayloadPrefixBytes + maxTopicNameBytes;
+  recordHeaderBytes + topicPayloadPrefixBytes + maxNameBytes;
 
 /** Keeps offsets within 32 bits. */
 export const maxSegmentBytes = 0xffff_ffff;
@@ -118,4 +112,9 @@ export function isTemporaryName(name: string): boolean {
   return (
     final === shutdownMarkerName || final === repairMarkerName || segmentNumber(final) !== null
   );
+}
+
+/** The path of segment `number` in a log's directory. */
+export function segmentPath(directory: string, number: number): string {
+  return `${directory}/${segmentName(number)}`;
 }

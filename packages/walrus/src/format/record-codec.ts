@@ -1,10 +1,5 @@
 import { getUint64, setUint64 } from "./bytes.js";
-import {
-  maxCursorNameBytes,
-  RecordType,
-  recordHeaderBytes,
-  topicPayloadPrefixBytes,
-} from "./format.js";
+import { maxNameBytes, RecordType, recordHeaderBytes, topicPayloadPrefixBytes } from "./format.js";
 import type { Hasher, HashStream } from "./hasher.js";
 
 /*
@@ -190,12 +185,7 @@ export function decodeCursorRecord(
 ): CursorRecord | null {
   const length = recordLength(view, at);
   const position = recordIndex(view, at);
-  if (
-    length === 0 ||
-    length > maxCursorNameBytes ||
-    !Number.isSafeInteger(position) ||
-    position < 1
-  )
+  if (length === 0 || length > maxNameBytes || !Number.isSafeInteger(position) || position < 1)
     return null;
   try {
     const name = decoder.decode(

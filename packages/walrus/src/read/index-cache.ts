@@ -1,10 +1,10 @@
 import { toDataView } from "@octopii/common";
 import { asWalrusError, corruptionError } from "../errors.js";
+import { readExactly } from "../files.js";
 import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordIndex, recordLength, recordType, verifyRecord } from "../format/record-codec.js";
 import { decodeLocations } from "../format/segment-footer.js";
-import { readExactly } from "../recovery/read-exactly.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { SegmentFiles } from "./segment-files.js";
 

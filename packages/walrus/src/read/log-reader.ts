@@ -1,10 +1,10 @@
 import { toDataView } from "@octopii/common";
 import { asWalrusError, corruptionError, WalrusError } from "../errors.js";
+import { readExactly } from "../files.js";
 import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordIndex, recordLength, recordTopic, recordType } from "../format/record-codec.js";
 import { RecordHasher } from "../format/record-hasher.js";
-import { readExactly } from "../recovery/read-exactly.js";
 import type { Run } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";

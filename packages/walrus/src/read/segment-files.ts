@@ -1,5 +1,5 @@
 import type { File, FileSystem } from "@octopii/interfaces";
-import { segmentName } from "../format/format.js";
+import { segmentPath } from "../format/format.js";
 
 /** How many idle segment files stay open. */
 const idleFiles = 16;
@@ -25,7 +25,7 @@ export class SegmentFiles {
   }
 
   path(number: number): string {
-    return `${this.#directory}/${segmentName(number)}`;
+    return segmentPath(this.#directory, number);
   }
 
   /** Holds a segment synchronously. Pair each call with `release()`. */

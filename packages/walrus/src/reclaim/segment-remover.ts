@@ -5,7 +5,7 @@ import { segmentName, temporarySuffix } from "../format/format.js";
 import type { WalrusConfig } from "../options.js";
 import type { SegmentFiles } from "../read/segment-files.js";
 import type { LogState } from "../state/log-state.js";
-import { type DirectorySyncer, isOutOfDescriptors } from "../write/directory-syncer.js";
+import { type DirectorySyncer, isOutOfDescriptors, removeIfExists } from "../write/atomic-file.js";
 
 export interface SegmentRemoverContext {
   readonly config: WalrusConfig;
@@ -81,11 +81,7 @@ export class SegmentRemover {
    */
   async removeLeftOver(): Promise<void> {
     if (this.#leftOver === null) return;
-    try {
-      await this.#context.fileSystem.remove(this.#leftOver);
-    } catch (error) {
-      if (getErrorCode(error) !== "ENOENT") throw error;
-    }
+    await removeIfExists(this.#context.fileSystem, this.#leftOver);
     this.#leftOver = null;
   }
 }

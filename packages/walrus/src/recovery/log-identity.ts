@@ -1,11 +1,10 @@
 import { toHex } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
+import { readBytes, withFile } from "../files.js";
 import { markerBytes, repairMarkerName } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
-import { decodeRepairMarker } from "../format/repair-marker.js";
-import type { DirectoryContents } from "./directory-contents.js";
-import { readExactly } from "./read-exactly.js";
-import { withFile } from "./recovery.js";
+import { decodeRepairMarker } from "../format/marker.js";
+import type { DirectoryContents } from "./directory.js";
 
 /** The ID that a log reports to its callers. */
 export interface LogIdentity {
@@ -31,8 +30,7 @@ export async function readLogIdentity(
   if (!hasRepairMarker) return { id: ownId, lostData: false };
   const path = `${directory}/${repairMarkerName}`;
   const marker = await withFile(fileSystem, path, async (file, size) => {
-    const bytes = new Uint8Array(Math.min(size, markerBytes + 1));
-    await readExactly(file, bytes, 0, path);
+    const bytes = await readBytes(file, Math.min(size, markerBytes + 1), 0, path);
     return decodeRepairMarker(path, bytes, hasher);
   });
   // Ignore a marker left by an earlier log in this directory.

@@ -1,23 +1,22 @@
-import type { File, FileSystem } from "@octopii/interfaces";
-import { asWalrusError, corruptionError, missingFileError } from "../errors.js";
-import {
-  type CleanShutdownMarker,
-  decodeCleanShutdownMarker,
-} from "../format/clean-shutdown-marker.js";
+import type { FileSystem } from "@octopii/interfaces";
+import { corruptionError, missingFileError } from "../errors.js";
+import { readBytes, withFile } from "../files.js";
+import { isSame } from "../format/bytes.js";
 import {
   markerBytes,
   segmentHeaderBytes,
   segmentName,
+  segmentPath,
   shutdownMarkerName,
 } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
+import { type CleanShutdownMarker, decodeCleanShutdownMarker } from "../format/marker.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { LogState } from "../state/log-state.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import { FrameRecords } from "../write/frame-records.js";
-import type { DirectoryContents } from "./directory-contents.js";
+import type { DirectoryContents } from "./directory.js";
 import { FrameScanner } from "./frame-scanner.js";
-import { readExactly } from "./read-exactly.js";
 import { ScanWindow, windowBytes } from "./scan-window.js";
 import { readHeader, readSegmentMetadata, type SegmentMetadata } from "./segment-metadata.js";
 import { type LogEnd, SegmentScan } from "./segment-scan.js";
@@ -51,23 +50,6 @@ export async function recover(
   return new Recovery(fileSystem, directory, hasher).run(contents);
 }
 
-/** Opens a file for reading, calls `use`, and always closes the file. */
-export async function withFile<T>(
-  fileSystem: FileSystem,
-  path: string,
-  use: (file: File, size: number) => Promise<T>,
-): Promise<T> {
-  let file: File | null = null;
-  try {
-    file = await fileSystem.open(path, { mode: "read" });
-    return await use(file, await file.size());
-  } catch (error) {
-    throw asWalrusError(error, "read", path);
-  } finally {
-    await file?.close();
-  }
-}
-
 /** Reads the clean shutdown marker. */
 export async function readShutdownMarker(
   fileSystem: FileSystem,
@@ -76,8 +58,7 @@ export async function readShutdownMarker(
 ): Promise<CleanShutdownMarker> {
   const path = `${directory}/${shutdownMarkerName}`;
   return withFile(fileSystem, path, async (file, size) => {
-    const bytes = new Uint8Array(Math.min(size, markerBytes + 1));
-    await readExactly(file, bytes, 0, path);
+    const bytes = await readBytes(file, Math.min(size, markerBytes + 1), 0, path);
     return decodeCleanShutdownMarker(path, bytes, hasher);
   });
 }
@@ -88,7 +69,7 @@ export function checkNumbers(
   numbers: readonly number[],
   marker: CleanShutdownMarker | null,
 ): void {
-  const path = (number: number): string => `${directory}/${segmentName(number)}`;
+  const path = (number: number): string => segmentPath(directory, number);
   for (const [at, number] of numbers.entries()) {
     const due = (numbers[0] ?? 0) + at;
     if (number !== due) throw missingFileError(path(due), `${segmentName(number)} follows it`);
@@ -113,7 +94,7 @@ export function checkShutdownMarker(
   logId: Uint8Array,
   end: LogEnd,
 ): void {
-  if (!marker.logId.every((byte, at) => logId[at] === byte))
+  if (!isSame(marker.logId, logId))
     throw corruptionError(path, 24, "its log ID differs from that of the clean shutdown marker");
   if (marker.end !== end.end)
     throw corruptionError(
@@ -136,7 +117,7 @@ export function checkFollows(
   before: { logId: Uint8Array; seal: bigint } | null,
 ): void {
   if (before === null) return;
-  if (!before.logId.every((byte, at) => header.logId[at] === byte))
+  if (!isSame(before.logId, header.logId))
     throw corruptionError(path, 24, "its log ID differs from that of the previous segment");
   if (header.previous !== before.seal)
     throw corruptionError(path, 40, "its header does not match the seal of the previous segment");
@@ -147,7 +128,7 @@ export function checkComplete(directory: string, oldest: number, state: LogState
   const topic = state.incompleteTopic();
   if (topic === null) return;
   throw missingFileError(
-    `${directory}/${segmentName(oldest - 1)}`,
+    segmentPath(directory, oldest - 1),
     `no other segment has entry ${topic.missing} of topic "${topic.name}"`,
   );
 }
@@ -182,7 +163,7 @@ class Recovery {
   }
 
   #path(number: number): string {
-    return `${this.#directory}/${segmentName(number)}`;
+    return segmentPath(this.#directory, number);
   }
 
   async #readAllMetadata(numbers: readonly number[]): Promise<SegmentMetadata[]> {
@@ -226,13 +207,7 @@ class Recovery {
       addSealed(state, sealedSegments);
       state.segments.add(number, size, 0);
       const spare = size > windowBytes ? new Uint8Array(windowBytes) : null;
-      const window = new ScanWindow(
-        file,
-        size,
-        new Uint8Array(Math.min(size, windowBytes)),
-        null,
-        spare,
-      );
+      const window = new ScanWindow(file, size, undefined, null, spare);
       const scanner = new FrameScanner(
         window,
         segmentSeed(header.logId, number, this.#hasher),

@@ -32,7 +32,7 @@ export class ScanWindow {
   constructor(
     file: File,
     size: number,
-    buffer: Uint8Array,
+    buffer: Uint8Array = new Uint8Array(Math.min(size, windowBytes)),
     onRead: ((offset: number) => void) | null = null,
     spare: Uint8Array | null = null,
   ) {

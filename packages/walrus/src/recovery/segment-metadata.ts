@@ -1,6 +1,7 @@
 import { toDataView } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import { corruptionError } from "../errors.js";
+import { readBytes } from "../files.js";
 import {
   maxSegmentBytes,
   RecordType,
@@ -17,7 +18,6 @@ import {
   type Trailer,
 } from "../format/segment-footer.js";
 import { decodeSegmentHeader, type SegmentHeader, segmentSeed } from "../format/segment-header.js";
-import { readExactly } from "./read-exactly.js";
 
 /** How much of a segment's end is read at once. Enough for a directory of a few hundred runs. */
 const tailBytes = 16 * 1024;
@@ -48,8 +48,7 @@ export async function readHeader(
       maxSegmentBytes,
       `its size of ${size} bytes exceeds the format's limit`,
     );
-  const bytes = new Uint8Array(Math.min(size, segmentHeaderBytes));
-  await readExactly(file, bytes, 0, path);
+  const bytes = await readBytes(file, Math.min(size, segmentHeaderBytes), 0, path);
   const header = decodeSegmentHeader(path, bytes, hasher);
   if (header.number !== number)
     throw corruptionError(
@@ -70,8 +69,8 @@ export async function readSegmentMetadata(
 ): Promise<SegmentMetadata> {
   const header = await readHeader(path, file, size, number, hasher);
   const seed = segmentSeed(header.logId, number, hasher);
-  const tail = new Uint8Array(Math.min(size - segmentHeaderBytes, tailBytes));
-  await readExactly(file, tail, size - tail.length, path);
+  const tailLength = Math.min(size - segmentHeaderBytes, tailBytes);
+  const tail = await readBytes(file, tailLength, size - tailLength, path);
   const trailer = decodeTrailer(
     tail.subarray(Math.max(0, tail.length - trailerBytes)),
     seed,
@@ -93,8 +92,7 @@ export async function readSegmentMetadata(
     tail.length - trailerBytes,
   );
   if (length + trailerBytes > tail.length) {
-    record = new Uint8Array(length);
-    await readExactly(file, record, directoryAt, path);
+    record = await readBytes(file, length, directoryAt, path);
   }
   return {
     number,

@@ -1,11 +1,8 @@
-import type { File, FileSystem } from "@octopii/interfaces";
-import { temporarySuffix } from "../format/format.js";
-import { readExactly } from "../recovery/read-exactly.js";
-import { removeIfExists, writeFileAtomically } from "../write/atomic-file.js";
-import { DirectorySyncer } from "../write/directory-syncer.js";
+import type { FileSystem } from "@octopii/interfaces";
+import { copyBytes, readBytes, writeAndSync } from "../files.js";
+import { replaceFile } from "../write/atomic-file.js";
 import { decodeJournal, encodeJournal, type RepairJournal } from "./repair-journal.js";
 
-const copyChunkBytes = 1024 * 1024;
 const journalName = "repair.json";
 const directoryName = /^repair-backup-(\d+)$/;
 
@@ -52,13 +49,11 @@ export class Backup {
     if (!isFinished) this.#directory ??= await this.#make();
     const { directory } = this;
     if (directory === null) return;
-    const path = `${directory}/${journalName}`;
-    await removeIfExists(this.#fileSystem, path + temporarySuffix);
-    await writeFileAtomically(
+    await replaceFile(
       this.#fileSystem,
-      new DirectorySyncer(this.#fileSystem, directory),
-      path,
-      [encodeJournal({ journal, isFinished })],
+      directory,
+      journalName,
+      encodeJournal({ journal, isFinished }),
     );
   }
 
@@ -101,9 +96,7 @@ export class Backup {
   async #read(path: string): Promise<Uint8Array> {
     const file = await this.#fileSystem.open(path, { mode: "read" });
     try {
-      const bytes = new Uint8Array(await file.size());
-      await readExactly(file, bytes, 0, path);
-      return bytes;
+      return await readBytes(file, await file.size(), 0, path);
     } finally {
       await file.close();
     }
@@ -133,33 +126,11 @@ export class Backup {
   async #copy(from: string, to: string): Promise<void> {
     const source = await this.#fileSystem.open(from, { mode: "read" });
     try {
-      const target = await this.#fileSystem.open(to, { mode: "create" });
-      try {
-        await copyBytes(source, target, from, await source.size());
-        await target.sync();
-      } finally {
-        await target.close();
-      }
+      await writeAndSync(this.#fileSystem, to, "create", async (target) =>
+        copyBytes(source, target, from, 0, await source.size()),
+      );
     } finally {
       await source.close();
     }
-  }
-}
-
-/**
- * Copies the first `size` bytes of a file.
- * @param path - the path of `source`, for errors.
- */
-export async function copyBytes(
-  source: File,
-  target: File,
-  path: string,
-  size: number,
-): Promise<void> {
-  const buffer = new Uint8Array(Math.min(size, copyChunkBytes));
-  for (let at = 0; at < size; at += buffer.length) {
-    const part = buffer.subarray(0, Math.min(buffer.length, size - at));
-    await readExactly(source, part, at, path);
-    await target.write([part], at);
   }
 }

@@ -3,6 +3,7 @@ import { FrameKind, RecordType } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
+import type { FrameLocation } from "../write/frame-builder.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import type { Replay } from "./replay.js";
 import type { LostEntries } from "./tail-loss.js";
@@ -26,7 +27,7 @@ export function missingEntries({
 
 /**
  * Appends a commit that truncates each topic's front past its missing entries, so that no index is
- * reused.
+ * reused. The caller must fsync the file.
  */
 export async function dropMissing(
   file: File,
@@ -39,14 +40,17 @@ export async function dropMissing(
   for (const { topic, next } of missing) {
     commit.add(RecordType.truncateFront, state.topic(topic)?.id ?? 0, next, null);
   }
-  const location = {
-    seed: segmentSeed(logId ?? new Uint8Array(16), end.segment, hasher),
-    position: end.end,
-    previous: end.previous,
-    durable: end.end,
-  };
+  const location = locateAfter(end, logId ?? new Uint8Array(16), hasher);
   await file.truncate(end.end);
   await file.sync();
   await file.write(commit.finish(FrameKind.commit, location, hasher).buffers, end.end);
-  await file.sync();
+}
+
+/** The location of a frame that follows `end`, once everything before it is durable. */
+export function locateAfter(
+  { segment, end, previous }: LogEnd,
+  logId: Uint8Array,
+  hasher: Hasher,
+): FrameLocation {
+  return { seed: segmentSeed(logId, segment, hasher), position: end, previous, durable: end };
 }

@@ -73,7 +73,7 @@ export async function dumpWalrus(
         names.learn(records);
         emitRecords(frame, segment, records, names, emit);
       },
-      onProgress: (progress) => onProgress?.(progress),
+      onProgress,
       ready,
     }).run();
   };

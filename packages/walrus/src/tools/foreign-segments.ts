@@ -1,8 +1,12 @@
-import { toHex } from "@octopii/common";
 import { nullIfCorrupt } from "../errors.js";
-import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
-import { readShutdownMarker, withFile } from "../recovery/recovery.js";
+import { withFile } from "../files.js";
+import { isSame } from "../format/bytes.js";
+import { repairMarkerName } from "../format/format.js";
+import type { CleanShutdownMarker } from "../format/marker.js";
+import { encodeRepairMarker } from "../format/marker.js";
+import { readShutdownMarker } from "../recovery/recovery.js";
 import { readHeader } from "../recovery/segment-metadata.js";
+import { replaceFile } from "../write/atomic-file.js";
 import type { LogDirectory } from "./log-directory.js";
 
 /** A segment with a valid header. */
@@ -65,4 +69,21 @@ function ownId(
   return ranked[0]?.logId ?? null;
 }
 
-const isSame = (one: Uint8Array, other: Uint8Array): boolean => toHex(one) === toHex(other);
+/**
+ * Durably gives the log a new public ID. The segments keep the old one, which seeds all their
+ * checksums.
+ * @returns false, without changing anything, if no segment header is valid yet. Such a log cannot
+ *   be opened anyway.
+ */
+export async function assignLogId(log: LogDirectory, newId: Uint8Array): Promise<boolean> {
+  const { fileSystem, directory, hasher } = log;
+  const { logId } = await findForeignSegments(log);
+  if (logId === null) return false;
+  await replaceFile(
+    fileSystem,
+    directory,
+    repairMarkerName,
+    encodeRepairMarker({ logId, newId }, hasher),
+  );
+  return true;
+}

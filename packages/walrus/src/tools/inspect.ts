@@ -1,7 +1,8 @@
 import { aPath, checkArgument, checkDependencies } from "@octopii/common";
+import { withFile } from "../files.js";
 import { formatVersion } from "../format/format.js";
 import { readLogIdentity } from "../recovery/log-identity.js";
-import { recover, withFile } from "../recovery/recovery.js";
+import { recover } from "../recovery/recovery.js";
 import { readHeader, readSegmentMetadata } from "../recovery/segment-metadata.js";
 import { type LogDirectory, readWithRetry, type ToolDependencies } from "./log-directory.js";
 import { summarize, type TopicSummary } from "./verify.js";

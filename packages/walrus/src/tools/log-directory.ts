@@ -1,10 +1,10 @@
-import { aPath, checkArgument, checkDependencies } from "@octopii/common";
+import { aPath, checkArgument, checkDependencies, getErrorCode } from "@octopii/common";
 import type { FileSystem, Logger } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
 import { asWalrusError, WalrusError } from "../errors.js";
-import { segmentName } from "../format/format.js";
+import { segmentPath } from "../format/format.js";
 import { type Hasher, openHasher } from "../format/hasher.js";
-import { classifyFiles, type DirectoryContents } from "../recovery/directory-contents.js";
+import { classifyFiles, type DirectoryContents } from "../recovery/directory.js";
 import { readShutdownMarker } from "../recovery/recovery.js";
 
 /** Injected dependencies of the tools. The defaults are the real file system and no logging. */
@@ -58,10 +58,10 @@ export async function listLog(
       directory,
       hasher: await openHasher(),
       contents,
-      path: (number) => `${directory}/${segmentName(number)}`,
+      path: (number) => segmentPath(directory, number),
     };
   } catch (error) {
-    const { code } = error as { readonly code?: unknown };
+    const code = getErrorCode(error);
     if (code === "ENOENT")
       throw noDirectory(`Directory ${directory} does not exist. Check the path.`, error);
     if (code === "ENOTDIR")

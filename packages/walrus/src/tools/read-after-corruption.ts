@@ -1,4 +1,5 @@
 import type { File } from "@octopii/interfaces";
+import { copyBytes, readBytes, withFile, writeAndSync } from "../files.js";
 import {
   FrameKind,
   RecordType,
@@ -8,13 +9,11 @@ import {
 } from "../format/format.js";
 import { encodeCursorName } from "../format/record-codec.js";
 import { segmentSeed } from "../format/segment-header.js";
-import { readExactly } from "../recovery/read-exactly.js";
-import { withFile } from "../recovery/recovery.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
 import { removeIfExists } from "../write/atomic-file.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import type { FrameRecords } from "../write/frame-records.js";
-import { copyBytes } from "./backup.js";
+import { locateAfter } from "./drop-missing.js";
 import type { LogDirectory } from "./log-directory.js";
 import { readCorruptSegment } from "./read-corrupt-segment.js";
 import type { Replay } from "./replay.js";
@@ -123,17 +122,13 @@ class SegmentRewrite {
     const final = path(this.#end.segment);
     const temporary = final + temporarySuffix;
     await removeIfExists(fileSystem, temporary);
-    const target = await fileSystem.open(temporary, { mode: "create" });
-    try {
+    await writeAndSync(fileSystem, temporary, "create", async (target) => {
       await withFile(fileSystem, final, (source) =>
-        copyBytes(source, target, final, this.#end.end),
+        copyBytes(source, target, final, 0, this.#end.end),
       );
       for (const topic of topics) await this.#writeTopic(target, topic);
       await this.#commit(target);
-      await target.sync();
-    } finally {
-      await target.close();
-    }
+    });
     await beforeRename(this.#previous);
     await fileSystem.rename(temporary, final);
     await fileSystem.syncDirectory(directory);
@@ -178,8 +173,12 @@ class SegmentRewrite {
           const at = (index - table.first) * 2;
           const offset = locations[at] ?? 0;
           if (table.segment === segment && offset < end) continue;
-          const payload = new Uint8Array(locations[at + 1] ?? 0);
-          await readExactly(source, payload, offset + recordHeaderBytes, path);
+          const payload = await readBytes(
+            source,
+            locations[at + 1] ?? 0,
+            offset + recordHeaderBytes,
+            path,
+          );
           this.#frame.add(index < next ? RecordType.move : RecordType.append, id, index, payload);
           if (this.#frame.byteLength >= commitBytes) await this.#commit(target);
         }
@@ -190,14 +189,9 @@ class SegmentRewrite {
   async #commit(target: File): Promise<void> {
     if (this.#frame.count === 0) return;
     const { hasher } = this.#log;
-    const seed = segmentSeed(this.#logId, this.#end.segment, hasher);
     // The file is renamed only after it is fully synced, so all earlier frames count as durable.
-    const location = {
-      seed,
-      position: this.#position,
-      previous: this.#previous,
-      durable: this.#position,
-    };
+    const end = { ...this.#end, end: this.#position, previous: this.#previous };
+    const location = locateAfter(end, this.#logId, hasher);
     const { buffers, byteLength, checksum } = this.#frame.finish(
       FrameKind.commit,
       location,

@@ -5,7 +5,7 @@ import {
   segmentHeaderBytes,
 } from "../format/format.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
-import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
+import { ScanWindow } from "../recovery/scan-window.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { type CorruptPart, findRecord, readRecordEnd, readRecords } from "./record-search.js";
 
@@ -35,7 +35,7 @@ export async function readCorruptSegment(
   onSkip: (unread: Unread) => void,
 ): Promise<boolean> {
   const { file, size, seed, hasher, from, durable } = part;
-  const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes)));
+  const window = new ScanWindow(file, size);
   const scanner = new FrameScanner(window, seed, hasher);
   const end = ((await window.lastNonZero(Math.min(from, size))) ?? from - 1) + 1;
   const records = new FrameRecords();

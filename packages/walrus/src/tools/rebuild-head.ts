@@ -1,14 +1,16 @@
-import { toDataView } from "@octopii/common";
+import { concatBytes, toDataView } from "@octopii/common";
+import type { FileSystem } from "@octopii/interfaces";
+import { readBytes, withFile } from "../files.js";
+import { isSame } from "../format/bytes.js";
 import { FrameKind, frameHeaderBytes, logIdBytes, segmentHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
-import { readExactly } from "../recovery/read-exactly.js";
-import { withFile } from "../recovery/recovery.js";
-import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
+import { ScanWindow } from "../recovery/scan-window.js";
 import type { LogState } from "../state/log-state.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import { FrameRecords } from "../write/frame-records.js";
+import type { Seal } from "../write/seal.js";
 import type { LogDirectory } from "./log-directory.js";
 
 const checksumAt = 56;
@@ -35,22 +37,17 @@ export async function rebuildHead(
 ): Promise<Head | null> {
   return withFile(fileSystem, path(number), async (file, size) => {
     if (size < segmentHeaderBytes + frameHeaderBytes) return null;
-    const found = new Uint8Array(segmentHeaderBytes);
-    await readExactly(file, found, 0, path(number));
+    const found = await readBytes(file, segmentHeaderBytes, 0, path(number));
     const header = correctHeader(found.slice(), hasher);
     const checksum = toDataView(header).getBigUint64(checksumAt, true);
     const seed = segmentSeed(header.subarray(logIdAt, logIdAt + logIdBytes), number, hasher);
-    const scanner = new FrameScanner(
-      new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes))),
-      seed,
-      hasher,
-    );
+    const scanner = new FrameScanner(new ScanWindow(file, size), seed, hasher);
     const isFollowed = async (offset: number, previous: bigint): Promise<boolean> => {
       const frame = await scanner.read(offset, new FrameRecords());
       return !frame.corrupt && frame.header.previous === previous;
     };
     if (await isFollowed(segmentHeaderBytes, checksum))
-      return { bytes: header, isValid: header.every((byte, at) => found[at] === byte) };
+      return { bytes: header, isValid: isSame(header, found) };
     if (before === null && number !== 1) return null;
     const checkpoint = new FrameBuilder();
     before?.writeCheckpoint(checkpoint);
@@ -84,4 +81,18 @@ function correctHeader(header: Uint8Array, hasher: Hasher): Uint8Array {
   }
   view.setBigUint64(checksumAt, hasher.hash(body, 0n), true);
   return header;
+}
+
+/** Whether a segment ends with exactly `seal`, starting at `position`. */
+export async function hasSeal(
+  fileSystem: FileSystem,
+  path: string,
+  position: number,
+  seal: Seal,
+): Promise<boolean> {
+  const expected = concatBytes(seal.buffers);
+  return withFile(fileSystem, path, async (file, size) => {
+    if (size !== position + expected.length) return false;
+    return isSame(await readBytes(file, expected.length, position, path), expected);
+  });
 }

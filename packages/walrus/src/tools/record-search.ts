@@ -1,5 +1,6 @@
 import { toDataView } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
+import { readBytes } from "../files.js";
 import {
   firstFooterType,
   maxTopicRecordBytes,
@@ -17,7 +18,6 @@ import {
   recordType,
   verifyRecord,
 } from "../format/record-codec.js";
-import { readExactly } from "../recovery/read-exactly.js";
 import type { ScanWindow } from "../recovery/scan-window.js";
 import type { FrameRecords } from "../write/frame-records.js";
 
@@ -74,8 +74,7 @@ export async function readRecordEnd(
   limit: number,
 ): Promise<number | null> {
   if (at + recordHeaderBytes > limit) return null;
-  const head = new Uint8Array(recordHeaderBytes);
-  await readExactly(file, head, at, path);
+  const head = await readBytes(file, recordHeaderBytes, at, path);
   const next = at + recordHeaderBytes + recordLength(toDataView(head), 0);
   return next > limit ? null : next;
 }
@@ -94,8 +93,10 @@ export async function readRecords(
     const bytes = await readValidRecord(part, at, limit);
     if (bytes === null) return { end: at, isSeal: false };
     const view = toDataView(bytes);
-    if (recordType(view, 0) >= firstFooterType) return { end: at, isSeal: true };
-    addRecord(bytes, view, at, records);
+    const type = recordType(view, 0);
+    if (type >= firstFooterType) return { end: at, isSeal: true };
+    records.decode(type, bytes, view, 0);
+    records.add(type, recordTopic(view, 0), recordIndex(view, 0), at, recordLength(view, 0));
     at += bytes.length;
   }
 }
@@ -121,27 +122,18 @@ async function readValidRecord(
   limit: number,
 ): Promise<Uint8Array | null> {
   if (at + recordHeaderBytes > limit) return null;
-  const head = new Uint8Array(recordHeaderBytes);
-  await readExactly(file, head, at, path);
+  const head = await readBytes(file, recordHeaderBytes, at, path);
   if (!isLikely(toDataView(head), 0, limit - at)) return null;
-  const bytes = new Uint8Array(recordHeaderBytes + recordLength(toDataView(head), 0));
-  await readExactly(file, bytes, at, path);
+  const bytes = await readBytes(
+    file,
+    recordHeaderBytes + recordLength(toDataView(head), 0),
+    at,
+    path,
+  );
   const view = toDataView(bytes);
   if (!verifyRecord(bytes, view, 0, at, seed, hasher)) return null;
   const type = recordType(view, 0);
   if (type === RecordType.topic && decodeTopicRecord(bytes, view, 0) === null) return null;
   const isCursor = type === RecordType.cursor || type === RecordType.dropCursor;
   return isCursor && decodeCursorRecord(bytes, view, 0) === null ? null : bytes;
-}
-
-function addRecord(bytes: Uint8Array, view: DataView, at: number, records: FrameRecords): void {
-  const type = recordType(view, 0);
-  const declaration = type === RecordType.topic ? decodeTopicRecord(bytes, view, 0) : null;
-  if (declaration !== null) records.declarations.push(declaration);
-  const cursor =
-    type === RecordType.cursor || type === RecordType.dropCursor
-      ? decodeCursorRecord(bytes, view, 0)
-      : null;
-  if (cursor !== null) records.cursors.push(cursor);
-  records.add(type, recordTopic(view, 0), recordIndex(view, 0), at, recordLength(view, 0));
 }

@@ -9,7 +9,8 @@ import {
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { systemRandom } from "@octopii/system";
 import { asWalrusError, nullIfCorrupt, unrepairableError, type WalrusError } from "../errors.js";
-import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
+import { withFile, writeAndSync } from "../files.js";
+import { isSame } from "../format/bytes.js";
 import {
   logIdBytes,
   maxSegmentBytes,
@@ -19,18 +20,16 @@ import {
   shutdownMarkerName,
   temporarySuffix,
 } from "../format/format.js";
-import { segmentSeed } from "../format/segment-header.js";
-import { lockLog } from "../recovery/lock-log.js";
+import type { CleanShutdownMarker } from "../format/marker.js";
+import { lockLog } from "../recovery/directory.js";
 import { recoverTail } from "../recovery/recover-tail.js";
-import { withFile } from "../recovery/recovery.js";
 import { readHeader } from "../recovery/segment-metadata.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
 import { removeIfExists } from "../write/atomic-file.js";
 import { buildSeal } from "../write/seal.js";
-import { assignLogId } from "./assign-log-id.js";
 import { Backup } from "./backup.js";
-import { dropMissing, missingEntries } from "./drop-missing.js";
-import { findForeignSegments } from "./foreign-segments.js";
+import { dropMissing, locateAfter, missingEntries } from "./drop-missing.js";
+import { assignLogId, findForeignSegments } from "./foreign-segments.js";
 import {
   type LogDirectory,
   listLog,
@@ -38,11 +37,10 @@ import {
   type ToolDependencies,
 } from "./log-directory.js";
 import { readAfterCorruption } from "./read-after-corruption.js";
-import { rebuildHead } from "./rebuild-head.js";
+import { hasSeal, rebuildHead } from "./rebuild-head.js";
+import type { RepairReport } from "./repair-journal.js";
 import { addLost, addOtherLosses, emptyJournal, type RepairJournal } from "./repair-journal.js";
-import type { RepairReport } from "./repair-report.js";
 import { type Replay, Replayer } from "./replay.js";
-import { hasSeal, writeSeal } from "./stored-seal.js";
 import { findTailLoss, type TailLoss } from "./tail-loss.js";
 
 /** Options of {@link repairWalrus}. */
@@ -80,7 +78,7 @@ export async function repairWalrus(
   checkOptions("repairWalrus()", options, { onProgress: aFunction });
   checkDependencies("repairWalrus()", dependencies);
   const { fileSystem } = await listLog(directory, dependencies);
-  const lock = await lockLog(fileSystem, directory, () => Promise.resolve());
+  const lock = await lockLog(fileSystem, directory);
   try {
     return await new Repair(directory, fileSystem, options, dependencies, () =>
       lock.confirm(),
@@ -129,8 +127,7 @@ class Repair {
     this.#journal = (await this.#backup.resume()) ?? this.#journal;
     for (;;) {
       const log = await listLog(this.#directory, this.#dependencies);
-      const { onProgress } = this.#options;
-      const replay = await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run();
+      const replay = await new Replayer(log, this.#options).run();
       if (replay.problem === null) {
         if (this.#journal.actions.length === 0) return this.#report();
         // The next open truncates a torn write.
@@ -221,7 +218,7 @@ class Repair {
   async #needsMarker(log: LogDirectory, { isComplete, end }: Replay): Promise<boolean> {
     if (isComplete || (end !== null && (await this.#isMerged(log, end)))) return false;
     const { marker, logId } = await findForeignSegments(log);
-    if (marker === null || logId === null || toHex(marker.logId) !== toHex(logId)) return false;
+    if (marker === null || logId === null || !isSame(marker.logId, logId)) return false;
     return (log.contents.segments.at(-1) ?? 0) <= marker.segment;
   }
 
@@ -351,13 +348,9 @@ class Repair {
     await this.#confirm();
     await this.#backup.copyFiles([segmentName(number)]);
     await this.#recordAction(`Rebuilt the head of ${segmentName(number)}; no entry is lost.`);
-    const file = await this.#fileSystem.open(log.path(number), { mode: "readWrite" });
-    try {
-      await file.write([head.bytes], 0);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeAndSync(this.#fileSystem, log.path(number), "readWrite", (file) =>
+      file.write([head.bytes], 0),
+    );
     return true;
   }
 
@@ -380,12 +373,9 @@ class Repair {
     // The new commit declares all earlier data durable, but the previous writer's last fsync may
     // have failed.
     await recoverTail(this.#fileSystem, this.#directory, path, { end, tornBytes: 0 }, null);
-    const file = await this.#fileSystem.open(path, { mode: "readWrite" });
-    try {
-      await dropMissing(file, missing, replay, end, log.hasher);
-    } finally {
-      await file.close();
-    }
+    await writeAndSync(this.#fileSystem, path, "readWrite", (file) =>
+      dropMissing(file, missing, replay, end, log.hasher),
+    );
   }
 
   /** Rebuilds a segment's index, if the resulting seal matches the next segment's header. */
@@ -395,13 +385,7 @@ class Repair {
       return false;
     this.#sealed.add(end.segment);
     const path = log.path(end.segment);
-    const location = {
-      seed: segmentSeed(logId, end.segment, log.hasher),
-      position: end.end,
-      previous: end.previous,
-      durable: end.end,
-    };
-    const seal = buildSeal(state, end.segment, location, log.hasher);
+    const seal = buildSeal(state, end.segment, locateAfter(end, logId, log.hasher), log.hasher);
     const follows = await withFile(this.#fileSystem, log.path(next), (file, size) =>
       readHeader(log.path(next), file, size, next, log.hasher),
     ).catch(nullIfCorrupt);
@@ -413,7 +397,10 @@ class Repair {
     await this.#confirm();
     await this.#backup.copyFiles([segmentName(end.segment)]);
     await this.#recordAction(`Rebuilt the index of ${segmentName(end.segment)}; no entry is lost.`);
-    await writeSeal(this.#fileSystem, path, end.end, seal);
+    await writeAndSync(this.#fileSystem, path, "readWrite", async (file) => {
+      await file.truncate(end.end);
+      await file.write(seal.buffers, end.end);
+    });
     return true;
   }
 

@@ -1,5 +1,12 @@
-import { corruptionError, isWalrusError, nullIfCorrupt, type WalrusError } from "../errors.js";
-import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
+import {
+  corruptionError,
+  isWalrusError,
+  nullIfCorrupt,
+  requireCorruption,
+  type WalrusError,
+} from "../errors.js";
+import { withFile } from "../files.js";
+import type { CleanShutdownMarker } from "../format/marker.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { readLogIdentity } from "../recovery/log-identity.js";
@@ -11,7 +18,6 @@ import {
   checkShutdownMarker,
   indexSealed,
   readShutdownMarker,
-  withFile,
 } from "../recovery/recovery.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import {
@@ -31,7 +37,7 @@ import { findUnreadable, type UnreadableEntry } from "./unreadable.js";
 export interface ReplayWatcher {
   /** Called for each checkpoint or commit frame with valid checksums. */
   onFrame?(kind: "checkpoint" | "commit", segment: number, records: FrameRecords): void;
-  onProgress?(progress: Progress): void;
+  readonly onProgress?: ((progress: Progress) => void) | undefined;
   /** Awaited after each frame. */
   readonly ready?: (() => Promise<void>) | undefined;
 }
@@ -103,8 +109,7 @@ export class Replayer {
     try {
       await this.#readAll();
     } catch (error) {
-      if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
-      problem = error;
+      problem = requireCorruption(error);
     }
     const { directory, fileSystem, hasher, contents } = this.#log;
     const logId = this.#before?.logId ?? null;
@@ -113,8 +118,8 @@ export class Replayer {
       if (logId !== null)
         ({ id } = await readLogIdentity(fileSystem, directory, contents, logId, hasher));
     } catch (error) {
-      if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
-      problem ??= error;
+      const corruption = requireCorruption(error);
+      problem ??= corruption;
     }
     return {
       state: this.#state,
@@ -183,13 +188,8 @@ export class Replayer {
    */
   async #skipSegment(number: number, error: unknown): Promise<boolean> {
     if (!this.#isCorrupt || !isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return false;
-    let metadata: SegmentMetadata;
-    try {
-      metadata = await this.#readMetadata(number);
-    } catch (failure) {
-      if (!isWalrusError(failure, "OCTOPII_WALRUS_CORRUPT")) throw failure;
-      return false;
-    }
+    const metadata = await this.#readMetadata(number).catch(nullIfCorrupt);
+    if (metadata === null) return false;
     if (this.#end?.segment === number && this.#end.end === metadata.trailer.sealAt) return false;
     const { offset, problem } = error.details ?? {};
     this.#corruption.set(number, {

@@ -8,20 +8,21 @@ import {
   checkDependencies,
   checkOptions,
   maxTimerMs,
+  sleep,
 } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { isWalrusError } from "../errors.js";
+import { withFile } from "../files.js";
 import { FrameKind, segmentHeaderBytes } from "../format/format.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
-import { withFile } from "../recovery/recovery.js";
-import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
+import { ScanWindow } from "../recovery/scan-window.js";
 import { readHeader } from "../recovery/segment-metadata.js";
-import { isOutOfDescriptors } from "../write/directory-syncer.js";
+import { isOutOfDescriptors } from "../write/atomic-file.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { type DumpedRecord, emitRecords, RecordReceiver, TopicNames } from "./dumped-record.js";
-import { listLog, type ToolDependencies } from "./log-directory.js";
+import { type LogDirectory, listLog, type ToolDependencies } from "./log-directory.js";
 
 /** Options of {@link tailWalrus}. */
 export interface TailLogOptions {
@@ -75,15 +76,7 @@ export async function tailWalrus(
   await advance();
   const isOver = (): boolean => signal?.aborted === true;
   while (!isOver()) {
-    await new Promise<void>((resolve) => {
-      const timer = scheduler.setTimer(pollIntervalMs, done);
-      function done(): void {
-        timer.cancel();
-        signal?.removeEventListener("abort", done);
-        resolve();
-      }
-      signal?.addEventListener("abort", done, { once: true });
-    });
+    await sleep(scheduler, pollIntervalMs, signal);
     if (!isOver()) await advance();
   }
 }
@@ -140,12 +133,12 @@ class LogFollower {
 
   async #read(
     number: number,
-    { fileSystem, hasher, path }: Awaited<ReturnType<typeof listLog>>,
+    { fileSystem, hasher, path }: LogDirectory,
     silent: boolean,
   ): Promise<void> {
     await withFile(fileSystem, path(number), async (file, size) => {
       const { logId } = await readHeader(path(number), file, size, number, hasher);
-      const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes)));
+      const window = new ScanWindow(file, size);
       const scanner = new FrameScanner(window, segmentSeed(logId, number, hasher), hasher);
       const { signal, ready } = this.#options;
       while (this.#offset < size && signal?.aborted !== true) {

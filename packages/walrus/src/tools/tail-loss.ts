@@ -1,9 +1,9 @@
+import { withFile } from "../files.js";
 import { FrameKind, RecordType, segmentName } from "../format/format.js";
 import type { CursorRecord } from "../format/record-codec.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
-import { withFile } from "../recovery/recovery.js";
-import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
+import { ScanWindow } from "../recovery/scan-window.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
 import type { LogState } from "../state/log-state.js";
 import { FrameRecords } from "../write/frame-records.js";
@@ -49,7 +49,7 @@ export async function findTailLoss(
   const unread: string[] = [];
   const { segment: number, end: from } = end;
   const bytes = await withFile(log.fileSystem, log.path(number), async (file, size) => {
-    const window = new ScanWindow(file, size, new Uint8Array(windowBytes));
+    const window = new ScanWindow(file, size);
     const scanner = new FrameScanner(
       window,
       segmentSeed(logId ?? new Uint8Array(16), number, log.hasher),

@@ -1,4 +1,4 @@
-import { isWalrusError, type WalrusError } from "../errors.js";
+import { requireCorruption, type WalrusError } from "../errors.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { IndexCache } from "../read/index-cache.js";
 import { LogReader } from "../read/log-reader.js";
@@ -85,9 +85,4 @@ async function lastFailure(
     }
   }
   return null;
-}
-
-function requireCorruption(error: unknown): WalrusError {
-  if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return error;
-  throw error;
 }

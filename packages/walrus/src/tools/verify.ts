@@ -64,9 +64,9 @@ export async function verifyWalrus(
   checkArgument("verifyWalrus()", "directory", directory, aPath);
   checkOptions("verifyWalrus()", options, { onProgress: aFunction });
   checkDependencies("verifyWalrus()", dependencies);
-  const { onProgress } = options;
+
   const verify = async (log: LogDirectory): Promise<VerifyReport> =>
-    toReport(log, await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run());
+    toReport(log, await new Replayer(log, options).run());
   return readWithRetry(directory, dependencies, verify, ({ valid }) => valid);
 }
 

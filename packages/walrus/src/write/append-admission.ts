@@ -1,10 +1,10 @@
-import { WalrusError } from "../errors.js";
+import { limitError, WalrusError } from "../errors.js";
 import { maxTopicRecordBytes, RecordType, recordHeaderBytes } from "../format/format.js";
 import { encodeCursorName } from "../format/record-codec.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogState } from "../state/log-state.js";
 import type { BatchOperation, IndexRange } from "../types.js";
-import { checkIndexesLeft, checkPayload, checkTopicName, planBatch } from "./batch-plan.js";
+import { checkIndexesLeft, checkName, checkPayload, planBatch } from "./batch-plan.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { DiskBudget } from "./disk-budget.js";
 import { minVectoredBytes } from "./frame-builder.js";
@@ -81,7 +81,7 @@ export class AppendAdmission {
   ): Promise<number> {
     checkPayload(payload, this.#config);
     const known = this.#topics.get(name);
-    if (known === undefined) checkTopicName(name);
+    if (known === undefined) checkName("topic", name);
     else checkIndexesLeft(name, known.next, 1);
     const bytes =
       recordHeaderBytes + payload.length + (known === undefined ? maxTopicRecordBytes : 0);
@@ -103,11 +103,11 @@ export class AppendAdmission {
     signal?: AbortSignal,
     settle?: Settle,
   ): Promise<readonly IndexRange[]> {
-    if (!Array.isArray(operations)) throw new TypeError("A batch must be an array of operations.");
     const plan = planBatch(operations, (name) => this.#topics.get(name), this.#config);
     if (plan.bytes > this.#config.maxQueuedBytes) {
-      const message = `A batch of ${plan.bytes} bytes exceeds maxQueuedBytes (${this.#config.maxQueuedBytes}). Split it.`;
-      throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
+      throw limitError(
+        `A batch of ${plan.bytes} bytes exceeds maxQueuedBytes (${this.#config.maxQueuedBytes}). Split it.`,
+      );
     }
     this.#checkLimits(plan.bytes, plan.newTopics);
     // Truncations free space, so they must not wait for it.
@@ -168,7 +168,7 @@ export class AppendAdmission {
    */
   cursor(name: string, cursor: string, position: number, isLast: boolean): Promise<void> {
     const known = this.#topics.get(name);
-    if (known === undefined) checkTopicName(name);
+    if (known === undefined) checkName("topic", name);
     const bytes =
       recordHeaderBytes +
       encodeCursorName(cursor).length +
@@ -254,8 +254,9 @@ export class AppendAdmission {
     const { maxQueuedBytes, maxTopics } = this.#config;
     const queued = this.#queue.callersBytes;
     if (newTopics > 0 && this.#topics.size + newTopics > maxTopics) {
-      const message = `The log has ${this.#topics.size} topics and maxTopics is ${maxTopics}. Raise the limit or use fewer topics.`;
-      throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
+      throw limitError(
+        `The log has ${this.#topics.size} topics and maxTopics is ${maxTopics}. Raise the limit or use fewer topics.`,
+      );
     }
     if (queued + bytes <= maxQueuedBytes) return;
     const message = `${queued} bytes are already queued and maxQueuedBytes is ${maxQueuedBytes}. Wait for some appends to finish and retry.`;

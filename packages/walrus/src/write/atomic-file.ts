@@ -1,18 +1,16 @@
+import { getErrorCode } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import {
-  type CleanShutdownMarker,
-  encodeCleanShutdownMarker,
-} from "../format/clean-shutdown-marker.js";
+import { writeAndSync } from "../files.js";
 import { shutdownMarkerName, temporarySuffix } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
-import type { DirectorySyncer } from "./directory-syncer.js";
+import { type CleanShutdownMarker, encodeCleanShutdownMarker } from "../format/marker.js";
 
 /** Removes a file, ignoring `ENOENT`. */
 export async function removeIfExists(fileSystem: FileSystem, path: string): Promise<void> {
   try {
     await fileSystem.remove(path);
   } catch (error) {
-    if ((error as { readonly code?: unknown }).code !== "ENOENT") throw error;
+    if (getErrorCode(error) !== "ENOENT") throw error;
   }
 }
 
@@ -27,13 +25,7 @@ export async function writeFileAtomically(
   buffers: readonly Uint8Array[],
 ): Promise<void> {
   const temporary = path + temporarySuffix;
-  const file = await fileSystem.open(temporary, { mode: "create" });
-  try {
-    await file.write(buffers, 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await writeAndSync(fileSystem, temporary, "create", (file) => file.write(buffers, 0));
   await fileSystem.rename(temporary, path);
   await directorySyncer.sync();
 }
@@ -53,4 +45,52 @@ export function writeCleanShutdownMarker(
   return writeFileAtomically(fileSystem, directorySyncer, `${directory}/${shutdownMarkerName}`, [
     encodeCleanShutdownMarker(marker, hasher),
   ]);
+}
+
+/** Like {@link writeFileAtomically}, for a repair, which may find a temporary file in its way. */
+export async function replaceFile(
+  fileSystem: FileSystem,
+  directory: string,
+  name: string,
+  bytes: Uint8Array,
+): Promise<void> {
+  const path = `${directory}/${name}`;
+  await removeIfExists(fileSystem, path + temporarySuffix);
+  await writeFileAtomically(fileSystem, new DirectorySyncer(fileSystem, directory), path, [bytes]);
+}
+
+/**
+ * Serialises the fsyncs of a log's directory. A failed fsync may mark concurrent changes as clean,
+ * so a later one could succeed without writing them. After one failure, all later calls therefore
+ * fail too.
+ */
+export class DirectorySyncer {
+  readonly #fileSystem: FileSystem;
+  readonly #directory: string;
+  #last: Promise<void> = Promise.resolve();
+
+  constructor(fileSystem: FileSystem, directory: string) {
+    this.#fileSystem = fileSystem;
+    this.#directory = directory;
+  }
+
+  /** Makes all earlier file creations, renames and removals durable. */
+  sync(): Promise<void> {
+    const synced = this.#last.then(() => this.#fileSystem.syncDirectory(this.#directory));
+    this.#last = synced.catch((error: unknown) => {
+      if (!isOutOfDescriptors(error)) throw error;
+    });
+    // The next `sync()` reports the failure.
+    this.#last.catch(() => undefined);
+    return synced;
+  }
+}
+
+/**
+ * Whether the process or system ran out of file descriptors. The fsync then never ran, so retrying
+ * is safe.
+ */
+export function isOutOfDescriptors(error: unknown): boolean {
+  const code = getErrorCode(error);
+  return code === "EMFILE" || code === "ENFILE";
 }

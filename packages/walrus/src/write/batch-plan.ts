@@ -1,6 +1,6 @@
 import { types } from "node:util";
-import { WalrusError } from "../errors.js";
-import { maxTopicNameBytes, maxTopicRecordBytes, recordHeaderBytes } from "../format/format.js";
+import { limitError, WalrusError } from "../errors.js";
+import { maxNameBytes, maxTopicRecordBytes, recordHeaderBytes } from "../format/format.js";
 import type { BatchOperation, IndexRange } from "../types.js";
 import { minVectoredBytes } from "./frame-builder.js";
 
@@ -28,16 +28,15 @@ const encoder = new TextEncoder();
 const nothing = new Uint8Array(0);
 const loneSurrogate = /\p{Surrogate}/u;
 
-/** Validates the name of a new topic. */
-export function checkTopicName(name: string): void {
+/** Validates the name of a new topic or cursor. */
+export function checkName(kind: "topic" | "cursor", name: string): void {
   if (typeof name !== "string")
-    throw new TypeError(`A topic name must be a string, not ${typeof name}.`);
+    throw new TypeError(`A ${kind} name must be a string, not ${typeof name}.`);
   if (name === "" || loneSurrogate.test(name))
-    throw new TypeError("A topic name must be a non-empty, well-formed string.");
+    throw new TypeError(`A ${kind} name must be a non-empty, well-formed string.`);
   const bytes = encoder.encode(name).length;
-  if (bytes <= maxTopicNameBytes) return;
-  const message = `A topic name of ${bytes} bytes is too long; the limit is ${maxTopicNameBytes}.`;
-  throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
+  if (bytes > maxNameBytes)
+    throw limitError(`A ${kind} name of ${bytes} bytes is too long; the limit is ${maxNameBytes}.`);
 }
 
 /** Validates the type and size of a payload. */
@@ -50,8 +49,9 @@ export function checkPayload(payload: Uint8Array, limits: BatchLimits): void {
       "The payload's buffer was transferred. Append it before transferring, or append a copy.",
     );
   if (payload.length <= limits.maxRecordBytes) return;
-  const message = `A payload of ${payload.length} bytes exceeds maxRecordBytes (${limits.maxRecordBytes}). Split it, or log a reference to it.`;
-  throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
+  throw limitError(
+    `A payload of ${payload.length} bytes exceeds maxRecordBytes (${limits.maxRecordBytes}). Split it, or log a reference to it.`,
+  );
 }
 
 /** Whether an apparently empty array has a detached buffer. Only reading it reveals that. */
@@ -75,8 +75,7 @@ export function checkIndex(index: number): void {
 /** Checks that `count` more entries, and the next index after them, are safe integers. */
 export function checkIndexesLeft(name: string, next: number, count: number): void {
   if (count <= Number.MAX_SAFE_INTEGER - next) return;
-  const message = `Topic "${name}" has run out of indexes. Start a new topic.`;
-  throw new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
+  throw limitError(`Topic "${name}" has run out of indexes. Start a new topic.`);
 }
 
 function belowFirstError(name: string, index: number, first: number): WalrusError {
@@ -120,7 +119,7 @@ export function planBatch(
     let topic = topics.get(name);
     if (topic === undefined) {
       const bounds = getBounds(name);
-      if (bounds === undefined) checkTopicName(name);
+      if (bounds === undefined) checkName("topic", name);
       topic = { first: bounds?.first ?? 1, next: bounds?.next ?? 1, exists: bounds !== undefined };
       topics.set(name, topic);
     }

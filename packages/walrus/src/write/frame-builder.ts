@@ -6,8 +6,6 @@ import {
   checkExternalPayload,
   checksumAt,
   checksumExternalRecord,
-  decodeCursorRecord,
-  decodeTopicRecord,
   encodeCursorName,
   encodeTopicPayload,
   recordIndex,
@@ -218,7 +216,7 @@ export class FrameBuilder {
       checksums.setBigUint64(record * 8, checksum, true);
       const type = recordType(view, at);
       records.add(type, recordTopic(view, at), recordIndex(view, at), position, length);
-      if (type >= RecordType.topic) this.#decodeRecord(type, at, records);
+      if (type >= RecordType.topic) records.decode(type, this.#bytes, view, at);
       at = end;
       position += recordHeaderBytes + length;
     }
@@ -249,16 +247,6 @@ export class FrameBuilder {
   #setChecksums(bytes: Uint8Array): void {
     this.#checksums = bytes;
     this.#checksumView = toDataView(bytes);
-  }
-
-  #decodeRecord(type: number, at: number, records: FrameRecords): void {
-    if (type === RecordType.topic) {
-      const declaration = decodeTopicRecord(this.#bytes, this.#view, at);
-      if (declaration !== null) records.declarations.push(declaration);
-    } else if (type === RecordType.cursor || type === RecordType.dropCursor) {
-      const cursor = decodeCursorRecord(this.#bytes, this.#view, at);
-      if (cursor !== null) records.cursors.push(cursor);
-    }
   }
 
   /**

@@ -1,4 +1,6 @@
+import { RecordType } from "../format/format.js";
 import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
+import { decodeCursorRecord, decodeTopicRecord } from "../format/record-codec.js";
 
 /**
  * Typed arrays of up to 64 bytes live on the V8 heap and are cheap. Most checkpoints and seals need
@@ -43,6 +45,17 @@ export class FrameRecords {
     this.indexes[at] = index;
     this.offsets[at] = offset;
     this.lengths[at] = length;
+  }
+
+  /** Decodes the record at `at` if it is a topic or cursor record. */
+  decode(type: number, bytes: Uint8Array, view: DataView, at: number): void {
+    if (type === RecordType.topic) {
+      const declaration = decodeTopicRecord(bytes, view, at);
+      if (declaration !== null) this.declarations.push(declaration);
+    } else if (type === RecordType.cursor || type === RecordType.dropCursor) {
+      const cursor = decodeCursorRecord(bytes, view, at);
+      if (cursor !== null) this.cursors.push(cursor);
+    }
   }
 
   #resize(capacity: number): void {

@@ -1,8 +1,9 @@
 import { getErrorMessage } from "@octopii/common";
-import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
+import type { Clock, FileLock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { ioError, WalrusError } from "../errors.js";
 import { FrameKind, segmentName } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
+import type { WalrusConfig } from "../options.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { ActiveSegment } from "./active-segment.js";
@@ -10,7 +11,6 @@ import type { CommitQueue } from "./commit-queue.js";
 import type { FinishedFrame } from "./frame-builder.js";
 import type { Group } from "./group.js";
 import type { SegmentWriter } from "./segment-writer.js";
-import type { SyncPolicy } from "./sync-policy.js";
 
 const settled: Promise<void> = Promise.resolve();
 
@@ -335,4 +335,42 @@ function inconsistentRecordError(file: string, problem: string): WalrusError {
     outcome: "unknown",
     details: { file, problem },
   });
+}
+
+/** Implements the `sync` option: decides when unsynced writes are synced. */
+export class SyncPolicy {
+  /** Whether calls wait for an fsync by default. */
+  readonly syncsEveryCall: boolean;
+  readonly #config: Pick<WalrusConfig, "sync" | "syncIntervalMs">;
+  readonly #scheduler: Scheduler;
+  readonly #onDue: () => void;
+  #timer: Timer | null = null;
+
+  /** @param onDue - called when the sync interval expires. */
+  constructor(
+    config: Pick<WalrusConfig, "sync" | "syncIntervalMs">,
+    scheduler: Scheduler,
+    onDue: () => void,
+  ) {
+    this.syncsEveryCall = config.sync === "always";
+    this.#config = config;
+    this.#scheduler = scheduler;
+    this.#onDue = onDue;
+  }
+
+  /** Called after each write, to start or cancel the interval timer. */
+  wrote(unsyncedBytes: number): void {
+    if (unsyncedBytes === 0) this.stop();
+    else if (this.#config.sync === "interval" && this.#timer === null) {
+      this.#timer = this.#scheduler.setTimer(this.#config.syncIntervalMs, () => {
+        this.#timer = null;
+        this.#onDue();
+      });
+    }
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
 }

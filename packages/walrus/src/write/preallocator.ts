@@ -1,3 +1,4 @@
+import { getErrorCode } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 
 const zeroBlock = new Uint8Array(64 * 1024);
@@ -97,8 +98,8 @@ export class Preallocator {
       }
     } catch (error) {
       this.#stopped = true;
-      const code = error instanceof Error && "code" in error ? error.code : undefined;
-      if (isSyncing || !diskFullCodes.has(code)) this.#failure = error;
+
+      if (isSyncing || !diskFullCodes.has(getErrorCode(error))) this.#failure = error;
     }
   }
 }

@@ -1,12 +1,12 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { FrameKind, segmentHeaderBytes, segmentName } from "../format/format.js";
+import { FrameKind, segmentHeaderBytes, segmentPath } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { encodeSegmentHeader, segmentSeed } from "../format/segment-header.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import { ActiveSegment } from "./active-segment.js";
+import type { DirectorySyncer } from "./atomic-file.js";
 import { writeFileAtomically } from "./atomic-file.js";
-import type { DirectorySyncer } from "./directory-syncer.js";
 import { FrameBuilder } from "./frame-builder.js";
 import { buildSeal } from "./seal.js";
 
@@ -29,7 +29,7 @@ export class SegmentWriter {
   }
 
   path(number: number): string {
-    return `${this.#context.directory}/${segmentName(number)}`;
+    return segmentPath(this.#context.directory, number);
   }
 
   seed(number: number): bigint {

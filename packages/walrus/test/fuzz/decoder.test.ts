@@ -1,12 +1,9 @@
 import { toDataView } from "@octopii/common";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
-import {
-  decodeCleanShutdownMarker,
-  encodeCleanShutdownMarker,
-} from "../../src/format/clean-shutdown-marker.js";
 import { FrameKind, RecordType } from "../../src/format/format.js";
 import { readFrameHeader, writeFrameHeader } from "../../src/format/frame-codec.js";
 import { type Hasher, openHasher } from "../../src/format/hasher.js";
+import { decodeCleanShutdownMarker, encodeCleanShutdownMarker } from "../../src/format/marker.js";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
