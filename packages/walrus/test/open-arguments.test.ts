@@ -2,11 +2,11 @@ import { expect, test } from "vitest";
 import { openWalrus } from "../src/index.js";
 
 test.each<[unknown, unknown, string]>([
-  ["data/x", {}, 'options must be an object, such as { directory: "data/x" }'],
-  [undefined, {}, 'options must be an object, such as { directory: "data/log" }'],
+  ["data/x", {}, "options must be an object, not a string"],
+  [undefined, {}, "options must be an object"],
   [["data/x"], {}, "options must be an object, not an array"],
-  [{ directory: "data/x" }, { sync: "never" }, "dependencies.sync is not an option"],
-  [{ directory: "data/x" }, "never", "dependencies must be an object, not a string"],
+  [{ directory: "data/x" }, { sync: "never" }, "dependencies.sync is unknown"],
+  [{ directory: "data/x" }, "never", "dependencies must be an object"],
 ])("rejects openWalrus(%j, %j)", async (options, dependencies, problem) => {
   await expect(openWalrus(options as never, dependencies as never)).rejects.toMatchObject({
     code: "OCTOPII_INVALID_ARGUMENT",
