@@ -98,7 +98,7 @@ it.each(["listen", "replaceCredentials"] as const)(
   },
 );
 
-it("holds a few idle TCP connections of a node, and any other only for a while", async () => {
+it("holds a few idle TCP connections of a QUIC node, and any other only for a while", async () => {
   const timers: (() => void)[] = [];
   const scheduler: Scheduler = {
     nextTurn: (callback) => systemScheduler.nextTurn(callback),
