@@ -5,8 +5,9 @@ import { Inflights } from "./inflights.js";
 import type { PeerProgress, ReplicationState } from "./input-output.js";
 
 /**
- * The message due to a follower when the step ends. `entries`: any missing entries. `commit`: those,
- * or else a new commit index, which may wait one step. `always`: a message even without entries.
+ * The message due to a follower when the step ends. `entries`: any missing entries. `commit`:
+ * those, or else a new commit index, which may wait one step. `always`: a message even without
+ * entries.
  */
 export type SendDue = "nothing" | "entries" | "commit" | "always";
 

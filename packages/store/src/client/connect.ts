@@ -49,7 +49,10 @@ import { createRemoteFeed, toAttemptError } from "./remote-feed.js";
  * transport is passed in.
  */
 export interface ConnectOptions extends ClientOptions, CertificateOptions {
-  /** The store's name. Nodes of another store then fail calls with `STATE_MACHINE_MISMATCH`. Default: any. */
+  /**
+   * The store's name. Nodes of another store then fail calls with `STATE_MACHINE_MISMATCH`.
+   * Default: any.
+   */
   readonly name?: string;
   /** The client's certificate, its private key and the authorities that it trusts. */
   readonly credentials?: TlsCredentials;

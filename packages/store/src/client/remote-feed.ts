@@ -38,7 +38,9 @@ export function createRemoteFeed(
   };
 }
 
-/** Gives an error of the RPC layer, which a client passes on for a store's methods, a shared code. */
+/**
+ * Gives an error of the RPC layer, which a client passes on for a store's methods, a shared code.
+ */
 export function toAttemptError(cause: unknown): unknown {
   if (!isRpcError(cause, "OCTOPII_RPC_UNIMPLEMENTED")) return toCallerError(cause);
   const message = "The node does not run a store. Check the addresses.";
