@@ -43,6 +43,11 @@ export class RetryTimers {
     });
   }
 
+  /** The number of sleeps in progress. */
+  get size(): number {
+    return this.#waiting.size;
+  }
+
   /** The number of calls to {@link wake} so far. */
   get wakeCount(): number {
     return this.#wakeCount;

@@ -221,6 +221,7 @@ export interface NodeConfig extends OwnConfig {
   readonly maxEntryBytes: number;
   readonly maxAppendBytes: number;
   readonly maxInflightBytes: number;
+  readonly maxQueuedProposals: number;
   readonly raft: RaftNodeOptions;
 }
 

@@ -9,6 +9,7 @@ import {
   toRpcError,
 } from "../../src/index.js";
 import { bytes, startCluster, text } from "../support/cluster.js";
+import { counter, counterClient } from "../support/counter.js";
 import { captureError } from "../support/promises.js";
 
 beforeAll(() => prepareWalrus());
@@ -31,6 +32,31 @@ describe("a follower's proposal", () => {
     const put = keyValueClient(follower()).put("k", bytes("v"), { timeoutMs: 500 });
     expect(await world.runUntilSettled(captureError(put))).toMatchObject({ outcome: "unknown" });
     expect(leader().status().commitIndex).toBe(lastIndex + 1);
+  });
+
+  it("waits its turn in a burst, and leaves room for admin and status calls", async () => {
+    const { world, leader, follower } = await startCluster(7, counter);
+    const adds = Array.from({ length: 5_000 }, () => counterClient(follower()).add(1));
+    const others = [follower().promote(leader().id), follower().memberStatus(leader().id)];
+    const [sums] = await world.runUntilSettled(Promise.all([Promise.all(adds), ...others]));
+    expect(sums.at(-1)).toBe(5_000);
+  });
+
+  it("fails while it waits for its turn: at the queue's limit, its deadline or close()", async () => {
+    const { world, leader, follower } = await startCluster(8, counter, {
+      closeTimeoutMs: 100,
+      tuning: { maxQueuedProposals: 2 },
+    });
+    const node = follower();
+    const add = (timeoutMs: number) => captureError(counterClient(node).add(1, { timeoutMs }));
+    world.process(`n${leader().id}`).pause();
+    for (let i = 0; i < 4_000; i++) void add(5_000);
+    const [late, closed, excess] = [add(10), add(5_000), add(5_000)];
+    const busy = { code: "OCTOPII_BUSY", outcome: "failed" };
+    expect(await world.runUntilSettled(excess)).toMatchObject(busy);
+    expect(await world.runUntilSettled(late)).toMatchObject(busy);
+    await world.runUntilSettled(node.close());
+    expect(await closed).toMatchObject({ code: "OCTOPII_CLOSED", outcome: "failed" });
   });
 
   it("is accepted if clients may not propose", async () => {

@@ -148,6 +148,7 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     reconnectMinMs: Math.min(100, tuning.reconnectMaxMs),
     maxEntryBytes,
     maxAppendBytes: raftConfig.maxAppendBytes,
+    maxQueuedProposals: raftConfig.maxQueuedProposals,
     maxInflightBytes: raftConfig.maxInflightBytes,
     raft: {
       ...raft,

@@ -1,6 +1,7 @@
 import type { NodeId, PeerIdentity, Timer } from "@octopii/interfaces";
 import { isRpcError, type Method, type RpcContext, type RpcMetadata } from "@octopii/rpc";
 import { type AttemptLimits, maxRetryDelayMs } from "../../protocol/retry.js";
+import { RetryTimers } from "../../protocol/retry-timers.js";
 import { CoreError } from "../../types/errors.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 
@@ -9,6 +10,11 @@ import type { NodeContext, RunningNode } from "../node-context.js";
  * delays its client's failover by this much.
  */
 const maxHoldMs = 200;
+/**
+ * Further calls wait for their turn. This is below RPC's `maxOutboundCalls`, so that a burst leaves
+ * room for admin operations and the node's other calls to the leader.
+ */
+const maxInFlightCalls = 4_000;
 
 /** One attempt of a call that only the leader can run. */
 export interface LeaderCall<Request, Response> {
@@ -63,11 +69,14 @@ export class Forwarder {
   readonly #context: NodeContext;
   readonly #running: RunningNode;
   readonly #inFlight = new Set<ForwardedCall>();
+  /** The calls that wait because of {@link maxInFlightCalls}, oldest first. */
+  readonly #queue: RetryTimers;
   #drainTimer: Timer | null = null;
 
   constructor(context: NodeContext, running: RunningNode) {
     this.#context = context;
     this.#running = running;
+    this.#queue = new RetryTimers(context.dependencies.scheduler);
     context.events.emitter.on("leader:changed", () => void this.#endCallsToOldLeaders());
   }
 
@@ -77,9 +86,9 @@ export class Forwarder {
     limits: AttemptLimits,
   ): Promise<Response> {
     if (isForwarded(call.context)) return call.runHere(limits);
-    const left = this.#isLeaderReachable()
-      ? limits
-      : await this.waitForLeader(limits, call.context);
+    let left = this.#isLeaderReachable() ? limits : await this.waitForLeader(limits, call.context);
+    let mustQueue = call.onLeaderChange !== "wait" && (this.#isFull || this.#queue.size > 0);
+    for (; mustQueue; mustQueue = this.#isFull) left = await this.#waitInQueue(left);
     const { leaderId, stoppedBy } = this.#running.group.raft;
     if (leaderId === this.#context.config.id || leaderId === 0 || stoppedBy !== null)
       return call.runHere(left);
@@ -105,8 +114,26 @@ export class Forwarder {
   /** Fails the forwarded calls that `close()` did not wait for. */
   close(error: CoreError): void {
     this.#drainTimer?.cancel();
+    this.#queue.close(new CoreError(error.code, error.message, { outcome: "failed" }));
     for (const call of this.#inFlight) call.reject(error);
     this.#inFlight.clear();
+  }
+
+  get #isFull(): boolean {
+    return this.#inFlight.size >= maxInFlightCalls;
+  }
+
+  /** Waits until half of the calls in flight have ended, and returns the remaining limits. */
+  async #waitInQueue(limits: AttemptLimits): Promise<AttemptLimits> {
+    const { config, dependencies } = this.#context;
+    if (limits.timeoutMs <= 0 || this.#queue.size >= config.maxQueuedProposals)
+      throw new CoreError(
+        "OCTOPII_BUSY",
+        "Too many calls are waiting for the leader. Retry later.",
+      );
+    const deadline = dependencies.clock.now() + limits.timeoutMs;
+    await this.#queue.sleep(Math.ceil(limits.timeoutMs), limits.signal);
+    return { ...limits, timeoutMs: Math.max(0, deadline - dependencies.clock.now()) };
   }
 
   #isLeaderReachable(): boolean {
@@ -133,6 +160,7 @@ export class Forwarder {
       throw this.#explain(error);
     } finally {
       this.#inFlight.delete(call);
+      if (this.#queue.size > 0 && this.#inFlight.size <= maxInFlightCalls / 2) this.#queue.wake();
     }
   }
 
