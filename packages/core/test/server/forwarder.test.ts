@@ -8,6 +8,7 @@ import {
   type Node,
   toRpcError,
 } from "../../src/index.js";
+import { adminMethod } from "../../src/protocol/admin-request.js";
 import { bytes, startCluster, text } from "../support/cluster.js";
 import { counter, counterClient } from "../support/counter.js";
 import { captureError } from "../support/promises.js";
@@ -133,6 +134,16 @@ describe("runOnLeader", () => {
   it("passes the leader's denial on to the client", async () => {
     const { world, client } = await start((leaderId) => leaderId);
     expect(await world.runUntilSettled(captureError(client.call(method, "")))).toMatchObject({
+      code: "OCTOPII_PERMISSION_DENIED",
+      outcome: "failed",
+    });
+  });
+
+  it("denies an admin call that names its caller in malformed JSON", async () => {
+    const { world, client } = await start();
+    const metadata = { "octopii.forwarded": "{" };
+    const call = client.call(adminMethod, { type: "demote", id: 1 }, { metadata });
+    expect(await world.runUntilSettled(captureError(call))).toMatchObject({
       code: "OCTOPII_PERMISSION_DENIED",
       outcome: "failed",
     });

@@ -42,10 +42,16 @@ export const isForwarded = (context: RpcContext | undefined): boolean =>
 /**
  * Returns the peer that the sender of a forwarded call names as its caller, or undefined if the
  * call is the sender's own. Only a member's claim can be trusted.
+ * @throws {CoreError} `PERMISSION_DENIED` if the claim is malformed.
  */
 export function getForwardedCaller({ metadata }: RpcContext): PeerIdentity | undefined {
   const json = metadata["octopii.forwarded"];
-  return json ? (JSON.parse(json) as PeerIdentity) : undefined;
+  try {
+    return json ? (JSON.parse(json) as PeerIdentity) : undefined;
+  } catch {
+    const message = "Permission denied: the forwarded call does not name a valid caller.";
+    throw new CoreError("OCTOPII_PERMISSION_DENIED", message);
+  }
 }
 
 /** Returns the metadata that marks a call as forwarded for `caller`. */
