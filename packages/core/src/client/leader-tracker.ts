@@ -18,7 +18,7 @@ const memoryMs = 10_000;
 
 const never = Number.NEGATIVE_INFINITY;
 
-/** What the client knows about one of its addresses. */
+/** The client's view of the member at one of its addresses. */
 class Member {
   readonly address: string;
   view: LeaderView | null = null;

@@ -41,7 +41,7 @@ export const statusMethod: Method<void, NodeStatus> = defineMethod("octopii.stat
   response: cborCodec<NodeStatus>(),
 });
 
-/** What one member knows about the leader. */
+/** One member's view of the leader. */
 export interface LeaderView {
   readonly id: NodeId;
   readonly term: number;

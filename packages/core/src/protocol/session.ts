@@ -63,8 +63,8 @@ export interface Session extends Replicated<SessionCallOptions> {
   close(options?: CallOptions): Promise<void>;
 }
 
-/** What a session needs from its node or client. */
-export interface SessionHost {
+/** The node or client that a session sends its commands through. */
+export interface SessionDependencies {
   readonly clock: Clock;
   readonly retryTimers: RetryTimers;
   readonly requestTimeoutMs: number;
@@ -79,27 +79,34 @@ export interface SessionHost {
  * Opens a session. Retrying is safe: a lost response leaves only an empty session, which is evicted
  * eventually.
  */
-export async function openSession(host: SessionHost, options: CallOptions): Promise<Session> {
-  const id = await sendUntilDone(host, (limits) => host.send(encodeOpen(), limits), options);
-  return new OpenSession(Number(new TextDecoder().decode(id)), host);
+export async function openSession(
+  dependencies: SessionDependencies,
+  options: CallOptions,
+): Promise<Session> {
+  const id = await sendUntilDone(
+    dependencies,
+    (limits) => dependencies.send(encodeOpen(), limits),
+    options,
+  );
+  return new OpenSession(Number(new TextDecoder().decode(id)), dependencies);
 }
 
 class OpenSession implements Session {
   readonly id: number;
-  readonly #host: SessionHost;
+  readonly #dependencies: SessionDependencies;
   readonly #commands: PendingCommands;
   #bytesInFlight = 0;
 
-  constructor(id: number, host: SessionHost) {
+  constructor(id: number, dependencies: SessionDependencies) {
     this.id = id;
-    this.#host = host;
+    this.#dependencies = dependencies;
     this.#commands = new PendingCommands(id);
   }
 
   async propose(command: Uint8Array, options: SessionCallOptions = {}): Promise<Uint8Array> {
     checkArgument("propose()", "options", options, anObject);
     const { again, ...callOptions } = options;
-    const rejection = this.#host.findCommandError(command);
+    const rejection = this.#dependencies.findCommandError(command);
     if (rejection !== null) throw rejection;
     // A rejection is the command's final result.
     if (isRejection(again)) throw again;
@@ -112,7 +119,7 @@ class OpenSession implements Session {
       const state = new RetryState(true);
       state.mayHaveRun = !isNew;
       const getBytes = (): number => this.#bytesInFlight;
-      const result = await sendUntilDone(this.#host, send, callOptions, state, getBytes);
+      const result = await sendUntilDone(this.#dependencies, send, callOptions, state, getBytes);
       this.#commands.end(sequence);
       return result;
     } catch (error) {
@@ -128,13 +135,13 @@ class OpenSession implements Session {
   }
 
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    return this.#host.query(request, options);
+    return this.#dependencies.query(request, options);
   }
 
   async close(options: CallOptions = {}): Promise<void> {
     await sendUntilDone(
-      this.#host,
-      (limits) => this.#host.send(encodeClose(this.id), limits),
+      this.#dependencies,
+      (limits) => this.#dependencies.send(encodeClose(this.id), limits),
       options,
     );
   }
@@ -143,7 +150,7 @@ class OpenSession implements Session {
     // Read on every attempt, so that responses received since then free space for this command.
     const lowestPendingSequence = this.#commands.oldest;
     try {
-      return await this.#host.send(
+      return await this.#dependencies.send(
         encodeSessionCommand({ session: this.id, sequence, lowestPendingSequence, command }),
         limits,
       );
@@ -161,13 +168,13 @@ class OpenSession implements Session {
  * @param getBytes - Returns the session's bytes in flight.
  */
 function sendUntilDone(
-  host: SessionHost,
+  dependencies: SessionDependencies,
   send: (limits: CallOptions) => Promise<Uint8Array>,
   options: CallOptions,
   state = new RetryState(true),
   getBytes = () => 0,
 ): Promise<Uint8Array> {
-  const { clock, retryTimers, requestTimeoutMs } = host;
+  const { clock, retryTimers, requestTimeoutMs } = dependencies;
   let attemptMs = firstAttemptMs;
   return new RetryContext(clock, retryTimers, options, requestTimeoutMs).run(async (limits) => {
     const timeoutMs = Math.min(limits.timeoutMs, attemptMs + getBytes() / bytesPerMs);

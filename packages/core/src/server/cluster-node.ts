@@ -20,7 +20,6 @@ import { type AttemptLimits, noOptions, RetryContext, RetryState } from "../prot
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
-import { readIndexForClient } from "../replication/read-index.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import {
@@ -36,7 +35,6 @@ import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "..
 import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
 import { NodeBackups } from "./backup/node-backups.js";
-import type { Bootstrapper } from "./bootstrap/bootstrapper.js";
 import { startJoining } from "./bootstrap/start-joining.js";
 import { Handover, serveHandover } from "./lifecycle/handover.js";
 import { openNode } from "./lifecycle/start.js";
@@ -55,14 +53,12 @@ import {
 import { resolveNodeOptions } from "./options/resolve-options.js";
 import { audit } from "./permissions/audit.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
-import { Forwarder } from "./rpc/forwarder.js";
+import { Forwarder, type StartedNode } from "./rpc/forwarder.js";
 import { LeaderPolls } from "./rpc/leader-polls.js";
 import { MemberLane, type NodeLane } from "./rpc/node-lane.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
 import { proposeOnce, validateRemoteEntry } from "./rpc/propose-once.js";
-import { QueryRunner } from "./rpc/query-runner.js";
-
-type StartedNode = RunningNode & { readonly forwarder: Forwarder };
+import { catchUpForQuery, QueryRunner } from "./rpc/query-runner.js";
 
 const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 
@@ -221,27 +217,13 @@ class ClusterNode extends AdminBase implements Node {
     const invalid = findBytesError("The query", request) ?? this.#findAddresseeError(options);
     if (invalid !== null) throw invalid;
     const wasAccepted = this.#isAccepting;
-    return this.#createRetryContext(options).run(
-      async (attempt) => {
-        const { group, bootstrapper, forwarder } = this.#expectRunning(wasAccepted);
-        const { raft, stateMachine } = group;
-        if (raft.isRecovering && raft.stoppedBy === null) throw createWaitingError(bootstrapper);
-        group.expectConsistentLog();
-        if (remote === undefined) {
-          if (consistency !== "stale")
-            await raft.readIndex({ lease: consistency === "lease", ...attempt });
-          return stateMachine.query(request);
-        }
-        if (consistency !== "stale") {
-          const left =
-            raft.leaderId === 0 ? await forwarder.waitForLeader(attempt, remote) : attempt;
-          await readIndexForClient(raft, left);
-        }
-        return this.#queries.run(() => stateMachine.query(request), remote);
-      },
-      undefined,
-      this.#pending,
-    );
+    const attempt = async (limits: AttemptLimits): Promise<Uint8Array> => {
+      const running = this.#expectRunning(wasAccepted);
+      await catchUpForQuery(running, consistency, limits, remote);
+      const run = (): Uint8Array => running.group.stateMachine.query(request);
+      return remote === undefined ? run() : this.#queries.run(run, remote);
+    };
+    return this.#createRetryContext(options).run(attempt, undefined, this.#pending);
   }
 
   status(): NodeStatus {
@@ -473,7 +455,7 @@ class ClusterNode extends AdminBase implements Node {
     const running = this.#expectRunning(isAccepted);
     const { raft } = running.group;
     if (raft.isRecovering && raft.leaderId === 0 && raft.stoppedBy === null)
-      throw createWaitingError(running.bootstrapper);
+      throw new CoreError("OCTOPII_UNAVAILABLE", running.bootstrapper.describeWait());
     return running;
   }
 
@@ -501,9 +483,6 @@ class ClusterNode extends AdminBase implements Node {
     ...(this.#joinFailure === null ? [] : [this.#joinFailure]),
   ];
 }
-
-const createWaitingError = (bootstrapper: Bootstrapper): CoreError =>
-  new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
 
 const closed = (outcome: Outcome = "failed"): CoreError =>
   new CoreError("OCTOPII_CLOSED", "The node is closed.", { outcome });

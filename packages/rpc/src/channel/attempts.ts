@@ -13,7 +13,7 @@ import { type ChannelPolicy, classify, type Failure } from "./policy.js";
 import type { SlowCalls } from "./slow-calls.js";
 import type { ChannelCallOptions } from "./types.js";
 
-/** What the calls of one channel share. */
+/** The state that the calls of one channel share. */
 export interface ChannelState extends PoolSettings {
   readonly pool: ConnectionPool;
   readonly policy: ChannelPolicy;

@@ -22,7 +22,7 @@ export interface Link {
   close: ConnectionClose | null;
 }
 
-/** What a {@link ConnectionPool} needs. */
+/** The options and dependencies of a {@link ConnectionPool}. */
 export interface PoolSettings {
   readonly transport: Transport;
   readonly rpc: Rpc;

@@ -38,7 +38,7 @@ interface PendingCall {
 /** Calls that share a deadline, from the turn in which they are made until they settle. */
 interface Group {
   calls: PendingCall[];
-  /** What the group counts against the limits until it ends. */
+  /** The calls and bytes that the group counts against the limits until it ends. */
   count: number;
   bytes: number;
   readonly deadline: number;

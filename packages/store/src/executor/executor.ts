@@ -23,7 +23,7 @@ const maxTurnMs = 10;
 /** The speed of store time while it is ahead of the wall clock. */
 const slewRate = 0.9;
 
-/** What an {@link Executor} uses. */
+/** The dependencies of an {@link Executor}. */
 export interface ExecutorDependencies {
   readonly machine: StoreMachine;
   readonly propose: (entry: Uint8Array) => Promise<Uint8Array>;

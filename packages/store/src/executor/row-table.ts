@@ -5,7 +5,7 @@ import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 
-/** What a table needs from its transaction or query. */
+/** The transaction or query through which a table accesses its rows. */
 export interface RowAccess {
   /** @throws {StoreError} `HANDLER_FAILED`. */
   readonly reader: EngineReader;

@@ -11,7 +11,7 @@ import { CoreError, isCoreError } from "../../types/errors.js";
 import { withReadmission } from "../bootstrap/promote-replicas.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { type AuditedCall, audit } from "../permissions/audit.js";
-import { type Forwarder, getForwardedCaller } from "../rpc/forwarder.js";
+import { getForwardedCaller, type StartedNode } from "../rpc/forwarder.js";
 import { revokeOnLeader } from "./revoke-certificate.js";
 import { runOnLeader } from "./run-on-leader.js";
 
@@ -23,7 +23,7 @@ interface AdminDependencies {
   /** Null until the node has started. */
   readonly running: RunningNode | null;
   /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` while the node waits for its data. */
-  expectReady(): RunningNode & { readonly forwarder: Forwarder };
+  expectReady(): StartedNode;
 }
 
 /**

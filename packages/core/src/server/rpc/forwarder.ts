@@ -16,6 +16,9 @@ const maxHoldMs = 200;
  */
 const maxInFlightCalls = 4_000;
 
+/** A running node with its forwarder. */
+export type StartedNode = RunningNode & { readonly forwarder: Forwarder };
+
 /** One attempt of a call that only the leader can run. */
 export interface LeaderCall<Request, Response> {
   /** Carries the request to the leader, whose handler passes it to {@link Forwarder.run} too. */

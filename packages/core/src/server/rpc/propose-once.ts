@@ -5,8 +5,8 @@ import { proposeMethod } from "../../protocol/methods.js";
 import { type AttemptLimits, RetryContext, RetryState } from "../../protocol/retry.js";
 import { CoreError, findCommandError, isCoreError } from "../../types/errors.js";
 import { isRejection, type Rejection } from "../../types/state-machine.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
-import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js";
+import type { NodeContext } from "../node-context.js";
+import { getForwardedCaller, isForwarded, type StartedNode } from "./forwarder.js";
 
 /**
  * Makes one attempt to commit an encoded envelope, here or through the leader.
@@ -14,7 +14,7 @@ import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js"
  */
 export async function proposeOnce(
   { dependencies: { clock }, retryTimers }: NodeContext,
-  { group, diskMonitor, bootstrapper, forwarder }: RunningNode & { readonly forwarder: Forwarder },
+  { group, diskMonitor, bootstrapper, forwarder }: StartedNode,
   data: Uint8Array,
   limits: AttemptLimits,
   context: RpcContext | undefined,

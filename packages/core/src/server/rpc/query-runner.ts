@@ -1,6 +1,30 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
+import type { AttemptLimits } from "../../protocol/retry.js";
+import { readIndexForClient } from "../../replication/read-index.js";
+import type { Consistency } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
+import type { StartedNode } from "./forwarder.js";
+
+/**
+ * Makes one attempt to catch up until this node's state has the given consistency.
+ * @param remote - The call, if the query came from another process.
+ */
+export async function catchUpForQuery(
+  { group, bootstrapper, forwarder }: StartedNode,
+  consistency: Consistency | undefined,
+  limits: AttemptLimits,
+  remote: RpcContext | undefined,
+): Promise<unknown> {
+  const { raft } = group;
+  if (raft.isRecovering && raft.stoppedBy === null)
+    throw new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
+  group.expectConsistentLog();
+  if (consistency === "stale") return;
+  if (remote === undefined) return raft.readIndex({ lease: consistency === "lease", ...limits });
+  const left = raft.leaderId === 0 ? await forwarder.waitForLeader(limits, remote) : limits;
+  return readIndexForClient(raft, left);
+}
 
 /** How long queries may run before they yield to the event loop. Far below a heartbeat interval. */
 const sliceMs = 10;
