@@ -16,8 +16,6 @@ export interface SeedFailure {
   readonly oracle: string;
 }
 
-/** Loaded lazily by real nodes, and never by simulated ones. */
-const external = ["@octopii/transport-quic"];
 /** These failures do not kill a mutant, because an outdated patch that throws causes them too. */
 const inconclusiveOracles = ["error", "undecided"];
 const timeoutMs = 30 * 60_000;
@@ -33,8 +31,9 @@ export async function buildSimulator(sandbox: string, name: string): Promise<str
     target: "node20",
     outExtension: () => ({ js: ".mjs" }),
     tsconfig: join(packages, "simulator/tsconfig.json"),
-    noExternal: [/.*/],
-    external,
+    // Real nodes load these two lazily, and simulated ones never do.
+    noExternal: [/^(?!@matrixai\/quic|piscina)/],
+    external: [/^@matrixai\/quic/, "piscina"],
     splitting: false,
     dts: false,
     silent: true,
@@ -43,7 +42,6 @@ export async function buildSimulator(sandbox: string, name: string): Promise<str
         name: "sources",
         setup: (pluginBuild) =>
           pluginBuild.onResolve({ filter: /^@octopii\// }, ({ path }) => {
-            if (external.includes(path)) return { path, external: true };
             const [, folder = "", ...entry] = path.split("/");
             return { path: join(packages, folder, "src", ...entry, "index.ts") };
           }),
