@@ -9,15 +9,15 @@ import {
   systemScheduler,
 } from "@octopii/system";
 import { asWalrusError, wrongLogError } from "./errors.js";
-import { logIdBytes, segmentPath, shutdownMarkerName } from "./format/format.js";
+import { logIdBytes, shutdownMarkerName } from "./format/format.js";
 import { type Hasher, openHasher } from "./format/hasher.js";
 import { resolveWalrusOptions, type WalrusConfig, type WalrusOptions } from "./options.js";
+import type { LogDirectory } from "./recovery/directory.js";
 import {
-  classifyFiles,
-  type DirectoryContents,
   hasLogFiles,
   lockLog,
   prepareDirectory,
+  readLogDirectory,
   removeTemporaries,
 } from "./recovery/directory.js";
 import { type LogIdentity, readLogIdentity } from "./recovery/log-identity.js";
@@ -124,15 +124,14 @@ interface Opened {
  */
 async function openLocked(context: OpenContext, lock: FileLock): Promise<Opened> {
   const { fileSystem, directory, directorySyncer, hasher, random } = context;
-  const contents = classifyFiles(await fileSystem.readDirectory(directory));
+  const files = await readLogDirectory(fileSystem, directory);
   const deadCorruption =
-    context.config.verifyOnOpen === "all" ? await verifyAll(context, contents) : [];
-  const log = await recover(fileSystem, directory, contents, hasher);
-  const name =
-    log === null ? null : await readLogIdentity(fileSystem, directory, contents, log.logId, hasher);
+    context.config.verifyOnOpen === "all" ? await verifyAll(files, context.logger) : [];
+  const log = await recover(files);
+  const name = log === null ? null : await readLogIdentity(files, log.logId);
   checkLogId(context, name);
   await lock.confirm();
-  await removeTemporaries(fileSystem, directory, contents);
+  await removeTemporaries(files);
   const createSegmentWriter = (logId: Uint8Array): SegmentWriter =>
     new SegmentWriter({ fileSystem, directorySyncer, logId, hasher, ...context.config });
   if (log === null || name === null) {
@@ -181,17 +180,10 @@ async function openLocked(context: OpenContext, lock: FileLock): Promise<Opened>
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`
  */
 async function verifyAll(
-  { fileSystem, directory, hasher, logger }: OpenContext,
-  contents: DirectoryContents,
+  files: LogDirectory,
+  logger: Logger | null,
 ): Promise<readonly Corruption[]> {
-  const path = (segment: number): string => segmentPath(directory, segment);
-  const { problem, deadCorruption } = await new Replayer({
-    fileSystem,
-    directory,
-    hasher,
-    contents,
-    path,
-  }).run();
+  const { problem, deadCorruption } = await new Replayer(files).run();
   if (problem !== null) throw problem;
   // Dead data is never read again, so failing the open would only cost a cluster a member.
   for (const corruption of deadCorruption) logger?.warn({ ...corruption }, deadCorruptionWarning);

@@ -1,7 +1,5 @@
 import {
-  aNumber,
   aSignal,
-  aString,
   boolean,
   getDefaults,
   integer,
@@ -188,8 +186,11 @@ function createOptionsError(message: string, details: Record<string, unknown>): 
   return new WalrusError("OCTOPII_INVALID_ARGUMENT", message, { details });
 }
 
-// The types of each call's options. The code that uses a value checks its range.
+// The options of each call.
 export const appendRules: Rules<AppendOptions> = { sync: boolean, signal: aSignal };
-export const readRules: Rules<ReadOptions> = { maxEntries: aNumber, maxBytes: aNumber };
+export const readRules: Rules<ReadOptions> = { maxEntries: integer(1), maxBytes: integer(1) };
 export const tailRules: Rules<TailOptions> = { ...readRules, signal: aSignal };
-export const cursorRules: Rules<CursorOptions> = { mode: aString, persistEvery: aNumber };
+export const cursorRules: Rules<CursorOptions> = {
+  mode: oneOf("at-most-once", "at-least-once"),
+  persistEvery: integer(1, 1e9),
+};

@@ -99,7 +99,7 @@ export class WalrusLog implements Walrus {
       isReleasing: () => this.#cursors.isReleasing,
       ...context,
     });
-    this.#admission = new AppendAdmission(state, this.#queue, config, this.#budget);
+    this.#admission = new AppendAdmission(state, this.#queue, config, this.#budget, wakeWriter);
     this.#reader = new LogReader(state, this.#files, index, hasher, seed);
     const { segmentBytes, blocking } = config;
     const onSettled = (): void => this.#onWriteSettled();
@@ -296,9 +296,7 @@ export class WalrusLog implements Walrus {
     this.#checkOpen();
     const passed = this.#budget.waitForQueued();
     if (passed !== null) await passed;
-    const barrier = this.#admission.barrier(true);
-    this.#writer.wakeWriter();
-    await barrier;
+    await this.#admission.barrier(true);
   }
 
   async reclaim(): Promise<void> {
@@ -350,7 +348,6 @@ export class WalrusLog implements Walrus {
   /** Runs when the sync interval expires. The next call reports any failure. */
   #syncLater(): void {
     this.#admission.barrier(true).catch(() => undefined);
-    this.#writer.wakeWriter();
   }
 
   #state(): WalrusStatus["state"] {
@@ -411,9 +408,7 @@ export class WalrusLog implements Walrus {
   }
 
   async #syncAll(): Promise<void> {
-    const barrier = this.#admission.barrier(true).catch(() => undefined);
-    this.#writer.wakeWriter();
-    await barrier;
+    await this.#admission.barrier(true).catch(() => undefined);
   }
 
   /** Waits until every admitted call is durable or rejected. */

@@ -121,7 +121,7 @@ test("returns at least one entry and otherwise respects the read limits", async 
   expect(await indexes(6, {})).toEqual([]);
   expect(await indexes(Number.MAX_SAFE_INTEGER, {})).toEqual([]);
   for (const wrong of [{ maxEntries: 0 }, { maxBytes: 0.5 }])
-    await expect(log.read("a", 1, wrong)).rejects.toThrow(RangeError);
+    await expect(log.read("a", 1, wrong)).rejects.toThrow(/must be .*integer/);
   for (const from of [0, -1, 1.5, Number.NaN])
     await expect(log.read("a", from)).rejects.toThrow(RangeError);
 });

@@ -59,12 +59,7 @@ export class CursorRegistry {
     { mode = "at-least-once", persistEvery = defaultPersistEvery }: CursorOptions,
   ): LogCursor {
     checkName("cursor", name);
-    if (mode !== "at-most-once" && mode !== "at-least-once")
-      throw new TypeError("mode must be at-most-once or at-least-once.");
-    if (!Number.isSafeInteger(persistEvery) || persistEvery < 1 || persistEvery > 1e9)
-      throw new RangeError(
-        `persistEvery must be an integer from 1 to 1000000000, not ${String(persistEvery)}.`,
-      );
+
     const key = toCursorKey(topic, name);
     const known = this.#open.get(key);
     const interval = mode === "at-most-once" ? 0 : persistEvery;
@@ -94,10 +89,8 @@ export class CursorRegistry {
 
   /** Resolves when every call admitted so far has been written. */
   async #waitForApplied(): Promise<void> {
-    const { admission, wakeWriter, checkOpen } = this.#context;
-    const barrier = admission.barrier(false);
-    wakeWriter();
-    await barrier;
+    const { admission, checkOpen } = this.#context;
+    await admission.barrier(false);
     checkOpen();
   }
 
@@ -229,7 +222,7 @@ export class CursorRegistry {
    * Does so only if that empties a run, since less is not worth a record.
    */
   #dropConsumed(name: string): void {
-    const { config, state, admission, wakeWriter } = this.#context;
+    const { config, state, admission } = this.#context;
     const topic = state.topic(name);
     const run = topic?.runs[0];
     if (
@@ -250,7 +243,6 @@ export class CursorRegistry {
       return;
     // The position is already stored, whether or not this truncation succeeds.
     this.#release(admission.dropFront([{ topic: name, index: passed }], false));
-    wakeWriter();
   }
 }
 

@@ -14,16 +14,7 @@ import type { SegmentFiles } from "./segment-files.js";
 import { type Span, SpanPlan } from "./span.js";
 
 /** The default limits of one read, sized to fit one network frame. */
-const readDefaults: Readonly<{ maxEntries: number; maxBytes: number }> = {
-  maxEntries: 1024,
-  maxBytes: 1024 * 1024,
-};
-
-function resolveLimit(name: string, value: number | undefined, fallback: number): number {
-  if (value === undefined) return fallback;
-  if (Number.isSafeInteger(value) && value >= 1) return value;
-  throw new RangeError(`${name} must be an integer of at least 1, not ${String(value)}.`);
-}
+const readDefaults = { maxEntries: 1024, maxBytes: 1024 * 1024 };
 
 /**
  * How many spans are read ahead while one is verified. With one, a fifth of the time was spent
@@ -84,8 +75,7 @@ export class LogReader {
     step: 1 | -1,
     options: ReadOptions,
   ): WalrusEntry[] | Promise<WalrusEntry[]> {
-    const maxEntries = resolveLimit("maxEntries", options.maxEntries, readDefaults.maxEntries);
-    const maxBytes = resolveLimit("maxBytes", options.maxBytes, readDefaults.maxBytes);
+    const { maxEntries = readDefaults.maxEntries, maxBytes = readDefaults.maxBytes } = options;
     const topic = this.#state.topic(name);
     if (topic === undefined) return [];
     if (from < topic.first) throw truncatedError(name, from, topic.first);

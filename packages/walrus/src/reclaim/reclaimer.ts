@@ -46,7 +46,6 @@ export interface ReclaimerContext extends SegmentRemoverContext {
   readonly admission: AppendAdmission;
   readonly budget: DiskBudget;
   readonly rewriter: Rewriter;
-  readonly wakeWriter: () => void;
   /** A poisoned log must not be modified. */
   readonly isPoisoned: () => boolean;
   /** While the log closes, dead segments are still removed, but no other work starts. */
@@ -184,7 +183,8 @@ export class Reclaimer {
         else if (this.#isOverBudget()) await this.#freeSpace();
         else if (!this.#isWasteful() && this.#needsRecount()) await this.#recount();
         else if (hasOlder(this.#context.state)) await this.#rewriteOldest();
-        else await this.#beginSegment();
+        // The active segment can be removed only after it has a successor.
+        else await this.#context.admission.beginSegment();
       }
       return null;
     } catch (error) {
@@ -218,12 +218,10 @@ export class Reclaimer {
    * Uses one fsync for all segments that are dead by now. Under load, each fsync may add a segment.
    */
   async #syncDead(): Promise<void> {
-    const { admission, wakeWriter, state, isSynced } = this.#context;
+    const { admission, state, isSynced } = this.#context;
     const { deadTo } = state.segments;
     if (!isSynced()) {
-      const synced = admission.barrier(true);
-      wakeWriter();
-      await synced;
+      await admission.barrier(true);
     }
     this.#deadTo = deadTo;
   }
@@ -247,7 +245,7 @@ export class Reclaimer {
 
   /** Drops the entries of enough old segments to get within the limit, in one batch. */
   async #evict(): Promise<void> {
-    const { config, state, admission, wakeWriter, logger } = this.#context;
+    const { config, state, admission, logger } = this.#context;
     const kept = state.segments.keptWithin(config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
     const locations = [...state.topics()].flatMap((topic) => {
       const last = topic.runs.findLast(({ table }) => table.segment < kept);
@@ -256,9 +254,7 @@ export class Reclaimer {
       const index = Math.min(last?.next ?? 0, admission.truncations.lowest(topic.name));
       return index <= first ? [] : [{ topic: topic.name, index }];
     });
-    const evicted = admission.dropFront(locations, true);
-    wakeWriter();
-    await evicted;
+    await admission.dropFront(locations, true);
     logger?.info(
       { before: kept, topics: locations.length },
       "Evicted the oldest WAL entries to stay within maxDiskBytes",
@@ -291,7 +287,7 @@ export class Reclaimer {
   }
 
   async #rewriteOldest(): Promise<void> {
-    const { admission, wakeWriter, state, rewriter, logger } = this.#context;
+    const { admission, state, rewriter, logger } = this.#context;
     const oldest = state.segments.first;
     const moved = await rewriter.rewrite(oldest);
     if (moved > 0) {
@@ -299,19 +295,7 @@ export class Reclaimer {
       return;
     }
     // The remaining entries have a pending truncation.
-    const applied = admission.barrier(false);
-    wakeWriter();
-    await applied;
-  }
-
-  /**
-   * All dead bytes are in the active segment, which can be removed only after it has a successor.
-   */
-  async #beginSegment(): Promise<void> {
-    const { admission, wakeWriter } = this.#context;
-    const begun = admission.beginSegment();
-    wakeWriter();
-    await begun;
+    await admission.barrier(false);
   }
 }
 

@@ -5,12 +5,14 @@ import {
   isTemporaryName,
   repairMarkerName,
   segmentNumber,
+  segmentPath,
   shutdownMarkerName,
   temporarySuffix,
 } from "../format/format.js";
+import { type Hasher, openHasher } from "../format/hasher.js";
 
 /** The files of a log in its directory. */
-export interface DirectoryContents {
+interface DirectoryContents {
   readonly segments: readonly number[];
   readonly temporaries: readonly string[];
   /** Whether the clean shutdown marker exists. */
@@ -20,7 +22,7 @@ export interface DirectoryContents {
 }
 
 /** Classifies the file names in a directory. Ignores unrelated files. */
-export function classifyFiles(names: readonly string[]): DirectoryContents {
+function classifyFiles(names: readonly string[]): DirectoryContents {
   const segments = names.map(segmentNumber).filter((number) => number !== null);
   return {
     segments: segments.sort((a, b) => a - b),
@@ -39,11 +41,12 @@ export function classifyFiles(names: readonly string[]): DirectoryContents {
  * leave a gap once the next segment is removed. Renaming the file back and forth repeats the
  * operation.
  */
-export async function removeTemporaries(
-  fileSystem: FileSystem,
-  directory: string,
-  { segments, temporaries }: DirectoryContents,
-): Promise<void> {
+export async function removeTemporaries({
+  fileSystem,
+  directory,
+  contents,
+}: LogDirectory): Promise<void> {
+  const { segments, temporaries } = contents;
   for (const name of temporaries) {
     const final = name.slice(0, -temporarySuffix.length);
     if (segmentNumber(final) === (segments[0] ?? 0) - 1) {
@@ -143,4 +146,23 @@ export async function lockLog(
       },
     );
   }
+}
+
+/** A listed log directory, with the dependencies needed to read it. */
+export interface LogDirectory {
+  readonly fileSystem: FileSystem;
+  readonly directory: string;
+  readonly hasher: Hasher;
+  readonly contents: DirectoryContents;
+  readonly path: (segment: number) => string;
+}
+
+/** Lists a log's directory. Rejects with the system error. */
+export async function readLogDirectory(
+  fileSystem: FileSystem,
+  directory: string,
+): Promise<LogDirectory> {
+  const contents = classifyFiles(await fileSystem.readDirectory(directory));
+  const path = (segment: number): string => segmentPath(directory, segment);
+  return { fileSystem, directory, hasher: await openHasher(), contents, path };
 }

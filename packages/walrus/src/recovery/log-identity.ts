@@ -1,10 +1,8 @@
 import { toHex } from "@octopii/common";
-import type { FileSystem } from "@octopii/interfaces";
 import { readBytes, withFile } from "../files.js";
 import { markerBytes, repairMarkerName } from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
 import { decodeRepairMarker } from "../format/marker.js";
-import type { DirectoryContents } from "./directory.js";
+import type { LogDirectory } from "./directory.js";
 
 /** The ID that a log reports to its callers. */
 export interface LogIdentity {
@@ -20,14 +18,11 @@ export interface LogIdentity {
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` if the repair marker is corrupt, `_IO_FAILED`
  */
 export async function readLogIdentity(
-  fileSystem: FileSystem,
-  directory: string,
-  { hasRepairMarker }: DirectoryContents,
+  { fileSystem, directory, contents, hasher }: LogDirectory,
   logId: Uint8Array,
-  hasher: Hasher,
 ): Promise<LogIdentity> {
   const ownId = toHex(logId);
-  if (!hasRepairMarker) return { id: ownId, lostData: false };
+  if (!contents.hasRepairMarker) return { id: ownId, lostData: false };
   const path = `${directory}/${repairMarkerName}`;
   const marker = await withFile(fileSystem, path, async (file, size) => {
     const bytes = await readBytes(file, Math.min(size, markerBytes + 1), 0, path);

@@ -1,4 +1,3 @@
-import type { FileSystem } from "@octopii/interfaces";
 import { corruptionError, missingFileError } from "../errors.js";
 import { readBytes, withFile } from "../files.js";
 import { isSame } from "../format/bytes.js";
@@ -9,13 +8,12 @@ import {
   segmentPath,
   shutdownMarkerName,
 } from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
 import { type CleanShutdownMarker, decodeCleanShutdownMarker } from "../format/marker.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { LogState } from "../state/log-state.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import { FrameRecords } from "../write/frame-records.js";
-import type { DirectoryContents } from "./directory.js";
+import type { LogDirectory } from "./directory.js";
 import { FrameScanner } from "./frame-scanner.js";
 import { ScanWindow, windowBytes } from "./scan-window.js";
 import { readHeader, readSegmentMetadata, type SegmentMetadata } from "./segment-metadata.js";
@@ -41,21 +39,16 @@ export interface RecoveredLog {
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`,
  *   `OCTOPII_WALRUS_IO_FAILED`
  */
-export async function recover(
-  fileSystem: FileSystem,
-  directory: string,
-  contents: DirectoryContents,
-  hasher: Hasher,
-): Promise<RecoveredLog | null> {
-  return new Recovery(fileSystem, directory, hasher).run(contents);
+export function recover(log: LogDirectory): Promise<RecoveredLog | null> {
+  return new Recovery(log).run();
 }
 
 /** Reads the clean shutdown marker. */
-export async function readShutdownMarker(
-  fileSystem: FileSystem,
-  directory: string,
-  hasher: Hasher,
-): Promise<CleanShutdownMarker> {
+export async function readShutdownMarker({
+  fileSystem,
+  directory,
+  hasher,
+}: LogDirectory): Promise<CleanShutdownMarker> {
   const path = `${directory}/${shutdownMarkerName}`;
   return withFile(fileSystem, path, async (file, size) => {
     const bytes = await readBytes(file, Math.min(size, markerBytes + 1), 0, path);
@@ -134,45 +127,33 @@ export function checkComplete(directory: string, oldest: number, state: LogState
 }
 
 class Recovery {
-  readonly #fileSystem: FileSystem;
-  readonly #directory: string;
-  readonly #hasher: Hasher;
+  readonly #log: LogDirectory;
   readonly #state = new LogState();
 
-  constructor(fileSystem: FileSystem, directory: string, hasher: Hasher) {
-    this.#fileSystem = fileSystem;
-    this.#directory = directory;
-    this.#hasher = hasher;
+  constructor(log: LogDirectory) {
+    this.#log = log;
   }
 
-  async run({
-    segments: numbers,
-    hasShutdownMarker,
-  }: DirectoryContents): Promise<RecoveredLog | null> {
-    const marker = hasShutdownMarker
-      ? await readShutdownMarker(this.#fileSystem, this.#directory, this.#hasher)
-      : null;
-    checkNumbers(this.#directory, numbers, marker);
+  async run(): Promise<RecoveredLog | null> {
+    const { segments: numbers, hasShutdownMarker } = this.#log.contents;
+    const marker = hasShutdownMarker ? await readShutdownMarker(this.#log) : null;
+    checkNumbers(this.#log.directory, numbers, marker);
     const last = numbers.at(-1);
     if (last === undefined) return null;
     const sealedSegments = await this.#readAllMetadata(numbers.slice(0, -1));
     const found = await this.#scanLast(last, sealedSegments, marker !== null);
-    checkComplete(this.#directory, numbers[0] ?? 0, this.#state);
-    if (marker !== null) checkShutdownMarker(this.#path(last), marker, found.logId, found.end);
+    checkComplete(this.#log.directory, numbers[0] ?? 0, this.#state);
+    if (marker !== null) checkShutdownMarker(this.#log.path(last), marker, found.logId, found.end);
     return { state: this.#state, ...found, clean: marker !== null };
-  }
-
-  #path(number: number): string {
-    return segmentPath(this.#directory, number);
   }
 
   async #readAllMetadata(numbers: readonly number[]): Promise<SegmentMetadata[]> {
     const sealedSegments: SegmentMetadata[] = [];
     for (let at = 0; at < numbers.length; at += metadataConcurrency) {
       const reads = numbers.slice(at, at + metadataConcurrency).map((number) => {
-        const path = this.#path(number);
-        return withFile(this.#fileSystem, path, (file, size) =>
-          readSegmentMetadata(path, file, size, number, this.#hasher),
+        const path = this.#log.path(number);
+        return withFile(this.#log.fileSystem, path, (file, size) =>
+          readSegmentMetadata(path, file, size, number, this.#log.hasher),
         );
       });
       await Promise.allSettled(reads);
@@ -181,7 +162,7 @@ class Recovery {
     for (const [at, { number, header }] of sealedSegments.entries()) {
       const before = sealedSegments[at - 1];
       checkFollows(
-        this.#path(number),
+        this.#log.path(number),
         header,
         before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
       );
@@ -194,10 +175,10 @@ class Recovery {
     sealedSegments: readonly SegmentMetadata[],
     clean: boolean,
   ): Promise<Omit<RecoveredLog, "state" | "clean">> {
-    const path = this.#path(number);
+    const path = this.#log.path(number);
     const state = this.#state;
-    return withFile(this.#fileSystem, path, async (file, size) => {
-      const header = await readHeader(path, file, size, number, this.#hasher);
+    return withFile(this.#log.fileSystem, path, async (file, size) => {
+      const header = await readHeader(path, file, size, number, this.#log.hasher);
       const before = sealedSegments.at(-1);
       checkFollows(
         path,
@@ -210,8 +191,8 @@ class Recovery {
       const window = new ScanWindow(file, size, undefined, null, spare);
       const scanner = new FrameScanner(
         window,
-        segmentSeed(header.logId, number, this.#hasher),
-        this.#hasher,
+        segmentSeed(header.logId, number, this.#log.hasher),
+        this.#log.hasher,
       );
       const scan = new SegmentScan(
         { path, number, headerChecksum: header.checksum, isLast: true, clean },
@@ -221,7 +202,7 @@ class Recovery {
         {
           checkpoint: (records) =>
             state.loadCheckpoint(records) ??
-            indexSealed(state, sealedSegments, number, (sealed) => this.#path(sealed)),
+            indexSealed(state, sealedSegments, number, this.#log.path),
           commit: (records) => state.applyCommit(records, number),
           seal: () => null,
         },

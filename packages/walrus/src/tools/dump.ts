@@ -1,12 +1,8 @@
 import { aFunction, aPath, checkArgument, checkDependencies, checkOptions } from "@octopii/common";
 import { corruptionError } from "../errors.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import { type DumpedRecord, emitRecords, RecordReceiver, TopicNames } from "./dumped-record.js";
-import {
-  type LogDirectory,
-  type Progress,
-  readWithRetry,
-  type ToolDependencies,
-} from "./log-directory.js";
+import { type Progress, readWithRetry, type ToolDependencies } from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
 /** Options of {@link dumpWalrus}. */

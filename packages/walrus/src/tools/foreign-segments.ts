@@ -4,10 +4,10 @@ import { isSame } from "../format/bytes.js";
 import { repairMarkerName } from "../format/format.js";
 import type { CleanShutdownMarker } from "../format/marker.js";
 import { encodeRepairMarker } from "../format/marker.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import { readShutdownMarker } from "../recovery/recovery.js";
 import { readHeader } from "../recovery/segment-metadata.js";
 import { replaceFile } from "../write/atomic-file.js";
-import type { LogDirectory } from "./log-directory.js";
 
 /** A segment with a valid header. */
 interface IdentifiedSegment {
@@ -30,7 +30,7 @@ export interface Ownership {
  * most segments, and then the most bytes.
  */
 export async function findForeignSegments(log: LogDirectory): Promise<Ownership> {
-  const { fileSystem, directory, hasher, contents, path } = log;
+  const { fileSystem, hasher, contents, path } = log;
   const segments: IdentifiedSegment[] = [];
   for (const number of contents.segments) {
     const named = withFile(fileSystem, path(number), async (file, bytes) => {
@@ -41,7 +41,7 @@ export async function findForeignSegments(log: LogDirectory): Promise<Ownership>
     if (known !== null) segments.push(known);
   }
   const marker = contents.hasShutdownMarker
-    ? await readShutdownMarker(fileSystem, directory, hasher).catch(nullIfCorrupt)
+    ? await readShutdownMarker(log).catch(nullIfCorrupt)
     : null;
   const logId = ownId(segments, marker);
   return {

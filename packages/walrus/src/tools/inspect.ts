@@ -1,10 +1,11 @@
 import { aPath, checkArgument, checkDependencies } from "@octopii/common";
 import { withFile } from "../files.js";
 import { formatVersion } from "../format/format.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import { readLogIdentity } from "../recovery/log-identity.js";
 import { recover } from "../recovery/recovery.js";
 import { readHeader, readSegmentMetadata } from "../recovery/segment-metadata.js";
-import { type LogDirectory, readWithRetry, type ToolDependencies } from "./log-directory.js";
+import { readWithRetry, type ToolDependencies } from "./log-directory.js";
 import { summarize, type TopicSummary } from "./verify.js";
 
 /** One segment of a log. */
@@ -46,16 +47,11 @@ export async function inspectWalrus(
   return readWithRetry(directory, dependencies, summarizeLog, () => true);
 }
 
-async function summarizeLog({
-  directory,
-  fileSystem,
-  hasher,
-  contents,
-  path,
-}: LogDirectory): Promise<LogSummary | null> {
-  const log = await recover(fileSystem, directory, contents, hasher);
+async function summarizeLog(files: LogDirectory): Promise<LogSummary | null> {
+  const { directory, fileSystem, hasher, contents, path } = files;
+  const log = await recover(files);
   if (log === null) return null;
-  const { id } = await readLogIdentity(fileSystem, directory, contents, log.logId, hasher);
+  const { id } = await readLogIdentity(files, log.logId);
   const segments: SegmentSummary[] = [];
   for (const number of contents.segments) {
     const sealed = number !== log.end.segment;

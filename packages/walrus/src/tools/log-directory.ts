@@ -2,9 +2,8 @@ import { aPath, checkArgument, checkDependencies, getErrorCode } from "@octopii/
 import type { FileSystem, Logger } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
 import { asWalrusError, WalrusError } from "../errors.js";
-import { segmentPath } from "../format/format.js";
-import { type Hasher, openHasher } from "../format/hasher.js";
-import { classifyFiles, type DirectoryContents } from "../recovery/directory.js";
+import type { LogDirectory } from "../recovery/directory.js";
+import { readLogDirectory } from "../recovery/directory.js";
 import { readShutdownMarker } from "../recovery/recovery.js";
 
 /** Injected dependencies of the tools. The defaults are the real file system and no logging. */
@@ -17,15 +16,6 @@ export interface ToolDependencies {
 export interface Progress {
   readonly bytes: number;
   readonly totalBytes: number;
-}
-
-/** A listed log directory, with the dependencies needed to read it. */
-export interface LogDirectory {
-  readonly fileSystem: FileSystem;
-  readonly directory: string;
-  readonly hasher: Hasher;
-  readonly contents: DirectoryContents;
-  readonly path: (segment: number) => string;
 }
 
 /**
@@ -52,14 +42,7 @@ export async function listLog(
 ): Promise<LogDirectory> {
   const fileSystem = dependencies.fileSystem ?? nodeFileSystem;
   try {
-    const contents = classifyFiles(await fileSystem.readDirectory(directory));
-    return {
-      fileSystem,
-      directory,
-      hasher: await openHasher(),
-      contents,
-      path: (number) => segmentPath(directory, number),
-    };
+    return await readLogDirectory(fileSystem, directory);
   } catch (error) {
     const code = getErrorCode(error);
     if (code === "ENOENT")
@@ -121,14 +104,9 @@ async function hasLostFiles(
  * Returns the checksum that identifies the clean shutdown marker. Null if the marker is absent or
  * unreadable, which the tool reports itself.
  */
-async function readMarkerChecksum({
-  fileSystem,
-  directory,
-  hasher,
-  contents,
-}: LogDirectory): Promise<bigint | null> {
-  const marker = contents.hasShutdownMarker
-    ? await readShutdownMarker(fileSystem, directory, hasher).catch(() => null)
+async function readMarkerChecksum(log: LogDirectory): Promise<bigint | null> {
+  const marker = log.contents.hasShutdownMarker
+    ? await readShutdownMarker(log).catch(() => null)
     : null;
   return marker?.last ?? null;
 }

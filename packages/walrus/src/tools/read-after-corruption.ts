@@ -9,12 +9,12 @@ import {
 } from "../format/format.js";
 import { encodeCursorName } from "../format/record-codec.js";
 import { segmentSeed } from "../format/segment-header.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
 import { removeIfExists } from "../write/atomic-file.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import type { FrameRecords } from "../write/frame-records.js";
 import { locateAfter } from "./drop-missing.js";
-import type { LogDirectory } from "./log-directory.js";
 import { readCorruptSegment } from "./read-corrupt-segment.js";
 import type { Replay } from "./replay.js";
 import { Salvage, type SalvagedTopic } from "./salvage.js";

@@ -5,13 +5,13 @@ import { isSame } from "../format/bytes.js";
 import { FrameKind, frameHeaderBytes, logIdBytes, segmentHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { ScanWindow } from "../recovery/scan-window.js";
 import type { LogState } from "../state/log-state.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import { FrameRecords } from "../write/frame-records.js";
 import type { Seal } from "../write/seal.js";
-import type { LogDirectory } from "./log-directory.js";
 
 const checksumAt = 56;
 const logIdAt = 24;

@@ -21,6 +21,7 @@ import {
   temporarySuffix,
 } from "../format/format.js";
 import type { CleanShutdownMarker } from "../format/marker.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import { lockLog } from "../recovery/directory.js";
 import { recoverTail } from "../recovery/recover-tail.js";
 import { readHeader } from "../recovery/segment-metadata.js";
@@ -30,12 +31,7 @@ import { buildSeal } from "../write/seal.js";
 import { Backup } from "./backup.js";
 import { dropMissing, locateAfter, missingEntries } from "./drop-missing.js";
 import { assignLogId, findForeignSegments } from "./foreign-segments.js";
-import {
-  type LogDirectory,
-  listLog,
-  type Progress,
-  type ToolDependencies,
-} from "./log-directory.js";
+import { listLog, type Progress, type ToolDependencies } from "./log-directory.js";
 import { readAfterCorruption } from "./read-after-corruption.js";
 import { hasSeal, rebuildHead } from "./rebuild-head.js";
 import type { RepairReport } from "./repair-journal.js";

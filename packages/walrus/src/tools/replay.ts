@@ -8,6 +8,7 @@ import {
 import { withFile } from "../files.js";
 import type { CleanShutdownMarker } from "../format/marker.js";
 import { segmentSeed } from "../format/segment-header.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { readLogIdentity } from "../recovery/log-identity.js";
 import {
@@ -30,7 +31,7 @@ import { LogState } from "../state/log-state.js";
 import type { Corruption } from "../types.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { buildSeal } from "../write/seal.js";
-import type { LogDirectory, Progress } from "./log-directory.js";
+import type { Progress } from "./log-directory.js";
 import { findUnreadable, type UnreadableEntry } from "./unreadable.js";
 
 /** Callbacks for a replay. */
@@ -111,12 +112,11 @@ export class Replayer {
     } catch (error) {
       problem = requireCorruption(error);
     }
-    const { directory, fileSystem, hasher, contents } = this.#log;
+
     const logId = this.#before?.logId ?? null;
     let id: string | null = null;
     try {
-      if (logId !== null)
-        ({ id } = await readLogIdentity(fileSystem, directory, contents, logId, hasher));
+      if (logId !== null) ({ id } = await readLogIdentity(this.#log, logId));
     } catch (error) {
       const corruption = requireCorruption(error);
       problem ??= corruption;
@@ -139,16 +139,14 @@ export class Replayer {
   }
 
   async #readAll(): Promise<void> {
-    const { directory, fileSystem, hasher, contents, path } = this.#log;
+    const { directory, contents, path } = this.#log;
     const numbers = contents.segments;
     let markerProblem: unknown = null;
     if (contents.hasShutdownMarker) {
-      this.#marker = await readShutdownMarker(fileSystem, directory, hasher).catch(
-        (error: unknown) => {
-          markerProblem = error;
-          return nullIfCorrupt(error);
-        },
-      );
+      this.#marker = await readShutdownMarker(this.#log).catch((error: unknown) => {
+        markerProblem = error;
+        return nullIfCorrupt(error);
+      });
     }
     const totalBytes = await this.#getTotalSize(numbers);
     let gap: unknown = null;

@@ -16,13 +16,14 @@ import { isWalrusError } from "../errors.js";
 import { withFile } from "../files.js";
 import { FrameKind, segmentHeaderBytes } from "../format/format.js";
 import { segmentSeed } from "../format/segment-header.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { ScanWindow } from "../recovery/scan-window.js";
 import { readHeader } from "../recovery/segment-metadata.js";
 import { isOutOfDescriptors } from "../write/atomic-file.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { type DumpedRecord, emitRecords, RecordReceiver, TopicNames } from "./dumped-record.js";
-import { type LogDirectory, listLog, type ToolDependencies } from "./log-directory.js";
+import { listLog, type ToolDependencies } from "./log-directory.js";
 
 /** Options of {@link tailWalrus}. */
 export interface TailLogOptions {

@@ -2,12 +2,12 @@ import { withFile } from "../files.js";
 import { FrameKind, RecordType, segmentName } from "../format/format.js";
 import type { CursorRecord } from "../format/record-codec.js";
 import { segmentSeed } from "../format/segment-header.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { ScanWindow } from "../recovery/scan-window.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
 import type { LogState } from "../state/log-state.js";
 import { FrameRecords } from "../write/frame-records.js";
-import type { LogDirectory } from "./log-directory.js";
 import type { Replay } from "./replay.js";
 
 /** A range of lost entries in one topic. */

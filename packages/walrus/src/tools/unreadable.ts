@@ -3,10 +3,10 @@ import { segmentSeed } from "../format/segment-header.js";
 import { IndexCache } from "../read/index-cache.js";
 import { LogReader } from "../read/log-reader.js";
 import { SegmentFiles } from "../read/segment-files.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import type { Run } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
-import type { LogDirectory } from "./log-directory.js";
 
 /** The last live entry of a topic that cannot be read. */
 export interface UnreadableEntry {

@@ -1,12 +1,8 @@
 import { aFunction, aPath, checkArgument, checkDependencies, checkOptions } from "@octopii/common";
 import type { WalrusError } from "../errors.js";
+import type { LogDirectory } from "../recovery/directory.js";
 import type { Corruption } from "../types.js";
-import {
-  type LogDirectory,
-  type Progress,
-  readWithRetry,
-  type ToolDependencies,
-} from "./log-directory.js";
+import { type Progress, readWithRetry, type ToolDependencies } from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
 /** The bounds and cursor positions of one topic. */

@@ -50,14 +50,22 @@ export class AppendAdmission {
   readonly #queue: CommitQueue;
   readonly #config: WalrusConfig;
   readonly #budget: DiskBudget;
+  readonly #wakeWriter: () => void;
 
-  constructor(state: LogState, queue: CommitQueue, config: WalrusConfig, budget: DiskBudget) {
+  constructor(
+    state: LogState,
+    queue: CommitQueue,
+    config: WalrusConfig,
+    budget: DiskBudget,
+    wakeWriter: () => void,
+  ) {
     for (const { id, name, first, next } of state.topics())
       this.#topics.set(name, { id, first, next });
     this.truncations = new PendingTruncations(state);
     this.#queue = queue;
     this.#config = config;
     this.#budget = budget;
+    this.#wakeWriter = wakeWriter;
   }
 
   bounds(name: string): IndexRange | undefined {
@@ -212,19 +220,26 @@ export class AppendAdmission {
   ): Promise<void> {
     const group = this.#queue.gather(locations.length * recordHeaderBytes, durable, true);
     for (const { topic, index } of locations) this.#execute({ topic, truncateFront: index }, group);
-    return group.wait(undefined);
+    return this.#write(group);
   }
 
   /** Resolves once all earlier calls are written, and synced if `durable`. */
   barrier(durable: boolean): Promise<void> {
-    return this.#queue.gather(0, durable).wait(undefined);
+    return this.#write(this.#queue.gather(0, durable));
   }
 
   /** Seals the active segment, however short, and starts a new one. */
   beginSegment(): Promise<void> {
     const group = this.#queue.gather(0, true);
     group.beginsSegment = true;
-    return group.wait(undefined);
+    return this.#write(group);
+  }
+
+  /** Wakes the writer, and resolves once `group` is written. */
+  #write(group: Group): Promise<void> {
+    const written = group.wait(undefined);
+    this.#wakeWriter();
+    return written;
   }
 
   #execute(operation: BatchOperation, group: Group): void {
