@@ -15,7 +15,7 @@ import {
   RejectionLog,
   transportCodes,
 } from "@octopii/transport-common";
-import { createNodeTlsSockets } from "./adapters/tls-sockets.js";
+import { NodeTlsSockets } from "./adapters/tls-sockets.js";
 import type {
   TcpTransportDependencies,
   TlsContext,
@@ -81,7 +81,7 @@ class TcpTransport
   constructor(config: TcpTransportConfig, dependencies: TcpTransportDependencies) {
     super({ network: "TCP", config }, dependencies);
     this.rejections = new RejectionLog(this.context.clock, this.context.logger);
-    this.#sockets = dependencies.sockets ?? createNodeTlsSockets();
+    this.#sockets = dependencies.sockets ?? new NodeTlsSockets();
   }
 
   async listen(options: ListenOptions): Promise<Listener> {

@@ -1,6 +1,5 @@
 import {
   aFunction,
-  aNumber,
   aUint8Array,
   checkArgument,
   checkOptions,
@@ -100,19 +99,15 @@ export function decodeCbor(
  *
  * Integers above 2^32 are encoded as 64-bit floats, which are exact up to 2^53. 64-bit integers
  * from other encoders are decoded as bigints.
- *
- * @throws {RangeError} if `maxDepth` is out of range.
  */
 export function cborCodec<T>(options: CborCodecOptions<T> = {}): Codec<T> {
   checkOptions("cborCodec()", options, {
     check: aFunction,
-    maxDepth: aNumber,
+    maxDepth: integer(1, 512),
     maxItems: integer(1),
   });
   const { check, maxDepth = defaultCborDepth, maxItems } = options;
-  if (!Number.isInteger(maxDepth) || maxDepth < 1 || maxDepth > 512) {
-    throw new RangeError(`maxDepth must be an integer from 1 to 512, not ${String(maxDepth)}.`);
-  }
+
   return Object.freeze({
     encode: (value: T) => encodeCbor(value, maxDepth, maxItems),
     decode: (bytes: Uint8Array) => {

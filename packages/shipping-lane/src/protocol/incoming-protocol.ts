@@ -190,11 +190,6 @@ export class IncomingProtocol {
     return encodeTotal("done", total);
   }
 
-  /** Builds the `abort` frame. */
-  abort(error: unknown): Uint8Array {
-    return createAbortFrame(error);
-  }
-
   #copy(frame: Uint8Array): SenderFrame {
     if (this.#received >= this.#announced || decodeCount(frame) !== BigInt(this.#received)) {
       throw this.#error(

@@ -20,7 +20,7 @@ import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
 import type { Offer } from "../protocol/frames.js";
 import { computeDigest } from "../protocol/frames.js";
-import { IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
+import { createAbortFrame, IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
 import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type {
@@ -362,7 +362,7 @@ export class Receiver {
     if (this.#isPublishing && !force) return;
     if (!this.#controller.signal.aborted) this.#controller.abort(reason);
     this.#frames.fail(reason);
-    this.#frames.finish(this.#protocol.abort(reason), toFailureNumber(reason));
+    this.#frames.finish(createAbortFrame(reason), toFailureNumber(reason));
   }
 
   #createTimeoutError(): LaneError {

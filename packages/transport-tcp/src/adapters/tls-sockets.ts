@@ -67,8 +67,8 @@ function toNodeContext(context: TlsContext): NodeTlsContext {
   );
 }
 
-/** The sockets of one transport. */
-class NodeTlsSockets implements TlsSockets {
+/** The sockets of one transport, based on `node:net` and `node:tls`. */
+export class NodeTlsSockets implements TlsSockets {
   readonly #pool = new BufferPool();
 
   createContext(settings: TlsSettings): TlsContext {
@@ -216,9 +216,4 @@ class NodeTlsServer implements TlsServer {
  */
 function toSocketKey(socket: Socket): string {
   return `${socket.localAddress} ${getRemoteAddress(socket)}`;
-}
-
-/** Creates sockets based on `node:net` and `node:tls`. */
-export function createNodeTlsSockets(): TlsSockets {
-  return new NodeTlsSockets();
 }
