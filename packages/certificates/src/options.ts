@@ -31,7 +31,7 @@ export interface ClientCertificateOptions {
   readonly cluster: string;
   /** The client's name, unique in the cluster. The rules for node names apply. */
   readonly name: string;
-  /** What the client may do. Default: `read-write`. */
+  /** The permissions of the client. Default: `read-write`. */
   readonly role?: ClientRole;
   /** The lifetime in days, capped at the authority's expiry. Default: 365. */
   readonly validityDays?: number;

@@ -7,7 +7,7 @@ export interface RpcStats {
   readonly callsFailed: number;
   /** Calls whose deadline expired locally. */
   readonly callsTimedOut: number;
-  /** Calls cancelled by their signal. */
+  /** Calls canceled by their signal. */
   readonly callsCancelled: number;
   /** Calls rejected before being queued, for example because of a limit or a closed connection. */
   readonly callsRejected: number;
@@ -21,7 +21,7 @@ export interface RpcStats {
   readonly requestsRejected: number;
   /** Requests whose deadline expired while their handler was running. */
   readonly requestsTimedOut: number;
-  /** Requests cancelled by the caller while their handler was running. */
+  /** Requests canceled by the caller while their handler was running. */
   readonly requestsCancelled: number;
   readonly oneWayReceived: number;
   /** One-way messages dropped because they had no handler or exceeded a limit. */

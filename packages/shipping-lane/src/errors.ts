@@ -24,7 +24,7 @@ import type {
  *   On the receiver, `cause` is the underlying error.
  * - `INTERRUPTED`: the stream or its connection was lost, or the transfer made no progress for
  *   `noProgressTimeoutMs`. Send again to resume.
- * - `CANCELLED`: the peer cancelled the transfer. The side that cancels gets its signal's reason.
+ * - `CANCELLED`: the peer canceled the transfer. The side that cancels gets its signal's reason.
  * - `PROTOCOL`: the peer violated the protocol, or requires an unsupported feature or hash.
  * - `CLOSED`: the shipping lane on either side was closed.
  */

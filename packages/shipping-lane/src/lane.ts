@@ -157,7 +157,7 @@ class Lane implements ShippingLane {
     checkArgument("acceptStream()", "stream.protocol", stream?.protocol, aString);
     checkArgument("acceptStream()", "connection", connection, aConnection);
     if (stream.protocol !== laneProtocol) return false;
-    const rejection = this.#checkAdmission(connection.peer);
+    const rejection = this.#findRejection(connection.peer);
     if (rejection !== null) this.#rejectStream(stream, connection.peer, rejection);
     else this.#receive(stream, connection);
     return true;
@@ -314,7 +314,7 @@ class Lane implements ShippingLane {
   }
 
   /** Returns the reason to reject a new transfer from `peer`, or null to admit it. */
-  #checkAdmission(peer: PeerIdentity): LaneError | null {
+  #findRejection(peer: PeerIdentity): LaneError | null {
     if (this.#closed !== null) return createClosedError();
     if (this.onOffer === null)
       return new LaneError("OCTOPII_LANE_REJECTED", "The receiver does not accept transfers.");

@@ -12,7 +12,7 @@ export interface ShippingLaneStats {
   readonly receiving: number;
   /** Outgoing transfers that succeeded. */
   readonly sent: number;
-  /** Outgoing transfers that failed or were cancelled. */
+  /** Outgoing transfers that failed or were canceled. */
   readonly sendFailures: number;
   /**
    * Incoming streams rejected without being read, because a limit was reached, `onOffer` was null

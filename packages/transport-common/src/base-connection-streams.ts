@@ -8,7 +8,7 @@ import type { SharedConfig, TransportContext } from "./context.js";
 /** How many local streams of each kind may wait for the peer's credit on one connection. */
 const maxWaitingStreams = 4_096;
 
-/** What the streams of a connection need from it. */
+/** The operations that the streams of a connection call on it. */
 export interface StreamsHost<Config extends SharedConfig = SharedConfig> {
   readonly context: TransportContext<Config>;
   readonly remoteAddress: string;

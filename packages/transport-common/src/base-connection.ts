@@ -14,7 +14,7 @@ import { findPeerProblem } from "./certificate-policy.js";
 import { transportCodes, truncateReason, validateApplicationCode } from "./close.js";
 import type { SharedConfig, TransportContext } from "./context.js";
 
-/** What a connection needs from the listener or socket that owns it. */
+/** The operations that a connection calls on the listener or socket that owns it. */
 export interface ConnectionOwner<Config extends SharedConfig> {
   readonly context: TransportContext<Config>;
   readonly rejections: RejectionLog;

@@ -5,7 +5,10 @@ import { validateApplicationCode } from "./close.js";
 import { maxSendBufferBytes } from "./options.js";
 import { SendQueue } from "./send-queue.js";
 
-/** What a stream needs from its connection. Only `call` runs application code synchronously. */
+/**
+ * The operations that a stream calls on its connection. Only `call` runs application code
+ * synchronously.
+ */
 export interface StreamHost {
   readonly sendBufferBytes: number;
   /** The stream has data or its end to send. */

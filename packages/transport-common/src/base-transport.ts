@@ -36,7 +36,7 @@ export abstract class BaseTransport<Config extends SharedConfig, C extends BaseC
   readonly context: TransportContext<Config>;
   readonly #dials = new Set<Dial<C>>();
   readonly #resolveHost: ResolveHost;
-  /** A system lookup cannot be cancelled, so retries share it instead of queueing behind it. */
+  /** A system lookup cannot be canceled, so retries share it instead of queueing behind it. */
   readonly #lookups = new Map<string, ReturnType<ResolveHost>>();
   #closing: Promise<void> | null = null;
 

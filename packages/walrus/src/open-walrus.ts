@@ -57,7 +57,7 @@ export async function openWalrus(
   // created. An injected file system has its own path rules.
   const isRealFileSystem = fileSystem === nodeFileSystem || fileSystem === blockingFileSystem;
   const config = isRealFileSystem ? { ...given, directory: resolve(given.directory) } : given;
-  const context: OpenContext = {
+  const context: OpenDependencies = {
     config,
     fileSystem,
     directory: config.directory,
@@ -90,7 +90,7 @@ export async function openWalrus(
   }
 }
 
-interface OpenContext {
+interface OpenDependencies {
   readonly config: WalrusConfig;
   readonly fileSystem: FileSystem;
   readonly directory: string;
@@ -101,7 +101,11 @@ interface OpenContext {
   readonly logger: Logger | null;
 }
 
-async function takeLock({ fileSystem, directory, expectedLogId }: OpenContext): Promise<FileLock> {
+async function takeLock({
+  fileSystem,
+  directory,
+  expectedLogId,
+}: OpenDependencies): Promise<FileLock> {
   return lockLog(fileSystem, directory, async () => {
     if (expectedLogId === null) await prepareDirectory(fileSystem, directory);
     else if (!(await hasLogFiles(fileSystem, directory)))
@@ -122,7 +126,7 @@ interface Opened {
  * Validates the log before modifying anything. The lock is provisional until then, so that a failed
  * open leaves even a stale lock file in place.
  */
-async function openLocked(context: OpenContext, lock: FileLock): Promise<Opened> {
+async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Opened> {
   const { fileSystem, directory, directorySyncer, hasher, random } = context;
   const files = await readLogDirectory(fileSystem, directory);
   const deadCorruption =
@@ -190,7 +194,10 @@ async function verifyAll(
   return deadCorruption;
 }
 
-function checkLogId({ directory, expectedLogId }: OpenContext, found: LogIdentity | null): void {
+function checkLogId(
+  { directory, expectedLogId }: OpenDependencies,
+  found: LogIdentity | null,
+): void {
   if (expectedLogId === null || found?.id === expectedLogId) return;
   throw wrongLogError(directory, expectedLogId, found?.id ?? null, found?.lostData);
 }
@@ -200,7 +207,7 @@ async function removeShutdownMarker({
   fileSystem,
   directory,
   directorySyncer,
-}: OpenContext): Promise<void> {
+}: OpenDependencies): Promise<void> {
   await fileSystem.remove(`${directory}/${shutdownMarkerName}`);
   await directorySyncer.sync();
 }

@@ -80,7 +80,7 @@ export interface WalrusOptions {
    */
   readonly maxDiskBytes?: number | undefined;
   /**
-   * What happens at `maxDiskBytes`. Default `reject`.
+   * The behavior at `maxDiskBytes`. Default `reject`.
    *
    * - `reject`: appends fail with `OCTOPII_WALRUS_FULL` until truncation frees space.
    * - `wait`: appends wait for space in order, so writers keep pace with truncation or consumers.
@@ -91,9 +91,9 @@ export interface WalrusOptions {
    */
   readonly whenFull?: "reject" | "wait" | "evict" | undefined;
   /**
-   * What drops old entries. `manual`: only `truncateFront()`. `consumed`: entries are also dropped
-   * once all stored and open cursors of their topic have passed them; a topic without cursors keeps
-   * everything. Default `manual`.
+   * The policy that drops old entries. `manual`: only `truncateFront()`. `consumed`: entries are
+   * also dropped once all stored and open cursors of their topic have passed them; a topic without
+   * cursors keeps everything. Default `manual`.
    */
   readonly retention?: "manual" | "consumed" | undefined;
   /**
@@ -102,9 +102,9 @@ export interface WalrusOptions {
    */
   readonly preallocateBytes?: number | undefined;
   /**
-   * What opening verifies before it changes anything. `tail`: the last segment and the metadata of
-   * the others, so that long logs open quickly; the rest is verified when read. `all`: every byte.
-   * Default `tail`.
+   * The data that opening verifies before it changes anything. `tail`: the last segment and the
+   * metadata of the others, so that long logs open quickly; the rest is verified when read. `all`:
+   * every byte. Default `tail`.
    */
   readonly verifyOnOpen?: "tail" | "all" | undefined;
   /**

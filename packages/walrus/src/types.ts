@@ -169,7 +169,7 @@ export interface WalrusStatus {
    * declarations, cursor positions and rewritten entries.
    */
   readonly records: number;
-  /** What recovery found when the log was opened. */
+  /** The findings of recovery when the log was opened. */
   readonly recovery: {
     /** Whether the log was shut down cleanly, or is new. */
     readonly clean: boolean;

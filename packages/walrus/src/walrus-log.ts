@@ -39,7 +39,7 @@ import type { SegmentWriter } from "./write/segment-writer.js";
 const indexCacheBytes = 64 * 1024 * 1024;
 
 /** The dependencies and recovered state that `openWalrus()` passes to the log. */
-export interface WalrusContext {
+export interface WalrusLogDependencies {
   readonly config: WalrusConfig;
   readonly fileSystem: FileSystem;
   readonly directory: string;
@@ -64,7 +64,7 @@ const unknownTopic: IndexRange = { first: 1, next: 1 };
 
 /** Implements {@link Walrus} by wiring together the writer, reader, cursors and reclaimer. */
 export class WalrusLog implements Walrus {
-  readonly #context: WalrusContext;
+  readonly #context: WalrusLogDependencies;
   readonly #queue = new CommitQueue();
   readonly #changes = new ChangeNotifier();
   readonly #policy: SyncPolicy;
@@ -78,7 +78,7 @@ export class WalrusLog implements Walrus {
   #closing: Promise<void> | null = null;
   #closed = false;
 
-  constructor(context: WalrusContext) {
+  constructor(context: WalrusLogDependencies) {
     const { config, fileSystem, hasher, scheduler, state, segments } = context;
     const seed = (number: number): bigint => segments.seed(number);
     const wakeWriter = (): void => this.#writer.wakeWriter();
@@ -118,7 +118,7 @@ export class WalrusLog implements Walrus {
     );
     const own = { admission: this.#admission, budget: this.#budget, wakeWriter };
     const isStopping = (): boolean =>
-      this.#closing !== null || this.#writer.failure !== null || this.#budget.isOutrun;
+      this.#closing !== null || this.#writer.failure !== null || this.#budget.isFarOverLimit;
     this.#cursors = new CursorRegistry({ reader: this.#reader, checkOpen, ...own, ...context });
     this.#reclaimer = new Reclaimer({
       files: this.#files,
@@ -127,7 +127,7 @@ export class WalrusLog implements Walrus {
       isPoisoned: () => this.#writer.failure !== null,
       isClosing: () => this.#closing !== null,
       isSynced: () => this.#writer.active.unsyncedBytes === 0,
-      checkOwnership: () => this.#writer.checkOwnership("failed"),
+      findOwnershipError: () => this.#writer.findOwnershipError("failed"),
       poison: (error) => this.#writer.poison(error),
       ...own,
       ...context,
@@ -377,7 +377,8 @@ export class WalrusLog implements Walrus {
   async #close(): Promise<void> {
     const { directory } = this.#context.config;
     try {
-      const lost = this.#writer.failure === null ? this.#writer.checkOwnership("unknown") : null;
+      const lost =
+        this.#writer.failure === null ? this.#writer.findOwnershipError("unknown") : null;
       await this.#drain();
       this.#changes.notify();
       await this.#closeFiles();

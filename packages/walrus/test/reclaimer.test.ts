@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Reclaimer, type ReclaimerContext } from "../src/reclaim/reclaimer.js";
+import { Reclaimer, type ReclaimerDependencies } from "../src/reclaim/reclaimer.js";
 
 test("removes a segment that became dead while there was nothing to rewrite", async () => {
   let removable: number | null = null;
@@ -32,10 +32,10 @@ test("removes a segment that became dead while there was nothing to rewrite", as
     admission: { barrier: async () => (removable = 1) },
     wakeWriter: () => undefined,
     logger: null,
-    checkOwnership: () => null,
+    findOwnershipError: () => null,
     ...{ isPoisoned: () => false, isClosing: () => false, isSynced: () => true },
   };
-  const reclaimer = new Reclaimer(parts as unknown as ReclaimerContext);
+  const reclaimer = new Reclaimer(parts as unknown as ReclaimerDependencies);
   reclaimer.maybeStart();
   await reclaimer.settled();
   expect(removed).toHaveLength(1);

@@ -9,7 +9,7 @@ import {
 import { addExtension, Encoder } from "cbor-x/encode";
 import { RpcError } from "../errors.js";
 import { checkEncodable } from "./cbor-encodable.js";
-import { validateCbor } from "./cbor-validator.js";
+import { findCborProblem } from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
 
 /** Options of {@link cborCodec}. */
@@ -61,7 +61,7 @@ export function encodeCbor(
   checkEncodable(value, maxDepth);
   const encoded = cbor.encode(value);
   // Each item takes at least one byte, so a shorter message cannot exceed the limit.
-  const problem = encoded.length > maxItems ? validateCbor(encoded, maxDepth, maxItems) : null;
+  const problem = encoded.length > maxItems ? findCborProblem(encoded, maxDepth, maxItems) : null;
   if (problem !== null) throw new TypeError(problem);
   return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
@@ -77,7 +77,7 @@ export function decodeCbor(
   maxDepth: number,
   maxItems: number = defaultMaxItems,
 ): unknown {
-  const problem = validateCbor(bytes, maxDepth, maxItems);
+  const problem = findCborProblem(bytes, maxDepth, maxItems);
   if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem);
   try {
     // Pass a new view: the decoder adds a property to its input, and slices it for byte strings.

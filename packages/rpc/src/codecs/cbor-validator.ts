@@ -21,7 +21,11 @@ const mapTag = 259;
  * Returns null if `bytes` is exactly one supported item, and an error message otherwise.
  * @param maxDepth - The nesting limit for arrays, maps and tags.
  */
-export function validateCbor(bytes: Uint8Array, maxDepth: number, maxItems: number): string | null {
+export function findCborProblem(
+  bytes: Uint8Array,
+  maxDepth: number,
+  maxItems: number,
+): string | null {
   return new CborValidator(bytes, maxDepth, maxItems).run();
 }
 

@@ -58,7 +58,7 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
   /** The bytes that the handler has reserved for its response. */
   reservedBytes = 0;
   /**
-   * Whether the call was cancelled, timed out or closed. The handler's result is then discarded.
+   * Whether the call was canceled, timed out or closed. The handler's result is then discarded.
    */
   isAborted = false;
   /** The messages of a streaming call. Null for other calls. */

@@ -2,9 +2,9 @@ import { isRpcError, RpcError } from "../errors.js";
 import { headerBytes, noBytes } from "../frames/frame-format.js";
 import type { StreamRoute } from "../router.js";
 import { Duplex } from "../streaming/duplex.js";
-import { createMemoryRejection } from "./admission.js";
 import type { FrameStream } from "./frame-stream.js";
 import type { InboundCall } from "./inbound-call.js";
+import { createMemoryRejection } from "./rejection.js";
 import { type StreamMemory, smallPayloadBytes } from "./stream-memory.js";
 
 /** Runs the handler of a streaming call. The call's response or error follows its last message. */

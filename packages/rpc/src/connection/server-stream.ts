@@ -15,16 +15,16 @@ import {
 import { decodeRequestBody, type RequestBody } from "../frames/request-body.js";
 import type { RpcRouter } from "../router.js";
 import { rpcStatusNumbers } from "../status.js";
-import {
-  checkAdmission,
-  createLimitRejection,
-  createMemoryRejection,
-  type Rejection,
-} from "./admission.js";
 import type { Endpoint } from "./endpoint.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import { InboundCall, type InboundCallOwner } from "./inbound-call.js";
 import { runStreamHandler } from "./inbound-stream.js";
+import {
+  createLimitRejection,
+  createMemoryRejection,
+  findRejection,
+  type Rejection,
+} from "./rejection.js";
 import { type ConnectionLoad, StreamMemory, smallPayloadBytes } from "./stream-memory.js";
 
 /** Reading yields to the event loop after this many frames, so that a flood delays no timer. */
@@ -196,7 +196,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       this.endpoint.counters.lateResults += call.oneWay ? 0 : 1;
     } else if (!call.oneWay) {
       call.payload = result;
-      const problem = this.#checkResponse(call);
+      const problem = this.#findResponseError(call);
       if (problem !== null) this.#sendError(call, problem);
       else this.#frames.send(call);
     }
@@ -281,7 +281,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     const handler = isStream
       ? this.#router.findStream(body.method)
       : this.#router.find(body.method);
-    const rejection = checkAdmission(this, body, flags, handler !== undefined, body.remainingMs);
+    const rejection = findRejection(this, body, flags, handler !== undefined, body.remainingMs);
     if (rejection !== null || handler === undefined) {
       counters.requestsRejected += 1;
       if (rejection !== null) this.#reject(callId, rejection);
@@ -329,7 +329,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     const { counters, clock, config, logger } = this.endpoint;
     counters.oneWayReceived += 1;
     const handler = this.#router.findOneWay(body.method);
-    const rejection = checkAdmission(
+    const rejection = findRejection(
       this,
       body,
       flags,
@@ -401,7 +401,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     this.#server.onProgress();
   }
 
-  #checkResponse(call: InboundCall): RpcError | null {
+  #findResponseError(call: InboundCall): RpcError | null {
     const bytes = getPrefixSize(call) + call.payload.length;
     const { maxFrameBytes, maxQueuedBytes } = this.endpoint.config;
     if (bytes - lengthBytes > maxFrameBytes) {

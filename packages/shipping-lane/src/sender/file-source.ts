@@ -9,7 +9,7 @@ import type { Source } from "./source.js";
  */
 const maxCloseWaitMs = 250;
 
-/** Ends the wait for a file operation. The operation itself cannot be cancelled. */
+/** Ends the wait for a file operation. The operation itself cannot be canceled. */
 export interface SourceLimits {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;

@@ -2,7 +2,7 @@ import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import type { FrameStream } from "../stream/frame-stream.js";
 import type { CongestionWindow, Flight } from "./congestion-window.js";
 
-/** What limits the speed of one transfer. */
+/** The limits on the speed of one transfer. */
 export interface Pacing {
   readonly window: CongestionWindow;
   readonly rates: readonly RateLimit[];

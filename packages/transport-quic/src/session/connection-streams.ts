@@ -7,7 +7,7 @@ import { type ReceiverHost, StreamReceiver } from "./stream-receiver.js";
 import { StreamSender } from "./stream-sender.js";
 import { StreamTable } from "./stream-table.js";
 
-/** What the streams of a QUIC connection need from it. */
+/** The operations that the streams of a QUIC connection call on it. */
 export interface QuicStreamsHost extends StreamsHost {
   readonly accepted: boolean;
   /** Both sides have accepted each other, and the connection is not closing. */

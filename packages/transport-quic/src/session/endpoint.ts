@@ -30,7 +30,7 @@ const retryTokenLifetimeMs = 10_000;
 /** One burst from a fast sender. Linux grants 208 KiB unless net.core.rmem_max is raised. */
 const systemBufferBytes = 4 * 1024 * 1024;
 
-/** What an endpoint needs from its transport. */
+/** The operations that an endpoint calls on its transport. */
 export interface EndpointHost {
   readonly context: TransportContext<QuicTransportConfig>;
   /** Returns the engine context with the current credentials. */

@@ -17,7 +17,7 @@ import { PacketSender } from "./packet-sender.js";
 /** Fits a handshake with a certificate chain of a few KiB, retransmitted several times. */
 const maxHandshakeBytes = 64 * 1024;
 
-/** What a connection needs from its endpoint. */
+/** The operations that a connection calls on its endpoint. */
 export interface ConnectionHost extends ConnectionOwner<QuicTransportConfig> {
   readonly socket: UdpSocket;
   /** Processes and flushes the connection in this event loop turn or the next. */

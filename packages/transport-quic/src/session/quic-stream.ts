@@ -1,7 +1,7 @@
 import { BaseStream, type StreamError, type StreamHost } from "@octopii/transport-common";
 import { abortMark, encodePreamble, endMark } from "../wire/preamble.js";
 
-/** What a QUIC stream needs from its connection. */
+/** The operations that a QUIC stream calls on its connection. */
 export interface QuicStreamHost extends StreamHost {
   /** Queues a reset or stop message for the control stream. */
   queueAbort(stream: QuicStream, direction: "send" | "receive", code: number): void;

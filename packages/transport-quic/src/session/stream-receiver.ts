@@ -7,7 +7,7 @@ import type { QuicStream } from "./quic-stream.js";
 import { ReceiveBuffer } from "./receive-buffer.js";
 import type { StreamTable } from "./stream-table.js";
 
-/** What the receiver needs from its connection. */
+/** The operations that the receiver calls on its connection. */
 export interface ReceiverHost {
   /** Creates a stream that the peer has opened. */
   createIncoming(unidirectional: boolean): QuicStream;

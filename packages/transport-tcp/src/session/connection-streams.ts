@@ -9,7 +9,7 @@ import { encodeOpen, encodeReset, encodeStop, encodeStreamCount } from "../wire/
 import type { FrameSender } from "./frame-sender.js";
 import { TcpStream, type TcpStreamHost } from "./tcp-stream.js";
 
-/** What the streams of a TCP connection need from it. */
+/** The operations that the streams of a TCP connection call on it. */
 export interface TcpStreamsHost extends StreamsHost {
   /** This side closed the connection, so no more streams are delivered. */
   readonly isClosedLocally: boolean;

@@ -5,7 +5,7 @@ import type { FrameSender } from "./frame-sender.js";
 import type { KeepAlive } from "./keep-alive.js";
 import type { TcpStream } from "./tcp-stream.js";
 
-/** What {@link FrameReceiver} needs from its connection. */
+/** The operations that {@link FrameReceiver} calls on its connection. */
 export interface ReceiverHost {
   /** The peer sent its first frame, which means that it accepts this side. */
   onHello(hello: Hello): void;

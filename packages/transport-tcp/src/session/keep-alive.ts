@@ -2,7 +2,7 @@ import type { Timer } from "@octopii/interfaces";
 import type { TransportContext } from "@octopii/transport-common";
 import { encodePing } from "../wire/frame.js";
 
-/** What {@link KeepAlive} needs from its connection. */
+/** The operations that {@link KeepAlive} calls on its connection. */
 export interface KeepAliveHost {
   /** Sends a control frame. */
   push(frame: Uint8Array): void;

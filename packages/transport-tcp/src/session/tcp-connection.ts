@@ -20,7 +20,7 @@ import { KeepAlive } from "./keep-alive.js";
 import type { TcpStream } from "./tcp-stream.js";
 import { type TurnHost, TurnScheduler } from "./turn-scheduler.js";
 
-/** What a connection needs from its transport. */
+/** The operations that a connection calls on its transport. */
 export interface ConnectionHost extends ConnectionOwner<TcpTransportConfig> {
   /** Both sides have accepted each other. */
   onOpened(connection: TcpConnection): void;

@@ -6,7 +6,7 @@ import {
 } from "@octopii/transport-common";
 import { ReceiveQueue } from "./receive-queue.js";
 
-/** What a TCP stream needs from its connection. */
+/** The operations that a TCP stream calls on its connection. */
 export interface TcpStreamHost extends StreamHost {
   readonly streamWindowBytes: number;
   sendReset(stream: TcpStream, code: number): void;

@@ -80,7 +80,7 @@ export class FrameReader {
           at += frameHeaderBytes + (bytes[at] === frameTypes.data ? 0 : length);
           continue;
         }
-        const problem = checkLength(bytes[at] ?? 0, length);
+        const problem = findLengthProblem(bytes[at] ?? 0, length);
         if (problem !== null) return problem;
       }
       at = this.#buffer(bytes, at);
@@ -114,7 +114,7 @@ export class FrameReader {
     const type = this.#buffered[0] ?? 0;
     const length = payloadLength(this.#buffered, 0);
     if (type !== frameTypes.data) {
-      const problem = checkLength(type, length);
+      const problem = findLengthProblem(type, length);
       if (problem !== null) return problem;
       if (this.#bufferedBytes < frameHeaderBytes + length) return null;
     }
@@ -131,7 +131,7 @@ export class FrameReader {
       this.#dataLeft = length;
       return problem;
     }
-    const problem = checkLength(type, length);
+    const problem = findLengthProblem(type, length);
     return (
       problem ??
       this.#control(type, id, view(bytes, at + frameHeaderBytes, at + frameHeaderBytes + length))
@@ -192,7 +192,7 @@ function payloadLength(bytes: Uint8Array, at: number): number {
 }
 
 /** Validates a frame's type and, except for data frames, its declared length. */
-function checkLength(type: number, length: number): string | null {
+function findLengthProblem(type: number, length: number): string | null {
   if (type < frameTypes.hello || type > frameTypes.close) return `a frame has unknown type ${type}`;
   if (type === frameTypes.data) return null;
   const fixed = fixedLengths[type];

@@ -24,7 +24,7 @@ export interface RunningXxhash {
 interface CompiledXxhash {
   readonly mem: { readonly buffer: ArrayBuffer; grow(pages: number): number };
   xxh64(at: number, length: number, seed: bigint): bigint;
-  /** Initialises only the seed-dependent words of the state at address `state`. */
+  /** Initializes only the seed-dependent words of the state at address `state`. */
   init64(state: number, seed: bigint): void;
   update64(state: number, at: number, length: number): void;
   digest64(state: number): bigint;

@@ -11,7 +11,7 @@ import { type CursorHost, LogCursor, type OnEntries } from "./log-cursor.js";
 
 const defaultPersistEvery = 1000;
 
-export interface CursorRegistryContext {
+export interface CursorRegistryDependencies {
   readonly config: WalrusConfig;
   readonly state: LogState;
   readonly admission: AppendAdmission;
@@ -23,7 +23,7 @@ export interface CursorRegistryContext {
 
 /** Opens, stores and drops the cursors of a log, and implements `retention: "consumed"`. */
 export class CursorRegistry {
-  readonly #context: CursorRegistryContext;
+  readonly #context: CursorRegistryDependencies;
   readonly #open = new Map<string, LogCursor>();
   readonly #host: CursorHost;
   /** The keys of all cursors, stored or open. */
@@ -35,7 +35,7 @@ export class CursorRegistry {
   readonly #dropping = new Map<string, Promise<unknown>>();
   #releases = 0;
 
-  constructor(context: CursorRegistryContext) {
+  constructor(context: CursorRegistryDependencies) {
     this.#context = context;
     const { state, budget } = context;
     for (const { name: topic, cursors } of state.topics()) {

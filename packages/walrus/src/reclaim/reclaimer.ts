@@ -8,7 +8,7 @@ import type { AppendAdmission } from "../write/append-admission.js";
 import type { DiskBudget } from "../write/disk-budget.js";
 import type { Rewriter } from "./rewriter.js";
 import { stepBytes } from "./rewriter.js";
-import { SegmentRemover, type SegmentRemoverContext } from "./segment-remover.js";
+import { SegmentRemover, type SegmentRemoverDependencies } from "./segment-remover.js";
 
 /**
  * The fraction of dead bytes at which the live entries of the oldest segment are rewritten to the
@@ -40,7 +40,7 @@ const overRatio = 1 / 16;
 /** Fewer dead bytes are not worth a new segment. */
 const minForcedBytes = 64 * 1024;
 
-export interface ReclaimerContext extends SegmentRemoverContext {
+export interface ReclaimerDependencies extends SegmentRemoverDependencies {
   readonly logger: Logger | null;
   readonly index: IndexCache;
   readonly admission: AppendAdmission;
@@ -60,7 +60,7 @@ export interface ReclaimerContext extends SegmentRemoverContext {
  * evicts entries under `whenFull: "evict"`.
  */
 export class Reclaimer {
-  readonly #context: ReclaimerContext;
+  readonly #context: ReclaimerDependencies;
   readonly #remover: SegmentRemover;
   #running: Promise<void> | null = null;
   /**
@@ -73,7 +73,7 @@ export class Reclaimer {
   /** Segments up to this number are rewritten, however few dead bytes they have. */
   #forcedTo = -1;
 
-  constructor(context: ReclaimerContext) {
+  constructor(context: ReclaimerDependencies) {
     this.#context = context;
     this.#remover = new SegmentRemover(context);
   }
@@ -232,7 +232,7 @@ export class Reclaimer {
     try {
       if (state.segments.uncertainBytes > 0) await this.#recount();
       // Concurrent appends may outpace the rewrite.
-      if (!budget.isOutrun && this.#isWasteful()) return await this.#rewriteOldest();
+      if (!budget.isFarOverLimit && this.#isWasteful()) return await this.#rewriteOldest();
     } catch (error) {
       if (isClosing()) return;
       logger?.warn(
@@ -273,7 +273,7 @@ export class Reclaimer {
       for (const topic of state.topics()) {
         for (const run of topic.estimatedRuns()) {
           if (isClosing()) return;
-          if (budget.isOutrun && this.#isOverBudget()) {
+          if (budget.isFarOverLimit && this.#isOverBudget()) {
             state.segments.uncertainBytes += uncertainBytes;
             return;
           }

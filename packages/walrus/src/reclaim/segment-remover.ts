@@ -7,23 +7,23 @@ import type { SegmentFiles } from "../read/segment-files.js";
 import type { LogState } from "../state/log-state.js";
 import { type DirectorySyncer, isOutOfDescriptors, removeIfExists } from "../write/atomic-file.js";
 
-export interface SegmentRemoverContext {
+export interface SegmentRemoverDependencies {
   readonly config: WalrusConfig;
   readonly fileSystem: FileSystem;
   readonly directorySyncer: DirectorySyncer;
   readonly state: LogState;
   readonly files: SegmentFiles;
-  readonly checkOwnership: () => WalrusError | null;
+  readonly findOwnershipError: () => WalrusError | null;
   readonly poison: (error: WalrusError) => void;
 }
 
 /** Removes the files of dead segments. */
 export class SegmentRemover {
-  readonly #context: SegmentRemoverContext;
+  readonly #context: SegmentRemoverDependencies;
   /** The temporary file of a removed segment, if it could not be deleted yet. */
   #leftOver: string | null = null;
 
-  constructor(context: SegmentRemoverContext) {
+  constructor(context: SegmentRemoverDependencies) {
     this.#context = context;
   }
 
@@ -36,7 +36,7 @@ export class SegmentRemover {
     const { config, directorySyncer, files, state, poison } = this.#context;
     const number = state.segments.first;
     await files.retire(number);
-    const lost = this.#context.checkOwnership();
+    const lost = this.#context.findOwnershipError();
     if (lost !== null) {
       poison(lost);
       return false;

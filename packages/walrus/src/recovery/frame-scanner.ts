@@ -238,7 +238,7 @@ export class FrameScanner {
     for (let offset = from; offset + frameHeaderBytes <= window.size; ) {
       const got = await window.load(offset);
       if (got < frameHeaderBytes) return null;
-      // `Buffer.indexOf` is vectorised, which matters because a preallocated log ends in 1 MiB of
+      // `Buffer.indexOf` is vectorized, which matters because a preallocated log ends in 1 MiB of
       // zeros.
       const bytes = Buffer.from(window.bytes.buffer, window.bytes.byteOffset, window.bytes.length);
       for (let at = 0; ; at++) {

@@ -33,7 +33,7 @@ export interface LogSummary {
 }
 
 /**
- * Summarises a log as `openWalrus()` would find it. Read-only and takes no lock.
+ * Summarizes a log as `openWalrus()` would find it. Read-only and takes no lock.
  * @returns null if there is no log.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`,
  *   `OCTOPII_WALRUS_IO_FAILED`

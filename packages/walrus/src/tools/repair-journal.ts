@@ -1,6 +1,6 @@
 import type { LostEntries } from "./tail-loss.js";
 
-/** What a repair has found, done and lost. */
+/** The findings, actions and losses of a repair. */
 export interface RepairJournal {
   readonly problems: string[];
   readonly actions: string[];

@@ -39,7 +39,7 @@ const replacingRecords = 2;
 /**
  * Applies the readable records after a corrupt region to a log's state. A topic with missing or
  * possibly replaced entries is truncated to start after them. All readable truncations are
- * honoured.
+ * honored.
  */
 export class Salvage {
   readonly #state: LogState;

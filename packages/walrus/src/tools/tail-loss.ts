@@ -19,7 +19,7 @@ export interface LostEntries {
   readonly next: number;
 }
 
-/** What truncating a torn tail loses, as far as it can be read. */
+/** The losses from truncating a torn tail, as far as it can be read. */
 export interface TailLoss {
   readonly entries: LostEntries[];
   /** One sentence for each lost cursor position. */

@@ -82,7 +82,7 @@ function toReport(log: LogDirectory, replay: Replay): VerifyReport {
   };
 }
 
-/** Summarises the topics of a recovered or replayed log. */
+/** Summarizes the topics of a recovered or replayed log. */
 export function summarize({ state }: Pick<Replay, "state">): TopicSummary[] {
   return [...state.topics()].map(({ name, first, next, cursors }) => ({
     name,

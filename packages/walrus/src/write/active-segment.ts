@@ -5,7 +5,7 @@ import { Preallocator } from "./preallocator.js";
 /** Preallocation helps only frames up to this size. Larger ones are dominated by their own data. */
 const smallFrameBytes = 64 * 1024;
 
-export interface ActiveSegmentContext {
+export interface ActiveSegmentDependencies {
   readonly fileSystem: FileSystem;
   readonly number: number;
   readonly path: string;
@@ -34,7 +34,7 @@ export class ActiveSegment {
   #previous: bigint;
   #used: boolean;
 
-  private constructor(context: ActiveSegmentContext, durable: File, plain: File) {
+  private constructor(context: ActiveSegmentDependencies, durable: File, plain: File) {
     this.number = context.number;
     this.path = context.path;
     this.seed = context.seed;
@@ -51,7 +51,7 @@ export class ActiveSegment {
    * Opens both handles up front, so that running out of file descriptors later cannot poison the
    * log.
    */
-  static async open(context: ActiveSegmentContext): Promise<ActiveSegment> {
+  static async open(context: ActiveSegmentDependencies): Promise<ActiveSegment> {
     const { fileSystem, path } = context;
     const durable = await fileSystem.open(path, { mode: "readWrite", durableWrites: true });
     try {

@@ -60,7 +60,7 @@ export async function replaceFile(
 }
 
 /**
- * Serialises the fsyncs of a log's directory. A failed fsync may mark concurrent changes as clean,
+ * Serializes the fsyncs of a log's directory. A failed fsync may mark concurrent changes as clean,
  * so a later one could succeed without writing them. After one failure, all later calls therefore
  * fail too.
  */

@@ -5,7 +5,7 @@ import type { LogState } from "../state/log-state.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { Settle } from "./group.js";
 
-export interface DiskBudgetContext {
+export interface DiskBudgetDependencies {
   readonly config: WalrusConfig;
   readonly state: LogState;
   readonly queue: CommitQueue;
@@ -33,12 +33,12 @@ interface WaitingCall {
 
 /** Enforces `maxDiskBytes`, and queues the calls that wait for space in FIFO order. */
 export class DiskBudget {
-  readonly #context: DiskBudgetContext;
+  readonly #context: DiskBudgetDependencies;
   readonly #waiting = new Set<WaitingCall>();
   #waitingBytes = 0;
   #lacksSpace = false;
 
-  constructor(context: DiskBudgetContext) {
+  constructor(context: DiskBudgetDependencies) {
     this.#context = context;
   }
 
@@ -68,7 +68,7 @@ export class DiskBudget {
    * Whether an evicting log is more than a segment over its limit, so that a rewrite would only
    * make it worse.
    */
-  get isOutrun(): boolean {
+  get isFarOverLimit(): boolean {
     const { config, state } = this.#context;
     const { maxDiskBytes, whenFull, segmentBytes } = config;
     return (

@@ -24,7 +24,7 @@ const minHashAheadBytes = 32 * 1024;
  */
 const yieldIntervalMs = 5;
 
-export interface LogWriterContext {
+export interface LogWriterDependencies {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
@@ -47,7 +47,7 @@ export interface LogWriterContext {
 
 /** Writes groups from the commit queue to disk, one at a time. */
 export class LogWriter {
-  readonly #context: LogWriterContext;
+  readonly #context: LogWriterDependencies;
   #active: ActiveSegment;
   #scheduled = false;
   /** When the writer last yielded to the event loop. */
@@ -62,11 +62,11 @@ export class LogWriter {
   #syncs = 0;
   #recordsWritten = 0;
 
-  constructor(context: LogWriterContext, active: ActiveSegment) {
+  constructor(context: LogWriterDependencies, active: ActiveSegment) {
     this.#context = context;
     this.#active = active;
     // Records the identity of the segment. The first write repeats the check and reports a failure.
-    this.checkOwnership("failed");
+    this.findOwnershipError("failed");
   }
 
   get active(): ActiveSegment {
@@ -138,7 +138,7 @@ export class LogWriter {
 
   /**
    * Whether to write a group now, so that the disk works while callers produce the next one. It
-   * must be large enough to amortise a write, and not a small remainder of the last one.
+   * must be large enough to amortize a write, and not a small remainder of the last one.
    */
   #isWorthWriting(group: Group): boolean {
     return group.frame.byteLength >= Math.max(splitBytes, this.#lastBytes / 2);
@@ -158,7 +158,7 @@ export class LogWriter {
   }
 
   /** Returns an error if the lock or a segment no longer belongs to this log. */
-  checkOwnership(outcome: "failed" | "unknown"): WalrusError | null {
+  findOwnershipError(outcome: "failed" | "unknown"): WalrusError | null {
     try {
       this.#context.lock.verify?.(this.#active.path, this.#active.end, this.#listLiveSegments);
       return null;
@@ -181,9 +181,9 @@ export class LogWriter {
     // The first check protects a new owner's data. The second prevents a false acknowledgement.
     const error =
       this.#failure ??
-      this.checkOwnership("failed") ??
+      this.findOwnershipError("failed") ??
       (count === 0 && !group.beginsSegment ? await this.#sync(group) : await this.#commit(group)) ??
-      this.checkOwnership("unknown");
+      this.findOwnershipError("unknown");
     this.#writing = false;
     this.#writingBytes = 0;
     if (error !== null) {

@@ -10,7 +10,7 @@ import { writeFileAtomically } from "./atomic-file.js";
 import { FrameBuilder } from "./frame-builder.js";
 import { buildSeal } from "./seal.js";
 
-export interface SegmentWriterContext {
+export interface SegmentWriterDependencies {
   readonly fileSystem: FileSystem;
   readonly directory: string;
   readonly directorySyncer: DirectorySyncer;
@@ -22,9 +22,9 @@ export interface SegmentWriterContext {
 
 /** Creates and seals segments. */
 export class SegmentWriter {
-  readonly #context: SegmentWriterContext;
+  readonly #context: SegmentWriterDependencies;
 
-  constructor(context: SegmentWriterContext) {
+  constructor(context: SegmentWriterDependencies) {
     this.#context = context;
   }
 

@@ -13,7 +13,7 @@ export interface Rejection {
 }
 
 /** The state of the stream on which a request arrived. */
-export interface AdmittingStream {
+export interface RequestStream {
   readonly endpoint: Endpoint;
   readonly load: ConnectionLoad;
   readonly closing: boolean;
@@ -21,8 +21,8 @@ export interface AdmittingStream {
 }
 
 /** Returns why a request's handler must not run, or null if it may. */
-export function checkAdmission(
-  stream: AdmittingStream,
+export function findRejection(
+  stream: RequestStream,
   body: RequestBody,
   flags: number,
   hasHandler: boolean,
