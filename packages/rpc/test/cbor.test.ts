@@ -160,7 +160,7 @@ describe("cborCodec", () => {
     expect(() => codec.decode(nested(64))).not.toThrow();
     expect(getDecodeError(nested(100_000))).toMatch(/deeper than 64/);
     expect(getDecodeError(nested(3), { maxDepth: 2 })).toMatch(/deeper than 2/);
-    expect(() => cborCodec({ maxDepth: 0 })).toThrow(RangeError);
+    expect(() => cborCodec({ maxDepth: 0 })).toThrow("from 1 to 512");
   });
 
   it("accepts indefinite-length arrays", () => {
