@@ -204,7 +204,7 @@ const identityAlert =
 const alert = /ALERT_([A-Z_]+)|(NO_APPLICATION_PROTOCOL|UNSUPPORTED_PROTOCOL|WRONG_VERSION_NUMBER)/;
 
 /** Converts a socket error to a {@link TlsFailure}. */
-export function describeFailure(error: Error): TlsFailure {
+function describeFailure(error: Error): TlsFailure {
   const { code = "" } = error as NodeJS.ErrnoException;
   const name = alert.exec(code)?.slice(1).find(Boolean);
   const message =

@@ -21,7 +21,7 @@ const checksumAt = 56;
  * Encodes a marker file.
  * @param fill - writes the body, which starts at offset 16.
  */
-export function encodeMarker(
+function encodeMarker(
   magic: Uint8Array,
   hasher: Hasher,
   fill: (bytes: Uint8Array, view: DataView) => void,
@@ -41,7 +41,7 @@ export function encodeMarker(
  * @param remedy - what the error message advises if the marker is corrupt.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`
  */
-export function checkMarkerBytes(
+function checkMarkerBytes(
   file: string,
   bytes: Uint8Array,
   magic: Uint8Array,
