@@ -23,12 +23,6 @@ export const aUnaryMethod: Rule = rule(
     (value as Method<unknown, unknown> | null)?.request !== undefined && !isStreamMethod(value),
 );
 
-/** Accepts the method of a call on a channel. */
-export const aMethod: Rule = rule(
-  "a name or the result of defineMethod()",
-  (value) => typeof value === "string" || aUnaryMethod.accepts(value),
-);
-
 /** Accepts the method of a one-way message. */
 export const aOneWayMethod: Rule = rule(
   "the result of defineOneWay()",

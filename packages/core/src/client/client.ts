@@ -101,7 +101,7 @@ export interface ClientDependencies {
  * `CoreError`: `UNAVAILABLE` or `TIMEOUT`, also if the handler returned the equivalent status;
  * `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `CLOSED`.
  */
-export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions, ChannelCallOptions> {
+export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions> {
   /**
    * Like `Node.propose`. Retries automatically only if the command was certainly not applied.
    * @throws {CoreError} also `IDENTITY_REJECTED`, without retrying, if authentication fails in

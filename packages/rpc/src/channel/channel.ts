@@ -21,7 +21,7 @@ import { type CloseOptions, encodeArgument } from "../connection/client.js";
 import { DeadlineQueue } from "../connection/deadline-queue.js";
 import { RpcError } from "../errors.js";
 import type { Method, StreamMethod } from "../method.js";
-import { aMethod, anIterable, aStreamMethod } from "../method-rules.js";
+import { anIterable, aStreamMethod, aUnaryMethod } from "../method-rules.js";
 import { type RpcConfig, resolveRpcOptions } from "../options.js";
 import { createRpc } from "../rpc.js";
 import type { RpcStats } from "../stats.js";
@@ -122,32 +122,20 @@ class FailoverChannel implements Channel {
     this.#state.pool.abandon(address, reason);
   }
 
-  call(method: string, payload: Uint8Array, options?: ChannelCallOptions): Promise<Uint8Array>;
   call<Request, Response>(
     method: Method<Request, Response>,
-    request: Request,
-    options?: ChannelCallOptions,
-  ): Promise<Response>;
-  call<Request, Response>(
-    method: string | Method<Request, Response>,
     request: Request,
     options: ChannelCallOptions = {},
   ): Promise<Response> {
     try {
-      checkArgument("call()", "method", method, aMethod);
+      checkArgument("call()", "method", method, aUnaryMethod);
       checkOptions("call()", options, callRules);
       const timeoutMs = this.#getTimeoutMs(options);
       // Encode now, so that a later change to `request` cannot alter a retry.
-      const payload =
-        typeof method === "string"
-          ? (request as Uint8Array)
-          : encodeArgument(() => method.request.encode(request), method.name);
+      const payload = encodeArgument(() => method.request.encode(request), method.name);
       const now = this.#state.clock.now();
-      const target = method as string | Method<never, Response>;
-      return new UnaryCall(this.#state, target, payload, options, now + timeoutMs).start(
-        now,
-        timeoutMs,
-      );
+      const call = new UnaryCall<Response>(this.#state, method, payload, options, now + timeoutMs);
+      return call.start(now, timeoutMs);
     } catch (error) {
       return Promise.reject(error);
     }

@@ -1,5 +1,5 @@
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
-import type { CallOptions, CloseOptions, RawCallTarget } from "../connection/client.js";
+import type { CallOptions, CallTarget, CloseOptions } from "../connection/client.js";
 import type { RpcOptions } from "../options.js";
 import type { RpcStats } from "../stats.js";
 import type { ChannelPolicy } from "./policy.js";
@@ -55,7 +55,7 @@ export interface ChannelCallOptions extends CallOptions {
  * an array or has not been read. Without `timeoutMs`, a stream has no deadline, but connecting is
  * limited to `defaultTimeoutMs`.
  */
-export interface Channel extends RawCallTarget<ChannelCallOptions, ChannelCallOptions> {
+export interface Channel extends CallTarget<ChannelCallOptions> {
   /**
    * The address that the next call tries first. Assign one of `addresses` to move later calls
    * there, and the calls that are waiting to connect or retry.

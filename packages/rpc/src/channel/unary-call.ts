@@ -21,20 +21,20 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   /** When to check for silence next. */
   deadline = 0;
   heapIndex = -1;
-  readonly #typed: Method<never, Response> | null;
+  readonly #definition: Pick<Method<unknown, Response>, "name" | "response">;
   readonly #payload: Uint8Array;
   #link: Link | null = null;
   #bytesReceived: number | null = null;
 
   constructor(
     channel: ChannelState,
-    method: string | Method<never, Response>,
+    method: Pick<Method<unknown, Response>, "name" | "response">,
     payload: Uint8Array,
     options: ChannelCallOptions,
     deadline: number,
   ) {
-    super(channel, typeof method === "string" ? method : method.name, options, deadline);
-    this.#typed = typeof method === "string" ? null : method;
+    super(channel, method.name, options, deadline);
+    this.#definition = method;
     this.#payload = payload;
   }
 
@@ -122,9 +122,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     link.usedAt = sentAt;
     if (this.options.address === undefined)
       this.channel.policy.onResponse?.(link.address, this.method);
-    if (this.#typed === null) return response as Response;
     try {
-      return decodeResponse(this.#typed, response);
+      return decodeResponse(this.#definition, response);
     } catch (error) {
       throw this.toFinalError(error);
     }

@@ -100,16 +100,6 @@ export interface CallTarget<Options = CallOptions, StreamOptions = Options> {
   ): AsyncIterable<Response>;
 }
 
-/** A {@link CallTarget} that also calls methods by name, with raw bytes. */
-export type RawCallTarget<Options = CallOptions, StreamOptions = Options> = {
-  /**
-   * Like {@link CallTarget.call}, without codecs.
-   * @param payload - The client takes ownership: do not modify it afterwards.
-   * @returns the response. It may be a view of a larger buffer, so copy it to keep it.
-   */
-  call(method: string, payload: Uint8Array, options?: Options): Promise<Uint8Array>;
-} & CallTarget<Options, StreamOptions>;
-
 /**
  * Makes calls to one peer. Keep one client per connection: its calls share one stream and one write
  * per event loop turn. If the stream is lost but the connection is open, the next call opens a new
@@ -449,8 +439,8 @@ export function encodeArgument(encode: () => Uint8Array, method: string): Uint8A
 }
 
 /** @throws {RpcError} `INTERNAL` if the codec throws. */
-export function decodeResponse<Request, Response>(
-  method: Method<Request, Response>,
+export function decodeResponse<Response>(
+  method: Pick<Method<unknown, Response>, "name" | "response">,
   response: Uint8Array,
 ): Response {
   try {
