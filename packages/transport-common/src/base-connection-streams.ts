@@ -9,7 +9,7 @@ import type { SharedConfig, TransportContext } from "./context.js";
 const maxWaitingStreams = 4_096;
 
 /** The operations that the streams of a connection call on it. */
-export interface StreamsHost<Config extends SharedConfig = SharedConfig> {
+export interface StreamsOwner<Config extends SharedConfig = SharedConfig> {
   readonly context: TransportContext<Config>;
   readonly remoteAddress: string;
   readonly onStream: ((stream: Stream) => void) | null;
@@ -23,30 +23,30 @@ export interface StreamsHost<Config extends SharedConfig = SharedConfig> {
  * Counts and limits the streams of one connection, and delivers incoming ones to the application.
  */
 export abstract class BaseConnectionStreams<
-  Host extends StreamsHost,
+  Host extends StreamsOwner,
   Table extends BaseStreamTable<BaseStream>,
 > {
   /** The number of streams that the application sees as open. */
   openCount = 0;
   readonly sendBufferBytes: number;
-  protected readonly host: Host;
+  protected readonly owner: Host;
   protected readonly table: Table;
 
-  constructor(host: Host, table: Table) {
-    this.host = host;
+  constructor(owner: Host, table: Table) {
+    this.owner = owner;
     this.table = table;
-    this.sendBufferBytes = host.context.config.sendBufferBytes;
+    this.sendBufferBytes = owner.context.config.sendBufferBytes;
   }
 
   call(callback: () => void): void {
-    this.host.call(callback);
+    this.owner.call(callback);
   }
 
   /** Passes an incoming stream to `onStream`, or rejects it if no callback is set. */
   deliver(stream: BaseStream): void {
-    const { onStream } = this.host;
+    const { onStream } = this.owner;
     if (onStream !== null) {
-      this.host.call(() => onStream(stream));
+      this.owner.call(() => onStream(stream));
       return;
     }
     stream.abortSend(transportCodes.streamRejected);
@@ -61,7 +61,7 @@ export abstract class BaseConnectionStreams<
   /** @throws `LIMIT_EXCEEDED` if too many streams of this kind already wait for credit. */
   protected checkWaitingLimit(unidirectional: boolean): void {
     if (this.table.countBeyondCredit(unidirectional) < maxWaitingStreams) return;
-    const message = `Cannot open a stream to ${this.host.remoteAddress}: ${maxWaitingStreams} streams are already waiting for credit. Wait for open streams to finish.`;
+    const message = `Cannot open a stream to ${this.owner.remoteAddress}: ${maxWaitingStreams} streams are already waiting for credit. Wait for open streams to finish.`;
     throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
   }
 }

@@ -9,7 +9,7 @@ import { SendQueue } from "./send-queue.js";
  * The operations that a stream calls on its connection. Only `call` runs application code
  * synchronously.
  */
-export interface StreamHost {
+export interface StreamOwner {
   readonly sendBufferBytes: number;
   /** The stream has data or its end to send. */
   markSendable(stream: BaseStream): void;
@@ -34,7 +34,7 @@ export type StreamError = NonNullable<StreamClose["error"]>;
  * The application's view of a stream: writing, closing and callbacks. Subclasses implement reading
  * and the wire protocol.
  */
-export abstract class BaseStream<Host extends StreamHost = StreamHost> implements Stream {
+export abstract class BaseStream<Host extends StreamOwner = StreamOwner> implements Stream {
   /** The stream ID, or -1 while the stream waits for credit. */
   id = -1;
   protocol: string;
@@ -50,7 +50,7 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
   isWireSendDone: boolean;
   /** The end or reset of the receiving direction has been taken from the network. */
   isWireReceiveDone: boolean;
-  protected readonly host: Host;
+  protected readonly owner: Host;
   protected sendState: "open" | "ending" | "closed";
   protected isReceiveClosed: boolean;
   /**
@@ -65,8 +65,8 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
   #onReadable: (() => void) | null = null;
   #onClose: ((close: StreamClose) => void) | null = null;
 
-  constructor(host: Host, protocol: string, directions: StreamDirections) {
-    this.host = host;
+  constructor(owner: Host, protocol: string, directions: StreamDirections) {
+    this.owner = owner;
     this.protocol = protocol;
     this.sendState = directions.send ? "open" : "closed";
     this.isReceiveClosed = !directions.receive;
@@ -88,7 +88,7 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
 
   set onReadable(callback: (() => void) | null) {
     this.#onReadable = callback;
-    if (callback !== null && this.isReadablePending) this.host.scheduleEvents(this);
+    if (callback !== null && this.isReadablePending) this.owner.scheduleEvents(this);
   }
 
   get onClose(): ((close: StreamClose) => void) | null {
@@ -97,22 +97,22 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
 
   set onClose(callback: ((close: StreamClose) => void) | null) {
     this.#onClose = callback;
-    if (callback !== null && this.isClosePending) this.host.scheduleEvents(this);
+    if (callback !== null && this.isClosePending) this.owner.scheduleEvents(this);
   }
 
   write(bytes: Uint8Array): boolean {
     validateBytes(bytes);
     if (this.sendState !== "open") throw this.#createClosedError();
-    const { queue, host } = this;
+    const { queue, owner } = this;
     if (queue.bytes > maxSendBufferBytes) {
       const message = `The stream has ${queue.bytes} unsent bytes, more than ${maxSendBufferBytes}. When write() returns false, wait for onDrain.`;
       throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
     }
     if (bytes.length > 0) {
       queue.push(bytes);
-      host.markSendable(this);
+      owner.markSendable(this);
     }
-    if (queue.bytes < host.sendBufferBytes) return true;
+    if (queue.bytes < owner.sendBufferBytes) return true;
     this.needsDrain = true;
     return false;
   }
@@ -120,7 +120,7 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
   end(): void {
     if (this.sendState !== "open") return;
     this.sendState = "ending";
-    this.host.markSendable(this);
+    this.owner.markSendable(this);
   }
 
   reset(code: number): void {
@@ -147,14 +147,14 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
   emitDrain(): void {
     const { onDrain } = this;
     const isWaiting = this.#sendError === null || this.#sendError.by === "stopped";
-    if (onDrain !== null && isWaiting) this.host.call(onDrain);
+    if (onDrain !== null && isWaiting) this.owner.call(onDrain);
   }
 
   /** Calls `onClose`, or leaves the event pending until the callback is set. */
   emitClose(): void {
     const onClose = this.#onClose;
     this.isClosePending = onClose === null;
-    if (onClose !== null) this.host.call(() => onClose({ error: this.#error }));
+    if (onClose !== null) this.owner.call(() => onClose({ error: this.#error }));
   }
 
   /** Calls `onReadable`, or leaves the event pending until the callback is set. */
@@ -165,7 +165,7 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
     this.isReadablePending = onReadable === null;
     if (onReadable === null) return;
     this.wantsReadable = false;
-    this.host.call(onReadable);
+    this.owner.call(onReadable);
   }
 
   /** @param error - null if all data was sent. */
@@ -195,7 +195,7 @@ export abstract class BaseStream<Host extends StreamHost = StreamHost> implement
     this.#error ??= error;
     if (this.isFinished || this.sendState !== "closed" || !this.isReceiveClosed) return;
     this.isFinished = true;
-    this.host.onFinished(this);
+    this.owner.onFinished(this);
   }
 
   #createClosedError(): Error {

@@ -5,14 +5,14 @@
  */
 
 export { BaseConnection, type ConnectionOwner, RejectionLog } from "./base-connection.js";
-export { BaseConnectionStreams, type StreamsHost } from "./base-connection-streams.js";
+export { BaseConnectionStreams, type StreamsOwner } from "./base-connection-streams.js";
 export {
   BaseStream,
   isProtocolName,
   maxProtocolNameBytes,
   type StreamDirections,
   type StreamError,
-  type StreamHost,
+  type StreamOwner,
   validateProtocolName,
 } from "./base-stream.js";
 export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-table.js";

@@ -17,7 +17,7 @@ import {
   type QuicTransportOptions,
   resolveQuicTransportOptions,
 } from "./options.js";
-import { Endpoint, type EndpointHost } from "./session/endpoint.js";
+import { Endpoint, type EndpointOwner } from "./session/endpoint.js";
 import type { QuicConnection } from "./session/quic-connection.js";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
@@ -223,7 +223,7 @@ class QuicTransport
   }
 
   async #open({ host, family }: ResolvedHost, port: number): Promise<Endpoint> {
-    const endpointHost: EndpointHost = {
+    const endpointHost: EndpointOwner = {
       context: this.context,
       getEngine: () => this.#currentEngine(),
       getPrivateKey: () => this.#credentials.privateKey,

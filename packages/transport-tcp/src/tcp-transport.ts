@@ -29,7 +29,7 @@ import {
   type TcpTransportConfig,
   type TcpTransportOptions,
 } from "./options.js";
-import { type ConnectionHost, TcpConnection, toDialError } from "./session/tcp-connection.js";
+import { TcpConnection, type TcpConnectionOwner, toDialError } from "./session/tcp-connection.js";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
 export const applicationProtocol: string = "octopii-tcp/1";
@@ -65,7 +65,7 @@ interface ListenerState {
 
 class TcpTransport
   extends BaseTransport<TcpTransportConfig, TcpConnection>
-  implements RotatingTransport, ConnectionHost
+  implements RotatingTransport, TcpConnectionOwner
 {
   readonly rejections: RejectionLog;
   readonly #sockets: TlsSockets;
@@ -207,7 +207,7 @@ class TcpTransport
     );
   }
 
-  // ConnectionHost
+  // TcpConnectionOwner
 
   onOpened(connection: TcpConnection): void {
     const origin = this.#connections.get(connection);

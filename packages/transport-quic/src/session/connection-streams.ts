@@ -1,14 +1,14 @@
 import type { Stream } from "@octopii/interfaces";
-import { BaseConnectionStreams, type StreamsHost } from "@octopii/transport-common";
+import { BaseConnectionStreams, type StreamsOwner } from "@octopii/transport-common";
 import type { EngineConnection } from "../dependencies.js";
 import type { ControlMessage } from "../wire/control.js";
-import { QuicStream, type QuicStreamHost } from "./quic-stream.js";
-import { type ReceiverHost, StreamReceiver } from "./stream-receiver.js";
+import { QuicStream, type QuicStreamOwner } from "./quic-stream.js";
+import { type ReceiverOwner, StreamReceiver } from "./stream-receiver.js";
 import { StreamSender } from "./stream-sender.js";
 import { StreamTable } from "./stream-table.js";
 
 /** The operations that the streams of a QUIC connection call on it. */
-export interface QuicStreamsHost extends StreamsHost {
+export interface QuicStreamsOwner extends StreamsOwner {
   readonly accepted: boolean;
   /** Both sides have accepted each other, and the connection is not closing. */
   readonly isOpen: boolean;
@@ -22,8 +22,8 @@ const maxRounds = 8;
 
 /** Connects the streams of one connection to the engine, and runs their callbacks. */
 export class ConnectionStreams
-  extends BaseConnectionStreams<QuicStreamsHost, StreamTable>
-  implements QuicStreamHost, ReceiverHost
+  extends BaseConnectionStreams<QuicStreamsOwner, StreamTable>
+  implements QuicStreamOwner, ReceiverOwner
 {
   /** The peer has sent its first control message, which means that it accepts this side. */
   isConfirmed = false;
@@ -32,10 +32,10 @@ export class ConnectionStreams
   #finished: QuicStream[] = [];
   #withPendingEvents: QuicStream[] = [];
 
-  constructor(engine: EngineConnection, host: QuicStreamsHost) {
-    super(host, new StreamTable(host.accepted, host.context.config.maxIncomingStreams));
+  constructor(engine: EngineConnection, owner: QuicStreamsOwner) {
+    super(owner, new StreamTable(owner.accepted, owner.context.config.maxIncomingStreams));
     this.sender = new StreamSender(engine, this.table, this.sendBufferBytes, (problem) =>
-      host.failProtocol(problem),
+      owner.failProtocol(problem),
     );
     this.receiver = new StreamReceiver(engine, this.table, this);
   }
@@ -47,7 +47,7 @@ export class ConnectionStreams
     const stream = QuicStream.createOutgoing(this, protocol, unidirectional);
     this.table.enqueue(stream, unidirectional);
     this.openCount += 1;
-    this.host.wake();
+    this.owner.wake();
     return stream;
   }
 
@@ -55,7 +55,7 @@ export class ConnectionStreams
   flush(): boolean {
     for (let round = 0; round < maxRounds; round += 1) {
       this.#emitPending();
-      if (!this.host.isClosing) this.sender.flush();
+      if (!this.owner.isClosing) this.sender.flush();
       const drained = this.sender.takeDrained();
       for (const stream of drained) stream.emitDrain();
       if (drained.length === 0 && this.#finished.length === 0) return true;
@@ -83,21 +83,21 @@ export class ConnectionStreams
     for (const stream of finished) stream.emitClose();
   }
 
-  // QuicStreamHost
+  // QuicStreamOwner
 
   markSendable(stream: QuicStream): void {
     this.sender.markSendable(stream);
-    this.host.wake();
+    this.owner.wake();
   }
 
   queueAbort(stream: QuicStream, direction: "send" | "receive", code: number): void {
     this.sender.queueAbort(stream, direction, code);
-    this.host.wake();
+    this.owner.wake();
   }
 
   receive(stream: QuicStream): Uint8Array | null {
     const bytes = this.receiver.receive(stream);
-    this.host.wake();
+    this.owner.wake();
     return bytes;
   }
 
@@ -105,22 +105,22 @@ export class ConnectionStreams
     this.openCount -= 1;
     this.#finished.push(stream);
     this.removeIfDone(stream);
-    this.host.wake();
+    this.owner.wake();
   }
 
   scheduleEvents(stream: QuicStream): void {
     this.#withPendingEvents.push(stream);
-    this.host.wake();
+    this.owner.wake();
   }
 
   removeIfDone(stream: QuicStream): void {
     this.table.removeIfDone(stream);
   }
 
-  // ReceiverHost
+  // ReceiverOwner
 
   get isOpen(): boolean {
-    return this.host.isOpen;
+    return this.owner.isOpen;
   }
 
   createIncoming(unidirectional: boolean): QuicStream {
@@ -147,7 +147,7 @@ export class ConnectionStreams
   }
 
   failProtocol(problem: string): void {
-    this.host.failProtocol(problem);
+    this.owner.failProtocol(problem);
   }
 }
 

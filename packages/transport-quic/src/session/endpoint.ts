@@ -23,7 +23,7 @@ import {
 import { RetryTokens } from "../wire/retry-token.js";
 import { resetFillerBytes, StatelessResets } from "../wire/stateless-reset.js";
 import { ClosedConnections } from "./closed-connections.js";
-import { type ConnectionHost, QuicConnection } from "./quic-connection.js";
+import { QuicConnection, type QuicConnectionOwner } from "./quic-connection.js";
 
 /** A client needs one round trip (RFC 9000 §8.1.2). Allows for a slow path and a lost packet. */
 const retryTokenLifetimeMs = 10_000;
@@ -31,7 +31,7 @@ const retryTokenLifetimeMs = 10_000;
 const systemBufferBytes = 4 * 1024 * 1024;
 
 /** The operations that an endpoint calls on its transport. */
-export interface EndpointHost {
+export interface EndpointOwner {
   readonly context: TransportContext<QuicTransportConfig>;
   /** Returns the engine context with the current credentials. */
   getEngine(): EngineContext;
@@ -55,11 +55,11 @@ const maxResendTimers = 1_024;
  * One UDP socket and all of its incoming and outgoing connections. It routes datagrams to the
  * connections and processes them in batches, once per event loop turn.
  */
-export class Endpoint implements ConnectionHost {
+export class Endpoint implements QuicConnectionOwner {
   readonly context: TransportContext<QuicTransportConfig>;
   readonly rejections: RejectionLog;
   readonly family: 4 | 6;
-  readonly #host: EndpointHost;
+  readonly #owner: EndpointOwner;
   readonly #tokens: RetryTokens;
   readonly #resets: StatelessResets;
   readonly #connections = new Map<number, QuicConnection>();
@@ -77,15 +77,15 @@ export class Endpoint implements ConnectionHost {
   #resetSecond = 0;
   #resetsSent = 0;
 
-  constructor(host: EndpointHost, family: 4 | 6) {
-    const { config, clock, logger, random } = host.context;
-    this.#host = host;
-    this.context = host.context;
+  constructor(owner: EndpointOwner, family: 4 | 6) {
+    const { config, clock, logger, random } = owner.context;
+    this.#owner = owner;
+    this.context = owner.context;
     this.family = family;
     this.rejections = new RejectionLog(clock, logger);
     this.#tokens = new RetryTokens(random.bytes(32), retryTokenLifetimeMs);
     this.#resets = new StatelessResets(
-      () => host.getPrivateKey(),
+      () => owner.getPrivateKey(),
       () => this.address,
     );
     this.#closedConnections = new ClosedConnections(config.idleTimeoutMs);
@@ -154,7 +154,7 @@ export class Endpoint implements ConnectionHost {
     if (this.#dials.size >= this.context.config.maxConnections) return false;
     const sourceId = this.#createConnectionId();
     const key = connectionKey(sourceId, 0);
-    const engine = this.#host.getEngine().connect(this.context.config.serverName, sourceId);
+    const engine = this.#owner.getEngine().connect(this.context.config.serverName, sourceId);
     const connection = new QuicConnection(engine, false, { key, host, port }, this);
     this.#connections.set(key, connection);
     this.#dials.set(connection, dial);
@@ -186,7 +186,7 @@ export class Endpoint implements ConnectionHost {
     await this.#socket?.close();
   }
 
-  // ConnectionHost
+  // QuicConnectionOwner
 
   wake(connection: QuicConnection): void {
     connection.isQueued = true;
@@ -238,7 +238,7 @@ export class Endpoint implements ConnectionHost {
   }
 
   #reportUnused(): void {
-    if (this.isUnused) this.#host.onUnused(this);
+    if (this.isUnused) this.#owner.onUnused(this);
   }
 
   /**
@@ -320,7 +320,7 @@ export class Endpoint implements ConnectionHost {
     );
     const out = this.socket.acquire();
     if (out === null) return;
-    const length = this.#host
+    const length = this.#owner
       .getEngine()
       .retry(header.sourceId, header.destinationId, retryId, token, out);
     if (length === 0) this.socket.release(out);
@@ -350,7 +350,7 @@ export class Endpoint implements ConnectionHost {
     }
     if (this.#pendingHandshakes >= this.context.config.maxPendingHandshakes)
       this.#evictOldestHandshake();
-    const engine = this.#host.getEngine().accept(retryId, originalId, this.#resets.token(retryId));
+    const engine = this.#owner.getEngine().accept(retryId, originalId, this.#resets.token(retryId));
     const connection = new QuicConnection(engine, true, { key, host, port }, this);
     this.#connections.set(key, connection);
     this.#pendingHandshakes += 1;

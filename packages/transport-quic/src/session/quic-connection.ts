@@ -10,7 +10,7 @@ import {
 import type { EngineConnection, UdpSocket } from "../dependencies.js";
 import type { QuicTransportConfig } from "../options.js";
 import { getEngineClose } from "./close.js";
-import { ConnectionStreams, type QuicStreamsHost } from "./connection-streams.js";
+import { ConnectionStreams, type QuicStreamsOwner } from "./connection-streams.js";
 import { ConnectionTimers } from "./connection-timers.js";
 import { PacketSender } from "./packet-sender.js";
 
@@ -18,7 +18,7 @@ import { PacketSender } from "./packet-sender.js";
 const maxHandshakeBytes = 64 * 1024;
 
 /** The operations that a connection calls on its endpoint. */
-export interface ConnectionHost extends ConnectionOwner<QuicTransportConfig> {
+export interface QuicConnectionOwner extends ConnectionOwner<QuicTransportConfig> {
   readonly socket: UdpSocket;
   /** Processes and flushes the connection in this event loop turn or the next. */
   wake(connection: QuicConnection): void;
@@ -47,7 +47,10 @@ const internalError = 0x01;
 const applicationError = 0x0c;
 
 /** Drives one connection of the engine from the handshake to the final packet. */
-export class QuicConnection extends BaseConnection<QuicTransportConfig> implements QuicStreamsHost {
+export class QuicConnection
+  extends BaseConnection<QuicTransportConfig>
+  implements QuicStreamsOwner
+{
   readonly route: ConnectionRoute;
   /** The endpoint will process the connection in this turn or the next. */
   isQueued = false;
@@ -56,7 +59,7 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
   /** Both sides accepted each other at some point. */
   wasOpen = false;
   readonly #engine: EngineConnection;
-  readonly #host: ConnectionHost;
+  readonly #owner: QuicConnectionOwner;
   readonly #streams: ConnectionStreams;
   readonly #packets: PacketSender;
   readonly #timers: ConnectionTimers;
@@ -78,14 +81,14 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
     engine: EngineConnection,
     accepted: boolean,
     route: ConnectionRoute,
-    host: ConnectionHost,
+    owner: QuicConnectionOwner,
   ) {
-    super(host, accepted, formatAddress(route.host, route.port));
+    super(owner, accepted, formatAddress(route.host, route.port));
     this.#engine = engine;
     this.route = route;
-    this.#host = host;
-    this.#timers = new ConnectionTimers(host.context, accepted, () => this.#onTimer());
-    this.#packets = new PacketSender(engine, host.socket, route);
+    this.#owner = owner;
+    this.#timers = new ConnectionTimers(owner.context, accepted, () => this.#onTimer());
+    this.#packets = new PacketSender(engine, owner.socket, route);
     this.#streams = new ConnectionStreams(engine, this);
   }
 
@@ -111,7 +114,7 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
   }
 
   wake(): void {
-    if (this.state !== "closed" && !this.isQueued) this.#host.wake(this);
+    if (this.state !== "closed" && !this.isQueued) this.#owner.wake(this);
   }
 
   closeWith(close: ConnectionClose): void {
@@ -219,7 +222,7 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
     this.state = "open";
     this.wasOpen = true;
     this.#hasJustOpened = true;
-    this.#host.onOpened(this);
+    this.#owner.onOpened(this);
   }
 
   /** Notifies the application immediately, and the peer once the congestion window allows it. */
@@ -279,7 +282,7 @@ export class QuicConnection extends BaseConnection<QuicTransportConfig> implemen
   #release(close: ConnectionClose, closeDatagram: Uint8Array | null): void {
     this.state = "closed";
     this.#timers.cancel();
-    this.#host.onClosed(this, close, closeDatagram);
+    this.#owner.onClosed(this, close, closeDatagram);
   }
 
   #sendPackets(): void {

@@ -1,8 +1,8 @@
-import { BaseStream, type StreamError, type StreamHost } from "@octopii/transport-common";
+import { BaseStream, type StreamError, type StreamOwner } from "@octopii/transport-common";
 import { abortMark, encodePreamble, endMark } from "../wire/preamble.js";
 
 /** The operations that a QUIC stream calls on its connection. */
-export interface QuicStreamHost extends StreamHost {
+export interface QuicStreamOwner extends StreamOwner {
   /** Queues a reset or stop message for the control stream. */
   queueAbort(stream: QuicStream, direction: "send" | "receive", code: number): void;
   /**
@@ -18,7 +18,7 @@ const endMarkBytes = Uint8Array.of(endMark);
 const abortMarkBytes = Uint8Array.of(abortMark);
 
 /** A QUIC stream. Received data stays in the engine until the application reads it. */
-export class QuicStream extends BaseStream<QuicStreamHost> {
+export class QuicStream extends BaseStream<QuicStreamOwner> {
   /** The start of an incoming preamble. Null once the preamble is complete. */
   partialPreamble: Uint8Array | null = null;
   /** Data that was read from the engine together with the preamble. */
@@ -30,11 +30,11 @@ export class QuicStream extends BaseStream<QuicStreamHost> {
    * @throws RangeError if the protocol name is invalid.
    */
   static createOutgoing(
-    host: QuicStreamHost,
+    owner: QuicStreamOwner,
     protocol: string,
     unidirectional: boolean,
   ): QuicStream {
-    const stream = new QuicStream(host, protocol, { send: true, receive: !unidirectional });
+    const stream = new QuicStream(owner, protocol, { send: true, receive: !unidirectional });
     stream.queue.push(encodePreamble(protocol));
     return stream;
   }
@@ -63,7 +63,7 @@ export class QuicStream extends BaseStream<QuicStreamHost> {
     }
     // The abort mark can arrive before the reset code. By then the engine may have freed the
     // stream.
-    const bytes = this.isReceiveClosed || this.isWireReceiveDone ? null : this.host.receive(this);
+    const bytes = this.isReceiveClosed || this.isWireReceiveDone ? null : this.owner.receive(this);
     if (bytes === null) {
       this.wantsReadable = true;
       this.isReadablePending = false;
@@ -78,13 +78,13 @@ export class QuicStream extends BaseStream<QuicStreamHost> {
 
   abortSend(code: number): void {
     if (this.sendState === "closed") return;
-    this.host.queueAbort(this, "send", code);
+    this.owner.queueAbort(this, "send", code);
     this.#sendAbortMark({ by: "local", code });
   }
 
   abortReceive(code: number): void {
     if (this.isReceiveClosed) return;
-    this.host.queueAbort(this, "receive", code);
+    this.owner.queueAbort(this, "receive", code);
     this.closeReceive({ by: "local", code });
   }
 
@@ -103,7 +103,7 @@ export class QuicStream extends BaseStream<QuicStreamHost> {
   onMarkSent(): void {
     this.isWireSendDone = true;
     if (this.sendState === "ending") this.closeSend(null);
-    this.host.removeIfDone(this);
+    this.owner.removeIfDone(this);
   }
 
   /** Handles a stop message: the peer has stopped reading. */
@@ -115,13 +115,13 @@ export class QuicStream extends BaseStream<QuicStreamHost> {
   receiveEnd(): void {
     this.isWireReceiveDone = true;
     this.closeReceive(null);
-    this.host.removeIfDone(this);
+    this.owner.removeIfDone(this);
   }
 
   /** Handles the abort mark, or either mark on a discarded stream. The code arrives separately. */
   receiveAbort(): void {
     this.isWireReceiveDone = true;
-    this.host.removeIfDone(this);
+    this.owner.removeIfDone(this);
   }
 
   /** Handles a reset message. Unread data is discarded. */
@@ -132,9 +132,9 @@ export class QuicStream extends BaseStream<QuicStreamHost> {
       this.wantsReadable = true;
       this.isReadablePending = true;
       this.closeReceive({ by: "reset", code });
-      this.host.scheduleEvents(this);
+      this.owner.scheduleEvents(this);
     }
-    this.host.removeIfDone(this);
+    this.owner.removeIfDone(this);
   }
 
   /** Calls `onReadable`, unless the application has yet to finish reading after the last call. */
@@ -156,6 +156,6 @@ export class QuicStream extends BaseStream<QuicStreamHost> {
     this.queue.clear();
     this.queue.push(abortMarkBytes);
     this.closeSend(error);
-    this.host.markSendable(this);
+    this.owner.markSendable(this);
   }
 }

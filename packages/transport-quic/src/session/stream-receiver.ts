@@ -8,7 +8,7 @@ import { ReceiveBuffer } from "./receive-buffer.js";
 import type { StreamTable } from "./stream-table.js";
 
 /** The operations that the receiver calls on its connection. */
-export interface ReceiverHost {
+export interface ReceiverOwner {
   /** Creates a stream that the peer has opened. */
   createIncoming(unidirectional: boolean): QuicStream;
   /** Passes a stream whose preamble is complete to the application, or rejects it. */
@@ -40,13 +40,13 @@ const shared = new ReceiveBuffer();
 export class StreamReceiver {
   readonly #engine: EngineConnection;
   readonly #table: StreamTable;
-  readonly #host: ReceiverHost;
+  readonly #owner: ReceiverOwner;
   readonly #control = new ControlDecoder();
 
-  constructor(engine: EngineConnection, table: StreamTable, host: ReceiverHost) {
+  constructor(engine: EngineConnection, table: StreamTable, owner: ReceiverOwner) {
     this.#engine = engine;
     this.#table = table;
-    this.#host = host;
+    this.#owner = owner;
   }
 
   /** Processes only the control stream. */
@@ -54,14 +54,14 @@ export class StreamReceiver {
     while (this.#engine.streamReadable(this.#table.controlIn)) {
       const length = this.#engine.streamReceive(this.#table.controlIn, scratch);
       if (length < 0 || this.#engine.finished) {
-        this.#host.failProtocol("the peer closed the control stream");
+        this.#owner.failProtocol("the peer closed the control stream");
         return;
       }
       const problem = this.#control.push(scratch.subarray(0, length), (message) =>
-        this.#host.onControl(message),
+        this.#owner.onControl(message),
       );
       if (problem !== null) {
-        this.#host.failProtocol(problem);
+        this.#owner.failProtocol(problem);
         return;
       }
     }
@@ -74,7 +74,7 @@ export class StreamReceiver {
     if (this.#table.size <= maxPolledStreams) this.#poll();
     // Any remaining data is either unread by the application or on a stream that arrived out of
     // order.
-    if (this.#host.isOpen && this.#engine.isReadable()) this.#scan();
+    if (this.#owner.isOpen && this.#engine.isReadable()) this.#scan();
   }
 
   /** Reads the next data of a stream for the application. */
@@ -83,7 +83,7 @@ export class StreamReceiver {
     const length = this.#engine.streamReceive(stream.id, shared.room());
     if (!this.#engine.finished) {
       if (length > 0) return shared.take(length);
-      if (length < engineNone) this.#host.failProtocol(unexpectedAbort);
+      if (length < engineNone) this.#owner.failProtocol(unexpectedAbort);
       return null;
     }
     const mark = shared.room()[length - 1];
@@ -93,7 +93,7 @@ export class StreamReceiver {
       return bytes;
     }
     if (mark === abortMark) stream.receiveAbort();
-    else this.#host.failProtocol(missingMark);
+    else this.#owner.failProtocol(missingMark);
     return null;
   }
 
@@ -101,19 +101,19 @@ export class StreamReceiver {
     for (const stream of this.#table.values()) {
       if (stream.isWireReceiveDone || !this.#engine.streamReadable(stream.id)) continue;
       this.#onReadable(stream);
-      if (!this.#host.isOpen) return;
+      if (!this.#owner.isOpen) return;
     }
     for (const unidirectional of [false, true]) {
       for (;;) {
         const id = this.#table.nextIncoming(unidirectional);
         if (!this.#engine.streamReadable(id)) break;
         this.#accept(id);
-        if (!this.#host.isOpen) return;
+        if (!this.#owner.isOpen) return;
       }
     }
     for (const id of this.#table.skippedIncoming()) {
       if (this.#engine.streamReadable(id)) this.#accept(id);
-      if (!this.#host.isOpen) return;
+      if (!this.#owner.isOpen) return;
     }
   }
 
@@ -122,7 +122,7 @@ export class StreamReceiver {
       const stream = this.#table.get(id);
       if (stream !== undefined) this.#onReadable(stream);
       else if (this.#table.isNew(id)) this.#accept(id);
-      if (!this.#host.isOpen) return;
+      if (!this.#owner.isOpen) return;
     }
   }
 
@@ -138,7 +138,7 @@ export class StreamReceiver {
       const length = this.#engine.streamReceive(stream.id, scratch);
       if (length === engineNone) return;
       if (length < 0) {
-        this.#host.failProtocol(unexpectedAbort);
+        this.#owner.failProtocol(unexpectedAbort);
         return;
       }
       if (this.#engine.finished) {
@@ -149,16 +149,16 @@ export class StreamReceiver {
   }
 
   #accept(id: number): void {
-    const stream = this.#host.createIncoming((id & 2) !== 0);
+    const stream = this.#owner.createIncoming((id & 2) !== 0);
     if (!this.#table.admit(id, stream)) {
       // The stream is not in the table, so it would otherwise count as open indefinitely.
       stream.closeWithConnection(transportCodes.protocolViolation);
-      this.#host.failProtocol("the peer exceeded its stream limit");
+      this.#owner.failProtocol("the peer exceeded its stream limit");
       return;
     }
     stream.partialPreamble = empty;
     const early = this.#table.takeEarlyAbort(id);
-    if (early !== undefined) this.#host.applyEarlyAbort(stream, early.stop, early.reset);
+    if (early !== undefined) this.#owner.applyEarlyAbort(stream, early.stop, early.reset);
     this.#onReadable(stream);
   }
 
@@ -169,7 +169,7 @@ export class StreamReceiver {
     const { finished } = this.#engine;
     const mark = finished ? firstRead[length - 1] : undefined;
     if (length < 0 || (finished && mark !== endMark && mark !== abortMark)) {
-      this.#host.failProtocol(length < 0 ? unexpectedAbort : missingMark);
+      this.#owner.failProtocol(length < 0 ? unexpectedAbort : missingMark);
       return;
     }
     if (mark === abortMark) {
@@ -180,16 +180,16 @@ export class StreamReceiver {
     const fresh = firstRead.subarray(0, finished ? length - 1 : length);
     const bytes = before.length === 0 ? fresh : concatBytes([before, fresh]);
     const result = decodePreamble(bytes.subarray(0, maxPreambleBytes));
-    if (result.kind === "invalid") this.#host.failProtocol(result.problem);
+    if (result.kind === "invalid") this.#owner.failProtocol(result.problem);
     else if (result.kind === "complete") {
       stream.accept(
         result.protocol,
         bytes.length > result.length ? bytes.slice(result.length) : null,
         finished,
       );
-      this.#host.deliver(stream);
+      this.#owner.deliver(stream);
       if (stream.hasBufferedInput || this.#engine.streamReadable(stream.id)) stream.emitReadable();
-    } else if (finished) this.#host.failProtocol("a stream ended within its preamble");
+    } else if (finished) this.#owner.failProtocol("a stream ended within its preamble");
     else stream.partialPreamble = bytes.slice();
   }
 }

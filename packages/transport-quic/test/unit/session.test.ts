@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { EngineConnection, EngineError } from "../../src/dependencies.js";
 import { getEngineClose } from "../../src/session/close.js";
 import { ClosedConnections } from "../../src/session/closed-connections.js";
-import { QuicStream, type QuicStreamHost } from "../../src/session/quic-stream.js";
+import { QuicStream, type QuicStreamOwner } from "../../src/session/quic-stream.js";
 import { ReceiveBuffer } from "../../src/session/receive-buffer.js";
 import { StreamSender } from "../../src/session/stream-sender.js";
 import { StreamTable } from "../../src/session/stream-table.js";
@@ -84,7 +84,7 @@ describe("ReceiveBuffer", () => {
   });
 });
 
-const host: QuicStreamHost = {
+const owner: QuicStreamOwner = {
   sendBufferBytes: 100,
   markSendable: () => undefined,
   queueAbort: () => undefined,
@@ -110,7 +110,7 @@ describe("StreamTable", () => {
     ]);
     for (const table of [client, server]) {
       for (const unidirectional of [false, false, false, true, true])
-        table.enqueue(QuicStream.createOutgoing(host, "p", unidirectional), unidirectional);
+        table.enqueue(QuicStream.createOutgoing(owner, "p", unidirectional), unidirectional);
       expect(opened(table)).toEqual([]);
       table.addCredit(2, 1);
     }
@@ -127,7 +127,7 @@ describe("StreamTable", () => {
     expect(table.nextCredit()).toEqual({ bidirectional: 4, unidirectional: 4 });
     expect(table.nextCredit()).toBeNull();
     const admit = (id: number) => {
-      const stream = QuicStream.createOutgoing(host, "p", false);
+      const stream = QuicStream.createOutgoing(owner, "p", false);
       return table.isNew(id) && table.admit(id, stream) ? stream : null;
     };
     const third = admit(8);
@@ -175,7 +175,7 @@ describe("the control stream", () => {
     );
     sender.openControl();
     // Reusing the objects is enough, because only the messages remain after a flush.
-    const own = Array.from({ length: 1_000 }, () => QuicStream.createOutgoing(host, "p", false));
+    const own = Array.from({ length: 1_000 }, () => QuicStream.createOutgoing(owner, "p", false));
     for (let i = 0; i < streams; i += 1) {
       const stream = own[i % own.length] as QuicStream;
       stream.id = i * 4;

@@ -2,15 +2,15 @@ import {
   BaseConnectionStreams,
   BaseStreamTable,
   getStreamKind,
-  type StreamsHost,
+  type StreamsOwner,
   validateProtocolName,
 } from "@octopii/transport-common";
 import { encodeOpen, encodeReset, encodeStop, encodeStreamCount } from "../wire/frame.js";
 import type { FrameSender } from "./frame-sender.js";
-import { TcpStream, type TcpStreamHost } from "./tcp-stream.js";
+import { TcpStream, type TcpStreamOwner } from "./tcp-stream.js";
 
 /** The operations that the streams of a TCP connection call on it. */
-export interface TcpStreamsHost extends StreamsHost {
+export interface TcpStreamsOwner extends StreamsOwner {
   /** This side closed the connection, so no more streams are delivered. */
   readonly isClosedLocally: boolean;
   /** The connection runs no more turns. */
@@ -23,17 +23,17 @@ export interface TcpStreamsHost extends StreamsHost {
 
 /** Opens and closes the streams of one connection, and runs their callbacks. */
 export class ConnectionStreams
-  extends BaseConnectionStreams<TcpStreamsHost, StreamTable>
-  implements TcpStreamHost
+  extends BaseConnectionStreams<TcpStreamsOwner, StreamTable>
+  implements TcpStreamOwner
 {
   readonly streamWindowBytes: number;
   readonly #sender: FrameSender;
   #withPendingEvents: TcpStream[] = [];
 
-  constructor(host: TcpStreamsHost, table: StreamTable, sender: FrameSender) {
-    super(host, table);
+  constructor(owner: TcpStreamsOwner, table: StreamTable, sender: FrameSender) {
+    super(owner, table);
     this.#sender = sender;
-    this.streamWindowBytes = host.context.config.streamWindowBytes;
+    this.streamWindowBytes = owner.context.config.streamWindowBytes;
   }
 
   /**
@@ -48,14 +48,14 @@ export class ConnectionStreams
     this.openCount += 1;
     // If there is credit, queue the open frame now so that it precedes the stream's other frames.
     this.openWaiting();
-    this.host.wake();
+    this.owner.wake();
     return stream;
   }
 
   /** Adds a stream that the peer opened within its credit. */
   createIncoming(id: number, protocol: string): void {
     const stream = new TcpStream(this, protocol, { send: getStreamKind(id) === 0, receive: true });
-    stream.sendLimit = this.host.peerStreamWindow;
+    stream.sendLimit = this.owner.peerStreamWindow;
     this.table.addIncoming(id, stream);
     this.openCount += 1;
     stream.scheduleDelivery();
@@ -69,7 +69,7 @@ export class ConnectionStreams
     const credit = this.table.nextCredit();
     if (credit !== null) this.#push(encodeStreamCount(credit.bidirectional, credit.unidirectional));
     this.table.openWaiting((stream) => {
-      stream.sendLimit = this.host.peerStreamWindow;
+      stream.sendLimit = this.owner.peerStreamWindow;
       this.#sender.push(encodeOpen(stream.id, stream.protocol));
       if (stream.pendingStopCode >= 0)
         this.#sender.push(encodeStop(stream.id, stream.pendingStopCode));
@@ -85,7 +85,7 @@ export class ConnectionStreams
 
   /** Releases a stream if nothing remains to be done for it, which may free credit for the peer. */
   removeIfDone(stream: TcpStream): void {
-    if (this.table.removeIfDone(stream)) this.host.wake();
+    if (this.table.removeIfDone(stream)) this.owner.wake();
   }
 
   override closeAll(code: number): void {
@@ -110,18 +110,18 @@ export class ConnectionStreams
 
   #push(frame: Uint8Array): void {
     this.#sender.push(frame);
-    this.host.wake();
+    this.owner.wake();
   }
 
-  // TcpStreamHost
+  // TcpStreamOwner
 
   override deliver(stream: TcpStream): void {
-    if (!this.host.isClosedLocally) super.deliver(stream);
+    if (!this.owner.isClosedLocally) super.deliver(stream);
   }
 
   markSendable(stream: TcpStream): void {
     this.#sender.markSendable(stream);
-    this.host.wake();
+    this.owner.wake();
   }
 
   scheduleEvents(stream: TcpStream): void {
@@ -129,8 +129,8 @@ export class ConnectionStreams
     stream.isScheduled = true;
     this.#withPendingEvents.push(stream);
     // A closed connection runs no more turns, so the events need their own.
-    if (this.host.isClosed) this.host.context.scheduler.nextTurn(() => this.emitEvents());
-    else this.host.wake();
+    if (this.owner.isClosed) this.owner.context.scheduler.nextTurn(() => this.emitEvents());
+    else this.owner.wake();
   }
 
   sendReset(stream: TcpStream, code: number): void {
@@ -147,8 +147,8 @@ export class ConnectionStreams
   }
 
   onConsumed(stream: TcpStream, bytes: number): void {
-    this.host.onConsumed(stream, bytes);
-    if (this.#sender.controlBytes > 0) this.host.wake();
+    this.owner.onConsumed(stream, bytes);
+    if (this.#sender.controlBytes > 0) this.owner.wake();
   }
 
   onFinished(stream: TcpStream): void {

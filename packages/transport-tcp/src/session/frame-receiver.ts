@@ -6,7 +6,7 @@ import type { KeepAlive } from "./keep-alive.js";
 import type { TcpStream } from "./tcp-stream.js";
 
 /** The operations that {@link FrameReceiver} calls on its connection. */
-export interface ReceiverHost {
+export interface ReceiverOwner {
   /** The peer sent its first frame, which means that it accepts this side. */
   onHello(hello: Hello): void;
   onRemoteClose(code: number, reason: string): void;
@@ -20,7 +20,7 @@ export interface ReceiverHost {
  * Validates the peer's frames, enforces flow control, and dispatches the frames to their streams.
  */
 export class FrameReceiver implements FrameHandler {
-  readonly #host: ReceiverHost;
+  readonly #owner: ReceiverOwner;
   readonly #table: StreamTable;
   readonly #streams: ConnectionStreams;
   readonly #sender: FrameSender;
@@ -37,7 +37,7 @@ export class FrameReceiver implements FrameHandler {
   #limit: number;
 
   constructor(
-    host: ReceiverHost,
+    owner: ReceiverOwner,
     parts: {
       readonly table: StreamTable;
       readonly sender: FrameSender;
@@ -46,7 +46,7 @@ export class FrameReceiver implements FrameHandler {
     },
     limits: { readonly connectionWindowBytes: number; readonly maxFrameBytes: number },
   ) {
-    this.#host = host;
+    this.#owner = owner;
     this.#table = parts.table;
     this.#sender = parts.sender;
     this.#streams = parts.streams;
@@ -57,7 +57,7 @@ export class FrameReceiver implements FrameHandler {
   }
 
   get isDone(): boolean {
-    return !this.#host.acceptsFrames;
+    return !this.#owner.acceptsFrames;
   }
 
   /** The initial send limit of each stream, from the peer's hello. */
@@ -84,7 +84,7 @@ export class FrameReceiver implements FrameHandler {
   hello(hello: Hello): string | null {
     if (this.#hello !== null) return "received a second hello";
     this.#hello = hello;
-    this.#host.onHello(hello);
+    this.#owner.onHello(hello);
     return null;
   }
 
@@ -144,28 +144,28 @@ export class FrameReceiver implements FrameHandler {
     stream.sendLimit = limit;
     if (stream.isWireSendDone) return null;
     this.#sender.markSendable(stream);
-    this.#host.wake();
+    this.#owner.wake();
     return null;
   }
 
   connectionLimit(limit: number): string | null {
     if (this.#hello === null) return noHello;
     this.#sender.raiseLimit(limit);
-    this.#host.wake();
+    this.#owner.wake();
     return null;
   }
 
   streamCount(bidirectional: number, unidirectional: number): string | null {
     if (this.#hello === null) return noHello;
     this.#table.addCredit(bidirectional, unidirectional);
-    this.#host.wake();
+    this.#owner.wake();
     return null;
   }
 
   ping(token: Uint8Array): string | null {
     if (this.#hello === null) return noHello;
     this.#sender.push(encodePong(token));
-    this.#host.wake();
+    this.#owner.wake();
     return null;
   }
 
@@ -175,7 +175,7 @@ export class FrameReceiver implements FrameHandler {
   }
 
   close(code: number, reason: string): string | null {
-    this.#host.onRemoteClose(code, reason);
+    this.#owner.onRemoteClose(code, reason);
     return null;
   }
 

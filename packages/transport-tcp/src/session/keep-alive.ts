@@ -3,7 +3,7 @@ import type { TransportContext } from "@octopii/transport-common";
 import { encodePing } from "../wire/frame.js";
 
 /** The operations that {@link KeepAlive} calls on its connection. */
-export interface KeepAliveHost {
+export interface KeepAliveOwner {
   /** Sends a control frame. */
   push(frame: Uint8Array): void;
   /** Nothing was received for `idleTimeoutMs`. */
@@ -20,7 +20,7 @@ const sampleWeight = 1 / 8;
 export class KeepAlive {
   roundTripMs: number | null = null;
   readonly #context: TransportContext;
-  readonly #host: KeepAliveHost;
+  readonly #owner: KeepAliveOwner;
   #lastActivityAt = 0;
   /**
    * Data arrived since the timer last fired. A flag is cheaper than reading the clock each time.
@@ -30,9 +30,9 @@ export class KeepAlive {
   #token: Uint8Array | null = null;
   #sentAt = 0;
 
-  constructor(context: TransportContext, host: KeepAliveHost) {
+  constructor(context: TransportContext, owner: KeepAliveOwner) {
     this.#context = context;
-    this.#host = host;
+    this.#owner = owner;
   }
 
   /** Sends the first ping and continues until {@link stop}. */
@@ -68,12 +68,12 @@ export class KeepAlive {
     // The token is random so that the peer cannot respond to a ping that it has not received.
     this.#token = random.bytes(8);
     this.#sentAt = clock.now();
-    this.#host.push(encodePing(this.#token));
+    this.#owner.push(encodePing(this.#token));
     this.#timer = scheduler.setTimer(config.idleTimeoutMs / 3, () => {
       const now = clock.now();
       if (this.#hasActivity) this.#lastActivityAt = now;
       this.#hasActivity = false;
-      if (now - this.#lastActivityAt >= config.idleTimeoutMs) this.#host.onTimeout();
+      if (now - this.#lastActivityAt >= config.idleTimeoutMs) this.#owner.onTimeout();
       else this.#ping();
     });
   }

@@ -13,15 +13,15 @@ import type { TlsFailure, TlsSocket } from "../dependencies.js";
 import type { TcpTransportConfig } from "../options.js";
 import { encodeClose, encodeHello, type Hello } from "../wire/frame.js";
 import { FrameReader } from "../wire/frame-reader.js";
-import { ConnectionStreams, StreamTable, type TcpStreamsHost } from "./connection-streams.js";
-import { FrameReceiver, type ReceiverHost } from "./frame-receiver.js";
+import { ConnectionStreams, StreamTable, type TcpStreamsOwner } from "./connection-streams.js";
+import { FrameReceiver, type ReceiverOwner } from "./frame-receiver.js";
 import { FrameSender } from "./frame-sender.js";
 import { KeepAlive } from "./keep-alive.js";
 import type { TcpStream } from "./tcp-stream.js";
-import { type TurnHost, TurnScheduler } from "./turn-scheduler.js";
+import { type TurnOwner, TurnScheduler } from "./turn-scheduler.js";
 
 /** The operations that a connection calls on its transport. */
-export interface ConnectionHost extends ConnectionOwner<TcpTransportConfig> {
+export interface TcpConnectionOwner extends ConnectionOwner<TcpTransportConfig> {
   /** Both sides have accepted each other. */
   onOpened(connection: TcpConnection): void;
   /** The connection is closed for the application. `failure` is set if the socket caused it. */
@@ -41,10 +41,10 @@ const maxControlBytes = 4 * 1024 * 1024;
 /** Drives one TLS socket from the handshake to the final frame. */
 export class TcpConnection
   extends BaseConnection<TcpTransportConfig>
-  implements TcpStreamsHost, ReceiverHost, TurnHost
+  implements TcpStreamsOwner, ReceiverOwner, TurnOwner
 {
   readonly #socket: TlsSocket;
-  readonly #host: ConnectionHost;
+  readonly #owner: TcpConnectionOwner;
   readonly #table: StreamTable;
   readonly #streams: ConnectionStreams;
   readonly #turns: TurnScheduler;
@@ -57,11 +57,11 @@ export class TcpConnection
   #bytesReceived = 0;
   #isSocketClosed = false;
 
-  constructor(socket: TlsSocket, accepted: boolean, host: ConnectionHost) {
-    super(host, accepted, socket.remoteAddress);
-    const { config, scheduler } = host.context;
+  constructor(socket: TlsSocket, accepted: boolean, owner: TcpConnectionOwner) {
+    super(owner, accepted, socket.remoteAddress);
+    const { config, scheduler } = owner.context;
     this.#socket = socket;
-    this.#host = host;
+    this.#owner = owner;
     const table = new StreamTable(accepted, config.maxIncomingStreams);
     const sender = new FrameSender(socket, config.maxFrameBytes, (stream, isLast) =>
       this.#streams.onSent(stream, isLast),
@@ -70,7 +70,7 @@ export class TcpConnection
     this.#sender = sender;
     this.#streams = new ConnectionStreams(this, table, sender);
     this.#turns = new TurnScheduler(scheduler, this);
-    this.#keepAlive = new KeepAlive(host.context, {
+    this.#keepAlive = new KeepAlive(owner.context, {
       push: (frame) => this.#push(frame),
       onTimeout: () => this.closeWith(closes.idleTimeout),
     });
@@ -172,7 +172,7 @@ export class TcpConnection
       const close = this.pendingClose ?? toSocketClose(failure);
       this.#finish(close, this.pendingClose === null ? failure : null);
     }
-    this.#host.onSocketClosed(this);
+    this.#owner.onSocketClosed(this);
   }
 
   #guard(step: () => void): void {
@@ -183,7 +183,7 @@ export class TcpConnection
     }
   }
 
-  // TurnHost
+  // TurnOwner
 
   /** Confines an internal error to this connection, so that a peer can never crash the process. */
   onInternalError(error: unknown): void {
@@ -223,7 +223,7 @@ export class TcpConnection
     this.#finish(close, null);
   }
 
-  // TcpStreamsHost
+  // TcpStreamsOwner
 
   wake(): void {
     this.#turns.wake();
@@ -245,7 +245,7 @@ export class TcpConnection
     this.#receiver.onConsumed(stream, bytes);
   }
 
-  // ReceiverHost
+  // ReceiverOwner
 
   get acceptsFrames(): boolean {
     return this.state === "confirming" || this.state === "open";
@@ -259,7 +259,7 @@ export class TcpConnection
     this.#timer = null;
     this.state = "open";
     this.#keepAlive.start();
-    this.#host.onOpened(this);
+    this.#owner.onOpened(this);
   }
 
   onRemoteClose(code: number, reason: string): void {
@@ -295,7 +295,7 @@ export class TcpConnection
     this.#streams.closeAll(close.code);
     this.state = "closed";
     this.#streams.emitEvents();
-    this.#host.onClosed(this, close, failure);
+    this.#owner.onClosed(this, close, failure);
     this.resolveClosed(close);
   }
 }

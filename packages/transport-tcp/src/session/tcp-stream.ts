@@ -2,12 +2,12 @@ import {
   BaseStream,
   type StreamDirections,
   type StreamError,
-  type StreamHost,
+  type StreamOwner,
 } from "@octopii/transport-common";
 import { ReceiveQueue } from "./receive-queue.js";
 
 /** The operations that a TCP stream calls on its connection. */
-export interface TcpStreamHost extends StreamHost {
+export interface TcpStreamOwner extends StreamOwner {
   readonly streamWindowBytes: number;
   sendReset(stream: TcpStream, code: number): void;
   sendStop(stream: TcpStream, code: number): void;
@@ -20,7 +20,7 @@ export interface TcpStreamHost extends StreamHost {
 /**
  * A stream on a TCP connection. Its methods only record events, which `emitEvents` delivers later.
  */
-export class TcpStream extends BaseStream<TcpStreamHost> {
+export class TcpStream extends BaseStream<TcpStreamOwner> {
   readonly received: ReceiveQueue;
   /** The bytes sent so far, and the total that the peer allows. */
   sent = 0;
@@ -32,9 +32,9 @@ export class TcpStream extends BaseStream<TcpStreamHost> {
   #isDeliveryPending = false;
   #isDrainPending = false;
 
-  constructor(host: TcpStreamHost, protocol: string, directions: StreamDirections) {
-    super(host, protocol, directions);
-    this.received = new ReceiveQueue(host.streamWindowBytes);
+  constructor(owner: TcpStreamOwner, protocol: string, directions: StreamDirections) {
+    super(owner, protocol, directions);
+    this.received = new ReceiveQueue(owner.streamWindowBytes);
   }
 
   /** Whether an end frame must follow the queued data. */
@@ -55,7 +55,7 @@ export class TcpStream extends BaseStream<TcpStreamHost> {
       this.isReadablePending = false;
       return null;
     }
-    this.host.onConsumed(this, bytes.length);
+    this.owner.onConsumed(this, bytes.length);
     if (this.isWireReceiveDone && this.received.isEmpty) this.closeReceive(null);
     return bytes;
   }
@@ -67,7 +67,7 @@ export class TcpStream extends BaseStream<TcpStreamHost> {
   abortReceive(code: number): void {
     if (this.isReceiveClosed) return;
     this.closeReceive({ by: "local", code });
-    this.host.sendStop(this, code);
+    this.owner.sendStop(this, code);
   }
 
   receiveData(bytes: Uint8Array): void {
@@ -106,25 +106,26 @@ export class TcpStream extends BaseStream<TcpStreamHost> {
       this.isWireSendDone = true;
       this.closeSend(null);
     }
-    if (this.needsDrain && this.queue.bytes <= this.host.sendBufferBytes / 2) this.#scheduleDrain();
+    if (this.needsDrain && this.queue.bytes <= this.owner.sendBufferBytes / 2)
+      this.#scheduleDrain();
   }
 
   /** Schedules the delivery of an incoming stream to `onStream`. */
   scheduleDelivery(): void {
     this.#isDeliveryPending = true;
-    this.host.scheduleEvents(this);
+    this.owner.scheduleEvents(this);
   }
 
   scheduleClose(): void {
     this.isClosePending = true;
-    this.host.scheduleEvents(this);
+    this.owner.scheduleEvents(this);
   }
 
   /** Calls the application for all pending events. */
   emitEvents(): void {
     if (this.#isDeliveryPending) {
       this.#isDeliveryPending = false;
-      this.host.deliver(this);
+      this.owner.deliver(this);
     }
     if (this.isReadablePending) this.callOnReadable();
     if (this.#isDrainPending) this.emitDrain();
@@ -134,25 +135,25 @@ export class TcpStream extends BaseStream<TcpStreamHost> {
 
   protected discardUnread(): void {
     const dropped = this.received.clear();
-    if (dropped > 0) this.host.onConsumed(this, dropped);
+    if (dropped > 0) this.owner.onConsumed(this, dropped);
   }
 
   #sendReset(error: StreamError): void {
     if (this.sendState === "closed") return;
     this.queue.clear();
     this.closeSend(error);
-    this.host.sendReset(this, error.code);
+    this.owner.sendReset(this, error.code);
   }
 
   #scheduleReadable(): void {
     if (!this.wantsReadable) return;
     this.isReadablePending = true;
-    this.host.scheduleEvents(this);
+    this.owner.scheduleEvents(this);
   }
 
   #scheduleDrain(): void {
     this.needsDrain = false;
     this.#isDrainPending = true;
-    this.host.scheduleEvents(this);
+    this.owner.scheduleEvents(this);
   }
 }

@@ -1,7 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
 
 /** The steps of a turn. */
-export interface TurnHost {
+export interface TurnOwner {
   /** The connection is closed and needs no more turns. */
   readonly isDone: boolean;
   readonly hasPendingEvents: boolean;
@@ -19,21 +19,21 @@ const maxRounds = 8;
 /** Batches the work of one connection into event loop turns. */
 export class TurnScheduler {
   readonly #scheduler: Scheduler;
-  readonly #host: TurnHost;
+  readonly #owner: TurnOwner;
   /** A turn is running or scheduled. */
   #isDue = false;
   /** `wake` was called since the last round started sending. */
   #again = false;
 
-  constructor(scheduler: Scheduler, host: TurnHost) {
+  constructor(scheduler: Scheduler, owner: TurnOwner) {
     this.#scheduler = scheduler;
-    this.#host = host;
+    this.#owner = owner;
   }
 
   /** Requests a turn. Joins the current turn if one is running, and otherwise schedules one. */
   wake(): void {
     this.#again = true;
-    if (this.#isDue || this.#host.isDone) return;
+    if (this.#isDue || this.#owner.isDone) return;
     this.#isDue = true;
     this.#scheduler.nextTurn(this.run);
   }
@@ -55,20 +55,20 @@ export class TurnScheduler {
     try {
       isDone = this.#rounds();
     } catch (error) {
-      this.#host.onInternalError(error);
+      this.#owner.onInternalError(error);
     }
     this.#isDue = false;
     if (!isDone) this.wake();
   };
 
   #rounds(): boolean {
-    const host = this.#host;
+    const owner = this.#owner;
     for (let round = 0; round < maxRounds; round += 1) {
-      if (host.isDone) return true;
-      host.emitEvents();
+      if (owner.isDone) return true;
+      owner.emitEvents();
       this.#again = false;
-      host.send();
-      if (!host.hasPendingEvents && !this.#again) return true;
+      owner.send();
+      if (!owner.hasPendingEvents && !this.#again) return true;
     }
     return false;
   }

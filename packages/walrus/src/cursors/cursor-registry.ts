@@ -7,7 +7,7 @@ import type { CursorOptions, ReadOptions, WalrusEntry } from "../types.js";
 import type { AppendAdmission } from "../write/append-admission.js";
 import { checkName } from "../write/batch-plan.js";
 import type { DiskBudget } from "../write/disk-budget.js";
-import { type CursorHost, LogCursor, type OnEntries } from "./log-cursor.js";
+import { type CursorOwner, LogCursor, type OnEntries } from "./log-cursor.js";
 
 const defaultPersistEvery = 1000;
 
@@ -25,7 +25,7 @@ export interface CursorRegistryDependencies {
 export class CursorRegistry {
   readonly #context: CursorRegistryDependencies;
   readonly #open = new Map<string, LogCursor>();
-  readonly #host: CursorHost;
+  readonly #owner: CursorOwner;
   /** The keys of all cursors, stored or open. */
   readonly #keys = new Set<string>();
   /**
@@ -43,7 +43,7 @@ export class CursorRegistry {
     }
     const clamp = (topic: string, position: number): number =>
       state.topic(topic)?.clamp(position) ?? 1;
-    this.#host = {
+    this.#owner = {
       read: (cursor, options, onEntries) => this.#read(cursor, options, onEntries),
       isSpaceNeeded: () => context.config.retention === "consumed" && budget.lacksSpace,
       store: (cursor, getPosition) => this.#store(cursor, getPosition),
@@ -70,7 +70,7 @@ export class CursorRegistry {
     this.#checkLimit(key);
     const stored = this.#dropping.has(key) ? undefined : index?.cursors.get(name);
     const position = stored ?? index?.first ?? 1;
-    const cursor = new LogCursor(this.#host, topic, name, position, interval);
+    const cursor = new LogCursor(this.#owner, topic, name, position, interval);
     this.#open.set(key, cursor);
     for (const location of [cursor, cursor.handled]) this.#context.state.watch(topic, location);
     return cursor;
@@ -181,7 +181,7 @@ export class CursorRegistry {
       if (Number.isFinite(admission.truncations.lowest(topic))) await this.#waitForApplied();
       const watch = admission.truncations.watch(topic);
       try {
-        const read = await reader.read(topic, this.#host.clamp(topic, cursor.position), options);
+        const read = await reader.read(topic, this.#owner.clamp(topic, cursor.position), options);
         const isTruncated = Number.isFinite(watch.lowest);
         const entries = isTruncated ? read.filter(({ index }) => index < watch.lowest) : read;
         // Retry only once: a writer may replace these entries continuously, and all other calls on

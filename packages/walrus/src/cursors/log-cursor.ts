@@ -7,7 +7,7 @@ import type { Cursor, ReadOptions, WalrusEntry } from "../types.js";
 export type OnEntries = (entries: readonly WalrusEntry[]) => Promise<void>;
 
 /** The log operations that a cursor uses. */
-export interface CursorHost {
+export interface CursorOwner {
   /**
    * Reads from the cursor's position like `Walrus.read`, omitting entries replaced during the read.
    */
@@ -37,7 +37,7 @@ export class LogCursor implements Cursor, LiveCursor {
   readonly name: string;
   /** Also updated by the topic when it is truncated. */
   position: number;
-  readonly #host: CursorHost;
+  readonly #owner: CursorOwner;
   /**
    * How many entries may be delivered before the position is stored. 0 stores it before delivery.
    */
@@ -53,13 +53,13 @@ export class LogCursor implements Cursor, LiveCursor {
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(
-    host: CursorHost,
+    owner: CursorOwner,
     topic: string,
     name: string,
     position: number,
     persistEvery: number,
   ) {
-    this.#host = host;
+    this.#owner = owner;
     this.topic = topic;
     this.name = name;
     this.position = position;
@@ -75,7 +75,7 @@ export class LogCursor implements Cursor, LiveCursor {
   peek(options: ReadOptions = {}): Promise<WalrusEntry[]> {
     return this.#enqueue(() => {
       checkOptions("peek()", options, readRules);
-      return this.#host.read(this, options);
+      return this.#owner.read(this, options);
     });
   }
 
@@ -85,9 +85,9 @@ export class LogCursor implements Cursor, LiveCursor {
       // Calling `consume()` again acknowledges the previous batch, but not the one returned now.
       this.handled.position = this.position;
       this.#unhandled = 0;
-      if (this.isAhead && (this.#unstored >= this.persistEvery || this.#host.isSpaceNeeded()))
+      if (this.isAhead && (this.#unstored >= this.persistEvery || this.#owner.isSpaceNeeded()))
         await this.#store();
-      return this.#host.read(this, options, (entries) => this.#advance(entries));
+      return this.#owner.read(this, options, (entries) => this.#advance(entries));
     });
   }
 
@@ -99,7 +99,7 @@ export class LogCursor implements Cursor, LiveCursor {
   storeHandled(): Promise<void> {
     return this.#enqueue(async () => {
       if (!this.isAhead) return;
-      await this.#host.store(this, () => this.handled.position);
+      await this.#owner.store(this, () => this.handled.position);
       this.#unstored = this.#unhandled;
     });
   }
@@ -109,14 +109,14 @@ export class LogCursor implements Cursor, LiveCursor {
       throw new RangeError(`A cursor position must be an integer, not ${formatValue(index)}.`);
     // The cursor stays put until the new position is stored. Meanwhile truncations adjust both.
     const location: LiveCursor = { position: index };
-    this.#host.watch(this.topic, location);
+    this.#owner.watch(this.topic, location);
     try {
       await this.#enqueue(() => {
-        location.position = this.#host.clamp(this.topic, location.position);
+        location.position = this.#owner.clamp(this.topic, location.position);
         return this.#store(location);
       });
     } finally {
-      this.#host.unwatch(this.topic, location);
+      this.#owner.unwatch(this.topic, location);
     }
   }
 
@@ -129,14 +129,14 @@ export class LogCursor implements Cursor, LiveCursor {
     if (last === undefined) return;
     const next = last.index + 1;
     const before = this.position;
-    this.position = this.#host.clamp(this.topic, next);
+    this.position = this.#owner.clamp(this.topic, next);
     if (this.persistEvery > 0) {
       this.#unstored += entries.length;
       this.#unhandled = entries.length;
       return;
     }
     try {
-      await this.#host.store(this, () => next);
+      await this.#owner.store(this, () => next);
     } catch (error) {
       this.position = Math.min(this.position, before);
       throw error;
@@ -144,7 +144,7 @@ export class LogCursor implements Cursor, LiveCursor {
   }
 
   async #store(location: LiveCursor = this): Promise<void> {
-    await this.#host.store(this, () => location.position);
+    await this.#owner.store(this, () => location.position);
     this.position = location.position;
     this.handled.position = location.position;
     this.#unstored = 0;
