@@ -39,7 +39,7 @@ export function listFastParts(directory: string): Part[] {
 /** Returns the parts of `pnpm test:full`, which does not repeat those of `pnpm test`. */
 export function listFullParts(directory: string): Part[] {
   const withoutQuic = {
-    OCTOPII_REQUIRE_QUIC: "",
+    OCTOPII_TEST_REQUIRE_QUIC: "",
     NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
   };
   return [

@@ -37,7 +37,8 @@ describe("/dashboard.json", () => {
     for (let i = 0; i < 5; i++) await run(follower.node.propose(new Uint8Array(1)));
     await follower.sleep(1_000);
     const { members, events } = await read(follower);
-    expect(members[id - 1]).toMatchObject({ role: "down", appliedIndex, lag: 5 });
+    // The member lacks the new leader's first entry and the five commands.
+    expect(members[id - 1]).toMatchObject({ role: "down", appliedIndex, lag: 6 });
     expect(events.map(({ kind }) => kind)).toEqual(["down", "election", "election"]);
   });
 

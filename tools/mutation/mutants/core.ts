@@ -129,11 +129,11 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "serve a linearizable query from local state",
-    file: "packages/core/src/server/cluster-node.ts",
+    file: "packages/core/src/server/rpc/query-runner.ts",
     patches: [
       {
-        find: 'if (consistency !== "stale") await',
-        replace: "if (consistency === undefined) await",
+        find: 'if (consistency === "stale") return;',
+        replace: "if (consistency !== undefined) return;",
       },
     ],
     profile: "swarm",

@@ -198,6 +198,6 @@ describe("limits", () => {
           maxOpenFiles: 0,
           readLatency: { minMs: -1, meanMs: 0 },
         }),
-    ).toThrow(/readLatency\.minMs.*capacityBytes.*maxOpenFiles/);
+    ).toThrow(/readLatency .*minMs.*capacityBytes.*maxOpenFiles/);
   });
 });
