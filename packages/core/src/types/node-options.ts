@@ -207,8 +207,6 @@ export interface NodeConfig extends OwnConfig {
   readonly seedAddress: string | null;
   readonly address: string;
   readonly requestTimeoutMs: number;
-  /** How long this node retries a client's call before the client should try another member. */
-  readonly clientRetryMs: number;
   /** How long a node must be without a leader before it accepts an unknown node as one. */
   readonly nonMemberDelayMs: number;
   readonly logSegmentBytes: number;

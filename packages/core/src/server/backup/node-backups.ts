@@ -106,7 +106,9 @@ export class NodeBackups {
   /** @param isRemote - Fail quickly without a leader, so that the client tries another member. */
   #take(signal: AbortSignal | undefined, isRemote: boolean): BackupMessages {
     const expectRunning = (): RunningNode => this.#host.expectReady();
-    const limits = isRemote ? { timeoutMs: this.#context.config.clientRetryMs, retry: false } : {};
+    const limits = isRemote
+      ? { timeoutMs: 2 * this.#context.config.electionTimeoutMs, retry: false }
+      : {};
     const catchUp = (): Promise<void> =>
       this.#host.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
         const { group } = expectRunning();

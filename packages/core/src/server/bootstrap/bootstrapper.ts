@@ -68,7 +68,8 @@ export class Bootstrapper {
     peers: Peers,
     group: RaftGroup,
   ) {
-    const { join, members, clientRetryMs: twoElectionTimeoutsMs } = context.config;
+    const { join, members, electionTimeoutMs } = context.config;
+    const twoElectionTimeoutsMs = 2 * electionTimeoutMs;
     this.#context = context;
     this.#directory = directory;
     this.#peers = peers;
@@ -212,7 +213,8 @@ export class Bootstrapper {
   /** Creates no empty cluster for as long as a restored member keeps dialing this node. */
   #postponeBootstrap(): void {
     const { config, dependencies } = this.#context;
-    this.#listenUntil = dependencies.clock.now() + 2 * config.reconnectMaxMs + config.clientRetryMs;
+    this.#listenUntil =
+      dependencies.clock.now() + 2 * (config.reconnectMaxMs + config.electionTimeoutMs);
   }
 
   #poll(): void {

@@ -144,7 +144,6 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     nonMemberDelayMs: 5 * electionTimeoutMs,
     tickMs,
     electionTimeoutMs,
-    clientRetryMs: 2 * electionTimeoutMs,
     reconnectMinMs: Math.min(100, tuning.reconnectMaxMs),
     maxEntryBytes,
     maxAppendBytes: raftConfig.maxAppendBytes,
