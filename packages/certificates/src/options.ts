@@ -1,5 +1,5 @@
-import { integer, type OptionTable, positive, rule } from "@octopii/common";
-import type { ClientRole } from "@octopii/interfaces";
+import { integer, positive, rule } from "@octopii/common";
+import type { ClientRole, OptionTable } from "@octopii/interfaces";
 import { isClientRole, isClusterName, isName } from "./names.js";
 
 /** Options of {@link createAuthority}. */

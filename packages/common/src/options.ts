@@ -1,22 +1,6 @@
-import type { InvalidOption } from "@octopii/interfaces";
+import type { InvalidOption, OptionTable, Rule, Rules } from "@octopii/interfaces";
 
-/** The values that an option accepts. */
-export interface Rule {
-  /** Completes the sentence "NAME must be ...". */
-  readonly expected: string;
-  readonly accepts: (value: unknown) => boolean;
-}
-
-/** A rule for every option in `Config`. */
-export type Rules<Config> = { readonly [Name in keyof Config]-?: Rule };
-
-/**
- * The default and the rule of every option in `Config`. An option whose default is `undefined` is
- * required, unless its rule accepts `undefined`.
- */
-export type OptionTable<Config> = {
-  readonly [Name in keyof Required<Config>]: readonly [Config[Name] | undefined, Rule];
-};
+export type { OptionTable, Rule, Rules };
 
 /** The longest delay of a Node.js timer. A longer one fires immediately. */
 export const maxTimerMs: number = 2 ** 31 - 1;

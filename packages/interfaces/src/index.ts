@@ -21,6 +21,7 @@ export type {
 } from "./file-system.js";
 export type { NodeId } from "./node-id.js";
 export type { Counter, Gauge, Histogram, Logger, MetricLabels, Metrics } from "./observability.js";
+export type { OptionTable, Rule, Rules } from "./option-rules.js";
 export type { Random } from "./random.js";
 export type { Clock, Scheduler, Timer } from "./time.js";
 export type {
@@ -47,6 +48,7 @@ export type {
 export type {
   ResolvedHost,
   ResolveHost,
+  TlsTransportConfig,
   TlsTransportOptions,
   TransportDependencies,
 } from "./transport-options.js";

@@ -94,3 +94,8 @@ export interface TransportDependencies {
   /** Default: discards all messages. */
   readonly logger?: Logger;
 }
+
+/** {@link TlsTransportOptions} with the defaults applied. */
+export type TlsTransportConfig = Required<Omit<TlsTransportOptions, "insecureKeyLogFile">> & {
+  readonly insecureKeyLogFile: string | null;
+};

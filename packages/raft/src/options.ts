@@ -1,11 +1,5 @@
-import {
-  between,
-  boolean,
-  defaultMaxEntryBytes,
-  integer,
-  type OptionTable,
-  OptionValidator,
-} from "@octopii/common";
+import { between, boolean, defaultMaxEntryBytes, integer, OptionValidator } from "@octopii/common";
+import type { OptionTable } from "@octopii/interfaces";
 
 /**
  * The protocol's options. Durations are in ticks, whose length the driver chooses. See
@@ -168,7 +162,7 @@ export function resolveRaftCoreOptions(options: RaftCoreOptions): RaftCoreConfig
  */
 export function validateCombination(
   config: Required<RaftOptions>,
-  validator: OptionValidator,
+  validator: { add(name: string, problem: string): unknown; throwIfInvalid(subject: string): void },
 ): void {
   const { electionTicks, heartbeatTicks, quiesceTicks, maxEntryBytes, maxUncommittedBytes } =
     config;

@@ -4,9 +4,9 @@ import {
   aString,
   checkArgument,
   checkOptions,
-  type Rule,
   withMethods,
 } from "@octopii/common";
+import type { Rule } from "@octopii/interfaces";
 import type { Codec } from "./codecs/codec.js";
 
 export const aCodec: Rule = withMethods("a codec", "encode", "decode");

@@ -9,13 +9,14 @@ import type {
   OpenStreamOptions,
   PeerIdentity,
   Stream,
+  TlsTransportConfig,
 } from "@octopii/interfaces";
 import { findPeerProblem } from "./certificate-policy.js";
 import { transportCodes, truncateReason, validateApplicationCode } from "./close.js";
-import type { SharedConfig, TransportContext } from "./context.js";
+import type { TransportContext } from "./context.js";
 
 /** The operations that a connection calls on the listener or socket that owns it. */
-export interface ConnectionOwner<Config extends SharedConfig> {
+export interface ConnectionOwner<Config extends TlsTransportConfig> {
   readonly context: TransportContext<Config>;
   readonly rejections: RejectionLog;
 }
@@ -30,7 +31,7 @@ type ConnectionState = "handshake" | "confirming" | "open" | "closing" | "closed
 const unknownPeer: PeerIdentity = { name: "", cluster: null, nodeId: null };
 
 /** The state, peer authentication and public methods of a connection. Subclasses do the I/O. */
-export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
+export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTransportConfig>
   implements Connection
 {
   readonly context: TransportContext<Config>;

@@ -23,16 +23,17 @@ import type {
   ResolvedHost,
   ResolveHost,
   TlsCredentials,
+  TlsTransportConfig,
   TransportDependencies,
 } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemResolveHost, systemScheduler } from "@octopii/system";
 import type { BaseConnection } from "./base-connection.js";
-import type { SharedConfig, TransportContext } from "./context.js";
+import type { TransportContext } from "./context.js";
 import { validateCredentials } from "./credentials.js";
 import { Dial } from "./dial.js";
 
 /** Implements `connect()` and `close()` for both transports. Subclasses manage the sockets. */
-export abstract class BaseTransport<Config extends SharedConfig, C extends BaseConnection> {
+export abstract class BaseTransport<Config extends TlsTransportConfig, C extends BaseConnection> {
   readonly context: TransportContext<Config>;
   readonly #dials = new Set<Dial<C>>();
   readonly #resolveHost: ResolveHost;

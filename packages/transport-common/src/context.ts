@@ -1,12 +1,7 @@
-import type { Clock, Logger, Random, Scheduler, TlsTransportOptions } from "@octopii/interfaces";
-
-/** {@link TlsTransportOptions} with the defaults applied. */
-export type SharedConfig = Required<Omit<TlsTransportOptions, "insecureKeyLogFile">> & {
-  readonly insecureKeyLogFile: string | null;
-};
+import type { Clock, Logger, Random, Scheduler, TlsTransportConfig } from "@octopii/interfaces";
 
 /** The configuration and dependencies of one transport, shared by all of its connections. */
-export interface TransportContext<Config extends SharedConfig = SharedConfig> {
+export interface TransportContext<Config extends TlsTransportConfig = TlsTransportConfig> {
   /** The underlying network protocol, for error messages. */
   readonly network: "UDP" | "TCP";
   readonly config: Config;

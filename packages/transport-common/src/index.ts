@@ -25,7 +25,7 @@ export {
   transportCodes,
   truncateReason,
 } from "./close.js";
-export type { SharedConfig, TransportContext } from "./context.js";
+export type { TransportContext } from "./context.js";
 export { validateCredentials } from "./credentials.js";
 export { createDialError, Dial } from "./dial.js";
 export { resolveTransportOptions, sharedTable } from "./options.js";

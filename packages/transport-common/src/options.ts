@@ -7,8 +7,7 @@ import {
   OptionValidator,
   text,
 } from "@octopii/common";
-import type { TlsTransportOptions } from "@octopii/interfaces";
-import type { SharedConfig } from "./context.js";
+import type { TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
@@ -19,7 +18,7 @@ const count = integer(1, 1_000_000);
 export const maxSendBufferBytes: number = 16 * mebibyte;
 
 /** The options that both transports have. */
-export const sharedTable: OptionTable<SharedConfig> = {
+export const sharedTable: OptionTable<TlsTransportConfig> = {
   credentials: [undefined, anything],
   identify: [undefined, aFunction],
   // @octopii/certificates puts this name in every node certificate.
@@ -49,7 +48,7 @@ export const sharedTable: OptionTable<SharedConfig> = {
  * Applies the defaults and validates the options.
  * @throws RangeError that lists every unknown or invalid option.
  */
-export function resolveTransportOptions<Config extends SharedConfig>(
+export function resolveTransportOptions<Config extends TlsTransportConfig>(
   name: string,
   table: OptionTable<Config>,
   options: TlsTransportOptions,

@@ -1,6 +1,6 @@
 import { getDefaults, integer, type OptionTable } from "@octopii/common";
-import type { TlsTransportOptions } from "@octopii/interfaces";
-import { resolveTransportOptions, type SharedConfig, sharedTable } from "@octopii/transport-common";
+import type { TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
+import { resolveTransportOptions, sharedTable } from "@octopii/transport-common";
 
 /** Options of {@link createQuicTransport}. */
 export interface QuicTransportOptions extends TlsTransportOptions {
@@ -12,7 +12,7 @@ export interface QuicTransportOptions extends TlsTransportOptions {
 }
 
 /** {@link QuicTransportOptions} with the defaults applied. */
-export type QuicTransportConfig = SharedConfig & { readonly udpPayloadBytes: number };
+export type QuicTransportConfig = TlsTransportConfig & { readonly udpPayloadBytes: number };
 
 const table: OptionTable<QuicTransportConfig> = {
   ...sharedTable,

@@ -1,6 +1,6 @@
 import { getDefaults, integer, type OptionTable } from "@octopii/common";
-import type { TlsTransportOptions } from "@octopii/interfaces";
-import { resolveTransportOptions, type SharedConfig, sharedTable } from "@octopii/transport-common";
+import type { TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
+import { resolveTransportOptions, sharedTable } from "@octopii/transport-common";
 
 /** Options of {@link createTcpTransport}. */
 export interface TcpTransportOptions extends TlsTransportOptions {
@@ -13,7 +13,7 @@ export interface TcpTransportOptions extends TlsTransportOptions {
 }
 
 /** {@link TcpTransportOptions} with the defaults applied. */
-export type TcpTransportConfig = SharedConfig & { readonly maxFrameBytes: number };
+export type TcpTransportConfig = TlsTransportConfig & { readonly maxFrameBytes: number };
 
 const table: OptionTable<TcpTransportConfig> = {
   ...sharedTable,

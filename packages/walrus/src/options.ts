@@ -4,12 +4,11 @@ import {
   getDefaults,
   integer,
   nullable,
-  type OptionTable,
   OptionValidator,
   oneOf,
-  type Rules,
   text,
 } from "@octopii/common";
+import type { OptionTable, Rules } from "@octopii/interfaces";
 import { WalrusError } from "./errors.js";
 import { logIdBytes } from "./format/format.js";
 import type { AppendOptions, CursorOptions, ReadOptions, TailOptions } from "./types.js";

@@ -6,7 +6,6 @@ import {
   formatValue,
   getErrorMessage,
   oneOf,
-  type PendingWork,
   type Rules,
 } from "@octopii/common";
 import type { Clock, Outcome } from "@octopii/interfaces";
@@ -125,7 +124,7 @@ export class RetryContext {
   async run<Value>(
     attempt: (limits: AttemptLimits) => Promise<Value>,
     state: RetryState = new RetryState(false),
-    pending?: PendingWork,
+    pending?: { begin(): void; end(): void },
   ): Promise<Value> {
     if (this.#invalid !== null) throw this.#invalid;
     const { signal, retry } = this.#options;

@@ -1,5 +1,5 @@
-import { between, maxTimerMs, type Rules } from "@octopii/common";
-import type { Clock, Scheduler } from "@octopii/interfaces";
+import { between, maxTimerMs } from "@octopii/common";
+import type { Clock, Rules, Scheduler } from "@octopii/interfaces";
 import type { Task, TaskContext, TaskOptions, TaskStatus } from "./task.js";
 import type { RunOptions } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";

@@ -1,11 +1,5 @@
 import { defineError, defineErrorGuard } from "@octopii/common";
-import type {
-  CodedError,
-  CodedErrorClass,
-  CodedErrorGuard,
-  CodedErrorOptions,
-  Outcome,
-} from "@octopii/interfaces";
+import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
 /**
  * The codes that any call to a cluster can fail with. `@octopii/store` and its modules share them.
@@ -79,9 +73,6 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_SNAPSHOT_FAILED"
   | "OCTOPII_CORE_BACKUP_FAILED"
   | "OCTOPII_CORE_BACKUP_INVALID";
-
-/** Constructor options of {@link CoreError}. `outcome` defaults to `failed`. */
-export type CoreErrorOptions = CodedErrorOptions;
 
 /** An error from a node or client. Check its `code` with {@link isCoreError}. */
 export interface CoreError extends CodedError {

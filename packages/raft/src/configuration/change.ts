@@ -39,7 +39,7 @@ export type Transition = "auto" | "implicit" | "explicit";
  */
 export interface ConfigurationChange {
   readonly transition: Transition;
-  /** Applied atomically and in order; at most {@link maxConfigurationChanges}. */
+  /** Applied atomically and in order; at most 2,048. */
   readonly changes: readonly MemberChange[];
 }
 

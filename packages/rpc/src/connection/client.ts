@@ -7,9 +7,8 @@ import {
   checkOptions,
   describeCause,
   maxTimerMs,
-  type Rules,
 } from "@octopii/common";
-import type { Connection, ConnectionClose, PeerIdentity } from "@octopii/interfaces";
+import type { Connection, ConnectionClose, PeerIdentity, Rules } from "@octopii/interfaces";
 import { RpcError } from "../errors.js";
 import { PlainFrame } from "../frames/frame-encoder.js";
 import {

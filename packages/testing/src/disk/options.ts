@@ -1,12 +1,5 @@
-import {
-  between,
-  getDefaults,
-  integer,
-  type OptionTable,
-  resolveOptions,
-  rule,
-  withDefaults,
-} from "@octopii/common";
+import { between, getDefaults, integer, resolveOptions, rule, withDefaults } from "@octopii/common";
+import type { OptionTable } from "@octopii/interfaces";
 import { createOptionsError } from "../errors.js";
 
 /** The latency of an operation: `minMs` plus a roughly exponential delay with mean `meanMs`. */

@@ -1,5 +1,5 @@
-import { between, integer, type OptionTable } from "@octopii/common";
-import type { Identify, PeerIdentity } from "@octopii/interfaces";
+import { between, integer } from "@octopii/common";
+import type { Identify, OptionTable, PeerIdentity } from "@octopii/interfaces";
 
 /** The limits of the in-memory transport. */
 export interface MemoryTransportLimits {

@@ -1,4 +1,5 @@
-import { between, integer, type OptionTable, resolveOptions, withDefaults } from "@octopii/common";
+import { between, integer, resolveOptions, withDefaults } from "@octopii/common";
+import type { OptionTable } from "@octopii/interfaces";
 import { createOptionsError } from "../errors.js";
 
 /** The behaviour of a link, which is one direction between two hosts. */

@@ -1,5 +1,5 @@
-import { aNumber, type OptionTable, systemRules } from "@octopii/common";
-import type { PeerIdentity, Scheduler, Transport } from "@octopii/interfaces";
+import { aNumber, systemRules } from "@octopii/common";
+import type { OptionTable, PeerIdentity, Scheduler, Transport } from "@octopii/interfaces";
 
 /**
  * The reason that the `identify` function of {@link TransportFixture.rejectingPeer} must return.

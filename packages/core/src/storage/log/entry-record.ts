@@ -17,7 +17,7 @@ const baseBytes = 17;
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
 /** A WAL record that cannot be decoded. It was written by a newer release, or not by Raft. */
-export class UnreadableRecordError extends Error {
+class UnreadableRecordError extends Error {
   readonly code = "OCTOPII_CORE_UNREADABLE_RECORD" as const;
 
   constructor(what: string) {

@@ -202,7 +202,7 @@ export function corruptionError(path: string, offset: number, problem: string): 
   });
 }
 
-export function unknownVersionError(path: string, found: number, known: number): SnapshotError {
+function unknownVersionError(path: string, found: number, known: number): SnapshotError {
   const message = `Snapshot ${path} has format ${found}, but this release reads format ${known}. Run the release that wrote it, or a newer one.`;
   return new SnapshotError("OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN", message, {
     details: {
