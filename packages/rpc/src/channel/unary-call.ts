@@ -96,7 +96,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
       this.#bytesReceived = null;
       this.#watch(now);
     }
-    const response = link.client.call(this.method, this.#payload, {
+    const response = link.client.callEncoded(this.method, this.#payload, {
       timeoutMs,
       signal,
       metadata,
@@ -143,7 +143,10 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     const timeoutMs = Math.min(this.getRemainingMs(), this.channel.connectTimeoutMs);
     this.channel.slowCalls.watch();
     try {
-      await link.client.call(probe, noBytes, { timeoutMs, signal: this.signal } as CallOptions);
+      await link.client.callEncoded(probe, noBytes, {
+        timeoutMs,
+        signal: this.signal,
+      } as CallOptions);
     } catch (cause) {
       if (!link.isAbandoned && !isRpcError(cause, "OCTOPII_RPC_DEADLINE_EXCEEDED")) return;
       const reason = link.isAbandoned

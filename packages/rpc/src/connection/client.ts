@@ -175,23 +175,23 @@ export class ConnectionClient implements RpcClient {
   }
 
   /** Sends an encoded request for a channel, which has validated the options. */
-  call(method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
+  callEncoded(method: string, payload: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    try {
+      return this.#start(method, payload, options).response;
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    options?: CallOptions,
-  ): Promise<Response>;
-  call<Request, Response>(
-    method: string | Method<Request, Response>,
-    request: Uint8Array | Request,
     options: CallOptions = {},
-  ): Promise<Uint8Array | Response> {
+  ): Promise<Response> {
     try {
-      if (typeof method === "string")
-        return this.#start(method, request as Uint8Array, options).response;
       checkArgument("call()", "method", method, aUnaryMethod);
       checkOptions("call()", options, callRules);
-      const payload = encodeArgument(() => method.request.encode(request as Request), method.name);
+      const payload = encodeArgument(() => method.request.encode(request), method.name);
       return this.#start(method.name, payload, options).response.then((response) =>
         decodeResponse(method, response),
       );
