@@ -236,7 +236,7 @@ describe("a client while some members are down", () => {
     }
   });
 
-  it("rejects with the abort reason on abort, and with NOT_RUNNING on close", async () => {
+  it("rejects with the abort reason on abort, and with CLOSED on close", async () => {
     const { client, crash, outcome, world } = await createHarness(10);
     for (const address of addresses) crash(address);
     const controller = new AbortController();

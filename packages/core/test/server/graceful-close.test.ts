@@ -162,7 +162,7 @@ describe("close()", () => {
     expect(await call).toMatchObject({ code: "OCTOPII_CLOSED" });
   });
 
-  it("transfers leadership and rejects with CLOSE_TIMEOUT if the disk hangs", async () => {
+  it("transfers leadership and rejects with TIMEOUT if the disk hangs", async () => {
     const { world, leader, first, second, getProcess, run, measure } = await start(1);
     getProcess(leader.id).disk.stall(600_000);
     keyValueClient(leader)

@@ -83,7 +83,7 @@ describe("close()", () => {
     },
   );
 
-  it("transfers leadership and rejects with CLOSE_TIMEOUT if the disk hangs", async () => {
+  it("transfers leadership and rejects with TIMEOUT if the disk hangs", async () => {
     const { world, leader, nodes, run } = await start(1);
     leader.process.disk.stall(600_000);
     leader.node.commands.add({ by: 1 }).catch(() => undefined);
@@ -93,7 +93,7 @@ describe("close()", () => {
     expect(await run(closed)).toMatchObject({ code: "OCTOPII_TIMEOUT" });
   });
 
-  it("rejects with CLOSE_TIMEOUT if the engine does not close", async () => {
+  it("rejects with TIMEOUT if the engine does not close", async () => {
     const { leader, run } = await startCounter(1, undefined, () => ({
       engine: Object.assign(memoryEngine(), { close: () => new Promise<void>(() => undefined) }),
     }));
