@@ -45,7 +45,7 @@ export interface CheckpointerDependencies {
  */
 export class Checkpointer {
   readonly #persistence: StatePersistence;
-  readonly #host: CheckpointerDependencies;
+  readonly #deps: CheckpointerDependencies;
   readonly #controlIndexes = new Set<Index>();
   #stored: Uint8Array | null = null;
   #hasCheckpoint = false;
@@ -65,9 +65,9 @@ export class Checkpointer {
   #isLogCorrupt = false;
   #isClosed = false;
 
-  constructor(persistence: StatePersistence, host: CheckpointerDependencies) {
+  constructor(persistence: StatePersistence, deps: CheckpointerDependencies) {
     this.#persistence = persistence;
-    this.#host = host;
+    this.#deps = deps;
   }
 
   async open(directory: string): Promise<void> {
@@ -123,7 +123,7 @@ export class Checkpointer {
     if (this.#pendingBytes >= batchBytes) this.#isDue = true;
     if (this.#isDue) this.#persistIfIdle();
     else if (!this.#isClosed)
-      this.#timer ??= this.#host.scheduler.setTimer(delayMs, () => {
+      this.#timer ??= this.#deps.scheduler.setTimer(delayMs, () => {
         this.#timer = null;
         this.#isDue = true;
         this.#persistIfIdle();
@@ -168,7 +168,7 @@ export class Checkpointer {
     try {
       // A failure has already stopped the node.
       await this.#persisting?.catch(() => undefined);
-      const state = isHealthy && !this.#isApplying ? this.#host.encodeState() : null;
+      const state = isHealthy && !this.#isApplying ? this.#deps.encodeState() : null;
       if (this.#persisting !== null) return;
       if (this.#isLogCorrupt) await this.#persist(new Uint8Array(0));
       else if (state !== null) await this.#submit(state);
@@ -180,7 +180,7 @@ export class Checkpointer {
   #persistIfIdle(): void {
     if (this.#isApplying || this.#persisting !== null || this.#isClosed) return;
     this.#isDue = false;
-    const state = this.#host.encodeState();
+    const state = this.#deps.encodeState();
     const persisting =
       state === null
         ? Promise.reject(new Error("The state machine halted before its state was persisted."))
@@ -192,7 +192,7 @@ export class Checkpointer {
 
   #submit(state: readonly Uint8Array[]): Promise<void> {
     if (this.#index === this.#submittedIndex) return Promise.resolve();
-    const compactedIndex = this.#host.getCompactedIndex();
+    const compactedIndex = this.#deps.getCompactedIndex();
     for (const index of this.#controlIndexes)
       if (index <= compactedIndex) this.#controlIndexes.delete(index);
     const indexes = [...this.#controlIndexes].sort((a, b) => a - b);
@@ -215,7 +215,7 @@ export class Checkpointer {
         if (this.#isDue) this.#persistIfIdle();
       },
       (error: unknown) => {
-        this.#host.fail(error);
+        this.#deps.fail(error);
         for (const resolve of this.#waiters.splice(0)) resolve(Promise.reject(error));
         throw error;
       },
@@ -224,6 +224,6 @@ export class Checkpointer {
   }
 
   #computeChecksum(bytes: Uint8Array): number {
-    return hashBytes(hashText(formatVersion, this.#host.getScope()), bytes.subarray(4)) >>> 0;
+    return hashBytes(hashText(formatVersion, this.#deps.getScope()), bytes.subarray(4)) >>> 0;
   }
 }

@@ -94,10 +94,10 @@ export class RaftGroup {
   static async open(
     config: RaftGroupConfig,
     machine: StateMachine,
-    host: RaftGroupDependencies,
+    deps: RaftGroupDependencies,
     observer: RaftGroupObserver,
   ): Promise<RaftGroup> {
-    const { snapshots, network, clock, scheduler, random, logger } = host;
+    const { snapshots, network, clock, scheduler, random, logger } = deps;
     const alarms = new Alarms(logger, (event) => observer.onEvent(event));
     let raft: RaftNode<ApplyResult> | null = null;
     const checkpointer: Checkpointer | null =
@@ -105,13 +105,13 @@ export class RaftGroup {
         ? null
         : new Checkpointer(machine.persistence, {
             scheduler,
-            getScope: host.getLogScope,
+            getScope: deps.getLogScope,
             getCompactedIndex: () => raft?.status().compactedIndex ?? 0,
             encodeState: () => replicated.encodeOwnState(),
             fail: (error) => raft?.fail(error),
           });
-    const loader = new StateLoader(host, groupId, checkpointer);
-    const storage: WalrusLogStorage = new WalrusLogStorage(host.wal, {
+    const loader = new StateLoader(deps, groupId, checkpointer);
+    const storage: WalrusLogStorage = new WalrusLogStorage(deps.wal, {
       findPrefix: (log) => loader.findCheckpoint(log),
       onCorrupt: () => checkpointer?.reportCorruptLog(),
       onEntry: (entry) => loader.read(entry),
@@ -133,7 +133,7 @@ export class RaftGroup {
       events,
       checkpointer,
     );
-    await (checkpointer?.open(host.stateDirectory) ?? replicated.initialize());
+    await (checkpointer?.open(deps.stateDirectory) ?? replicated.initialize());
     const stateMachine = { ...replicated.forRaft(), resume: () => loader.resumePoint };
     const onEvent = (event: NodeEvent): void => {
       observer.onEvent(event);

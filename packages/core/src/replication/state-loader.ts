@@ -36,16 +36,16 @@ class LoggedSkips {
 export class StateLoader {
   /** Set by {@link load} if the node continues from a persisted state. */
   resumePoint: ResumePoint | null = null;
-  readonly #host: StateLoaderDependencies;
+  readonly #deps: StateLoaderDependencies;
   readonly #group: GroupId;
   readonly #skips = new LoggedSkips();
   readonly #membershipEntries: Entry[] = [];
   readonly #checkpointer: Checkpointer | null;
   #checkpoint: StoredCheckpoint | null = null;
 
-  constructor(host: StateLoaderDependencies, group: GroupId, checkpointer: Checkpointer | null) {
+  constructor(deps: StateLoaderDependencies, group: GroupId, checkpointer: Checkpointer | null) {
     this.#checkpointer = checkpointer;
-    this.#host = host;
+    this.#deps = deps;
     this.#group = group;
   }
 
@@ -72,12 +72,12 @@ export class StateLoader {
     // Corruption must be found before the state machine has received a part of the snapshot.
     const snapshotIndex = checkpoint === null ? await this.#findSnapshot(log) : 0;
     if (snapshotIndex > 0)
-      for await (const _ of this.#host.snapshots.read(this.#group, snapshotIndex));
+      for await (const _ of this.#deps.snapshots.read(this.#group, snapshotIndex));
     // The stored commit index may lag behind the checkpoint.
     const commitIndex = Math.max(log.hardState?.commitIndex ?? 0, checkpoint?.index ?? 0);
     for (const index of this.#skips.committedBy(commitIndex)) replicated.expectSkipped(index);
     for (const serialNumber of this.#skips.revoked) replicated.revoked.expect(serialNumber);
-    await this.#host.recordLog(log.lastIndex);
+    await this.#deps.recordLog(log.lastIndex);
     if (checkpointer === null) return;
     if (checkpoint === null) return replicated.initialize();
     await replicated.resume(checkpoint.state);
@@ -87,7 +87,7 @@ export class StateLoader {
 
   /** Returns the index of the newest snapshot within the log; 0 for none. */
   async #findSnapshot({ lastIndex }: Pick<StoredLog, "lastIndex">): Promise<Index> {
-    const listed = await this.#host.snapshots.list(this.#group);
+    const listed = await this.#deps.snapshots.list(this.#group);
     return listed.findLast(({ index }) => index <= lastIndex)?.index ?? 0;
   }
 }

@@ -64,7 +64,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   readonly name: string;
   readonly clock: Clock;
   readonly scheduler: TaskGroupScheduler;
-  readonly #host: TaskGroupDependencies;
+  readonly #deps: TaskGroupDependencies;
   readonly #tasks = new Set<FunctionTask<unknown>>();
   readonly #endOfRuns = new AbortController();
   #runs = 0;
@@ -74,11 +74,11 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   /** Called when the last task or worker call has finished. */
   #onIdle: (() => void) | null = null;
 
-  constructor(name: string, host: TaskGroupDependencies) {
+  constructor(name: string, deps: TaskGroupDependencies) {
     this.name = name;
-    this.#host = host;
-    this.clock = host.clock;
-    this.scheduler = new TaskGroupScheduler(host.scheduler);
+    this.#deps = deps;
+    this.clock = deps.clock;
+    this.scheduler = new TaskGroupScheduler(deps.scheduler);
   }
 
   get isOwnerClosing(): boolean {
@@ -98,7 +98,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     const {
       name = "task",
       signal,
-      onError = this.#host.config.onError,
+      onError = this.#deps.config.onError,
       onClose = "join",
     } = options;
     this.#admit(name);
@@ -122,7 +122,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     this.#runs += 1;
     try {
       const given = task as WorkerTask<unknown, unknown>;
-      return (await this.#host.runs.run(given, input, options, this.#endOfRuns.signal)) as Output;
+      return (await this.#deps.runs.run(given, input, options, this.#endOfRuns.signal)) as Output;
     } finally {
       this.#runs -= 1;
       this.#checkIdle();
@@ -150,7 +150,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     try {
       await close();
     } catch (error) {
-      this.#host.logger.warn(
+      this.#deps.logger.warn(
         { group: this.name, error },
         "Failed to close the owner of a task group",
       );
@@ -165,21 +165,21 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   }
 
   failed({ name, policy }: FunctionTask<unknown>, error: unknown): void {
-    const { logger } = this.#host;
+    const { logger } = this.#deps;
     if (policy === "ignore")
       return logger.debug(
         { task: name, group: this.name, error },
         "Task failed; ignored by policy",
       );
     logger.error({ task: name, group: this.name, error, policy }, "Task failed");
-    this.#host.emit({ type: "taskFailed", task: name, group: this.name, error, policy });
-    if (policy === "close-runtime") this.#host.closeFor(error);
+    this.#deps.emit({ type: "taskFailed", task: name, group: this.name, error, policy });
+    if (policy === "close-runtime") this.#deps.closeFor(error);
   }
 
   #admit(name: string): void {
     if (this.#closing !== null) throw this.#closedError("failed", name);
-    const { maxTasks } = this.#host.config;
-    if (this.#host.taskCount() < maxTasks) return;
+    const { maxTasks } = this.#deps.config;
+    if (this.#deps.taskCount() < maxTasks) return;
     const message = `Cannot start task "${name}": ${maxTasks} tasks are already running. Raise maxTasks, or find out why they do not finish.`;
     throw new RuntimeError("OCTOPII_RUNTIME_BUSY", message);
   }
@@ -195,18 +195,18 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     for (const task of abandoned) this.#abandon(task);
     this.#isClosed = true;
     if (!this.#isOwnerClosing) this.scheduler.close();
-    this.#host.forget(this);
+    this.#deps.forget(this);
     return { abandoned: abandoned.map(({ name }) => name) };
   }
 
   #abandon(task: FunctionTask<unknown>): void {
     task.abandon();
     this.#tasks.delete(task);
-    this.#host.logger.warn(
+    this.#deps.logger.warn(
       { task: task.name, group: this.name },
       "Task abandoned after the close deadline",
     );
-    this.#host.emit({ type: "taskAbandoned", task: task.name, group: this.name });
+    this.#deps.emit({ type: "taskAbandoned", task: task.name, group: this.name });
   }
 
   get #isIdle(): boolean {
@@ -224,7 +224,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   #idleWithin(limitMs: number): Promise<void> {
     if (this.#isIdle) return Promise.resolve();
     return new Promise((resolve) => {
-      const timer: Timer = this.#host.scheduler.setTimer(limitMs, () => done());
+      const timer: Timer = this.#deps.scheduler.setTimer(limitMs, () => done());
       const done = (): void => {
         timer.cancel();
         this.#onIdle = null;

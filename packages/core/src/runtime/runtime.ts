@@ -99,7 +99,7 @@ class GroupedRuntime implements Runtime {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly closed: Promise<CloseSummary>;
-  readonly #host: TaskGroupDependencies;
+  readonly #deps: TaskGroupDependencies;
   readonly #runs: WorkerRuns;
   /** The group of the tasks spawned directly on the runtime. */
   readonly #own: DefaultTaskGroup;
@@ -116,7 +116,7 @@ class GroupedRuntime implements Runtime {
       logger.warn({ error }, "Idle worker thread crashed");
       this.#emit({ type: "workersFailed", error });
     });
-    this.#host = {
+    this.#deps = {
       ...{ config, clock, scheduler, logger, runs: this.#runs },
       taskCount: () => this.#sum((group) => group.taskCount),
       emit: (event) => this.#emit(event),
@@ -192,7 +192,7 @@ class GroupedRuntime implements Runtime {
   }
 
   async #close(deadlineMs: number): Promise<CloseSummary> {
-    const { clock, scheduler } = this.#host;
+    const { clock, scheduler } = this.#deps;
     const deadline = clock.now() + deadlineMs;
     const leftMs = (): number => Math.max(0, deadline - clock.now());
     const groups = [...this.#groups];
@@ -209,7 +209,7 @@ class GroupedRuntime implements Runtime {
     await this.#runs
       .close()
       .catch((error: unknown) =>
-        this.#host.logger.warn({ error }, "Failed to stop worker threads"),
+        this.#deps.logger.warn({ error }, "Failed to stop worker threads"),
       );
     this.#state = "closed";
     this.#emit({ type: "closed" });
@@ -218,7 +218,7 @@ class GroupedRuntime implements Runtime {
   }
 
   #add(name: string, options: GroupOptions): DefaultTaskGroup {
-    const group = new DefaultTaskGroup(name, this.#host);
+    const group = new DefaultTaskGroup(name, this.#deps);
     this.#groups.set(group, options);
     return group;
   }

@@ -56,13 +56,13 @@ export class NodeBackups {
   /** When the newest scheduled backup began, in milliseconds since 1970. */
   lastScheduledAt: number | null = null;
   readonly #context: NodeContext;
-  readonly #host: NodeBackupsDependencies;
+  readonly #deps: NodeBackupsDependencies;
   readonly #prefix: string;
   readonly #stopping = new AbortController();
 
-  constructor(context: NodeContext, host: NodeBackupsDependencies) {
+  constructor(context: NodeContext, deps: NodeBackupsDependencies) {
     this.#context = context;
-    this.#host = host;
+    this.#deps = deps;
     this.#prefix = `${context.config.cluster}.${context.config.id}.`;
   }
 
@@ -105,12 +105,12 @@ export class NodeBackups {
 
   /** @param isRemote - Fail quickly without a leader, so that the client tries another member. */
   #take(signal: AbortSignal | undefined, isRemote: boolean): BackupMessages {
-    const expectRunning = (): RunningNode => this.#host.expectReady();
+    const expectRunning = (): RunningNode => this.#deps.expectReady();
     const limits = isRemote
       ? { timeoutMs: 2 * this.#context.config.electionTimeoutMs, retry: false }
       : {};
     const catchUp = (): Promise<void> =>
-      this.#host.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
+      this.#deps.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
         const { group } = expectRunning();
         group.expectConsistentLog();
         expectMajorityState(group, this.#context.config.id);
@@ -123,7 +123,7 @@ export class NodeBackups {
   async #runSchedule(schedule: Required<BackupSchedule>, task: TaskContext): Promise<void> {
     const { clock, logger } = this.#context.dependencies;
     const { directory, intervalMs } = schedule;
-    while (this.#host.getClusterId() === 0) await task.sleep(this.#context.config.tickMs);
+    while (this.#deps.getClusterId() === 0) await task.sleep(this.#context.config.tickMs);
     for (let isFirst = true; ; isFirst = false) {
       try {
         // Continue the schedule of the last run, so that restarts neither delay nor add backups.
@@ -149,7 +149,7 @@ export class NodeBackups {
     await this.#makeDirectory(directory);
     // Names must sort in the order of the backups, even if the clock has been set back.
     const nameTime = Math.max(time, ((await this.#list(directory)).at(-1)?.time ?? 0) + 1);
-    const path = `${directory}/${this.#prefix}${nameTime}-${this.#host.getClusterId()}.backup`;
+    const path = `${directory}/${this.#prefix}${nameTime}-${this.#deps.getClusterId()}.backup`;
     const { index, bytes } = await this.#writeOrPrune(directory, path, task);
     const isConfirmed = await this.#confirmState(index, task).catch(async (error: unknown) => {
       if (isCoreError(error, "OCTOPII_UNAVAILABLE")) await fileSystem.remove(path);
@@ -169,7 +169,7 @@ export class NodeBackups {
       } catch (error) {
         const missingBytes = getMissingBytes(error);
         if (missingBytes === 0) throw error;
-        const { appliedIndex } = this.#host.expectReady().group.raft.status();
+        const { appliedIndex } = this.#deps.expectReady().group.raft.status();
         const isConfirmed = await this.#confirmState(appliedIndex, task);
         if (!isConfirmed || !(await this.#prune(directory, missingBytes))) throw error;
       }
@@ -184,7 +184,7 @@ export class NodeBackups {
    */
   async #confirmState(index: number, task: TaskContext): Promise<boolean> {
     const { config, dependencies } = this.#context;
-    const { group, isStateConfirmed } = this.#host.expectReady();
+    const { group, isStateConfirmed } = this.#deps.expectReady();
     for (let waitedMs = 0; waitedMs < confirmationTimeoutMs; waitedMs += config.tickMs) {
       expectMajorityState(group, config.id);
       if (isStateConfirmed(index)) return true;
@@ -252,7 +252,7 @@ export class NodeBackups {
     for (const name of await fileSystem.readDirectory(directory).catch(ifMissing([]))) {
       const match =
         name.startsWith(this.#prefix) && namePattern.exec(name.slice(this.#prefix.length));
-      if (!match || Number(match[2]) !== this.#host.getClusterId()) continue;
+      if (!match || Number(match[2]) !== this.#deps.getClusterId()) continue;
       const path = `${directory}/${name}`;
       if (match[3] !== undefined) await fileSystem.remove(path);
       else files.push({ path, time: Number(match[1]) });

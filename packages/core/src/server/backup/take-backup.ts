@@ -23,25 +23,25 @@ const maxAttempts = 3;
  * Takes a snapshot and streams its file. A slow consumer therefore holds one file open, but no
  * transaction or memory of the state machine.
  */
-export async function* takeBackup(host: BackupDependencies, signal?: AbortSignal): BackupMessages {
-  const { config, dependencies } = host.context;
+export async function* takeBackup(deps: BackupDependencies, signal?: AbortSignal): BackupMessages {
+  const { config, dependencies } = deps.context;
   const manifest = {
     cluster: config.cluster,
     stateMachine: dependencies.stateMachine.name ?? null,
     createdAt: Math.floor(dependencies.clock.wallTime()),
   };
-  await host.catchUp();
+  await deps.catchUp();
   const {
     group: { raft },
     snapshots,
-  } = host.expectRunning();
+  } = deps.expectRunning();
   const { appliedIndex } = raft.status();
   // `snapshotStallMs` limits a snapshot that makes no progress.
   const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
   let hasStarted = false;
   for (let attempt = 1; !hasStarted; attempt++) {
     try {
-      await expectSpaceForSnapshot(host.context, host.expectRunning());
+      await expectSpaceForSnapshot(deps.context, deps.expectRunning());
       let metadata = await raft.snapshot(limits);
       // The call may have joined a snapshot that began before the last write.
       while (metadata.index < appliedIndex) metadata = await raft.snapshot(limits);
@@ -50,7 +50,7 @@ export async function* takeBackup(host: BackupDependencies, signal?: AbortSignal
         chunks: snapshots.read(0, metadata.index),
       });
       for await (const chunk of chunks) {
-        host.expectRunning();
+        deps.expectRunning();
         if (!hasStarted) yield info;
         hasStarted = true;
         yield chunk;

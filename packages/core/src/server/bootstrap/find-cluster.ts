@@ -22,28 +22,28 @@ const warningDelayMs = { first: 10_000, next: 30_000 };
  * @param onFailure - Receives the reason why the node has no cluster yet, and finally null.
  */
 export async function findCluster(
-  host: DiscoveryDependencies,
+  deps: DiscoveryDependencies,
   discovery: DiscoveryConfig,
   sleep: TaskContext["sleep"],
   onFailure: (cause: string | null) => void,
 ): Promise<void> {
-  const { clock, logger } = host.context.dependencies;
-  const { bootstrapper, group } = host.running;
+  const { clock, logger } = deps.context.dependencies;
+  const { bootstrapper, group } = deps.running;
   let warnAt = clock.now() + warningDelayMs.first;
   for (let delayMs = probeDelayMs.initial; ; delayMs = Math.min(2 * delayMs, probeDelayMs.max)) {
     await sleep(delayMs);
-    if (hasFinished(host)) return onFailure(null);
+    if (hasFinished(deps)) return onFailure(null);
     let cause: string | null;
     try {
-      const results = await probeReplicas(host, discovery.name);
+      const results = await probeReplicas(deps, discovery.name);
       const others = listStatuses(results).filter(({ id }) => id !== discovery.id);
       const isUsed = bootstrapper.isRestored || others.some(hasData);
       cause = isUsed ? null : (findRestored(others) ?? findGap(results, discovery));
       bootstrapper.recordProbe(isUsed ? "used" : cause === null ? "empty" : "incomplete");
       // A leader that a restored node finds may belong to the old cluster.
-      if (!bootstrapper.isRestoring) await requestToJoin(host, results);
+      if (!bootstrapper.isRestoring) await requestToJoin(deps, results);
     } catch (error) {
-      if (host.signal.aborted) return;
+      if (deps.signal.aborted) return;
       bootstrapper.recordProbe("incomplete");
       cause = `Discovery through ${discovery.name} failed; retrying: ${getErrorMessage(error)}`;
     }
@@ -95,21 +95,21 @@ function findGap(results: readonly ProbeResult[], { name, size }: DiscoveryConfi
 
 /** Asks the newest leader to add this node as a learner, unless it is a member. */
 async function requestToJoin(
-  host: DiscoveryDependencies,
+  deps: DiscoveryDependencies,
   results: readonly ProbeResult[],
 ): Promise<void> {
-  const { config, dependencies } = host.context;
+  const { config, dependencies } = deps.context;
   const [leader] = results
     .flatMap(({ address, response }) =>
       typeof response !== "string" && response.role === "leader" ? [{ ...response, address }] : [],
     )
     .sort((a, b) => b.term - a.term);
-  if (leader === undefined || hasFinished(host)) return;
+  if (leader === undefined || hasFinished(deps)) return;
   if (leader.members.some(({ id }) => id === config.id)) return;
   const mismatch = findSeedError(leader, dependencies.stateMachine.name);
-  if (mismatch !== null) return host.running.group.raft.fail(mismatch);
-  await withClient(host, leader.address, (client) =>
-    client.addLearner(config.id, config.address, { signal: host.signal }),
+  if (mismatch !== null) return deps.running.group.raft.fail(mismatch);
+  await withClient(deps, leader.address, (client) =>
+    client.addLearner(config.id, config.address, { signal: deps.signal }),
   );
   dependencies.logger.info({ leader: leader.id }, "Joined the cluster as a learner");
 }

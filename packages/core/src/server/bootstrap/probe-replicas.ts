@@ -28,16 +28,16 @@ export interface ProbeResult {
  * @throws the resolver's error.
  */
 export async function probeReplicas(
-  host: DiscoveryDependencies,
+  deps: DiscoveryDependencies,
   name: string,
 ): Promise<ProbeResult[]> {
   const service = parseAddress(name, { minPort: 1 }) ?? { host: name, port: 0 };
   // A lookup cannot be cancelled, and must not delay `close()`.
-  const records = await orAborted(host.context.dependencies.resolveHost(service.host), host.signal);
+  const records = await orAborted(deps.context.dependencies.resolveHost(service.host), deps.signal);
   return Promise.all(
     records.map(async (record) => {
       const address = formatAddress(record.host, service.port);
-      return { address, family: record.family, response: await fetchStatus(host, address) };
+      return { address, family: record.family, response: await fetchStatus(deps, address) };
     }),
   );
 }
@@ -47,11 +47,11 @@ export async function probeReplicas(
  * `id` in a returned status is the one in the node's certificate.
  */
 export function fetchStatus(
-  host: DiscoveryDependencies,
+  deps: DiscoveryDependencies,
   address: string,
 ): Promise<NodeStatus | string> {
-  const options = { signal: host.signal, timeoutMs: statusTimeoutMs };
-  const { cluster } = host.context.config;
+  const options = { signal: deps.signal, timeoutMs: statusTimeoutMs };
+  const { cluster } = deps.context.config;
   const dialed: PeerIdentity[] = [];
   const fetch = async (client: Client): Promise<NodeStatus | string> => {
     const status = await client.status(address, options);
@@ -61,7 +61,7 @@ export function fetchStatus(
     if (other === undefined) return status;
     return `${address} claims to be node ${status.id} of cluster ${cluster}, but has the certificate of ${other.name}. Check its DNS record and its certificate.`;
   };
-  return withClient(host, address, fetch, (peer) => dialed.push(peer)).catch(getErrorMessage);
+  return withClient(deps, address, fetch, (peer) => dialed.push(peer)).catch(getErrorMessage);
 }
 
 /** Calls `use` with a client of one address, and closes the client afterwards. */

@@ -8,12 +8,12 @@ import { type DiscoveryDependencies, fetchStatus } from "./probe-replicas.js";
 
 /** While this node leads, promotes each replica that is a learner once it has caught up. */
 export async function promoteReplicas(
-  host: DiscoveryDependencies,
+  deps: DiscoveryDependencies,
   discovery: DiscoveryConfig,
   sleep: TaskContext["sleep"],
 ): Promise<void> {
-  const { config, dependencies } = host.context;
-  const { raft, addressBook } = host.running.group;
+  const { config, dependencies } = deps.context;
+  const { raft, addressBook } = deps.running.group;
   while (raft.stoppedBy === null) {
     await sleep(config.electionTimeoutMs);
     if (raft.leaderId !== config.id) continue;
@@ -21,12 +21,12 @@ export async function promoteReplicas(
       if (!isLearner || !recentlyActive || matchIndex === 0) continue;
       if (addressBook.getAddress(id) !== getReplica(discovery, id).address) continue;
       try {
-        await verifyReplica(host, discovery, id);
+        await verifyReplica(deps, discovery, id);
         // This waits for the learner to catch up.
-        await raft.addVoter(id, { membersOnly: true, signal: host.signal });
+        await raft.addVoter(id, { membersOnly: true, signal: deps.signal });
         dependencies.logger.info({ peer: id }, "Learner promoted");
       } catch (error) {
-        if (host.signal.aborted) return;
+        if (deps.signal.aborted) return;
         dependencies.logger.warn({ peer: id, error }, "Failed to promote a learner; retrying");
       }
     }
@@ -38,18 +38,18 @@ export async function promoteReplicas(
  * itself again if it runs at its replica's address.
  */
 export async function withReadmission(
-  host: DiscoveryDependencies,
+  deps: DiscoveryDependencies,
   { nodeId }: PeerIdentity,
   request: AdminRequest,
   operate: () => Promise<void>,
 ): Promise<void> {
-  const { config, permissions } = host.context;
+  const { config, permissions } = deps.context;
   const { discovery } = config;
   if (discovery === null || request.type !== "addLearner" || request.id !== nodeId)
     return operate();
   const { id, address } = getReplica(discovery, request.id);
   if (permissions.getNodeRole(id) !== "removed" || request.address !== address) return operate();
-  await verifyReplica(host, discovery, id);
+  await verifyReplica(deps, discovery, id);
   permissions.readmitted.add(id);
   try {
     await operate();
@@ -63,12 +63,12 @@ export async function withReadmission(
  * undo a removal.
  */
 async function verifyReplica(
-  host: DiscoveryDependencies,
+  deps: DiscoveryDependencies,
   discovery: DiscoveryConfig,
   id: NodeId,
 ): Promise<void> {
   const { address } = getReplica(discovery, id);
-  const response = await fetchStatus(host, address);
+  const response = await fetchStatus(deps, address);
   if (typeof response !== "string" && response.id === id) return;
   const cause = typeof response === "string" ? response : `Node ${response.id} runs there.`;
   const message = `Node ${id} does not respond at ${address}. Check its DNS record. Cause: ${cause}`;
