@@ -154,8 +154,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/replication/state-loader.ts",
     patches: [
       {
-        find: "await this.#host.recordLog(log.lastIndex);",
-        replace: "void this.#host.recordLog;",
+        find: "await this.#deps.recordLog(log.lastIndex);",
+        replace: "void this.#deps.recordLog;",
       },
     ],
     profile: "disks",
