@@ -158,7 +158,7 @@ export const coreMutants: readonly Mutant[] = [
         replace: "void this.#deps.recordLog;",
       },
     ],
-    profile: "disks",
+    tests: ["storage/quarantine"],
   },
   {
     name: "open another node's data directory",
