@@ -225,7 +225,7 @@ export const coreMutants: readonly Mutant[] = [
         replace: "return;",
       },
     ],
-    profile: "membership",
+    tests: ["channel/calls"],
   },
   {
     name: "fail every remote client call",

@@ -32,7 +32,7 @@ export const storeMutants: readonly Mutant[] = [
       { find: "(tasksTable).get(key) === undefined ?", replace: "(tasksTable) === undefined ?" },
       {
         find: "const input = readInput(tx, key[2]);",
-        replace: "const input = this.#host.reads.read((view) => readInput(view, key[2]));",
+        replace: "const input = this.#dependencies.reads.read((view) => readInput(view, key[2]));",
       },
     ],
     profile: "store",
