@@ -19,11 +19,11 @@ export interface KeyValueEntry {
 
 /** Selects keys. A key must meet every condition. */
 export interface KeyRange {
-  readonly prefix?: string | undefined;
-  readonly gt?: string | undefined;
-  readonly gte?: string | undefined;
-  readonly lt?: string | undefined;
-  readonly lte?: string | undefined;
+  readonly prefix?: string;
+  readonly gt?: string;
+  readonly gte?: string;
+  readonly lt?: string;
+  readonly lte?: string;
   /** Whether to start with the highest key. Default: false. */
   readonly reverse?: boolean | undefined;
   /** The most keys in a page, from 1 to 1,000. Default: 100. A page also ends after 1 MiB. */

@@ -11,13 +11,17 @@ export type KeyPrefix<K extends Key> = K extends string
     ? Readonly<Partial<K>>
     : never;
 
-/** Selects the rows of {@link ReadonlyTable.range}. A row must meet every condition. */
+/**
+ * Selects the rows of {@link ReadonlyTable.range}. A row must meet every condition. A tuple bound
+ * compares only as many elements as it has, so `lte: [a]` includes `[a, b]`. A prefix or a bound
+ * that is present but undefined is an error.
+ */
 export interface RangeOptions<K extends Key = string> {
-  readonly prefix?: KeyPrefix<K> | undefined;
-  readonly gt?: K | KeyPrefix<K> | undefined;
-  readonly gte?: K | KeyPrefix<K> | undefined;
-  readonly lt?: K | KeyPrefix<K> | undefined;
-  readonly lte?: K | KeyPrefix<K> | undefined;
+  readonly prefix?: KeyPrefix<K>;
+  readonly gt?: K | KeyPrefix<K>;
+  readonly gte?: K | KeyPrefix<K>;
+  readonly lt?: K | KeyPrefix<K>;
+  readonly lte?: K | KeyPrefix<K>;
   /** Whether to return the highest key first. Default: false. */
   readonly reverse?: boolean | undefined;
   /** The most rows in the page, from 1 to 1,000. Default: 100. A page also ends after 1 MiB. */

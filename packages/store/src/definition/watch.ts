@@ -11,8 +11,8 @@ export interface Change<Value = unknown, K extends Key = Key> {
 
 /** Options of `watch`. */
 export interface WatchOptions<K extends Key = Key> {
-  /** Default: the whole table. */
-  readonly prefix?: KeyPrefix<K> | undefined;
+  /** Default: the whole table. A prefix that is present but undefined is an error. */
+  readonly prefix?: KeyPrefix<K>;
   /** Starts after this revision. Default: the revision that the serving node has applied. */
   readonly afterRevision?: number | undefined;
   /** Starts within `afterRevision`, after the change with this key. */

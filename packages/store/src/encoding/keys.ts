@@ -57,6 +57,18 @@ export function getPrefixRange(table: string, prefix?: Key): [from: string, to: 
   return [from, from + endOfKeys];
 }
 
+/**
+ * Keeps a missing variable from widening a range to the whole table.
+ * @throws {StoreError} `INVALID_VALUE` if one of the named options is present but undefined.
+ */
+export function validateBounds(table: string, options: object, names: readonly string[]): void {
+  for (const name of names) {
+    if (!(name in options) || (options as Record<string, unknown>)[name] !== undefined) continue;
+    const message = `The ${name} for table ${table} is undefined. Pass a key, or leave the option out to select rows without that bound.`;
+    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+  }
+}
+
 function encodePart(table: string, part: unknown): string {
   if (typeof part === "number" && !Number.isNaN(part)) return encodeNumber(part);
   if (typeof part === "string" && part.length > maxKeyBytes) throw createTooLargeError(table);

@@ -1,7 +1,7 @@
 import { anything, boolean, checkOptions, integer } from "@octopii/common";
 import { StoreError } from "../definition/errors.js";
 import type { Key, Page, RangeOptions, Table } from "../definition/table.js";
-import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
+import { decodeKey, encodeKey, endOfKeys, getPrefixRange, validateBounds } from "../encoding/keys.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 
@@ -16,6 +16,7 @@ const defaultPageRows = 100;
 const maxPageRows = 1_000;
 const maxPageBytes = 1024 * 1024;
 
+const boundNames = ["prefix", "gt", "gte", "lt", "lte"];
 const rangeRules = {
   prefix: anything,
   gt: anything,
@@ -62,6 +63,7 @@ export class RowTable<Value, K extends Key> implements Table<Value, K> {
 
   range(options: RangeOptions<K> = {}): Page<Value, K> {
     checkOptions("range()", options, rangeRules);
+    validateBounds(this.#name, options, boundNames);
     const { reverse = false, limit = defaultPageRows } = options;
     const [from, to] = getBounds(this.#name, options as RangeOptions<Key>);
     const { reader } = this.#access;
@@ -92,10 +94,13 @@ function getBounds(table: string, options: RangeOptions<Key>): [from: string, to
     if (bound < to) to = bound;
   };
   raise(gte, "");
-  raise(gt, "\0");
+  raise(gt, getUpperSuffix(gt));
   lower(lt, "");
-  lower(lte, "\0");
+  lower(lte, getUpperSuffix(lte));
   if (reverse) lower(cursor, "");
   else raise(cursor, "\0");
   return [from, to];
 }
+
+/** A tuple bound stands for every key that starts with its elements. */
+const getUpperSuffix = (bound: Key | undefined): string => (Array.isArray(bound) ? endOfKeys : "\0");

@@ -15,7 +15,7 @@ import type { Clock, Scheduler } from "@octopii/interfaces";
 import { StoreError, toStoreError } from "../definition/errors.js";
 import type { Key } from "../definition/table.js";
 import type { Change, WatchOptions } from "../definition/watch.js";
-import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
+import { decodeKey, encodeKey, getPrefixRange, validateBounds } from "../encoding/keys.js";
 import { decodeValue } from "../encoding/values.js";
 import { catchUpTimeoutMs, type FeedRequest } from "./feed.js";
 import type { ChangePage } from "./history.js";
@@ -51,6 +51,7 @@ export function watch(
 ): AsyncIterableIterator<Change> {
   checkArgument("watch()", "table", table, aTableName);
   checkOptions("watch()", options, optionRules);
+  validateBounds(table, options, ["prefix"]);
   const { prefix, afterRevision, afterKey, signal } = options;
   if (afterKey !== undefined)
     checkArgument("watch()", "options.afterRevision", afterRevision, integer(0));

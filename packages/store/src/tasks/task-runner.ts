@@ -98,7 +98,7 @@ export class TaskRunner {
 
   #scan(tasks: ReadonlyTable<Task, TaskKey>): void {
     const now = this.#dependencies.executor.now();
-    const findFirst = (gt?: TaskKey) => tasks.range({ gt, limit: 1 }).entries[0]?.key;
+    const findFirst = (gt?: TaskKey) => tasks.range({ ...(gt && { gt }), limit: 1 }).entries[0]?.key;
     let nextDueAt = Infinity;
     // The queues come from the table, because one may belong to an effect that this code lacks.
     for (let head = findFirst(); head; head = findFirst([head[0], Infinity, "~"])) {
