@@ -114,6 +114,7 @@ describe("defineStore", () => {
     [{ tables: { $head: table() } }, "tables.$head must be"],
     [{ tables: { a: table } }, "created by table()"],
     [{ commands: { a: { run: () => 1 } } }, "Standard Schema"],
+    [{ effects: { a: { input: z.number(), run() {}, concurrency: 1 } } }, "a.concurrency is not one of"],
     [{ migrations: { 2: () => 1 } }, "migrations.2 must be"],
     [
       { include: [defineModule({ tables: { a: table() } })], tables: { a: table() } },
@@ -121,5 +122,13 @@ describe("defineStore", () => {
     ],
   ])("rejects invalid definition %#", (options, message) => {
     expect(() => defineStore({ name: "a", ...options } as never)).toThrow(message);
+  });
+
+  it("merges a module that two others include only once", () => {
+    const users = defineModule({ tables: { users: table() }, onElected() {} });
+    const include = [defineModule({ include: [users] }), defineModule({ include: [users] })] as const;
+    const { tables, onElected } = defineStore({ name: "a", include });
+    expect(Object.keys(tables)).toEqual(["users"]);
+    expect(onElected).toHaveLength(1);
   });
 });

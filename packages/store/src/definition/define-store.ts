@@ -77,7 +77,7 @@ type Synchronous<C, Q> = [AsyncNames<C> | AsyncNames<Q>] extends [never]
  * commands and queries, then the names (`N`) and schemas (`S`) of commands, queries and effects.
  */
 export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, EN extends string, ES> {
-  /** Modules whose tables and handlers become part of this definition. Names must not clash. */
+  /** Modules to merge into this definition. Different modules must not use the same name. */
   readonly include?: M;
   /** Names have 1 to 64 letters, digits and `_.-`, and start with a letter. */
   readonly tables?: T;
@@ -207,7 +207,8 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
           throw invalid(
             `${path} must be a letter and up to 63 letters, digits and _.-, not "then"`,
           );
-        if (name in merged) throw invalid(`${path} is defined twice. Rename one of them`);
+        // Two modules may include the same module.
+        if (name in merged && merged[name] !== value) throw invalid(`${path} is defined twice. Rename one of them`);
         checks[part](path, value);
         merged[name] = value;
       }
@@ -220,8 +221,7 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
     queries: merge("queries"),
     effects: merge("effects"),
     onElected: [
-      ...include.flatMap((module) => module.onElected),
-      ...(onElected ? [onElected] : []),
+      ...new Set([...include.flatMap((module) => module.onElected), ...(onElected ? [onElected] : [])]),
     ],
   };
 }
@@ -236,8 +236,10 @@ function checkHandler(path: string, handler: unknown, checkRun = checkSynchronou
   const { input, run } = Object(handler);
   if (typeof handler !== "function" && typeof input?.["~standard"]?.validate !== "function")
     throw invalid(`${path} must be a function, or { input, run } with a Standard Schema as input`);
-  if (typeof handler === "function") checkRun(path, handler);
-  else checkRun(`${path}.run`, run);
+  if (typeof handler === "function") return checkRun(path, handler);
+  checkRun(`${path}.run`, run);
+  for (const key of Object.keys(handler as object))
+    if (key !== "input" && key !== "run") throw invalid(`${path}.${key} is not one of input, run`);
 }
 
 function checkFunction(path: string, value: unknown): void {
