@@ -29,8 +29,8 @@ export interface QueryContext<T = Tables> {
   /** The timers and effects that are no longer retried. */
   readonly deadLetters: ReadonlyDeadLetters;
   /**
-   * Creates a rejection. Return it or throw it to roll back and fail the call. TypeScript infers
-   * the code and data for the caller only from the rejections that a handler returns.
+   * Rolls back and fails the call, even if the handler continues. Return the rejection, because
+   * TypeScript infers the code and data for the caller only from those that a handler returns.
    */
   readonly reject: <Code extends string, Data = undefined>(
     code: Code,

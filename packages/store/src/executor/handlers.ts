@@ -24,11 +24,6 @@ const maxIssues = 10;
 const maxIssueChars = 200;
 const transactionOf = Symbol("transaction");
 
-const reject = ((code: string, data: unknown) => {
-  if (typeof code === "string") return new StoreRejection(code, data);
-  throw new TypeError(`reject(): code must be a string, not ${typeof code}.`);
-}) as QueryContext["reject"];
-
 /** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
 export class Handlers {
   /** The number of queries that have run. */
@@ -81,21 +76,36 @@ export class Handlers {
     handler: Handler<CommandContext>,
     input?: unknown,
   ): unknown {
-    const context = Object.assign(this.#createContext(tx), this.#features.forCommand(tx));
-    return call(subject, handler, context as CommandContext, input);
+    return this.#call(tx, subject, handler, this.#features.forCommand(tx), input);
   }
 
   runQuery(tx: ReadTransaction, name: string, input: unknown): unknown {
     const handler = this.#definition.queries[name];
     if (handler === undefined) throw createUnknownError("query", name);
     this.queryCount++;
-    const context = Object.assign(this.#createContext(tx), this.#features.forQuery(tx));
-    return call(`Query ${name}`, handler, context, input);
+    return this.#call(tx, `Query ${name}`, handler, this.#features.forQuery(tx), input);
   }
 
-  #createContext(tx: ReadTransaction): BaseContext {
-    const db = new this.#database(tx) as QueryContext["db"];
-    return { db, now: tx.now, revision: tx.revision, reject };
+  #call<Context extends BaseContext>(
+    tx: ReadTransaction,
+    subject: string,
+    handler: Handler<Context>,
+    features: Omit<Context, keyof BaseContext>,
+    input: unknown,
+  ): unknown {
+    let rejection: StoreRejection | undefined;
+    const reject = (code: string, data: unknown): StoreRejection => {
+      if (typeof code !== "string")
+        throw new TypeError(`reject(): code must be a string, not ${typeof code}.`);
+      const created = new StoreRejection(code, data);
+      rejection ??= created;
+      return created;
+    };
+    const base = { db: new this.#database(tx), now: tx.now, revision: tx.revision, reject };
+    const result = call(subject, handler, Object.assign(base, features) as never, input);
+    // The handler called reject(), but neither returned nor threw the rejection.
+    if (rejection !== undefined) throw rejection;
+    return result;
   }
 }
 
