@@ -20,3 +20,31 @@ it("rolls back a command that calls reject() without returning it", async () => 
   await expect(run(leader().commands.withdraw())).rejects.toMatchObject({ code: "NO_FUNDS" });
   expect(await run(leader().queries.balance())).toBeUndefined();
 });
+
+it("shows no caller's async context to a handler or an effect", async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  const seen: unknown[] = [];
+  const look = (): void => {
+    seen.push(tenant.getStore());
+    tenant.enterWith("a handler");
+  };
+  const store = defineStore({
+    name: "tenants",
+    commands: {
+      order({ enqueue }) {
+        look();
+        enqueue("mail");
+      },
+    },
+    queries: { look },
+    effects: { mail: look },
+  });
+  const { world, run, leader } = await startCluster(store);
+  const { commands, queries } = leader();
+  // Simulated time advances in the context of the code that runs the world.
+  await tenant.run("ada", async () => {
+    await run(Promise.all([commands.order(), commands.order(), queries.look()]));
+    await world.runFor(100);
+  });
+  expect(seen).toEqual(Array(5).fill(undefined));
+});

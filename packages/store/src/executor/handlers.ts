@@ -10,6 +10,7 @@ import {
   StoreRejection,
 } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
+import { runDetached } from "./run-detached.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
 /** The members of a context that higher layers provide. */
@@ -102,7 +103,8 @@ export class Handlers {
       return created;
     };
     const base = { db: new this.#database(tx), now: tx.now, revision: tx.revision, reject };
-    const result = call(subject, handler, Object.assign(base, features) as never, input);
+    const context = Object.assign(base, features) as never;
+    const result = runDetached(() => call(subject, handler, context, input));
     // The handler called reject(), but neither returned nor threw the rejection.
     if (rejection !== undefined) throw rejection;
     return result;

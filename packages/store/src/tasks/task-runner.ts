@@ -1,6 +1,7 @@
 import { getErrorCode, getMessageWithCause, onAbort, sleep } from "@octopii/common";
 import type { Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
+import { runDetached } from "../executor/run-detached.js";
 import { isStoreError, StoreError } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
 import type { ReadonlyTable } from "../definition/table.js";
@@ -188,7 +189,7 @@ export class TaskRunner {
     try {
       await new Promise((resolve, reject) => {
         onAbort(signal, reject);
-        const result = effect({ id, attempt: attempts + 1, signal });
+        const result = runDetached(() => effect({ id, attempt: attempts + 1, signal }));
         Promise.resolve(result).then(resolve, reject);
       });
     } finally {
