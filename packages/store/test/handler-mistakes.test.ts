@@ -48,3 +48,28 @@ it("shows no caller's async context to a handler or an effect", async () => {
   });
   expect(seen).toEqual(Array(5).fill(undefined));
 });
+
+it("gives a handler's stack to the local caller, and logs it once", async () => {
+  function buggyHelper(): never {
+    throw new TypeError("a bug");
+  }
+  const store = defineStore({
+    name: "bugs",
+    commands: { bug: () => buggyHelper() },
+    queries: { bug: () => buggyHelper() },
+  });
+  const warn = vi.fn();
+  const logger = { ...noopLogger, warn };
+  const { run, leader } = await startCluster(store, undefined, () => ({ logger }));
+  for (const call of [leader().commands.bug, leader().queries.bug]) {
+    for (let i = 0; i < 3; i++) {
+      const { cause } = await run(call().catch((error: StoreError) => error));
+      expect((cause as Error).stack).toContain("buggyHelper");
+    }
+  }
+  const stack = expect.stringContaining("buggyHelper");
+  expect(warn.mock.calls).toMatchObject([
+    [{ handler: "commands.bug", stack }, "Handler failed"],
+    [{ handler: "queries.bug", stack }, "Handler failed"],
+  ]);
+});

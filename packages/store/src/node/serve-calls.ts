@@ -1,16 +1,18 @@
 import { defaultMaxEntryBytes } from "@octopii/common";
 import type { Node } from "@octopii/core";
+import type { Logger } from "@octopii/interfaces";
 import type { RpcRouter } from "@octopii/rpc";
 import type { BatcherDependencies } from "../client/batcher.js";
 import { Caller, type CallerOptions } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
+import { isStoreError } from "../definition/errors.js";
 import { createNotLeaderError } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Submitter } from "../executor/transaction.js";
 import type { WatchSource } from "../feed/watch.js";
-import { runBatch } from "../requests/run-batch.js";
-import { Gateway, type LocalStore } from "../rpc/gateway.js";
+import { type RunCommand, runBatch } from "../requests/run-batch.js";
+import { Gateway, type LocalStore, type RunQuery } from "../rpc/gateway.js";
 import { serveFeed } from "../rpc/serve-feed.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Leadership } from "./leadership.js";
@@ -18,6 +20,7 @@ import type { StoreMetrics } from "./store-metrics.js";
 
 interface Parts extends BatcherDependencies {
   readonly cluster: Node;
+  readonly logger: Logger;
   readonly router: RpcRouter;
   readonly executor: Submitter;
   readonly handlers: Handlers;
@@ -28,6 +31,24 @@ interface Parts extends BatcherDependencies {
   readonly metrics: StoreMetrics;
 }
 
+/** Any caller can make a handler fail, so each handler's failures are logged at most this often. */
+const failureLogIntervalMs = 10_000;
+
+/**
+ * Returns a function that logs a handler's exception with its stack, which a remote caller does not
+ * receive, and returns the error.
+ */
+function createFailureLog({ clock, logger }: Parts): (error: unknown, handler: string) => unknown {
+  const loggedAt = new Map<string, number>();
+  return (error, handler) => {
+    if (!isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED")) return error;
+    if (clock.now() - (loggedAt.get(handler) ?? -Infinity) < failureLogIntervalMs) return error;
+    loggedAt.set(handler, clock.now());
+    logger.warn({ handler, error, stack: Object(error.cause ?? error).stack }, "Handler failed");
+    return error;
+  };
+}
+
 /** Serves the calls of clients and other members, and returns the caller for this node's own. */
 export function serveCalls(
   { name }: StoreDefinition,
@@ -35,7 +56,21 @@ export function serveCalls(
   parts: Parts,
 ): Caller {
   const { cluster, executor, handlers, reads, leadership, schema, clock } = parts;
-  const runCommand = handlers.runCommand.bind(handlers);
+  const logFailure = createFailureLog(parts);
+  const runCommand: RunCommand = (tx, command, input) => {
+    try {
+      return handlers.runCommand(tx, command, input);
+    } catch (error) {
+      throw logFailure(error, `commands.${command}`);
+    }
+  };
+  const runQuery: RunQuery = (query, input) => {
+    try {
+      return reads.read((tx) => handlers.runQuery(tx, query, input));
+    } catch (error) {
+      throw logFailure(error, `queries.${query}`);
+    }
+  };
   const local: LocalStore = {
     name,
     cluster,
@@ -48,8 +83,7 @@ export function serveCalls(
         : Promise.reject(schema.explain() ?? createNotLeaderError()),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner() {
-      if (schema.isMatching)
-        return (query, input) => reads.read((tx) => handlers.runQuery(tx, query, input));
+      if (schema.isMatching) return runQuery;
       if (cluster.isLeader) throw schema.explain() ?? createNotLeaderError();
       return null;
     },

@@ -7,6 +7,7 @@ import {
   type BatchResponse,
   type Call,
   getSize,
+  isFailure,
   pack,
   type Result,
   safeBatchBytes,
@@ -59,7 +60,7 @@ export function runBatch(
   const record = (getResults: () => Result[]): BatchResponse =>
     tx.attempt(() => {
       const results = getResults();
-      getRecords(tx).set([batch.time, batch.id], results);
+      getRecords(tx).set([batch.time, batch.id], results.map(toRecorded));
       const grown: Summary = [summary[0] + getRecordSize(results), summary[1], summary[2]];
       const isDue = time >= grown[2] || grown[0] > maxRecordBytes;
       getSummaries(tx).set("", isDue ? deleteExpired(tx, grown) : grown);
@@ -74,6 +75,9 @@ export function runBatch(
     }
   }
 }
+
+/** Leaves out the original of an error, which cannot be stored. */
+const toRecorded = (result: Result): Result => (isFailure(result) ? [result[0]] : result);
 
 function runCalls(
   tx: Transaction,
@@ -91,7 +95,7 @@ function runCalls(
     } catch (error) {
       // The earlier commands may have used the space. This one gets a batch of its own.
       if (results.length > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) break;
-      result = [encodeError(error)];
+      result = [encodeError(error), error];
     }
     tx.endRevision();
     results.push(result);
