@@ -14,7 +14,10 @@ export type Effect =
       readonly run: (payload: never, context: EffectContext) => unknown;
     };
 
-/** One bounded step of a migration. Returns the cursor of the next step, or undefined when done. */
+/**
+ * One bounded step of a migration. Returns the cursor of the next step, or undefined or null when
+ * done. A step that returns a boolean or the cursor that it received is rolled back and fails.
+ */
 export type Migration<T = Tables, Context = CommandContext<T>> = (
   context: Context,
   // biome-ignore lint/suspicious/noExplicitAny: each migration chooses the type of its cursor.

@@ -1,9 +1,10 @@
-import { getErrorMessage, sleep } from "@octopii/common";
+import { formatValue, getErrorMessage, sleep } from "@octopii/common";
 import type { Node } from "@octopii/core";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type RpcRouter } from "@octopii/rpc";
 import type { StoreDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
+import { encodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Submitter, Transaction } from "../executor/transaction.js";
@@ -142,7 +143,10 @@ export class SchemaMigrator {
     if (migration === undefined) return "done";
     try {
       tx.attempt(() => {
-        const cursor = handlers.run(tx, `Migration ${target}`, migration, stored.cursor);
+        // Keep a copy, because the step may modify its cursor and return it.
+        const previous = structuredClone(stored.cursor);
+        const cursor = handlers.run(tx, `Migration ${target}`, migration, stored.cursor) ?? undefined;
+        validateProgress(cursor, previous);
         const progress =
           cursor === undefined ? { version: target } : { version: stored.version, cursor };
         setSchema(tx, { ...progress, isMigrating: true });
@@ -220,6 +224,17 @@ export class SchemaMigrator {
     return sleep(this.#dependencies.scheduler, pollMs, signal);
   }
 }
+
+/** @throws if repeating the step with `cursor` would convert the same rows again without end. */
+function validateProgress(cursor: unknown, previous: unknown): void {
+  if (typeof cursor !== "boolean" && (cursor === undefined || !isSameCursor(cursor, previous))) return;
+  throw new Error(
+    `The step returned ${formatValue(cursor)}, which does not advance its cursor. Return nothing when the migration is done, and otherwise a new cursor, such as the last key or a count.`,
+  );
+}
+
+const isSameCursor = (cursor: unknown, previous: unknown): boolean =>
+  previous !== undefined && Buffer.compare(encodeValue(cursor), encodeValue(previous)) === 0;
 
 function getRemedy(stored: StoredSchema, reports: CodeReport[]): string {
   const newer = reports.filter(({ version }) => version > stored.version);
