@@ -66,7 +66,7 @@ it("rejects invalid input", async () => {
   for (const call of [
     () => kv.put("", "v"),
     () => kv.put("k", 1 as never),
-    () => kv.deleteRange({ prefix: undefined }),
+    () => kv.deleteRange({ prefix: undefined as never }),
     () => kv.transaction({ compare: [{ key: "k", version: undefined }] }),
     () => kv.transaction({ success: [{ set: "k" } as never] }),
   ])

@@ -114,7 +114,10 @@ describe("defineStore", () => {
     [{ tables: { $head: table() } }, "tables.$head must be"],
     [{ tables: { a: table } }, "created by table()"],
     [{ commands: { a: { run: () => 1 } } }, "Standard Schema"],
-    [{ effects: { a: { input: z.number(), run() {}, concurrency: 1 } } }, "a.concurrency is not one of"],
+    [
+      { effects: { a: { input: z.number(), run: () => 1, concurrency: 1 } } },
+      "a.concurrency is not one of",
+    ],
     [{ migrations: { 2: () => 1 } }, "migrations.2 must be"],
     [
       { include: [defineModule({ tables: { a: table() } })], tables: { a: table() } },
@@ -125,8 +128,11 @@ describe("defineStore", () => {
   });
 
   it("merges a module that two others include only once", () => {
-    const users = defineModule({ tables: { users: table() }, onElected() {} });
-    const include = [defineModule({ include: [users] }), defineModule({ include: [users] })] as const;
+    const users = defineModule({ tables: { users: table() }, onElected: () => undefined });
+    const include = [
+      defineModule({ include: [users] }),
+      defineModule({ include: [users] }),
+    ] as const;
     const { tables, onElected } = defineStore({ name: "a", include });
     expect(Object.keys(tables)).toEqual(["users"]);
     expect(onElected).toHaveLength(1);

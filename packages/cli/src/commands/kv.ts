@@ -191,7 +191,11 @@ async function listKeys(
   let next = after;
   let remaining = limit;
   do {
-    const range = { prefix, ...(next !== undefined && { gt: next }), limit: Math.min(remaining, maxPageKeys) };
+    const range = {
+      prefix,
+      ...(next !== undefined && { gt: next }),
+      limit: Math.min(remaining, maxPageKeys),
+    };
     const page = await runQuery((ms) => client.queries.kvRange(range, { timeoutMs: ms }), {
       timeoutMs,
     });

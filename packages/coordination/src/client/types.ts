@@ -19,7 +19,7 @@ export interface CoordinatorDependencies {
 /** Selects the events of {@link KeyValue.watch}. */
 export interface WatchOptions {
   /** Default: all keys. */
-  readonly prefix?: string | undefined;
+  readonly prefix?: string;
   /** Starts with the changes after this revision. Default: the current revision. */
   readonly afterRevision?: number | undefined;
   /** Starts within `afterRevision`, after the change of this key. */

@@ -208,7 +208,8 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
             `${path} must be a letter and up to 63 letters, digits and _.-, not "then"`,
           );
         // Two modules may include the same module.
-        if (name in merged && merged[name] !== value) throw invalid(`${path} is defined twice. Rename one of them`);
+        if (name in merged && merged[name] !== value)
+          throw invalid(`${path} is defined twice. Rename one of them`);
         checks[part](path, value);
         merged[name] = value;
       }
@@ -221,7 +222,10 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
     queries: merge("queries"),
     effects: merge("effects"),
     onElected: [
-      ...new Set([...include.flatMap((module) => module.onElected), ...(onElected ? [onElected] : [])]),
+      ...new Set([
+        ...include.flatMap((module) => module.onElected),
+        ...(onElected ? [onElected] : []),
+      ]),
     ],
   };
 }

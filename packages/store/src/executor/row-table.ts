@@ -1,7 +1,13 @@
 import { anything, boolean, checkOptions, integer } from "@octopii/common";
 import { StoreError } from "../definition/errors.js";
 import type { Key, Page, RangeOptions, Table } from "../definition/table.js";
-import { decodeKey, encodeKey, endOfKeys, getPrefixRange, validateBounds } from "../encoding/keys.js";
+import {
+  decodeKey,
+  encodeKey,
+  endOfKeys,
+  getPrefixRange,
+  validateBounds,
+} from "../encoding/keys.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 
@@ -103,4 +109,5 @@ function getBounds(table: string, options: RangeOptions<Key>): [from: string, to
 }
 
 /** A tuple bound stands for every key that starts with its elements. */
-const getUpperSuffix = (bound: Key | undefined): string => (Array.isArray(bound) ? endOfKeys : "\0");
+const getUpperSuffix = (bound: Key | undefined): string =>
+  Array.isArray(bound) ? endOfKeys : "\0";

@@ -145,7 +145,8 @@ export class SchemaMigrator {
       tx.attempt(() => {
         // Keep a copy, because the step may modify its cursor and return it.
         const previous = structuredClone(stored.cursor);
-        const cursor = handlers.run(tx, `Migration ${target}`, migration, stored.cursor) ?? undefined;
+        const cursor =
+          handlers.run(tx, `Migration ${target}`, migration, stored.cursor) ?? undefined;
         validateProgress(cursor, previous);
         const progress =
           cursor === undefined ? { version: target } : { version: stored.version, cursor };
@@ -227,7 +228,8 @@ export class SchemaMigrator {
 
 /** @throws if repeating the step with `cursor` would convert the same rows again without end. */
 function validateProgress(cursor: unknown, previous: unknown): void {
-  if (typeof cursor !== "boolean" && (cursor === undefined || !isSameCursor(cursor, previous))) return;
+  if (typeof cursor !== "boolean" && (cursor === undefined || !isSameCursor(cursor, previous)))
+    return;
   throw new Error(
     `The step returned ${formatValue(cursor)}, which does not advance its cursor. Return nothing when the migration is done, and otherwise a new cursor, such as the last key or a count.`,
   );

@@ -1,7 +1,6 @@
 import { getErrorCode, getMessageWithCause, onAbort, sleep } from "@octopii/common";
 import type { Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
-import { runDetached } from "../executor/run-detached.js";
 import { isStoreError, StoreError } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
 import type { ReadonlyTable } from "../definition/table.js";
@@ -11,6 +10,7 @@ import { decodeValue } from "../encoding/values.js";
 import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
+import { runDetached } from "../executor/run-detached.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import type { StoreMachine } from "../machine/store-machine.js";
 import { maxRetryDelayMs } from "./options.js";
@@ -99,7 +99,8 @@ export class TaskRunner {
 
   #scan(tasks: ReadonlyTable<Task, TaskKey>): void {
     const now = this.#dependencies.executor.now();
-    const findFirst = (gt?: TaskKey) => tasks.range({ ...(gt && { gt }), limit: 1 }).entries[0]?.key;
+    const findFirst = (gt?: TaskKey) =>
+      tasks.range({ ...(gt && { gt }), limit: 1 }).entries[0]?.key;
     let nextDueAt = Infinity;
     // The queues come from the table, because one may belong to an effect that this code lacks.
     for (let head = findFirst(); head; head = findFirst([head[0], Infinity, "~"])) {
