@@ -84,6 +84,27 @@ it("runs a daily job once on the days when daylight saving time changes", () => 
   expect(list("30 1 * * *", "2027-11-07T04:00Z")).toEqual(["11-07T05:30", "11-08T06:30"]);
 });
 
+it.each([
+  ["30 1,2 * * *", "America/New_York", "2027-11-07T04:00Z", "05:30 07:30"],
+  ["0 0,1 * * *", "America/New_York", "2027-11-07T03:59Z", "04:00 05:00"],
+  ["15,45 1 * * *", "America/New_York", "2027-11-07T04:00Z", "05:15 05:45"],
+  ["0 30 1-2 * * *", "America/New_York", "2027-11-07T05:40Z", "07:30"],
+  ["30 2,3 * * *", "America/New_York", "2027-03-14T05:00Z", "07:00 07:30"],
+  ["15,45 2 * * *", "America/New_York", "2027-03-14T05:00Z", "07:00"],
+  ["30 2,3 * * *", "Europe/Berlin", "2027-10-30T23:00Z", "00:30 02:30"],
+  // The clocks move by half an hour here, and at midnight in Havana.
+  ["15,45 2 * * *", "Australia/Lord_Howe", "2027-10-02T14:00Z", "15:30 15:45"],
+  ["@daily", "America/Havana", "2027-03-14T03:00Z", "05:00"],
+  ["0 * * * *", "America/New_York", "2027-11-07T04:30Z", "05:00 06:00 07:00 08:00"],
+])("runs %s in %s from %s at %s UTC", (expression, timeZone, from, expected) => {
+  const schedule = new Schedule(expression, timeZone);
+  const end = Date.parse(from) + 4 * 3_600_000;
+  const times: string[] = [];
+  for (let at = schedule.getNext(Date.parse(from)); at && at < end; at = schedule.getNext(at))
+    times.push(new Date(at).toISOString().slice(11, 16));
+  expect(times.join(" ")).toBe(expected);
+});
+
 it("rejects an invalid job when the store is defined", () => {
   const invalid = expect.objectContaining({ code: "OCTOPII_STORE_INVALID_DEFINITION" });
   for (const job of [

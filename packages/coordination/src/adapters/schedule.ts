@@ -1,19 +1,46 @@
 import { Cron } from "croner";
 
-/** Adapts croner to milliseconds since the epoch. No result depends on the current time. */
+const dayMs = 24 * 60 * 60 * 1000;
+
+/** Whether an expression names its hours. Others, such as `0 * * * *`, keep their interval. */
+function hasFixedHours(expression: string): boolean {
+  const fields = expression.trim().toLowerCase().split(/\s+/);
+  if (fields.length === 1) return fields[0] !== "@hourly" && fields[0]?.startsWith("@") === true;
+  return fields[fields.length === 5 ? 1 : 2]?.startsWith("*") === false;
+}
+
+/**
+ * Adapts croner to milliseconds since the epoch. No result depends on the current time.
+ *
+ * croner repeats or drops some listed times when the clocks change. A schedule with fixed hours
+ * therefore runs in UTC on local wall times, which this class converts to instants.
+ */
 export class Schedule {
   readonly #cron: Cron;
+  /** Formats the time zone's offset. Null if croner handles the time zone. */
+  readonly #zone: Intl.DateTimeFormat | null;
 
   /** Throws if the expression or the time zone is invalid, or if no time matches. */
   constructor(expression: string, timeZone: string) {
+    this.#zone = hasFixedHours(expression)
+      ? new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" })
+      : null;
     // Without a callback, croner starts no timer.
-    this.#cron = new Cron(expression, { timezone: timeZone });
+    this.#cron = new Cron(expression, { timezone: this.#zone === null ? timeZone : "UTC" });
     if (this.getNext(0) === null) throw new RangeError("no date matches the expression");
   }
 
   /** Returns the first time after `time`, or null if the schedule has ended. */
   getNext(time: number): number | null {
-    return this.#cron.nextRun(new Date(time))?.getTime() ?? null;
+    if (this.#zone === null) return this.#cron.nextRun(new Date(time))?.getTime() ?? null;
+    for (let wallTime = time + this.#getOffset(time); ; ) {
+      const next = this.#cron.nextRun(new Date(wallTime))?.getTime();
+      if (next === undefined) return null;
+      const instant = this.#toInstant(next);
+      // During a repeated hour, the first occurrence of a later wall time has already passed.
+      if (instant > time) return instant;
+      wallTime = next;
+    }
   }
 
   /** Returns the last time up to `now`, given an earlier one. Bisects, as a gap can be years. */
@@ -28,5 +55,28 @@ export class Schedule {
       if (later !== null && later <= end) latest = later;
       else [latest, end] = [next, middle];
     }
+  }
+
+  /** Returns the first occurrence of a wall time, or the end of the gap that skips it. */
+  #toInstant(wallTime: number): number {
+    const before = this.#getOffset(wallTime - dayMs);
+    const after = this.#getOffset(wallTime + dayMs);
+    for (const offset of [before, after])
+      if (this.#getOffset(wallTime - offset) === offset) return wallTime - offset;
+    let [low, high] = [wallTime - after, wallTime - before];
+    while (high - low > 1) {
+      const middle = Math.floor((low + high) / 2);
+      if (this.#getOffset(middle) === after) high = middle;
+      else low = middle;
+    }
+    return high;
+  }
+
+  /** Returns how far the local time is ahead of UTC, in milliseconds. */
+  #getOffset(time: number): number {
+    const [, sign, hours = 0, minutes = 0, seconds = 0] =
+      /GMT([+-])(\d+):(\d+)(?::(\d+))?/.exec(this.#zone?.format(time) ?? "") ?? [];
+    const offset = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
+    return sign === "-" ? -offset : offset;
   }
 }
