@@ -1,3 +1,4 @@
+import { parse } from "node:querystring";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -28,7 +29,8 @@ function succeeds(action: () => unknown): boolean {
 describe("cborCodec", () => {
   it("round-trips all supported value types", () => {
     const scalar = fc.oneof(
-      fc.string({ unit: "grapheme" }).filter((text) => !text.startsWith("\ufeff")),
+      fc.string({ unit: "grapheme" }),
+      fc.string({ unit: fc.constantFrom("\ufeff", "\ud83d", "\ude00", "x".repeat(70)) }),
       fc.maxSafeInteger(),
       fc.double({ noDefaultInfinity: false }).map((number) => number + 0),
       fc.boolean(),
@@ -40,7 +42,7 @@ describe("cborCodec", () => {
       fc.int32Array(),
       fc.date({ noInvalidDate: true, min: new Date(-1e15), max: new Date(1e15) }),
     );
-    const key = fc.string().filter((name) => name !== "__proto__");
+    const key = fc.oneof(fc.string(), fc.constantFrom("__proto__", "\ufeffid", "\ud83d"));
     const value = fc.letrec((tie) => ({
       value: fc.oneof(
         { depthSize: "small" },
@@ -100,8 +102,8 @@ describe("cborCodec", () => {
   it("applies the same maxItems to encoding and decoding", () => {
     const small = cborCodec({ maxItems: 3 });
     expect(small.decode(small.encode(["abc", 2]))).toEqual(["abc", 2]);
-    expect(() => small.encode([1, 2, 3])).toThrow("raise maxItems");
-    expect(() => small.decode(codec.encode([1, 2, 3]))).toThrow("raise maxItems");
+    expect(() => small.encode([1, 2, 3])).toThrow("more than 3 items (maxItems)");
+    expect(() => small.decode(codec.encode([1, 2, 3]))).toThrow("more than 3 items (maxItems)");
   });
 
   it("prevents prototype pollution", () => {
@@ -111,6 +113,9 @@ describe("cborCodec", () => {
     >;
     expect(Object.getPrototypeOf(decoded)).toBe(Object.prototype);
     expect(decoded.x).toBeUndefined();
+    const parsed = codec.decode(codec.encode(JSON.parse('{"__proto__":{"x":1}}')));
+    expect(Object.getPrototypeOf(parsed)).toBe(Object.prototype);
+    expect(Object.entries(parsed as object)).toEqual([["__proto__", { x: 1 }]]);
   });
 
   it.each([
@@ -128,6 +133,8 @@ describe("cborCodec", () => {
     ["a tag on the wrong kind of item", "c1 6161", /tag 1 /],
     ["a tag on a tag", "c1 c1 00", /tag 1 /],
     ["a set that is not an array", "d90102 01", /tag 258/],
+    ["a UTF-16 string that is not bytes", "d9bb90 01", /tag 48016/],
+    ["an object whose key is not a string", "d9bb91 82 80 01", /key is not a string/],
     ["an oversized bigint", `c2 590401 ${"ff".repeat(1_025)}`, /tag 2 /],
     ["an indefinite-length map", "bf 6161 01 ff", /Indefinite-length/],
     ["an indefinite-length string", "7f 6161 ff", /malformed|truncated/],
@@ -186,6 +193,8 @@ describe("cborCodec", () => {
       [23, 24, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32].flatMap((n) => [n, -n, -n - 1]),
     ],
     ["byte order marks inside a string", ["x\ufeff", `x\ufeff${"x".repeat(100)}`]],
+    ["leading byte order marks", ["\ufeff", `\ufeff${"x".repeat(100)}`, { "\ufeff": 1 }]],
+    ["unpaired surrogates", ["a\ud83d", { "\ude00": 1 }, new Map([["\ud83d", new Set("\ude00")]])]],
     ["special keys", { toJSON: 1, toString: 2, hasOwnProperty: 3, "": 4 }],
     ["extreme dates", [8.64e15, -8.64e15, -1, 2 ** 32 * 1_000].map((ms) => new Date(ms))],
     [
@@ -215,6 +224,29 @@ describe("cborCodec", () => {
     expect(codec.decode(codec.encode(value))).toStrictEqual(value);
   });
 
+  it.each<[string, unknown, unknown]>([
+    [
+      "objects from another realm",
+      runInNewContext("[new Date(5), Int16Array.of(2), { a: [] }, new Map([[1, new Set([2])]])]"),
+      [new Date(5), Int16Array.of(2), { a: [] }, new Map([[1, new Set([2])]])],
+    ],
+    ["an object without a prototype", parse("a=1&b=2"), { a: "1", b: "2" }],
+    ["a proxy", new Proxy({ a: new Proxy([1], {}) }, {}), { a: [1] }],
+    ["a getter", Object.defineProperty({}, "a", { get: () => 1, enumerable: true }), { a: 1 }],
+    ["hidden properties", Object.defineProperty({ [Symbol("s")]: 1 }, "a", { value: 1 }), {}],
+    ["the match of a regular expression", "ab".match(/(a)b/), ["ab", "a"]],
+    ["array holes", new Array(2), [undefined, undefined]],
+    ["negative zero", [Math.round(-0.2), new Map([[1, -0]])], [0, new Map([[1, 0]])]],
+  ])("sends the data of %s", (_, value, expected) => {
+    expect(codec.decode(codec.encode(value))).toStrictEqual(expected);
+  });
+
+  it("encodes the value that it checked, even if a getter changes it", () => {
+    const values = [1, /x/];
+    const value = Object.defineProperty({}, "a", { get: () => values.shift(), enumerable: true });
+    expect(codec.decode(codec.encode(value))).toEqual({ a: 1 });
+  });
+
   const cycle: unknown[] = [];
   cycle.push(cycle);
   it.each<[string, unknown[]]>([
@@ -231,7 +263,6 @@ describe("cborCodec", () => {
         Promise.resolve(),
         [1].values(),
         Object(1),
-        Math,
       ],
     ],
     [
@@ -243,23 +274,8 @@ describe("cborCodec", () => {
         new (class extends Uint8Array {})(1),
       ],
     ],
-    ["objects from another realm", runInNewContext("[new Date(5), new Uint8Array(2), {}, []]")],
-    ["objects without a prototype", [Object.create(null)]],
-    ["hidden properties", [{ [Symbol("s")]: 1 }, Object.defineProperty({}, "a", { value: 1 })]],
-    [
-      "extra properties",
-      [[], new Date(), new Map(), new Set(), new Uint8Array(1), Buffer.alloc(1), new Array(1)].map(
-        (value) => Object.assign(value, { extra: 1 }),
-      ),
-    ],
-    ["proxies", [new Proxy({}, {})]],
-    ["accessors", [Object.defineProperty({}, "a", { get: () => 1, enumerable: true })]],
-    ["negative zero", [-0, new Map([[1, -0]])]],
-    ["leading byte order marks", ["\ufeff", `\ufeff${"x".repeat(100)}`, { "\ufeff": 1 }]],
-    ["__proto__ keys", [JSON.parse('{"__proto__":{"x":1}}')]],
+    ["inherited properties", [Object.create({ a: 1 })]],
     ["invalid and imprecise dates", [new Date(Number.NaN), new Date(4.45e15 + 21)]],
-    ["array holes", [new Array(2)]],
-    ["unpaired surrogates", ["a\ud83d", { "\ude00": 1 }]],
     ["oversized bigints", [2n ** 8_192n]],
     ["cycles", [cycle]],
   ])("fails to encode %s", (_, values) => {
@@ -268,9 +284,9 @@ describe("cborCodec", () => {
   });
 
   it("names the path and the remedy in a TypeError", () => {
-    const encode = () => codec.encode({ ok: [1], "a b": [0, new Map([["k", [-0]]])] });
+    const encode = () => codec.encode({ ok: [1], "a b": [0, new Map([["k", [/x/]]])] });
     expect(encode).toThrow(TypeError);
-    expect(encode).toThrow('negative zero at value["a b"][1][0].value[0]. Add 0 to convert it');
+    expect(encode).toThrow('an instance of RegExp at value["a b"][1][0].value[0]. Convert it');
   });
 
   it("preserves a key named constructor", () => {
@@ -283,8 +299,9 @@ describe("cborCodec", () => {
   it("applies the same maxDepth to encoding and decoding", () => {
     const empty = [[], {}, new Set(), new Map(), new Uint8Array(1), new Int8Array(1)];
     const filled = [[1], { a: 1 }, new Set([1]), new Map([[1, 1]]), new Date(5), 1n, -(2n ** 64n)];
-    for (const item of [...empty, ...filled])
-      for (const maxDepth of [1, 2, 3]) {
+    const escaped = ["\ud83d", { "\ud83d": 1 }, JSON.parse('{"__proto__":1}')];
+    for (const item of [...empty, ...filled, ...escaped])
+      for (const maxDepth of [1, 2, 3, 4]) {
         const shallow = cborCodec<unknown>({ maxDepth });
         const bytes = codec.encode([item]);
         expect(succeeds(() => shallow.encode([item]))).toBe(succeeds(() => shallow.decode(bytes)));

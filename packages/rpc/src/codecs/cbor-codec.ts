@@ -8,9 +8,9 @@ import {
 } from "@octopii/common";
 import { addExtension, Encoder } from "cbor-x/encode";
 import { RpcError } from "../errors.js";
-import { checkEncodable } from "./cbor-encodable.js";
-import { findCborProblem } from "./cbor-validator.js";
+import { findCborProblem, objectEntriesTag, utf16StringTag } from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
+import { ObjectEntries, toEncodable, Utf16String } from "./to-encodable.js";
 
 /** Options of {@link cborCodec}. */
 export interface CborCodecOptions<T> {
@@ -49,17 +49,41 @@ const decodeUint8Array = (copy: Uint8Array): Uint8Array =>
   new Uint8Array(copy.buffer, copy.byteOffset, copy.length);
 addExtension({ tag: 64, decode: decodeUint8Array } as Parameters<typeof addExtension>[0]);
 
+addExtension<Utf16String, Buffer>({
+  Class: Utf16String,
+  tag: utf16StringTag,
+  encode: ({ bytes }, encode) => encode(bytes),
+  decode: (bytes) => bytes.toString("utf16le") as never,
+});
+
+addExtension<ObjectEntries, unknown[]>({
+  Class: ObjectEntries,
+  tag: objectEntriesTag,
+  encode: ({ items }, encode) => encode(items),
+  decode: decodeObjectEntries as never,
+});
+
+/** Like `JSON.parse`, makes `__proto__` an own property and leaves the prototype alone. */
+function decodeObjectEntries(items: readonly unknown[]): object {
+  const entries: [string, unknown][] = [];
+  for (let at = 0; at < items.length; at += 2) {
+    const key = items[at];
+    if (typeof key !== "string") throw new TypeError("an object's key is not a string");
+    entries.push([key, items[at + 1]]);
+  }
+  return Object.fromEntries(entries);
+}
+
 /**
  * Encodes a value as CBOR.
- * @throws {TypeError} if the value would not be decoded unchanged.
+ * @throws {TypeError} if the value is not plain data, or exceeds a limit.
  */
 export function encodeCbor(
   value: unknown,
   maxDepth: number,
   maxItems: number = defaultMaxItems,
 ): Uint8Array {
-  checkEncodable(value, maxDepth);
-  const encoded = cbor.encode(value);
+  const encoded = cbor.encode(toEncodable(value, maxDepth));
   // Each item takes at least one byte, so a shorter message cannot exceed the limit.
   const problem = encoded.length > maxItems ? findCborProblem(encoded, maxDepth, maxItems) : null;
   if (problem !== null) throw new TypeError(problem);
@@ -94,8 +118,9 @@ export function decodeCbor(
 /**
  * Creates a CBOR (RFC 8949) codec that is safe on untrusted input. It supports numbers, strings,
  * booleans, null, undefined, arrays, plain objects, bigints up to 8,192 bits, dates, sets,
- * maps, buffers and typed arrays. `encode` throws a `TypeError` for any value that would not arrive
- * unchanged, such as a class instance or negative zero.
+ * maps, buffers and typed arrays. `encode` throws a `TypeError` for anything else, such as a class
+ * instance. Like JSON, it sends only an object's own enumerable string keys and an array's elements,
+ * and sends negative zero as zero.
  *
  * Integers above 2^32 are encoded as 64-bit floats, which are exact up to 2^53. 64-bit integers
  * from other encoders are decoded as bigints.

@@ -16,6 +16,9 @@ const dateTag = 1;
 const bigIntegerTags = new Set([2, 3]);
 const setTag = 258;
 const mapTag = 259;
+/** Two unregistered tags, for the rare strings and objects that standard CBOR would change. */
+export const utf16StringTag = 48_016;
+export const objectEntriesTag = 48_017;
 
 /**
  * Returns null if `bytes` is exactly one supported item, and an error message otherwise.
@@ -68,7 +71,7 @@ class CborValidator {
 
   #readItem(): string | null {
     if (++this.#items > this.#maxItems)
-      return `The CBOR message has more than ${this.#maxItems} items. Split it or raise maxItems.`;
+      return `The CBOR message has more than ${this.#maxItems} items (maxItems). Split it.`;
     if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
     switch (this.#major) {
       case majorTypes.bytes:
@@ -145,14 +148,14 @@ class CborValidator {
   }
 
   #isValidContent(tag: number): boolean {
-    if (typedArrayTags.has(tag)) return this.#major === majorTypes.bytes;
+    if (typedArrayTags.has(tag) || tag === utf16StringTag) return this.#major === majorTypes.bytes;
     if (bigIntegerTags.has(tag))
       return this.#major === majorTypes.bytes && this.#argument <= maxBigIntegerBytes;
     if (tag === dateTag)
       return (
         this.#major < majorTypes.bytes || (this.#major === majorTypes.simple && this.#info > 24)
       );
-    if (tag === setTag) return this.#major === majorTypes.array;
+    if (tag === setTag || tag === objectEntriesTag) return this.#major === majorTypes.array;
     return tag === mapTag && this.#major === majorTypes.map;
   }
 

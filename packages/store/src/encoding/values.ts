@@ -2,7 +2,8 @@ import { describeCause } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
 import { StoreError } from "../definition/errors.js";
 
-const codec: Codec<unknown> = cborCodec();
+/** The limits bound the stack and the memory that decoding one value needs. */
+const codec: Codec<unknown> = cborCodec({ maxDepth: 256, maxItems: 1_000_000 });
 
 /**
  * Encodes a value as CBOR.
