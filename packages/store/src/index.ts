@@ -77,7 +77,7 @@ export type {
   TaskOptions,
   TimerOptions,
 } from "./definition/tasks.js";
-export type { Change, Watch, WatchOptions } from "./definition/watch.js";
+export type { Change, Watch, WatchOptions, WatchProgress } from "./definition/watch.js";
 export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
 export { memoryEngine } from "./engine/memory-engine.js";
 export { decodeRow, readTables } from "./executor/inspect.js";

@@ -50,9 +50,33 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "resume a feed at its first position after a failure",
-    file: "packages/store/src/feed/watch.ts",
-    patches: [{ find: "source.open({ ...request, after },", replace: "source.open(request," }],
+    file: "packages/store/src/feed/feed-client.ts",
+    patches: [{ find: "  ...request,\n  after,", replace: "  ...request," }],
     profile: "store",
+  },
+  {
+    name: "report a watch's progress one revision early",
+    file: "packages/store/src/feed/feed-session.ts",
+    patches: [{ find: "this.#feed.revision,", replace: "this.#feed.revision + 1," }],
+    profile: "store",
+  },
+  {
+    name: "report progress to a watch with unsent changes",
+    file: "packages/store/src/feed/feed-client.ts",
+    patches: [{ find: " || skipped.has(watch.id)", replace: "" }],
+    tests: ["feed/progress"],
+  },
+  {
+    name: "skip the rest of a revision when a watch's buffer is full",
+    file: "packages/store/src/feed/feed.ts",
+    patches: [{ find: "{ revision, rowKey: last[1] }", replace: "{ revision }" }],
+    tests: ["feed/progress"],
+  },
+  {
+    name: "miss a range that ends after those to its right",
+    file: "packages/store/src/feed/range-index.ts",
+    patches: [{ find: "left !== null && left.maxTo > node.maxTo", replace: "false" }],
+    tests: ["feed/range-index"],
   },
   {
     name: "hand a lock over without a new fencing token",

@@ -1,6 +1,6 @@
 import { toEntry } from "../module/keys.js";
 import type { CoordinationStore } from "./host.js";
-import type { KeyValue, KeyValueEvent } from "./types.js";
+import type { KeyValue, WatchOptions } from "./types.js";
 
 /** The store validates the arguments, so a call adds no promise and no check of its own. */
 export function createKeyValue(store: CoordinationStore): KeyValue {
@@ -16,12 +16,14 @@ export function createKeyValue(store: CoordinationStore): KeyValue {
     range: (range, options) => queries.kvRange(range ?? {}, options),
     deleteRange: (range, options) => commands.kvDeleteRange(range, options),
     transaction: (transaction, options) => commands.kvTransaction(transaction, options),
-    watch(options) {
+    watch(options?: WatchOptions<boolean>) {
       const changes = store.watch("kv", options);
-      return (async function* (): AsyncGenerator<KeyValueEvent> {
+      return (async function* () {
         for await (const { revision, key, value } of changes)
-          yield { revision, key, entry: value && toEntry(key, value) };
-      })();
+          yield key === undefined
+            ? { revision }
+            : { revision, key, entry: value && toEntry(key, value) };
+      })() as AsyncIterable<never>;
     },
   };
 }

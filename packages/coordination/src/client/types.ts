@@ -1,5 +1,5 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import type { CallOptions, CommandOptions, QueryOptions } from "@octopii/store";
+import type { CallOptions, CommandOptions, QueryOptions, WatchProgress } from "@octopii/store";
 import type {
   KeyPage,
   KeyRange,
@@ -17,13 +17,15 @@ export interface CoordinatorDependencies {
 }
 
 /** Selects the events of {@link KeyValue.watch}. */
-export interface WatchOptions {
+export interface WatchOptions<Progress extends boolean = false> {
   /** Default: all keys. */
   readonly prefix?: string;
   /** Starts with the changes after this revision. Default: the current revision. */
   readonly afterRevision?: number | undefined;
   /** Starts within `afterRevision`, after the change of this key. */
   readonly afterKey?: string | undefined;
+  /** Also yields the store's progress reports, which have no key. Default: false. */
+  readonly progress?: Progress | undefined;
   /** Ends the iteration by throwing the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -63,7 +65,9 @@ export interface KeyValue {
    */
   transaction(transaction: Transaction, options?: CommandOptions): Promise<TransactionResult>;
   /** Yields changes in order of revision, with the guarantees of the store's `watch`. */
-  watch(options?: WatchOptions): AsyncIterable<KeyValueEvent>;
+  watch<Progress extends boolean = false>(
+    options?: WatchOptions<Progress>,
+  ): AsyncIterable<KeyValueEvent | (true extends Progress ? WatchProgress : never)>;
 }
 
 interface Ownership extends AsyncDisposable {

@@ -107,7 +107,7 @@ export function connect<D extends ModuleDefinition>(
   const caller = new Caller(createSender(opening, options.name, clock), options, system);
   const feed = createRemoteFeed(opening, options, system);
   const close = (): Promise<void> => {
-    feed.close();
+    feed.close("The client is closed.");
     caller.close();
     return opening.then(
       (client) => client.close(),

@@ -2,12 +2,14 @@ import { type Client, toCallerError } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isRpcError } from "@octopii/rpc";
 import { StoreError } from "../definition/errors.js";
-import type { WatchSource } from "../feed/watch.js";
+import { FeedClient } from "../feed/feed-client.js";
+import type { FeedCommand } from "../feed/messages.js";
+import { decodeError } from "../requests/wire-error.js";
 import { fromReply } from "../rpc/protocol.js";
-import { watchMethod } from "../rpc/serve-feed.js";
+import { type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
 import { defaultRequestTimeoutMs } from "./caller.js";
 
-/** Returns the source of a client's watches. */
+/** Creates the client's side of its watches. */
 export function createRemoteFeed(
   opening: Promise<Client>,
   {
@@ -15,27 +17,30 @@ export function createRemoteFeed(
     requestTimeoutMs = defaultRequestTimeoutMs,
   }: { readonly name?: string; readonly requestTimeoutMs?: number },
   { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
-): WatchSource & { close(): void } {
-  const closed = new AbortController();
-  return {
+): FeedClient {
+  async function* address(commands: AsyncIterable<FeedCommand>): AsyncGenerator<WatchRequest> {
+    for await (const command of commands)
+      yield command.type === "open" ? { ...command, store: name } : command;
+  }
+  return new FeedClient({
     clock,
     scheduler,
     timeoutMs: requestTimeoutMs,
-    closed: closed.signal,
-    async *open(request, signal) {
+    async *open(commands, signal) {
       const client = await opening;
-      const replies = client.stream(watchMethod, [{ ...request, store: name }], {
-        signal,
-        retry: false,
-      });
+      const replies = client.stream(watchMethod, address(commands), { signal, retry: false });
       try {
-        for await (const reply of replies) yield fromReply(reply);
+        for await (const reply of replies) {
+          const message = fromReply(reply);
+          yield message.type === "error"
+            ? { ...message, error: decodeError(message.error as Uint8Array) }
+            : message;
+        }
       } catch (error) {
         throw toAttemptError(error);
       }
     },
-    close: () => closed.abort(new StoreError("OCTOPII_CLOSED", "The client is closed.")),
-  };
+  });
 }
 
 /**

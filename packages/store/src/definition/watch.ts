@@ -9,14 +9,26 @@ export interface Change<Value = unknown, K extends Key = Key> {
   readonly value: Value | undefined;
 }
 
+/** Reports that a watch has yielded all of its changes up to `revision`. It has no key. */
+export interface WatchProgress {
+  readonly revision: number;
+  readonly key?: undefined;
+  readonly value?: undefined;
+}
+
 /** Options of `watch`. */
-export interface WatchOptions<K extends Key = Key> {
+export interface WatchOptions<K extends Key = Key, Progress extends boolean = false> {
   /** Default: the whole table. A prefix that is present but undefined is an error. */
   readonly prefix?: KeyPrefix<K>;
   /** Starts after this revision. Default: the revision that the serving node has applied. */
   readonly afterRevision?: number | undefined;
   /** Starts within `afterRevision`, after the change with this key. */
   readonly afterKey?: K | undefined;
+  /**
+   * Also yields a {@link WatchProgress} about once a second while only other rows change, so that a
+   * saved position stays within the history. Default: false.
+   */
+  readonly progress?: Progress | undefined;
   /** Ends the iteration by throwing the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -25,7 +37,9 @@ type KeyOf<T> = T extends TableDefinition<unknown, infer K> ? K : never;
 type ValueOf<T> = T extends TableDefinition<infer Value> ? Value : never;
 
 /** The `watch` method of a store with the tables `T`. */
-export type Watch<T> = <Name extends keyof T & string>(
+export type Watch<T> = <Name extends keyof T & string, Progress extends boolean = false>(
   table: Name,
-  options?: WatchOptions<KeyOf<T[Name]>>,
-) => AsyncIterableIterator<Change<ValueOf<T[Name]>, KeyOf<T[Name]>>>;
+  options?: WatchOptions<KeyOf<T[Name]>, Progress>,
+) => AsyncIterableIterator<
+  Change<ValueOf<T[Name]>, KeyOf<T[Name]>> | (true extends Progress ? WatchProgress : never)
+>;

@@ -1,39 +1,61 @@
-import { getErrorCode, getErrorMessage, onAbort } from "@octopii/common";
+import { getErrorCode, getErrorMessage } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { StoreError } from "../definition/errors.js";
 import type { EngineReader } from "../engine/engine.js";
-import { type ChangePage, type Position, readChanges } from "./history.js";
-
-/** Selects the changes of a watch. */
-export interface FeedRequest {
-  readonly table: string;
-  /** The start of the row keys. */
-  readonly prefix: string;
-  /** Default: the revision that this node has applied. */
-  readonly after?: Position | undefined;
-}
+import {
+  type ChangePage,
+  type Commit,
+  getFinalWrites,
+  isAfter,
+  maxPageBytes,
+  measureChange,
+  type Position,
+  type RawChange,
+  readChanges,
+} from "./history.js";
+import { catchUpTimeoutMs, type FeedRequest, heartbeatMs } from "./messages.js";
+import { RangeIndex } from "./range-index.js";
 
 /** The dependencies of a {@link Feed}. */
 export interface FeedDependencies {
   readonly engine: EngineReader;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  hasTable(name: string): boolean;
   /** Returns the last applied revision. */
   getRevision(): number;
   /** Resolves when this node has applied every entry that was committed before the call. */
   catchUp(timeoutMs: number): Promise<unknown>;
 }
 
-/** An idle feed sends an empty page this often. */
-const heartbeatMs = 1_000;
-/** Longer than an election. */
-export const catchUpTimeoutMs = 3_000;
+/** A watch on the node that serves it. */
+export interface Subscription {
+  readonly request: FeedRequest;
+  /** Counts the bytes that all subscriptions of a session have buffered. */
+  readonly memory: { bytes: number };
+  /** Called when {@link Feed.read} has something to return. */
+  readonly wake: () => void;
+  /** Everything up to here has been read or buffered. It stands still while the watch is synced. */
+  position: Position;
+  /** The next page. */
+  changes: RawChange[];
+  bytes: number;
+}
 
-/** Serves watches from this node's history. It buffers nothing for them. */
+const maxSessionBytes = 16 * 1024 * 1024;
+
+/**
+ * Serves watches from this node's history. A watch that has read all of it is synced, as in etcd:
+ * it gets its changes from each applied entry through an index, so that other keys neither wake it
+ * nor evict its position. It returns to the history if it buffers more than a page.
+ */
 export class Feed {
   readonly #dependencies: FeedDependencies;
-  /** The idle watches of each table. */
-  readonly #waiters = new Map<string, Set<() => void>>();
+  readonly #index = new RangeIndex<Subscription>();
+  /** The synced watches, each with the function that removes it from the index. */
+  readonly #synced = new Map<Subscription, () => void>();
+  /** The revision up to which the synced watches have got their changes. */
+  #revision = 0;
   /** When this node last had evidence that it is connected to a quorum. */
   #confirmedAt = Number.NEGATIVE_INFINITY;
   #confirming: Promise<void> | null = null;
@@ -43,43 +65,75 @@ export class Feed {
     this.#dependencies = dependencies;
   }
 
-  /** Reports an applied entry and the tables that it changed, or without them a restore. */
-  notify(tables: Iterable<string> = this.#waiters.keys()): void {
-    if (this.#waiters.size === 0) return;
-    this.#confirmedAt = this.#dependencies.clock.now();
-    for (const table of tables) for (const wake of this.#waiters.get(table) ?? []) wake();
+  /** The revision that the watches have reached unless they are {@link isBehind}. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Passes the changes of an applied entry, by table, to the watches that they concern. */
+  notify(tables: Iterable<readonly Commit[]>): void {
+    if (!this.#index.isEmpty) {
+      this.#confirmedAt = this.#dependencies.clock.now();
+      for (const commits of tables) for (const commit of commits) this.#dispatch(commit);
+    }
+    this.#revision = this.#dependencies.getRevision();
+  }
+
+  /** Returns every watch to the history, because the rows have changed without {@link notify}. */
+  reset(): void {
+    for (const subscription of this.#synced.keys())
+      this.#unsync(subscription, this.#getPosition(subscription));
+    this.#revision = this.#dependencies.getRevision();
+  }
+
+  /** Whether {@link read} has something to return. */
+  isBehind(subscription: Subscription): boolean {
+    return subscription.changes.length > 0 || !this.#synced.has(subscription);
   }
 
   /**
-   * Yields the changes, and an empty page with the current position while there are none.
-   * @throws {StoreError} `REVISION_UNAVAILABLE`, or `UNAVAILABLE` if the node has no quorum.
+   * Returns the next page, which may be empty.
+   * @throws {StoreError} `REVISION_UNAVAILABLE`.
    */
-  async *read(request: FeedRequest, signal: AbortSignal): AsyncGenerator<ChangePage> {
-    const { engine, clock, scheduler } = this.#dependencies;
-    let position = await this.#findStart(request);
-    let heartbeatAt = Number.NEGATIVE_INFINITY;
-    while (!signal.aborted) {
-      const revision = this.#dependencies.getRevision();
-      // A node that rebuilds its state passes through old revisions.
-      const page =
-        revision < position.revision
-          ? { ...position, changes: [] }
-          : readChanges(engine, request, position, revision);
-      position = { revision: page.revision, rowKey: page.rowKey };
-      const isAtEnd = page.revision >= revision && page.rowKey === undefined;
-      const isEmpty = page.changes.length === 0;
-      if (!isEmpty || clock.now() >= heartbeatAt) {
-        // An empty page claims that nothing has changed, which a partitioned node cannot know.
-        if (isEmpty && clock.now() - this.#confirmedAt >= heartbeatMs) await this.#confirm();
-        heartbeatAt = clock.now() + heartbeatMs;
-        yield page;
-      } else if (isAtEnd || revision < position.revision)
-        await this.#wait(request.table, Math.ceil(heartbeatAt - clock.now()), signal);
-      if (!isAtEnd) await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
+  read(subscription: Subscription): ChangePage {
+    const { engine, getRevision } = this.#dependencies;
+    const revision = getRevision();
+    // A restore replaces the rows some time before it ends.
+    if (revision !== this.#revision) this.reset();
+    const { request, changes, position } = subscription;
+    if (changes.length > 0 || this.#synced.has(subscription)) {
+      this.#clearBuffer(subscription);
+      return { ...this.#getPosition(subscription), changes };
     }
+    // A node that rebuilds its state passes through old revisions.
+    const page =
+      revision < position.revision
+        ? { ...position, changes: [] }
+        : readChanges(engine, request, position, revision);
+    subscription.position = { revision: page.revision, rowKey: page.rowKey };
+    if (revision < page.revision || (revision === page.revision && page.rowKey === undefined)) {
+      // The code units of a row key are below 0x100.
+      const { prefix } = request;
+      this.#synced.set(subscription, this.#index.add(prefix, `${prefix}\u0100`, subscription));
+    }
+    return page;
   }
 
-  async #findStart({ table, after }: FeedRequest): Promise<Position> {
+  remove(subscription: Subscription): void {
+    this.#synced.get(subscription)?.();
+    this.#synced.delete(subscription);
+    this.#clearBuffer(subscription);
+  }
+
+  /**
+   * Returns the position at which a watch starts.
+   * @throws {StoreError} `UNKNOWN_NAME`, `REVISION_UNAVAILABLE`, or `UNAVAILABLE` without a quorum.
+   */
+  async findStart({ table, after }: FeedRequest): Promise<Position> {
+    if (!this.#dependencies.hasTable(table)) {
+      const message = `This node has no table named "${table}". Check the name, or finish deploying the code that defines it.`;
+      throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+    }
     // A node that has just started may still be replaying its log.
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
     if (after === undefined) return { revision: this.#dependencies.getRevision() };
@@ -90,6 +144,61 @@ export class Feed {
     const message = `Revision ${after.revision} does not exist: the store is at revision ${currentRevision}. Read the table again and watch from the revision of that read.`;
     const details = { table, currentRevision };
     throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+  }
+
+  /** @throws {StoreError} `UNAVAILABLE` unless the node has had a quorum in the last second. */
+  async checkQuorum(): Promise<void> {
+    if (this.#dependencies.clock.now() - this.#confirmedAt >= heartbeatMs) await this.#confirm();
+  }
+
+  #dispatch({ revision, writes }: Commit): void {
+    for (const [rowKey, value] of getFinalWrites(writes, "")) {
+      let change: RawChange | undefined;
+      for (const subscription of this.#index.find(rowKey)) {
+        if (!isAfter(revision, rowKey, subscription.position)) continue;
+        // The value is a view of the log entry.
+        change ??= [revision, rowKey, value === undefined ? null : new Uint8Array(value)];
+        this.#buffer(subscription, change);
+      }
+    }
+  }
+
+  #buffer(subscription: Subscription, change: RawChange): void {
+    const { changes, memory } = subscription;
+    const [revision, rowKey, value] = change;
+    const bytes = measureChange(rowKey, value);
+    const last = changes.at(-1);
+    const isPageFull = last !== undefined && subscription.bytes + bytes > maxPageBytes;
+    if (isPageFull || memory.bytes >= maxSessionBytes) {
+      const isWithin = last?.[0] === revision;
+      const position = isWithin ? { revision, rowKey: last[1] } : { revision: revision - 1 };
+      const isResuming = !isWithin && subscription.position.revision === revision;
+      this.#unsync(subscription, isResuming ? subscription.position : position);
+      return;
+    }
+    changes.push(change);
+    subscription.bytes += bytes;
+    memory.bytes += bytes;
+    subscription.wake();
+  }
+
+  #clearBuffer(subscription: Subscription): void {
+    subscription.memory.bytes -= subscription.bytes;
+    subscription.bytes = 0;
+    subscription.changes = [];
+  }
+
+  #unsync(subscription: Subscription, position: Position): void {
+    this.#synced.get(subscription)?.();
+    this.#synced.delete(subscription);
+    subscription.position = position;
+    subscription.wake();
+  }
+
+  #getPosition(subscription: Subscription): Position {
+    const { position } = subscription;
+    const hasAdvanced = this.#synced.has(subscription) && this.#revision >= position.revision;
+    return hasAdvanced ? { revision: this.#revision } : position;
   }
 
   #confirm(): Promise<void> {
@@ -109,20 +218,5 @@ export class Feed {
     }
     this.#confirmedAt = this.#dependencies.clock.now();
     this.#hasCaughtUp = true;
-  }
-
-  #wait(table: string, delayMs: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const waiters = this.#waiters.get(table) ?? new Set();
-      const wake = (): void => {
-        timer.cancel();
-        stopListening();
-        if (waiters.delete(wake) && waiters.size === 0) this.#waiters.delete(table);
-        resolve();
-      };
-      const timer = this.#dependencies.scheduler.setTimer(delayMs, wake);
-      const stopListening = onAbort(signal, wake);
-      this.#waiters.set(table, waiters.add(wake));
-    });
   }
 }

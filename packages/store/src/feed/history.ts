@@ -29,7 +29,7 @@ export interface ChangePage extends Position {
 type Extent = [bytes: number, compactedRevision: number];
 
 /** The writes of one transaction to one table. */
-interface Commit {
+export interface Commit {
   readonly revision: number;
   readonly writes: Write[];
 }
@@ -39,7 +39,7 @@ const rowOverheadBytes = 64;
 /** A page ends after this much history, so that a reader does not block the event loop. */
 const maxScanBytes = 128 * 1024;
 /** Fits in an RPC message, however small `maxEntryBytes` is. */
-const maxPageBytes = 16 * 1024;
+export const maxPageBytes: number = 16 * 1024;
 /** Stays below the number of items that a CBOR message may have. */
 const maxPageChanges = 50_000;
 const limitKey = encodeKey("$settings", "maxHistoryBytes");
@@ -52,12 +52,13 @@ export function setHistoryLimit(tx: Transaction, bytes: number): void {
 
 /**
  * Adds the changes of an applied entry to the history.
- * @returns The tables that changed.
+ * @returns The commits of each table that changed.
  */
-export function recordChanges(engine: Engine, entry: StoreEntry): Iterable<string> {
+export function recordChanges(engine: Engine, entry: StoreEntry): Iterable<Commit[]> {
   const byTable = new Map<string, Commit[]>();
   for (const { revision, writes } of entry.transactions) {
     for (const write of writes) {
+      if (write.key === limitKey) trimAll(engine);
       if (write.key[0] === "$") continue;
       const table = getTableName(write.key);
       const commits = byTable.get(table);
@@ -68,16 +69,28 @@ export function recordChanges(engine: Engine, entry: StoreEntry): Iterable<strin
     }
   }
   for (const [table, commits] of byTable) append(engine, table, commits);
-  return byTable.keys();
+  return byTable.values();
 }
 
 function append(engine: Engine, table: string, transactions: Commit[]): void {
   const row = encodeEntry({ id: "", predecessor: "", time: 0, transactions });
+  // The new row is added afterwards, so it stays even if it exceeds the limit by itself.
+  trim(engine, table, row.length + rowOverheadBytes);
+  engine.put(encodeKey("$history", [table, (transactions.at(-1) as Commit).revision]), row);
+}
+
+/** Applies a lower limit to the tables that are no longer written, too. */
+function trimAll(engine: Engine): void {
+  const extents = [...engine.range(...getPrefixRange("$historyExtent"), false)];
+  for (const [key] of extents) trim(engine, decodeKey(key) as string, 0);
+}
+
+/** Counts `addedBytes`, and removes the oldest rows until the history is within its limit. */
+function trim(engine: Engine, table: string, addedBytes: number): void {
   const limit = readValue<number>(engine, limitKey) ?? 0;
   let [bytes, compacted] = getExtent(engine, table);
-  bytes += row.length + rowOverheadBytes;
+  bytes += addedBytes;
   const evicted: string[] = [];
-  // The new row is added afterwards, so it stays even if it exceeds the limit by itself.
   for (const [key, old] of bytes > limit ? scan(engine, table, compacted + 1) : []) {
     evicted.push(key);
     bytes -= old.length + rowOverheadBytes;
@@ -86,7 +99,6 @@ function append(engine: Engine, table: string, transactions: Commit[]): void {
   for (const key of evicted) engine.delete(key);
   if (evicted.length > 0)
     compacted = (decodeKey(evicted.at(-1) as string) as number[])[1] as number;
-  engine.put(encodeKey("$history", [table, (transactions.at(-1) as Commit).revision]), row);
   engine.put(encodeKey("$historyExtent", table), encodeValue([bytes, compacted]));
 }
 
@@ -120,8 +132,8 @@ export function readChanges(
     for (const { revision: at, writes } of transactions) {
       if (at < first) continue;
       for (const [rowKey, value = null] of getFinalWrites(writes, prefix)) {
-        if (at === after.revision && rowKey <= (after.rowKey as string)) continue;
-        sent += 2 * rowKey.length + (value?.length ?? 0) + 16;
+        if (!isAfter(at, rowKey, after)) continue;
+        sent += measureChange(rowKey, value);
         const last = changes.at(-1);
         if (last !== undefined && (sent > maxBytes || changes.length === maxPageChanges))
           return { changes, revision: last[0], rowKey: last[0] === at ? last[1] : undefined };
@@ -135,8 +147,18 @@ export function readChanges(
   return { changes, revision };
 }
 
+/** Whether the change of `rowKey` in `revision` follows a position. */
+export const isAfter = (revision: number, rowKey: string, position: Position): boolean =>
+  revision === position.revision
+    ? position.rowKey !== undefined && rowKey > position.rowKey
+    : revision > position.revision;
+
+/** Returns an upper bound of the encoded size. */
+export const measureChange = (rowKey: string, value: Uint8Array | null): number =>
+  2 * rowKey.length + (value?.length ?? 0) + 16;
+
 /** Returns the last write to each key that starts with `prefix`, in key order. */
-function getFinalWrites(
+export function getFinalWrites(
   writes: readonly Write[],
   prefix: string,
 ): [string, Uint8Array | undefined][] {

@@ -67,7 +67,7 @@ export function createStoreNode<D extends StoreDefinition>(
     },
     commands: bindAll(definition.commands, caller.command.bind(caller)),
     queries: bindAll(definition.queries, caller.query.bind(caller)),
-    watch: watch.bind(null, parts.feed) as StoreNode<D>["watch"],
+    watch: watch.bind(null, parts.feed.client) as StoreNode<D>["watch"],
     instrument: (metrics) => storeMetrics.instrument(metrics),
     start: () => cluster.start(),
     backup: (target, limits) => cluster.backup(target, limits),

@@ -2,44 +2,51 @@ import type { Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { defaultRequestTimeoutMs } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { StoreError } from "../definition/errors.js";
 import { Feed } from "../feed/feed.js";
+import { FeedClient } from "../feed/feed-client.js";
+import { FeedSession } from "../feed/feed-session.js";
 import { recordChanges } from "../feed/history.js";
-import type { WatchSource } from "../feed/watch.js";
+import type { OpenSession } from "../feed/messages.js";
+import { isRecovery } from "../feed/recovery.js";
 import type { StoreMachine } from "../machine/store-machine.js";
 
-/** Records the history of a node's tables, and returns the source of its watches. */
+/** Serves the watches of a node and of its clients. */
+export interface LocalFeed {
+  readonly open: OpenSession;
+  /** Runs the node's own watches. */
+  readonly client: FeedClient;
+  close(): void;
+}
+
+/** Records the history of a node's tables, and serves watches from it. */
 export function createLocalFeed(
   definition: StoreDefinition,
   machine: StoreMachine,
   cluster: Node,
   { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
   timeoutMs: number = defaultRequestTimeoutMs,
-): WatchSource & { close(): void } {
+): LocalFeed {
   const { engine } = machine;
   const feed = new Feed({
     engine,
     clock,
     scheduler,
+    hasTable: (name) => name in definition.tables,
     getRevision: () => machine.head.revision,
     catchUp: (timeoutMs) => cluster.query(new Uint8Array(0), { timeoutMs }),
   });
   machine.subscribe({
-    onApplied: (entry) => feed.notify(recordChanges(engine, entry)),
-    onRestored: () => feed.notify(),
-  });
-  const closed = new AbortController();
-  return {
-    clock,
-    scheduler,
-    timeoutMs,
-    closed: closed.signal,
-    open(request, signal) {
-      closed.signal.throwIfAborted();
-      if (request.table in definition.tables) return feed.read(request, signal);
-      const message = `This node has no table named "${request.table}". Check the name, or finish deploying the code that defines it.`;
-      throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+    onApplied(entry) {
+      const tables = recordChanges(engine, entry);
+      if (isRecovery(entry)) feed.reset();
+      else feed.notify(tables);
     },
-    close: () => closed.abort(new StoreError("OCTOPII_CLOSED", "The node is closed.")),
+    onRestored: () => feed.reset(),
+  });
+  const open: OpenSession = async function* (commands, signal) {
+    client.closed.throwIfAborted();
+    yield* new FeedSession(feed, { clock, scheduler }).run(commands, signal);
   };
+  const client: FeedClient = new FeedClient({ clock, scheduler, timeoutMs, open });
+  return { open, client, close: () => client.close("The node is closed.") };
 }

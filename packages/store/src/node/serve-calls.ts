@@ -10,12 +10,12 @@ import { createNotLeaderError } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Submitter } from "../executor/transaction.js";
-import type { WatchSource } from "../feed/watch.js";
 import { type RunCommand, runBatch } from "../requests/run-batch.js";
 import { Gateway, type LocalStore, type RunQuery } from "../rpc/gateway.js";
 import { serveFeed } from "../rpc/serve-feed.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Leadership } from "./leadership.js";
+import type { LocalFeed } from "./local-feed.js";
 import type { StoreMetrics } from "./store-metrics.js";
 
 interface Parts extends BatcherDependencies {
@@ -27,7 +27,7 @@ interface Parts extends BatcherDependencies {
   readonly reads: Reads;
   readonly leadership: Leadership;
   readonly schema: SchemaMigrator;
-  readonly feed: WatchSource;
+  readonly feed: LocalFeed;
   readonly metrics: StoreMetrics;
 }
 
@@ -89,6 +89,6 @@ export function serveCalls(
     },
   };
   const gateway = new Gateway(local, parts.router);
-  serveFeed(parts.router, parts.feed, local);
+  serveFeed(parts.router, parts.feed.open, local);
   return new Caller((request, timeoutMs) => gateway.send(request, timeoutMs), options, parts);
 }

@@ -1,37 +1,42 @@
 import type { Node } from "@octopii/core";
 import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
-import type { FeedRequest } from "../feed/feed.js";
-import type { ChangePage } from "../feed/history.js";
-import type { WatchSource } from "../feed/watch.js";
+import { maxKeyBytes } from "../encoding/keys.js";
+import type { FeedCommand, FeedMessage, OpenSession } from "../feed/messages.js";
+import { encodeError } from "../requests/wire-error.js";
 import { checkStoreName, toErrorReply } from "./protocol.js";
 
-/** A watch on the wire, with the name of the store that the caller expects. */
-type WatchRequest = FeedRequest & { readonly store?: string | undefined };
+/** A command on the wire. One that opens a watch names the store that the caller expects. */
+export type WatchRequest = FeedCommand & { readonly store?: string | undefined };
 
-/** Streams pages of changes. Bytes are an encoded error, which ends the stream. */
-export const watchMethod: StreamMethod<WatchRequest, ChangePage | Uint8Array> = defineStream(
+/** Carries all watches of a client. Bytes are an encoded error, which ends the stream. */
+export const watchMethod: StreamMethod<WatchRequest, FeedMessage | Uint8Array> = defineStream(
   "octopii-store.v1.watch",
   {
     request: cborCodec({ check: checkRequest }),
-    response: cborCodec<ChangePage | Uint8Array>(),
+    response: cborCodec<FeedMessage | Uint8Array>(),
   },
 );
 
-/** Serves remote watches. The stream's flow control pauses the feed of a slow consumer. */
+/** Serves remote watches. */
 export function serveFeed(
   router: RpcRouter,
-  source: WatchSource,
+  open: OpenSession,
   { name, cluster }: { readonly name: string; readonly cluster: Node },
 ): void {
+  async function* accept(requests: AsyncIterable<WatchRequest>): AsyncGenerator<FeedCommand> {
+    for await (const request of requests) {
+      checkStoreName(request.store, name);
+      yield request;
+    }
+  }
   router.handleStream(watchMethod, async function* (requests, { peer, signal }) {
     try {
-      for await (const request of requests) {
-        checkStoreName(request.store, name);
-        for await (const page of source.open(request, signal)) {
-          // A watch can outlive the caller's permission.
-          cluster.checkPermission(peer, "query");
-          yield page;
-        }
+      for await (const message of open(accept(requests), signal)) {
+        // A watch can outlive the caller's permission.
+        cluster.checkPermission(peer, "query");
+        yield message.type === "error"
+          ? { ...message, error: encodeError(message.error) }
+          : message;
       }
     } catch (error) {
       yield toErrorReply(error);
@@ -39,18 +44,24 @@ export function serveFeed(
   });
 }
 
+const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
+const isKey = (text: unknown): boolean => typeof text === "string" && text.length <= maxKeyBytes;
+
 function checkRequest(value: unknown): WatchRequest {
-  const { table, prefix, after, store } = Object(value) as WatchRequest;
-  const isOptionalText = (text: unknown): boolean => text === undefined || typeof text === "string";
-  const isValid =
+  const { type, id, credit, table, prefix, after, store } = Object(value);
+  const isOpen =
+    type === "open" &&
+    isCount(credit) &&
     typeof table === "string" &&
     table.length <= 64 &&
-    typeof prefix === "string" &&
-    isOptionalText(store) &&
+    isKey(prefix) &&
+    prefix.startsWith(`${table}\0`) &&
     (after === undefined ||
-      (Number.isSafeInteger(after?.revision) &&
-        after.revision >= 0 &&
-        isOptionalText(after.rowKey)));
+      (isCount(after?.revision) && (after.rowKey === undefined || isKey(after.rowKey))));
+  const isValid =
+    isCount(id) &&
+    (store === undefined || isKey(store)) &&
+    (isOpen || type === "credit" || type === "close");
   if (!isValid) throw new TypeError("The watch request is malformed.");
   return value as WatchRequest;
 }

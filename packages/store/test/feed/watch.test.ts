@@ -98,16 +98,17 @@ describe("watch", () => {
     const slow = leader().watch("filler", { afterRevision: 0 });
     await run(leader().commands.fill(0));
     await run(slow.next());
-    for (let i = 1; i < 30; i++) await run(leader().commands.fill(i));
-    const error = await run(slow.next()).catch((thrown) => thrown);
+    // The consumer's node or client and the serving node hold a few pages for it.
+    for (let i = 1; i < 100; i++) await run(leader().commands.fill(i));
+    const error = await run(take(slow, 99)).catch((thrown) => thrown);
     expect(error).toMatchObject(unavailable);
     const { oldestRevision } = error.details;
-    expect(oldestRevision).toBeGreaterThan(20);
+    expect(oldestRevision).toBeGreaterThan(90);
     const resume = (afterRevision: number) =>
       run(take(leader().watch("filler", { afterRevision }), 1));
     expect(await resume(oldestRevision)).toMatchObject([{ revision: oldestRevision + 1 }]);
     await expect(resume(oldestRevision - 1)).rejects.toMatchObject(unavailable);
-    await expect(resume(31)).rejects.toMatchObject(unavailable);
+    await expect(resume(101)).rejects.toMatchObject(unavailable);
   });
 
   it("keeps a quiet table and a quiet prefix available while others are busy", async () => {

@@ -1,0 +1,48 @@
+import type { ChangePage, Position } from "./history.js";
+
+// All watches of a node or client share one session, which is a stream of commands and a stream of
+// messages. An idle watch therefore costs no timer, no message and no RPC call.
+
+/** Selects the changes of a watch. */
+export interface FeedRequest {
+  readonly table: string;
+  /** The start of the row keys, which includes the table. */
+  readonly prefix: string;
+  /** Default: the revision that the node has applied. */
+  readonly after?: Position | undefined;
+}
+
+/**
+ * Opens a watch, allows it more pages, or closes it. Each page with changes uses one `credit`. The
+ * IDs of a session ascend.
+ */
+export type FeedCommand =
+  | ({ readonly type: "open"; readonly id: number; readonly credit: number } & FeedRequest)
+  | { readonly type: "credit" | "close"; readonly id: number };
+
+/** Proves that the node has a quorum, and advances the position of the watches that are current. */
+export interface Heartbeat {
+  readonly type: "heartbeat";
+  readonly revision: number;
+  /** The last watch that the node has opened. */
+  readonly lastId: number;
+  /** The watches that may still lack a change up to `revision`. */
+  readonly behind: readonly number[];
+}
+
+/** An error ends only its watch. */
+export type FeedMessage =
+  | ({ readonly type: "page"; readonly id: number } & ChangePage)
+  | { readonly type: "error"; readonly id: number; readonly error: unknown }
+  | Heartbeat;
+
+/** Starts a session, which ends when `signal` aborts. */
+export type OpenSession = (
+  commands: AsyncIterable<FeedCommand>,
+  signal: AbortSignal,
+) => AsyncIterable<FeedMessage>;
+
+export const heartbeatMs = 1_000;
+/** Longer than an election. */
+export const catchUpTimeoutMs = 3_000;
+export const maxSessionWatches = 65_536;

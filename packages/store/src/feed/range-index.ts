@@ -1,0 +1,106 @@
+interface RangeNode<Value> {
+  readonly from: string;
+  readonly to: string;
+  readonly value: Value;
+  /** Orders the nodes that have the same `from`. */
+  readonly id: number;
+  /** No child has a greater one. It is pseudorandom, which keeps the tree balanced. */
+  readonly priority: number;
+  /** The greatest `to` in this subtree. */
+  maxTo: string;
+  left: Subtree<Value>;
+  right: Subtree<Value>;
+}
+
+type Subtree<Value> = RangeNode<Value> | null;
+
+/**
+ * Finds the subscribers whose range of row keys contains a key. Ranges may overlap. It is an
+ * interval tree on a treap, so a lookup without a match takes logarithmic time.
+ */
+export class RangeIndex<Value> {
+  #root: Subtree<Value> = null;
+  #sequence = 0;
+
+  get isEmpty(): boolean {
+    return this.#root === null;
+  }
+
+  /** Adds the range `from <= key < to`, and returns a function that removes it. */
+  add(from: string, to: string, value: Value): () => void {
+    const id = this.#sequence++;
+    const node = { from, to, value, id, priority: hash(id), maxTo: to, left: null, right: null };
+    const [before, after] = split(this.#root, node);
+    this.#root = merge(merge(before, node), after);
+    return () => {
+      this.#root = remove(this.#root, node);
+    };
+  }
+
+  /** Returns the value of each range that contains `key`. */
+  find(key: string): Value[] {
+    const found: Value[] = [];
+    collect(this.#root, key, found);
+    return found;
+  }
+}
+
+function collect<Value>(node: Subtree<Value>, key: string, found: Value[]): void {
+  if (node === null || key >= node.maxTo) return;
+  collect(node.left, key, found);
+  if (key < node.from) return;
+  if (key < node.to) found.push(node.value);
+  collect(node.right, key, found);
+}
+
+const precedes = <Value>(a: RangeNode<Value>, b: RangeNode<Value>): boolean =>
+  a.from === b.from ? a.id < b.id : a.from < b.from;
+
+function link<Value>(
+  node: RangeNode<Value>,
+  left: Subtree<Value>,
+  right: Subtree<Value>,
+): RangeNode<Value> {
+  node.left = left;
+  node.right = right;
+  node.maxTo = node.to;
+  if (left !== null && left.maxTo > node.maxTo) node.maxTo = left.maxTo;
+  if (right !== null && right.maxTo > node.maxTo) node.maxTo = right.maxTo;
+  return node;
+}
+
+/** Returns the nodes that precede `pivot`, and the others. */
+function split<Value>(
+  node: Subtree<Value>,
+  pivot: RangeNode<Value>,
+): [Subtree<Value>, Subtree<Value>] {
+  if (node === null) return [null, null];
+  if (precedes(node, pivot)) {
+    const [before, after] = split(node.right, pivot);
+    return [link(node, node.left, before), after];
+  }
+  const [before, after] = split(node.left, pivot);
+  return [before, link(node, after, node.right)];
+}
+
+/** Every node of `a` must precede every node of `b`. */
+function merge<Value>(a: Subtree<Value>, b: Subtree<Value>): Subtree<Value> {
+  if (a === null || b === null) return a ?? b;
+  return a.priority > b.priority
+    ? link(a, a.left, merge(a.right, b))
+    : link(b, merge(a, b.left), b.right);
+}
+
+function remove<Value>(node: Subtree<Value>, target: RangeNode<Value>): Subtree<Value> {
+  if (node === null) return null;
+  if (node === target) return merge(node.left, node.right);
+  return precedes(target, node)
+    ? link(node, remove(node.left, target), node.right)
+    : link(node, node.left, remove(node.right, target));
+}
+
+/** Mixes the bits of a counter by multiplying and folding. */
+function hash(counter: number): number {
+  const mixed = Math.imul(counter ^ (counter >>> 16), 0x9e3779b1);
+  return Math.imul(mixed ^ (mixed >>> 15), 0x9e3779b1);
+}
