@@ -137,6 +137,34 @@ describe("Executor", () => {
     expect(log.proposals).toHaveLength(16);
   });
 
+  it("runs another lane's work ahead of a full lane, and starves neither", async () => {
+    const log = createManualLog();
+    const order: string[] = [];
+    const reject = vi.fn();
+    const add = (lane: string, costMs: number, count: number): void => {
+      const work = (): void => {
+        order.push(lane);
+        log.time.now += costMs;
+      };
+      for (let i = 0; i < count; i++) log.executor.enqueue(work, () => undefined, reject, lane);
+    };
+    const count = (lane: string) => order.filter((one) => one === lane).length;
+    add("bulk", 20, 65_536);
+    log.turn();
+    add("expiry", 0.01, 500);
+    log.turn();
+    expect([count("bulk"), count("expiry")]).toEqual([2, 500]);
+    // A lane that is empty after each of its slow jobs gets no more than its share either.
+    for (let turn = 0; turn < 100; turn++) {
+      add("reserved", 20, 1);
+      log.turn();
+      log.apply();
+    }
+    expect(count("bulk")).toBeGreaterThanOrEqual(50);
+    expect(count("reserved")).toBeGreaterThanOrEqual(49);
+    expect(reject).not.toHaveBeenCalled();
+  });
+
   it("never repeats an id, even in the same term after a restart", () => {
     const log = createManualLog();
     for (const executor of [log.executor, log.createExecutor(), log.executor]) {

@@ -79,6 +79,18 @@ export const storeMutants: readonly Mutant[] = [
     tests: ["feed/range-index"],
   },
   {
+    name: "send keep-alives behind the application's commands",
+    file: "packages/coordination/src/client/lease-keeper.ts",
+    patches: [{ find: "intervalMs, reserved: true", replace: "intervalMs" }],
+    tests: ["overload"],
+  },
+  {
+    name: "serve the executor's lanes without charging them",
+    file: "packages/store/src/executor/executor.ts",
+    patches: [{ find: "this.#queue.charge(job, cost);", replace: "" }],
+    tests: ["executor"],
+  },
+  {
     name: "hand a lock over without a new fencing token",
     file: "packages/coordination/src/module/locks.ts",
     patches: [{ find: "token: revision };", replace: "token: claim.token };" }],

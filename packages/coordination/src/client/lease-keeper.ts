@@ -132,7 +132,7 @@ export class LeaseKeeper {
       if (signal.aborted) return;
       const sentAt = clock.now();
       try {
-        const options = { signal, timeoutMs: intervalMs };
+        const options = { signal, timeoutMs: intervalMs, reserved: true };
         const { token } = await store.commands.leaseKeepAlive(this.id, options);
         this.#checkDeadline();
         this.#sentAt = sentAt;
@@ -152,7 +152,8 @@ export class LeaseKeeper {
     for (;;) {
       try {
         const timeoutMs = Math.max(retryDelayMs, Math.floor(deadline - clock.now()));
-        if (!(await store.commands.leaseRevoke(this.id, { timeoutMs })).more) return;
+        const options = { timeoutMs, reserved: true };
+        if (!(await store.commands.leaseRevoke(this.id, options)).more) return;
         deadline = clock.now() + this.#ttlMs;
       } catch (error) {
         if (!isTransient(error) || clock.now() + retryDelayMs >= deadline) throw error;

@@ -34,6 +34,7 @@ export async function startCluster<D extends StoreDefinition>(
     world,
     run,
     leader,
+    follower: () => nodes.find((node) => !node.cluster.isLeader) as StoreNode<D>,
     isolateLeader: () => world.network.isolate(`n${nodes.indexOf(leader()) + 1}`),
     /** Crashes every node, and starts them again after `downMs`, optionally with other code. */
     async restart(downMs: number, code = definition): Promise<void> {

@@ -179,9 +179,9 @@ class ClusterNode extends AdminBase implements Node {
     options: LeaderCallOptions = {},
   ): Promise<Response> {
     checkArgument("runOnLeader()", "options", options, anObject);
-    const { context, idempotent, ...limits } = options;
+    const { context, idempotent, reserved, ...limits } = options;
     const onLeaderChange = idempotent ? "abandon" : "drain";
-    const call = { method, request, runHere, context, onLeaderChange } as const;
+    const call = { method, request, runHere, context, onLeaderChange, reserved } as const;
     return this.#createRetryContext({ ...limits, retry: false }).run(
       (attempt) => this.#expectRunning().forwarder.run(call, attempt),
       undefined,

@@ -16,6 +16,8 @@ export interface LeaderCallOptions extends Pick<CallOptions, "timeoutMs" | "sign
   readonly context?: RpcContext | undefined;
   /** Whether a forwarded call fails as soon as the leader changes, for a retry. Default: false. */
   readonly idempotent?: boolean;
+  /** Whether the call is forwarded ahead of those that wait for their turn. Default: false. */
+  readonly reserved?: boolean;
 }
 
 /** A cluster member that runs inside your process. Create one with `createNode`. */

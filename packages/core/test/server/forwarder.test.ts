@@ -1,4 +1,4 @@
-import { createRouter, defineMethod, type RpcContext, textCodec } from "@octopii/rpc";
+import { cborCodec, createRouter, defineMethod, type RpcContext, textCodec } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
@@ -58,6 +58,23 @@ describe("a follower's proposal", () => {
     expect(await world.runUntilSettled(late)).toMatchObject(busy);
     await world.runUntilSettled(node.close());
     expect(await closed).toMatchObject({ code: "OCTOPII_CLOSED", outcome: "failed" });
+  });
+
+  it("does not wait for its turn if it is reserved", async () => {
+    const { world, leader, follower } = await startCluster(8, counter, {
+      tuning: { maxQueuedProposals: 2 },
+    });
+    const node = follower();
+    world.process(`n${leader().id}`).pause();
+    for (let i = 0; i < 4_002; i++) void captureError(counterClient(node).add(1));
+    const method = defineMethod("test.ping", { request: cborCodec(), response: cborCodec() });
+    const call = (reserved: boolean) =>
+      world.runUntilSettled(
+        captureError(node.runOnLeader(method, 0, async () => 0, { reserved, timeoutMs: 20 })),
+      );
+    expect(await call(false)).toMatchObject({ code: "OCTOPII_BUSY", outcome: "failed" });
+    // It was sent, and the paused leader did not respond.
+    expect(await call(true)).toMatchObject({ code: "OCTOPII_TIMEOUT", outcome: "unknown" });
   });
 
   it("is accepted if clients may not propose", async () => {

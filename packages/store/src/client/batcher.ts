@@ -9,6 +9,7 @@ import {
   type Call,
   getCallSize,
   isFailure,
+  maxBatchBytes,
   maxBatchCalls,
   type Result,
   unpack,
@@ -55,6 +56,12 @@ interface Group {
 
 const maxPendingCalls = 100_000;
 const maxPendingBytes = 256 * 1024 * 1024;
+/**
+ * Further batches wait here, so that one batcher's backlog cannot fill the RPC connection that it
+ * shares with the others. The bytes are what the leader has in flight in the log.
+ */
+const maxSendingBatches = 512;
+const maxSendingBytes = 4 * 1024 * 1024;
 /** The delay before a batch whose time the leader did not accept is sent with the store time. */
 const correctedTimeDelayMs = 50;
 /** About one election. A node that has lost power closes no connections. */
@@ -68,33 +75,39 @@ export class Batcher {
   readonly #send: SendBatch;
   readonly #isReadOnly: boolean;
   readonly #maxBytes: number;
+  readonly #maxSendingBytes: number;
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #idPrefix: string;
   /** The groups that still accept calls, by timeout. */
   readonly #open = new Map<number, Group>();
   readonly #groups = new Set<Group>();
+  /** The groups that wait for room among the batches in flight, in order. */
+  readonly #waiting = new Set<Group>();
   readonly #work = new PendingWork();
   #sequence = 0;
   #pendingCalls = 0;
   #pendingBytes = 0;
+  #sendingBatches = 0;
+  #sendingBytes = 0;
   /** The store time minus the monotonic clock, as of the last response. */
   #timeOffset: number;
   #isClosed = false;
 
   /**
    * @param isReadOnly - Whether the calls are queries, whose outcome is never `unknown`.
-   * @param maxBytes - Only a batch with a single call is larger.
+   * @param frameBytes - The size of the largest batch. An RPC connection queues four of them.
    */
   constructor(
     send: SendBatch,
     isReadOnly: boolean,
-    maxBytes: number,
+    frameBytes: number,
     { clock, scheduler, random }: BatcherDependencies,
   ) {
     this.#send = send;
     this.#isReadOnly = isReadOnly;
-    this.#maxBytes = maxBytes;
+    this.#maxBytes = Math.min(maxBatchBytes, frameBytes);
+    this.#maxSendingBytes = Math.min(maxSendingBytes, frameBytes);
     this.#clock = clock;
     this.#scheduler = scheduler;
     this.#idPrefix = toHex(random.bytes(12));
@@ -152,9 +165,32 @@ export class Batcher {
     this.#work.begin();
     this.#scheduler.nextTurn(() => {
       if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
-      void this.#attempt(group);
+      this.#enqueue(group);
     });
     return group;
+  }
+
+  #enqueue(group: Group): void {
+    this.#waiting.add(group);
+    this.#sendWaiting();
+  }
+
+  #sendWaiting(): void {
+    for (const group of this.#waiting) {
+      const { bytes } = group;
+      const isFull =
+        this.#sendingBatches >= maxSendingBatches ||
+        (this.#sendingBatches > 0 && this.#sendingBytes + bytes > this.#maxSendingBytes);
+      if (isFull) return;
+      this.#waiting.delete(group);
+      this.#sendingBatches++;
+      this.#sendingBytes += bytes;
+      void this.#attempt(group).then(() => {
+        this.#sendingBatches--;
+        this.#sendingBytes -= bytes;
+        this.#sendWaiting();
+      });
+    }
   }
 
   async #attempt(group: Group): Promise<void> {
@@ -185,13 +221,13 @@ export class Batcher {
     first?.stopListening?.();
     first?.reject(error);
     group.batch = null;
-    void this.#attempt(group);
+    this.#enqueue(group);
   }
 
   #retry(group: Group, delayMs: number): void {
     // A batch that cannot have run is replaced, which drops aborted calls and renews its time.
     if (!group.retries.mayHaveRun) group.batch = null;
-    group.retryTimer = this.#scheduler.setTimer(delayMs, () => void this.#attempt(group));
+    group.retryTimer = this.#scheduler.setTimer(delayMs, () => this.#enqueue(group));
   }
 
   #createBatch(group: Group, now: number): Batch {
@@ -215,7 +251,7 @@ export class Batcher {
     group.batch = null;
     if (group.calls.length === 0) return this.#end(group, null);
     group.retries = new RetryState(true);
-    void this.#attempt(group);
+    this.#enqueue(group);
   }
 
   #timeOut(group: Group, timeoutMs: number): void {
@@ -235,6 +271,7 @@ export class Batcher {
 
   /** Rejects the calls that are left with `error`. */
   #end(group: Group, error: unknown): void {
+    this.#waiting.delete(group);
     if (this.#groups.delete(group)) this.#work.end();
     this.#pendingCalls -= group.count;
     this.#pendingBytes -= group.bytes;

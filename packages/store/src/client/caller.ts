@@ -1,6 +1,7 @@
 import {
   aSignal,
   between,
+  boolean,
   checkOptions,
   defaultMaxEntryBytes,
   maxTimerMs,
@@ -15,7 +16,6 @@ import {
   type BatchResponse,
   type Call,
   getSize,
-  maxBatchBytes,
   maxIdempotencyKeyChars,
   pack,
   safeBatchBytes,
@@ -39,6 +39,7 @@ const queryRules: Rules<QueryOptions> = {
 };
 const commandRules: Rules<CommandOptions> = {
   ...callRules,
+  reserved: boolean,
   idempotencyKey: rule(
     `a well-formed string of 1 to ${maxIdempotencyKeyChars} characters`,
     (key) =>
@@ -56,7 +57,7 @@ export function createInputTooLargeError([name, input]: Call, maxBytes: number):
 
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */
 export class Caller {
-  readonly #batchers: Readonly<Record<Consistency | "command", Batcher>>;
+  readonly #batchers: Readonly<Record<Consistency | "command" | "reserved", Batcher>>;
   readonly #requestTimeoutMs: number;
   readonly #maxInputBytes: number;
 
@@ -67,16 +68,22 @@ export class Caller {
   ) {
     this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
     this.#maxInputBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
-    const batchBytes = Math.min(maxBatchBytes, this.#maxInputBytes + safeBatchBytes);
+    const frameBytes = this.#maxInputBytes + safeBatchBytes;
     const forQueries = (consistency: Consistency) =>
       new Batcher(
         (batch, timeoutMs) => send({ ...batch, consistency }, timeoutMs),
         true,
-        batchBytes,
+        frameBytes,
         dependencies,
       );
     this.#batchers = {
-      command: new Batcher(send, false, batchBytes, dependencies),
+      command: new Batcher(send, false, frameBytes, dependencies),
+      reserved: new Batcher(
+        (batch, timeoutMs) => send({ ...batch, isReserved: true }, timeoutMs),
+        false,
+        frameBytes,
+        dependencies,
+      ),
       linearizable: forQueries("linearizable"),
       lease: forQueries("lease"),
       stale: forQueries("stale"),
@@ -86,7 +93,8 @@ export class Caller {
   command(name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
     try {
       if (options !== undefined) checkOptions(`commands.${name}()`, options, commandRules);
-      return this.#add(this.#batchers.command, name, input, options);
+      const batcher = this.#batchers[options?.reserved ? "reserved" : "command"];
+      return this.#add(batcher, name, input, options);
     } catch (error) {
       return Promise.reject(error);
     }

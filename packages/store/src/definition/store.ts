@@ -19,6 +19,12 @@ export interface CommandOptions extends CallOptions {
    * not run. It has 1 to 256 characters. All callers and commands of a store share the keys.
    */
   readonly idempotencyKey?: string | undefined;
+  /**
+   * Uses capacity that other calls cannot fill, so that their backlog neither delays the command
+   * nor makes it fail with `BUSY`. For small commands with a deadline, such as keep-alives. Reserved
+   * commands wait for each other. Default: false.
+   */
+  readonly reserved?: boolean | undefined;
 }
 
 /** Options of a query. */

@@ -10,9 +10,11 @@ import {
   transactionHeaderBytes,
 } from "../machine/entry.js";
 import { isDiscarded, type StoreMachine } from "../machine/store-machine.js";
+import { FairQueue, type Queued } from "./fair-queue.js";
 import { Overlay } from "./overlay.js";
 import { OverlayTransaction, type Submitter, type Transaction } from "./transaction.js";
 
+/** The limit of each lane. */
 const maxQueuedJobs = 65_536;
 /** With `targetEntryBytes`, these bound the overlay. */
 const maxEntriesInFlight = 16;
@@ -20,6 +22,8 @@ const maxBytesInFlight = 16 * 1024 * 1024;
 /** Keeps applying an entry short. Only an entry with a single transaction is larger. */
 const targetEntryBytes = 256 * 1024;
 const maxTurnMs = 10;
+/** The least share of a turn that a job is charged. */
+const minJobCost = 1 / 4_096;
 /** The speed of store time while it is ahead of the wall clock. */
 const slewRate = 0.9;
 
@@ -36,7 +40,7 @@ export interface ExecutorDependencies {
   readonly random: Random;
 }
 
-interface Job {
+interface Job extends Queued<Job> {
   readonly work: (tx: Transaction) => unknown;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
@@ -62,7 +66,7 @@ interface PendingEntry extends StoreEntry {
 export class Executor implements Submitter {
   readonly #dependencies: ExecutorDependencies;
   readonly #overlay: Overlay;
-  #queue: Job[] = [];
+  readonly #queue = new FairQueue<Job>();
   readonly #inFlight: PendingEntry[] = [];
   /** Null while this node does not execute. */
   #idPrefix: string | null = null;
@@ -128,8 +132,8 @@ export class Executor implements Submitter {
     for (const job of this.#drop(0)) job.reject(createError("unknown"));
   }
 
-  submit<T>(work: (tx: Transaction) => T): Promise<T> {
-    return new Promise((resolve, reject) => this.enqueue(work, resolve, reject));
+  submit<T>(work: (tx: Transaction) => T, lane?: string): Promise<T> {
+    return new Promise((resolve, reject) => this.enqueue(work, resolve, reject, lane));
   }
 
   /** Like {@link submit}, without a promise. The callbacks must not throw. */
@@ -137,13 +141,22 @@ export class Executor implements Submitter {
     work: (tx: Transaction) => T,
     resolve: (result: T) => void,
     reject: (error: unknown) => void,
+    lane = "system",
   ): void {
     if (this.#idPrefix === null) reject(createNotLeaderError());
-    else if (this.#queue.length >= maxQueuedJobs) {
+    else if (this.#queue.getLaneLength(lane) >= maxQueuedJobs) {
       const message = `${maxQueuedJobs} commands are waiting on the leader. Retry later.`;
       reject(new StoreError("OCTOPII_BUSY", message));
     } else {
-      this.#queue.push({ work, resolve, reject, result: undefined, hasThrown: false });
+      this.#queue.push({
+        lane,
+        next: null,
+        work,
+        resolve,
+        reject,
+        result: undefined,
+        hasThrown: false,
+      });
       this.#schedule();
     }
   }
@@ -165,17 +178,20 @@ export class Executor implements Submitter {
   #runTurn(): void {
     if (this.#queue.length === 0 || !this.#hasRoom()) return;
     const { clock, maxEntryBytes } = this.#dependencies;
-    const deadline = clock.now() + maxTurnMs;
+    let now = clock.now();
+    const deadline = now + maxTurnMs;
     const maxBytes = Math.min(maxEntryBytes, targetEntryBytes);
-    const jobs = this.#queue;
-    this.#queue = [];
     const entries = [this.#openEntry()];
     let entry = entries[0] as PendingEntry;
-    let count = 0;
     // A transaction that does not fit starts a second entry, which ends the turn.
     do {
-      const job = jobs[count++] as Job;
+      const job = this.#queue.shift() as Job;
       const tx = this.#run(job, entry);
+      const startedAt = now;
+      now = clock.now();
+      // A turn ends when its time or its entry is used up.
+      const cost = Math.max((now - startedAt) / maxTurnMs, tx.bytes / maxBytes, minJobCost);
+      this.#queue.charge(job, cost);
       if (tx.writes.length > 0) {
         const bytes = transactionHeaderBytes + tx.bytes;
         if (entry.bytes + bytes > maxBytes && entry.jobs.length > 0) {
@@ -190,10 +206,10 @@ export class Executor implements Submitter {
         entry.growthBytes += tx.growthBytes;
       }
       entry.jobs.push(job);
-    } while (count < jobs.length && entries.length === 1 && clock.now() < deadline);
+    } while (this.#queue.length > 0 && entries.length === 1 && now < deadline);
     // Also propose an entry without writes: applying it validates what its jobs read.
     for (const one of entries) this.#propose(one);
-    this.#requeue(jobs.slice(count));
+    this.#schedule();
   }
 
   #openEntry(now = this.now()): PendingEntry {
@@ -293,9 +309,9 @@ export class Executor implements Submitter {
     return jobs;
   }
 
-  /** Puts jobs that are known to have had no effect at the front of the queue. */
+  /** Puts jobs that are known to have had no effect at the front of their lanes. */
   #requeue(jobs: Job[]): void {
-    this.#queue = jobs.concat(this.#queue);
+    for (const job of jobs.reverse()) this.#queue.unshift(job);
     if (this.#idPrefix === null) this.#failQueue(createNotLeaderError);
     this.#schedule();
   }
@@ -309,7 +325,7 @@ export class Executor implements Submitter {
   }
 
   #failQueue(createError: () => StoreError): void {
-    for (const job of this.#queue.splice(0)) job.reject(createError());
+    for (let job = this.#queue.shift(); job; job = this.#queue.shift()) job.reject(createError());
   }
 }
 

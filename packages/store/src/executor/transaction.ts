@@ -48,9 +48,11 @@ export interface Submitter {
   /**
    * Runs `work`, possibly more than once, and settles when its entry is applied. A throw rolls
    * back.
+   * @param lane - The work of one lane runs in order. Lanes with work share the leader equally, so
+   *   a backlog in one does not delay another. Default: the lane of the store's own transactions.
    * @throws {StoreError} `BUSY`, `UNAVAILABLE` or `CLOSED`.
    */
-  submit<T>(work: (tx: Transaction) => T): Promise<T>;
+  submit<T>(work: (tx: Transaction) => T, lane?: string): Promise<T>;
 }
 
 /** Reads rows until it is closed. */

@@ -92,7 +92,8 @@ export class FeedClient {
         const [page] = pages;
         if (page !== undefined) {
           yield page;
-          reported = (pages.shift()?.at(-1) as RawChange)[0];
+          reported = (page.at(-1) as RawChange)[0];
+          pages.shift();
           this.#commands?.push({ type: "credit", id });
         } else if (failure !== null) throw failure.error;
         else if (reportsProgress && isWhole(after) && after.revision > reported) {

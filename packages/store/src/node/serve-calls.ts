@@ -10,6 +10,7 @@ import { createNotLeaderError } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Submitter } from "../executor/transaction.js";
+import { getLane } from "../requests/batch.js";
 import { type RunCommand, runBatch } from "../requests/run-batch.js";
 import { Gateway, type LocalStore, type RunQuery } from "../rpc/gateway.js";
 import { serveFeed } from "../rpc/serve-feed.js";
@@ -79,7 +80,9 @@ export function serveCalls(
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
     execute: (batch) =>
       leadership.isExecuting
-        ? parts.metrics.measure(executor.submit((tx) => runBatch(tx, batch, runCommand, clock)))
+        ? parts.metrics.measure(
+            executor.submit((tx) => runBatch(tx, batch, runCommand, clock), getLane(batch)),
+          )
         : Promise.reject(schema.explain() ?? createNotLeaderError()),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner() {

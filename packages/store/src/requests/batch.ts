@@ -19,6 +19,8 @@ export interface Batch {
   /** The caller's estimate of the store time. The batch's record expires relative to it. */
   readonly time: number;
   readonly calls: readonly Call[];
+  /** Set if the calls are commands with the option `reserved`. */
+  readonly isReserved?: boolean | undefined;
 }
 
 /** The response to a {@link Batch}. */
@@ -50,6 +52,9 @@ export function pack(value: unknown, subject: string): Packed {
 
 export const unpack = (packed: Packed): unknown =>
   packed instanceof Uint8Array ? decodeValue(packed) : packed;
+
+/** Returns the executor's lane for a batch of commands. */
+export const getLane = ({ isReserved }: Batch): string => (isReserved ? "reservedCalls" : "calls");
 
 export const isFailure = (result: Result): result is Failure => Array.isArray(result);
 

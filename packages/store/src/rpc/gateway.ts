@@ -102,7 +102,11 @@ export class Gateway {
       throw new CoreError("OCTOPII_UNAVAILABLE", message);
     };
     return fromReply(
-      await cluster.runOnLeader(method, request, runHere, { ...options, idempotent: true }),
+      await cluster.runOnLeader(method, request, runHere, {
+        ...options,
+        idempotent: true,
+        reserved: request.isReserved === true,
+      }),
     );
   }
 

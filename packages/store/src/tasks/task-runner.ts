@@ -145,7 +145,7 @@ export class TaskRunner {
       tx.table<Task, TaskKey>(tasksTable).get(key) === undefined ? undefined : settle(tx);
     while (!this.#signal.aborted) {
       try {
-        const failure = await this.#dependencies.executor.submit(work);
+        const failure = await this.#dependencies.executor.submit(work, `tasks/${key[0]}`);
         if (failure !== undefined) this.#logFailure(key[2], failure);
         return;
       } catch (error) {

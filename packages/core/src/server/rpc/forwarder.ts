@@ -15,6 +15,8 @@ const maxHoldMs = 200;
  * room for admin operations and the node's other calls to the leader.
  */
 const maxInFlightCalls = 4_000;
+/** The part of that room that reserved calls may use. */
+const maxReservedCalls = 64;
 
 /** A running node with its forwarder. */
 export type StartedNode = RunningNode & { readonly forwarder: Forwarder };
@@ -36,6 +38,8 @@ export interface LeaderCall<Request, Response> {
    * - `wait`: it waits until its deadline.
    */
   readonly onLeaderChange: "abandon" | "drain" | "wait";
+  /** Whether the call skips the queue while there is reserved room. */
+  readonly reserved?: boolean | undefined;
 }
 
 /** Whether a member has forwarded the call. The receiver must not forward it again. */
@@ -96,7 +100,10 @@ export class Forwarder {
   ): Promise<Response> {
     if (isForwarded(call.context)) return call.runHere(limits);
     let left = this.#isLeaderReachable() ? limits : await this.waitForLeader(limits, call.context);
-    let mustQueue = call.onLeaderChange !== "wait" && (this.#isFull || this.#queue.size > 0);
+    const skipsQueue =
+      call.onLeaderChange === "wait" ||
+      (call.reserved === true && this.#inFlight.size < maxInFlightCalls + maxReservedCalls);
+    let mustQueue = !skipsQueue && (this.#isFull || this.#queue.size > 0);
     for (; mustQueue; mustQueue = this.#isFull) left = await this.#waitInQueue(left);
     const { leaderId, stoppedBy } = this.#running.group.raft;
     if (leaderId === this.#context.config.id || leaderId === 0 || stoppedBy !== null)

@@ -1,0 +1,86 @@
+import { defineStore, type Store, table } from "@octopii/store";
+import type { World } from "@octopii/testing";
+import { describe, expect, it } from "vitest";
+import { coordination, createCoordinator } from "../src/index.js";
+import { startCluster } from "./support/cluster.js";
+
+/** Simulates the time that handlers take on the leader. */
+let blockLeader: (ms: number) => void;
+const app = defineStore({
+  name: "app",
+  include: [coordination()],
+  tables: { rows: table<number>() },
+  commands: {
+    work({ db }, { costMs }: { costMs: number; padding?: Uint8Array }) {
+      blockLeader(costMs);
+      db.rows.set("last", costMs);
+    },
+  },
+});
+
+/** Returns a function that advances a process's clock, and pauses it until the world catches up. */
+function makeBlockable(world: World, name: string): (ms: number) => void {
+  const process = world.process(name);
+  const { scheduler } = world.process("blocker");
+  const now = process.clock.now.bind(process.clock);
+  let blockedUntil = 0;
+  let timer: { cancel(): void } | undefined;
+  process.clock.now = () => Math.max(now(), blockedUntil);
+  return (ms) => {
+    if (ms === 0) return;
+    blockedUntil = process.clock.now() + ms;
+    process.pause();
+    timer?.cancel();
+    timer = scheduler.setTimer(blockedUntil - now(), () => process.resume());
+  };
+}
+
+const padding = new Uint8Array(1024 * 1024);
+const floods = {
+  "more commands than it accepts": { count: 100_001, input: { costMs: 1 }, isOneBatchEach: false },
+  "more batches than a connection carries": {
+    count: 5_000,
+    input: { costMs: 10 },
+    isOneBatchEach: true,
+  },
+  "large commands": { count: 80, input: { costMs: 0, padding }, isOneBatchEach: false },
+};
+
+describe.each(["leader", "follower", "client"])("a %s with a backlog", (kind) => {
+  it.each(Object.entries(floods))(
+    "keeps, releases and expires locks on time: %s",
+    async (_name, { count, input, isOneBatchEach }) => {
+      const { run, world, leader, follower, connect } = await startCluster(app);
+      const node = kind === "leader" ? leader() : follower();
+      const client = connect("a");
+      const store = kind === "client" ? (client.store as unknown as Store<typeof app>) : node;
+      const { clock, scheduler } = world.process(`n${node.cluster.id}`);
+      const busy = kind === "client" ? client : createCoordinator(node, { clock, scheduler });
+      const [lost, idle] = [connect("lost"), connect("idle")];
+      const kept = await run(busy.lock("kept", { ttlMs: 1_500 }));
+      await run(lost.lock("expired", { ttlMs: 1_500 }));
+      const grantedAt = (name: string) => idle.lock(name).then(() => world.now());
+      const [released, expired] = [grantedAt("kept"), grantedAt("expired")];
+      await world.runFor(100);
+
+      blockLeader = makeBlockable(world, `n${leader().cluster.id}`);
+      if ("padding" in input) world.network.configure({ bytesPerSecond: 20_000_000 });
+      let done = 0;
+      const onDone = (): number => done++;
+      for (let i = 0; i < count; i++) {
+        // Calls with different timeouts never share a batch.
+        const timeoutMs = 600_000 + (isOneBatchEach ? i : 0);
+        store.commands.work(input, { timeoutMs }).then(onDone, () => undefined);
+      }
+      lost.process.crash();
+      const startedAt = world.now();
+      expect((await run(expired)) - startedAt).toBeLessThan(2_000);
+      await world.runUntil(startedAt + 2_500);
+      kept.assertHeld();
+      await run(kept.release());
+      expect((await run(released)) - startedAt).toBeLessThan(3_200);
+      expect(done).toBeGreaterThan(10);
+      if (kind !== "leader" || !("padding" in input)) expect(done).toBeLessThan(count);
+    },
+  );
+});
