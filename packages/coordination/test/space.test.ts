@@ -19,3 +19,22 @@ it("renews and expires leases at the quota, and the expiry makes room", async ()
   expect(await run(queries.kvGet("big"))).toBeUndefined();
   await run(commands.kvPut({ key: "a", value: "" }));
 });
+
+it.each(["resigns", "crashes"])(
+  "hands an election over at the quota if the leader %s",
+  async (how) => {
+    const { run, world, connect } = await startCluster(coordinationStore, undefined, {
+      maxDataBytes: 5_000,
+    });
+    const [a, b] = [connect("a"), connect("b")];
+    const first = await run(a.campaign("x", "a", { ttlMs: 1_000 }));
+    const value = "b".repeat(2_000);
+    const second = b.campaign("x", value);
+    await world.runFor(100);
+    await run(b.kv.put("big", "x".repeat(10_000)));
+    if (how === "resigns") await run(first.resign());
+    else a.process.crash();
+    await world.runUntilSettled(second, { withinMs: 1_500 });
+    expect(await run(b.store.queries.lockHolder("election/x"))).toMatchObject({ claim: { value } });
+  },
+);

@@ -93,7 +93,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "hand a lock over without a new fencing token",
     file: "packages/coordination/src/module/locks.ts",
-    patches: [{ find: "token: revision };", replace: "token: claim.token };" }],
+    patches: [{ find: "token: revision });", replace: "token: claim.token });" }],
     profile: "store-locks",
   },
 ];

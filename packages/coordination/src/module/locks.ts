@@ -1,5 +1,5 @@
 import type { Context } from "./keys.js";
-import type { ClaimInput, ClaimKey, LeaseNotFound } from "./types.js";
+import type { Claim, ClaimInput, ClaimKey, LeaseNotFound } from "./types.js";
 
 /** Appends a lease to the queue of a lock. Repeating the command returns the existing place. */
 export function enqueueClaim(
@@ -15,8 +15,8 @@ export function enqueueClaim(
   }
   const token = db.lockHolders.get([name]) === undefined ? revision : 0;
   db.leases.set(lease, { ...row, claim: [name, revision] });
-  db.lockClaims.set([name, revision], { value, token });
-  if (token !== 0) db.lockHolders.set([name], { value, token });
+  if (token === 0) db.lockClaims.set([name, revision], { value, token });
+  else grantLock(db, [name, revision], { value, token });
   return { position: revision, token };
 }
 
@@ -34,7 +34,11 @@ export function removeClaim({ db, revision }: Context, key: ClaimKey): void {
     db.lockHolders.delete([name]);
     return;
   }
-  const holder = { value: next.value.value, token: revision };
-  db.lockClaims.set(next.key, holder);
-  db.lockHolders.set([name], holder);
+  grantLock(db, next.key, { value: next.value.value, token: revision });
+}
+
+/** Moves the value to the holder's row. A copy would grow the data, which fails at the quota. */
+function grantLock(db: Context["db"], key: ClaimKey, holder: Claim): void {
+  db.lockClaims.set(key, { value: "", token: holder.token });
+  db.lockHolders.set([key[0]], holder);
 }

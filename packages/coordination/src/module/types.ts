@@ -101,6 +101,7 @@ export type ClaimKey = [name: string, position: number];
 
 /** A holder of a lock, or a waiter. */
 export interface Claim {
+  /** Once the lock is granted, only its row in `lockHolders` has the value. */
   readonly value: Value;
   /** The revision at which the lock was granted, or 0 while waiting. */
   readonly token: number;
