@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { defineStore, table } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
+import { defineStore, memoryEngine, table } from "../src/index.js";
+import { members, startCluster } from "./support/cluster.js";
 
 const text = "x".repeat(1_000);
 const step = "x".repeat(15);
@@ -72,6 +72,7 @@ it("limits the total of small steps beyond the quota", async () => {
   expect(total * step.length).toBeGreaterThan(60 * 1024);
   expect(total * step.length).toBeLessThanOrEqual(64 * 1024);
   await expect(cluster.run(commands.append("log0"))).rejects.toMatchObject(noSpace);
+  await cluster.run(commands.append("log2", { reserved: true }));
   await cluster.run(commands.remove("log1"));
   await cluster.run(commands.append("log0"));
 });
@@ -85,6 +86,34 @@ it("counts idempotency keys, and still replays results and deletes at the quota"
   await expect(echo(5)).rejects.toMatchObject(noSpace);
   expect(await echo(0)).toBe(text);
   await cluster.run(commands.remove("log0", { idempotencyKey: "remove" }));
+});
+
+it("deletes expired keys and records on an idle store at the quota, and then rests", async () => {
+  const engine = memoryEngine();
+  const limits = { maxDataBytes: 1_500_000, maxEntryBytes: 65_536 };
+  const cluster = await startCluster(createStore(), (id) => ({
+    ...limits,
+    ...(id === 1 && { engine }),
+  }));
+  const { run, world, nodes } = cluster;
+  const { commands } = cluster.leader();
+  const keys = Array.from({ length: 1_500 }, (_, i) => `${i}`.padEnd(256, "k"));
+  await run(
+    Promise.allSettled(keys.map((key) => commands.echo(undefined, { idempotencyKey: key }))),
+  );
+  await expect(run(commands.put("k0"))).rejects.toMatchObject(noSpace);
+  const expectNoWrites = async (): Promise<void> => {
+    const { commitIndex } = cluster.leader().cluster.status();
+    await world.runFor(21_000);
+    expect(cluster.leader().cluster.status().commitIndex).toBe(commitIndex);
+  };
+  await expectNoWrites();
+  for (const { id } of members) world.process(`n${id}`).stepWallClock(25 * 3_600_000);
+  await world.runFor(20_000);
+  for (const node of nodes)
+    expect(node.cluster.status()).toMatchObject({ alarms: [], disk: { dataBytes: 0 } });
+  expect([...engine.range("$requests\0", "$requests\x01", false)]).toEqual([]);
+  await expectNoWrites();
 });
 
 it("keeps the size of the data across a snapshot and a restart", async () => {

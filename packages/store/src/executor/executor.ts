@@ -12,7 +12,12 @@ import {
 import { isDiscarded, type StoreMachine } from "../machine/store-machine.js";
 import { FairQueue, type Queued } from "./fair-queue.js";
 import { Overlay } from "./overlay.js";
-import { OverlayTransaction, type Submitter, type Transaction } from "./transaction.js";
+import {
+  OverlayTransaction,
+  reservedLane,
+  type Submitter,
+  type Transaction,
+} from "./transaction.js";
 
 /** The limit of each lane. */
 const maxQueuedJobs = 65_536;
@@ -101,6 +106,10 @@ export class Executor implements Submitter {
     this.#time = Math.max(clock.wallTime(), (this.#inFlight.at(-1) ?? machine.head).time, slewed);
     this.#timeReadAt = readAt;
     return Math.floor(this.#time);
+  }
+
+  get maxEntryBytes(): number {
+    return this.#dependencies.maxEntryBytes;
   }
 
   /** The number of jobs that have not run yet. */
@@ -232,8 +241,9 @@ export class Executor implements Submitter {
     const maxBytes =
       this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
     const isLimited =
-      this.#dependencies.hasQuota === true || this.#getNoSpaceReason(0, Infinity) !== null;
-    const getNoSpaceReason = isLimited ? this.#getNoSpaceReason : null;
+      this.#dependencies.hasQuota === true ||
+      this.#getNoSpaceReason(job.lane, 0, Infinity) !== null;
+    const getNoSpaceReason = isLimited ? this.#getNoSpaceReason.bind(this, job.lane) : null;
     const tx = new OverlayTransaction(
       this.#overlay,
       time,
@@ -254,7 +264,7 @@ export class Executor implements Submitter {
   }
 
   /** Counts the entries in flight, so that concurrent commands cannot overshoot the quota. */
-  readonly #getNoSpaceReason = (growthBytes: number, stepBytes: number): string | null => {
+  #getNoSpaceReason(lane: string, growthBytes: number, stepBytes: number): string | null {
     let pendingBytes = growthBytes;
     for (const entry of this.#inFlight) pendingBytes += entry.growthBytes;
     const reason = this.#dependencies.getNoSpaceReason?.(pendingBytes) ?? null;
@@ -262,8 +272,9 @@ export class Executor implements Submitter {
     if (reason === null || stepBytes > maxToleratedStepBytes) return reason;
     const dataBytes = this.#dependencies.machine.head.dataBytes + pendingBytes;
     this.#toleratedDataBytes ??= dataBytes + maxToleratedGrowthBytes;
-    return dataBytes + stepBytes > this.#toleratedDataBytes ? reason : null;
-  };
+    const reservedBytes = lane === reservedLane ? maxToleratedGrowthBytes : 0;
+    return dataBytes + stepBytes > this.#toleratedDataBytes + reservedBytes ? reason : null;
+  }
 
   #propose(entry: PendingEntry): void {
     this.#dependencies.propose(encodeEntry(entry)).then(

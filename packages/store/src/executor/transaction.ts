@@ -43,6 +43,9 @@ export interface Transaction extends ReadTransaction {
   skipToRevision(revision: number): void;
 }
 
+/** The lane of reserved commands. At the quota, it has its own allowance for small growth. */
+export const reservedLane = "reservedCalls";
+
 /** Runs transactions on the leader. */
 export interface Submitter {
   /**

@@ -23,6 +23,7 @@ import { setHistoryLimit } from "../feed/history.js";
 import { skipLostRevisions } from "../feed/recovery.js";
 import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
+import { sweepExpired } from "../requests/sweep-expired.js";
 import { addServices } from "../rpc/add-services.js";
 import { commandMethod, queryMethod } from "../rpc/protocol.js";
 import { watchMethod } from "../rpc/serve-feed.js";
@@ -159,6 +160,7 @@ function createLeadership(
     },
     lead(signal) {
       new TaskRunner(host, taskOptions, signal).start();
+      sweepExpired(host, signal);
       void schema.awaitUpgrade(signal);
     },
   });

@@ -1,4 +1,5 @@
 import { decodeValue, encodeValue } from "../encoding/values.js";
+import { reservedLane } from "../executor/transaction.js";
 
 /** A value in a batch: CBOR, or a primitive that needs no encoding of its own. */
 export type Packed = Uint8Array | number | boolean | null | undefined;
@@ -54,7 +55,7 @@ export const unpack = (packed: Packed): unknown =>
   packed instanceof Uint8Array ? decodeValue(packed) : packed;
 
 /** Returns the executor's lane for a batch of commands. */
-export const getLane = ({ isReserved }: Batch): string => (isReserved ? "reservedCalls" : "calls");
+export const getLane = ({ isReserved }: Batch): string => (isReserved ? reservedLane : "calls");
 
 export const isFailure = (result: Result): result is Failure => Array.isArray(result);
 

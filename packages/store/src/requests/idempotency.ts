@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { StoreError } from "../definition/errors.js";
 import { encodeValue } from "../encoding/values.js";
-import type { Transaction } from "../executor/transaction.js";
+import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import { type Call, type Result, unpack } from "./batch.js";
 
 /** How long a result stays stored under its idempotency key, in store time. */
@@ -9,8 +9,9 @@ const keyRetentionMs = 24 * 60 * 60 * 1000;
 
 type KeyRecord = [expiresAt: number, fingerprint: string, result: Result];
 
+const expiriesTable = "$idempotencyExpiries";
 const getRecords = (tx: Transaction) => tx.table<KeyRecord>("$idempotencyKeys");
-const getExpiries = (tx: Transaction) => tx.table<true, [number, string]>("$idempotencyExpiries");
+const getExpiries = (tx: Transaction) => tx.table<true, [number, string]>(expiriesTable);
 
 /**
  * Returns the result stored under `key`, or calls `run` and stores its result.
@@ -41,12 +42,17 @@ function storeResult(tx: Transaction, key: string, fingerprint: string, result: 
   getRecords(tx).set(key, [expiresAt, fingerprint, result]);
   getExpiries(tx).set([expiresAt, key], true);
   // Deleting more keys than are added lets a backlog shrink at any rate of commands.
-  deleteExpiredKeys(tx);
+  deleteExpiredKeys(tx, 2);
 }
 
-/** Deletes up to two expired keys. Returns whether there are more. */
-export function deleteExpiredKeys(tx: Transaction): boolean {
-  const { entries, cursor } = getExpiries(tx).range({ lt: [tx.now], limit: 2 });
+/** Returns when the first key expires, or Infinity if there is none. */
+export const findKeyExpiry = (view: ReadTransaction): number =>
+  view.table<true, [number, string]>(expiriesTable).range({ limit: 1 }).entries[0]?.key[0] ??
+  Infinity;
+
+/** Deletes up to `limit` expired keys. Returns whether there are more. */
+export function deleteExpiredKeys(tx: Transaction, limit: number): boolean {
+  const { entries, cursor } = getExpiries(tx).range({ lt: [tx.now], limit });
   for (const { key } of entries) {
     getExpiries(tx).delete(key);
     getRecords(tx).delete(key[1]);

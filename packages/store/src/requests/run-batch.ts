@@ -1,7 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
 import { isStoreError } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
-import type { Transaction } from "../executor/transaction.js";
+import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import {
   type Batch,
   type BatchResponse,
@@ -13,7 +13,7 @@ import {
   safeBatchBytes,
   unpack,
 } from "./batch.js";
-import { deleteExpiredKeys, runWithKey } from "./idempotency.js";
+import { runWithKey } from "./idempotency.js";
 import { encodeError } from "./wire-error.js";
 
 /** Runs the handler of a command in a transaction. */
@@ -28,16 +28,12 @@ const maxRunMs = 20;
 const rowOverheadBytes = 64;
 /** More than the one record that a batch adds, so that a backlog shrinks. */
 const expiredRecordsPerBatch = 4;
-/** Two range scans cost more than a small command, so they pause while there is no backlog. */
-const expiryIntervalMs = 100;
 
-/**
- * The size of all records, the latest time of a batch whose record has been deleted, and the time
- * of the next search for expired records and keys.
- */
-type Summary = [bytes: number, deletedUntil: number, expireAt: number];
+/** The size of all records, and the latest time of a batch whose record has been deleted. */
+type Summary = [bytes: number, deletedUntil: number];
 
-const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>("$requests");
+const recordsTable = "$requests";
+const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>(recordsTable);
 const getSummaries = (tx: Transaction) => tx.table<Summary>("$requestSummary");
 
 /**
@@ -54,16 +50,16 @@ export function runBatch(
   const { now: time } = tx;
   const recorded = getRecords(tx).get([batch.time, batch.id]);
   if (recorded !== undefined) return { time, results: recorded };
-  const summary = getSummaries(tx).get("") ?? [0, -1, 0];
+  const summary = getSummaries(tx).get("") ?? [0, -1];
   if (batch.time <= summary[1] || Math.abs(time - batch.time) > recordRetentionMs)
     return { time: Math.max(time, summary[1] + 1), results: null };
   const record = (getResults: () => Result[]): BatchResponse =>
     tx.attempt(() => {
       const results = getResults();
       getRecords(tx).set([batch.time, batch.id], results.map(toRecorded));
-      const grown: Summary = [summary[0] + getRecordSize(results), summary[1], summary[2]];
-      const isDue = time >= grown[2] || grown[0] > maxRecordBytes;
-      getSummaries(tx).set("", isDue ? deleteExpired(tx, grown) : grown);
+      const bytes = summary[0] + getRecordSize(results);
+      getSummaries(tx).set("", [bytes, summary[1]]);
+      if (bytes > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
       return { time, results };
     });
   // The record may not fit beside the writes. The first command then runs alone, or fails.
@@ -120,17 +116,25 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
   return tx.attempt(() => runWithKey(tx, key, call, executeOrReject));
 }
 
-function deleteExpired(tx: Transaction, [bytes, deletedUntil]: Summary): Summary {
+/** Returns when the first record expires, or Infinity if there is none. */
+export function findRecordExpiry(view: ReadTransaction): number {
+  const [first] = view.table<Result[], [number, string]>(recordsTable).range({ limit: 1 }).entries;
+  return first === undefined ? Infinity : first.key[0] + recordRetentionMs;
+}
+
+/** Deletes up to `limit` expired records. Returns whether there are more. */
+export function deleteExpiredRecords(tx: Transaction, limit: number): boolean {
+  let [bytes, deletedUntil] = getSummaries(tx).get("") ?? [0, -1];
   const records = getRecords(tx);
   const lt: [number] = [bytes > maxRecordBytes ? tx.now : tx.now - recordRetentionMs];
-  const { entries, cursor } = records.range({ lt, limit: expiredRecordsPerBatch });
+  const { entries, cursor } = records.range({ lt, limit });
   for (const { key, value } of entries) {
     records.delete(key);
     bytes -= getRecordSize(value);
     deletedUntil = Math.max(deletedUntil, key[0]);
   }
-  const hasBacklog = deleteExpiredKeys(tx) || cursor !== undefined;
-  return [bytes, deletedUntil, hasBacklog ? 0 : tx.now + expiryIntervalMs];
+  if (entries.length > 0) getSummaries(tx).set("", [bytes, deletedUntil]);
+  return cursor !== undefined;
 }
 
 const getRecordSize = (results: readonly Result[]): number =>

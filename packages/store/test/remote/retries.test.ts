@@ -90,14 +90,16 @@ describe("retries", () => {
     const { world, connect, run, nodes, leader } = cluster;
     const { commands, host } = connect();
     onNextAdd(cluster, () => world.network.isolate(host));
-    const call = commands.add({ by: 1 }).catch((error: unknown) => error);
+    const call = commands.add({ by: 1 }, { timeoutMs: 60_000 }).catch((error: unknown) => error);
     await world.runFor(3_000);
     advanceTime(cluster, 121_000);
+    await world.runFor(15_000);
     await run(leader.node.commands.add({ by: 10 }));
     world.network.heal();
     expect(await run(call)).toMatchObject({
       code: "OCTOPII_TIMEOUT",
       outcome: "unknown",
+      message: expect.stringContaining("may have expired"),
     });
     expect(await run(nodes[0]?.queries.count() as Promise<number>)).toBe(11);
     expect([...engine.range(...getPrefixRange("$requests"), false)]).toHaveLength(1);
@@ -122,20 +124,6 @@ describe("retries", () => {
     expect(send(1, 71)).toBeNull();
     expect(send(70, 71)).toHaveLength(1);
     expect(runs).toBe(70);
-  });
-
-  it("searches for expired records every 100 ms, and in every batch during a backlog", () => {
-    const overlay = new Overlay(memoryEngine());
-    let sequence = 0;
-    const send = (time: number): number => {
-      const tx = new OverlayTransaction(overlay, time, 1, 2 ** 24);
-      const batch = { id: `${sequence++}`, time, calls: [["mark", null]] as const };
-      runBatch(tx, batch, () => null, { now: () => 0, wallTime: () => 0 });
-      return [...overlay.range(...getPrefixRange("$requests"), false)].length;
-    };
-    for (let i = 0; i < 10; i++) send(1);
-    const times = [120_000, 120_099, 120_100, 120_100, 120_100];
-    expect(times.map(send)).toEqual([11, 12, 9, 6, 5]);
   });
 
   it.each([-dayMs, dayMs])("serves a client whose clock is off by %i ms", async (skewMs) => {
@@ -205,7 +193,7 @@ describe("idempotencyKey", () => {
     await cluster.run(commands.mark(undefined, key).then(() => queries.count()));
     expect(countRows()).toBe(2);
     advanceTime(cluster, dayMs + 1_000);
-    await cluster.run(commands.mark().then(() => queries.count()));
+    await cluster.world.runFor(15_000);
     expect(countRows()).toBe(0);
   });
 });
