@@ -1,7 +1,11 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { noopLogger } from "@octopii/common";
+import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { defineStore, type StoreError, table } from "../src/index.js";
+import { Overlay } from "../src/executor/overlay.js";
+import { OverlayTransaction } from "../src/executor/transaction.js";
+import { defineStore, memoryEngine, type StoreError, table } from "../src/index.js";
+import { createHandlers } from "../src/node/create-handlers.js";
 import { startCluster } from "./support/cluster.js";
 
 it("rolls back a command that calls reject() without returning it", async () => {
@@ -72,4 +76,39 @@ it("gives a handler's stack to the local caller, and logs it once", async () => 
     [{ handler: "commands.bug", stack }, "Handler failed"],
     [{ handler: "queries.bug", stack }, "Handler failed"],
   ]);
+});
+
+it("fails a command that writes in an async callback, and keeps the process", async () => {
+  const store = defineStore({
+    name: "carts",
+    tables: { lines: table<number>() },
+    commands: {
+      fill({ db }, items: string[]) {
+        db.lines.set("count", items.length);
+        items.map(async (item) => db.lines.set(item, await Promise.resolve(1)));
+      },
+    },
+    queries: { lines: ({ db }) => db.lines.range().entries },
+  });
+  const { run, leader } = await startCluster(store);
+  await expect(run(leader().commands.fill(["tea"]))).rejects.toThrow(/created a promise/);
+  expect(await run(leader().queries.lines())).toEqual([]);
+});
+
+it("stops a guarded handler that loops over its tables at an access, not inside one", () => {
+  let now = 0;
+  const store = defineStore({
+    name: "loops",
+    tables: { rows: table<number>() },
+    commands: {
+      loop({ db }) {
+        for (; ; now += 100) db.rows.set("now", now);
+      },
+    },
+  });
+  const clock = { now: () => now, wallTime: () => 0 };
+  const handlers = createHandlers(store, createRandom(1), { clock, runContained: (run) => run() });
+  const tx = new OverlayTransaction(new Overlay(memoryEngine()), 0, 1, 2 ** 24);
+  const run = () => handlers.guard(() => handlers.runCommand(tx, "loop", undefined));
+  expect(run).toThrow(/did not return within 1000 ms/);
 });

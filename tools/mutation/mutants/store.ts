@@ -29,7 +29,7 @@ export const storeMutants: readonly Mutant[] = [
     name: "fire a timer that is no longer queued",
     file: "packages/store/src/tasks/task-runner.ts",
     patches: [
-      { find: "(tasksTable).get(key) === undefined ?", replace: "(tasksTable) === undefined ?" },
+      { find: "(isQueued(tx, key) ? work(tx) : undefined)", replace: "work(tx)" },
       {
         find: "const input = readInput(tx, key[2]);",
         replace: "const input = this.#dependencies.reads.read((view) => readInput(view, key[2]));",
@@ -42,8 +42,8 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/store/src/tasks/task-runner.ts",
     patches: [
       {
-        find: "this.#recordFailure(tx, key, task, error, false)",
-        replace: "void completeTask(tx, key, task)",
+        find: "this.#fail(tx, started, task, error)",
+        replace: "void completeTask(tx, started, task)",
       },
     ],
     profile: "store",

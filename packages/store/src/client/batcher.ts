@@ -50,6 +50,8 @@ interface Group {
   isSending: boolean;
   /** The history of the attempts to send `batch`. */
   retries: RetryState;
+  /** The attempts that had no response, including those of the group's earlier batches. */
+  lostAttempts: number;
   /** Doubles when it expires, so that a slow batch can finish. */
   attemptTimeoutMs: number;
 }
@@ -158,6 +160,7 @@ export class Batcher {
       batch: null,
       isSending: false,
       retries: new RetryState(true),
+      lostAttempts: 0,
       attemptTimeoutMs: firstAttemptTimeoutMs,
     };
     this.#open.set(timeoutMs, group);
@@ -199,9 +202,10 @@ export class Batcher {
     group.batch ??= this.#createBatch(group, startedAt);
     if (group.calls.length === 0) return this.#end(group, null);
     const timeoutMs = Math.min(group.attemptTimeoutMs, group.deadline - startedAt);
+    const batch = group.lostAttempts > 0 ? { ...group.batch, isSuspect: true } : group.batch;
     group.isSending = true;
     try {
-      const response = await this.#send(group.batch, timeoutMs);
+      const response = await this.#send(batch, timeoutMs);
       group.isSending = false;
       if (this.#groups.has(group)) this.#receive(group, response);
     } catch (error) {
@@ -211,6 +215,11 @@ export class Batcher {
       if (!group.retries.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
         return this.#rejectFirst(group, error);
       if (delayMs === null) return this.#end(group, toStoreError(error, this.#getOutcome(group)));
+      if (Object(error).outcome !== "failed") group.lostAttempts++;
+      // Queries commit nothing, so only their caller can bound the nodes that they end.
+      if (this.#isReadOnly && group.lostAttempts > 1)
+        return this.#end(group, createLostError(error));
+      if (this.#isReadOnly && group.lostAttempts > 0) group.attemptTimeoutMs = Infinity;
       if (this.#clock.now() - startedAt >= 0.75 * timeoutMs) group.attemptTimeoutMs *= 2;
       this.#retry(group, delayMs);
     }
@@ -304,6 +313,13 @@ const createExpiredError = (cause: unknown): StoreError =>
     "OCTOPII_TIMEOUT",
     `The retry arrived after the record of the request may have expired. ${mayHaveRunRemedy}`,
     { outcome: "unknown", cause },
+  );
+
+const createLostError = (cause: unknown): StoreError =>
+  new StoreError(
+    "OCTOPII_UNAVAILABLE",
+    `Two attempts had no response, so the query is not sent again: it may end or block the nodes that run it. Check their logs. The last attempt failed: ${getErrorMessage(cause)}`,
+    { cause },
   );
 
 const createClosedError = (outcome: Outcome): StoreError =>

@@ -69,7 +69,7 @@ export interface CommandContext<T = Tables, Commands = Inputs, Effects = Inputs>
 export interface EffectContext {
   /** The same on every attempt. Pass it to the other system as an idempotency key. */
   readonly id: string;
-  /** Starts at 1. An attempt that a leader change interrupts is not counted. */
+  /** Starts at 1. An attempt that `close()` aborts is not counted. */
   readonly attempt: number;
   /** Aborted at the timeout, on loss of leadership, and when the node closes. */
   readonly signal: AbortSignal;

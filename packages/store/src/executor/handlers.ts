@@ -1,4 +1,6 @@
+import { promiseHooks } from "node:v8";
 import { describeCause, sanitizeText } from "@octopii/common";
+import type { Clock } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext } from "../definition/context.js";
 import { createAsyncError } from "../definition/define-store.js";
@@ -19,8 +21,17 @@ export interface ContextFeatures {
   forCommand(tx: Transaction): Omit<CommandContext, keyof BaseContext>;
 }
 
+/** What {@link Handlers.guard} needs. */
+export interface GuardDependencies {
+  readonly clock: Clock;
+  /** Runs synchronous code, and throws instead of letting it end or block the process. */
+  readonly runContained: (run: () => unknown, timeoutMs: number) => unknown;
+}
+
 type BaseContext = Pick<QueryContext, "db" | "now" | "revision" | "reject">;
 
+/** How long a guarded handler may run. A longer one would cost a leader its leadership. */
+export const maxGuardedMs = 1_000;
 const maxIssues = 10;
 const maxIssueChars = 200;
 const transactionOf = Symbol("transaction");
@@ -31,12 +42,21 @@ export class Handlers {
   queryCount = 0;
   readonly #definition: ModuleDefinition;
   readonly #features: ContextFeatures;
+  readonly #dependencies: GuardDependencies;
+  /** Whether a handler is checked for promises on every call. The check slows down all promises. */
+  readonly #mayBeAsync = new Map<object, boolean>();
+  #isGuarding = false;
   /** Has a getter for each table, so that a command pays only for the tables that it uses. */
   readonly #database: new (
     tx: ReadTransaction,
   ) => object;
 
-  constructor(definition: ModuleDefinition, features: ContextFeatures) {
+  constructor(
+    definition: ModuleDefinition,
+    features: ContextFeatures,
+    dependencies: GuardDependencies,
+  ) {
+    this.#dependencies = dependencies;
     this.#definition = definition;
     this.#features = features;
     class Database {
@@ -54,6 +74,19 @@ export class Handlers {
       });
     }
     this.#database = Database;
+  }
+
+  /**
+   * Runs `work`, which repeats something that another node may have died with. A handler that it
+   * calls fails if it loops, exits or creates a promise. That is too slow for every call.
+   */
+  guard<T>(work: () => T): T {
+    this.#isGuarding = true;
+    try {
+      return work();
+    } finally {
+      this.#isGuarding = false;
+    }
   }
 
   /** Validates the input and runs a command. The caller rolls back if it throws. */
@@ -104,24 +137,65 @@ export class Handlers {
     };
     const base = { db: new this.#database(tx), now: tx.now, revision: tx.revision, reject };
     const context = Object.assign(base, features) as never;
-    const result = runDetached(() => call(subject, handler, context, input));
+    const run = (): unknown =>
+      typeof handler === "function"
+        ? handler(context, input as never)
+        : handler.run(context, validate(subject, handler.input, input) as never);
+    const contained = this.#isGuarding ? () => this.#contain(tx, run) : run;
+    const checked =
+      this.#isGuarding || this.#looksAsync(handler)
+        ? () => this.#forbidPromises(subject, handler, contained)
+        : run;
+    const result = runDetached(() => call(subject, checked));
     // The handler called reject(), but neither returned nor threw the rejection.
     if (rejection !== undefined) throw rejection;
     return result;
   }
+
+  #contain(tx: ReadTransaction, run: () => unknown): unknown {
+    const { clock, runContained } = this.#dependencies;
+    const deadline = clock.now() + maxGuardedMs;
+    // Terminating a handler in the middle of a write could corrupt the overlay. One that uses its
+    // tables therefore gets an exception, well before it would be terminated.
+    const checkDeadline = (): void => {
+      if (clock.now() > deadline) throw new Error(`It did not return within ${maxGuardedMs} ms`);
+    };
+    return tx.observe(checkDeadline, () => runContained(run, 2 * maxGuardedMs));
+  }
+
+  #looksAsync(handler: Handler<never>): boolean {
+    let mayBeAsync = this.#mayBeAsync.get(handler);
+    if (mayBeAsync === undefined) {
+      const source = String(typeof handler === "function" ? handler : handler.run);
+      mayBeAsync = /\basync\b|\.then\(/.test(source);
+      this.#mayBeAsync.set(handler, mayBeAsync);
+    }
+    return mayBeAsync;
+  }
+
+  /** Fails a handler that starts asynchronous work, whose writes would be lost. */
+  #forbidPromises(subject: string, handler: object, run: () => unknown): unknown {
+    const promises: Promise<unknown>[] = [];
+    const stop = promiseHooks.onInit((promise) => void promises.push(promise));
+    try {
+      const result = run();
+      if (promises.length === 0 || isThenable(result)) return result;
+      throw new StoreError(
+        "OCTOPII_STORE_INVALID_DEFINITION",
+        `${subject} must be synchronous, but it created a promise, as forEach(async ...) does. Do asynchronous work before the call, or afterwards in an effect.`,
+      );
+    } finally {
+      stop();
+      if (promises.length > 0) this.#mayBeAsync.set(handler, true);
+      // That work fails on its closed context, which must not end the process.
+      for (const promise of promises) promise.catch(() => undefined);
+    }
+  }
 }
 
-function call<Context>(
-  subject: string,
-  handler: Handler<Context>,
-  context: Context,
-  input: unknown,
-): unknown {
+function call(subject: string, run: () => unknown): unknown {
   try {
-    const result =
-      typeof handler === "function"
-        ? handler(context, input as never)
-        : handler.run(context, validate(subject, handler.input, input) as never);
+    const result = run();
     if (isStoreRejection(result)) throw result;
     return expectSynchronous(subject, result);
   } catch (cause) {
@@ -142,8 +216,11 @@ const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_TOO_LARGE",
 ]);
 
+const isThenable = (value: unknown): boolean =>
+  typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
+
 function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
-  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return result as T;
+  if (!isThenable(result)) return result as T;
   // The rest of the handler fails on its closed context, which must not end the process.
   Promise.resolve(result).catch(() => undefined);
   throw createAsyncError(subject);

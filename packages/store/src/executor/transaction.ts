@@ -16,6 +16,8 @@ export interface ReadTransaction {
   table<Value, K extends Key = string>(name: string): ReadonlyTable<Value, K>;
   /** @throws {StoreError} `HANDLER_FAILED` if the work has returned. */
   checkOpen(): void;
+  /** Runs `work`, and calls `onAccess` before each read or write, with its key or its bounds. */
+  observe<T>(onAccess: (key: string) => void, work: () => T): T;
 }
 
 /** One serializable transaction. */
@@ -62,7 +64,8 @@ export interface Submitter {
 export class ReadView implements ReadTransaction, RowAccess {
   readonly now: number;
   revision: number;
-  readonly #reader: EngineReader;
+  #reader: EngineReader;
+  protected onAccess: ((key: string) => void) | undefined;
   #isOpen = true;
 
   constructor(reader: EngineReader, now: number, revision: number) {
@@ -78,6 +81,29 @@ export class ReadView implements ReadTransaction, RowAccess {
 
   table<Value, K extends Key = string>(name: string): Table<Value, K> {
     return new RowTable(name, this);
+  }
+
+  observe<T>(onAccess: (key: string) => void, work: () => T): T {
+    const [reader, outer] = [this.#reader, this.onAccess];
+    this.onAccess = (key) => {
+      onAccess(key);
+      outer?.(key);
+    };
+    this.#reader = {
+      get(key) {
+        onAccess(key);
+        return reader.get(key);
+      },
+      range(from, to, reverse) {
+        onAccess(from + to);
+        return reader.range(from, to, reverse);
+      },
+    };
+    try {
+      return work();
+    } finally {
+      [this.#reader, this.onAccess] = [reader, outer];
+    }
   }
 
   write(_key: string, _value: Uint8Array | undefined): void {
@@ -135,6 +161,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
 
   override write(key: string, value: Uint8Array | undefined): void {
     this.checkOpen();
+    this.onAccess?.(key);
     const write = { key, value };
     const bytes = this.bytes + measureRow(write);
     if (bytes > this.#maxBytes) {

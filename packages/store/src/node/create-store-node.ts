@@ -10,15 +10,14 @@ import {
   withMethods,
 } from "@octopii/common";
 import { createNode, type Node } from "@octopii/core";
-import type { Logger } from "@octopii/interfaces";
 import { createRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import { memoryEngine } from "../engine/memory-engine.js";
+import { runContained as runInVm } from "../executor/adapters/run-contained.js";
+import { beginAttempt } from "../executor/attempts.js";
 import { Executor } from "../executor/executor.js";
-import type { Handlers } from "../executor/handlers.js";
 import { Reads } from "../executor/reads.js";
-import type { Transaction } from "../executor/transaction.js";
 import { setHistoryLimit } from "../feed/history.js";
 import { skipLostRevisions } from "../feed/recovery.js";
 import { watch } from "../feed/watch.js";
@@ -33,6 +32,7 @@ import { TaskRunner } from "../tasks/task-runner.js";
 import { createHandlers } from "./create-handlers.js";
 import { Leadership } from "./leadership.js";
 import { createLocalFeed } from "./local-feed.js";
+import { runOnElected } from "./run-on-elected.js";
 import { serveCalls } from "./serve-calls.js";
 import { Shutdown } from "./shutdown.js";
 import { StoreMetrics } from "./store-metrics.js";
@@ -92,7 +92,7 @@ function createParts(
   const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
   const taskOptions = resolveTaskOptions(tasks);
   const machine = new StoreMachine(definition.name, engine, scheduler);
-  const { wrapStateMachine, ...coreDependencies } = dependencies;
+  const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
   const router = createRouter();
   const cluster = createNode(nodeOptions, {
     ...coreDependencies,
@@ -118,9 +118,19 @@ function createParts(
     scheduler,
     random,
   });
-  const handlers = createHandlers(definition, random);
+  const handlers = createHandlers(definition, random, { clock, runContained });
   const reads = new Reads(machine, cluster);
-  const taskHost = { definition, machine, executor, handlers, reads, scheduler, random, logger };
+  const taskHost = {
+    definition,
+    machine,
+    executor,
+    handlers,
+    reads,
+    clock,
+    scheduler,
+    random,
+    logger,
+  };
   const feed = createLocalFeed(
     definition,
     machine,
@@ -130,7 +140,7 @@ function createParts(
   );
   const schema = new SchemaMigrator({ ...taskHost, cluster, engine }, router);
   const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
-  return { ...taskHost, feed, schema, cluster, leadership, router, clock };
+  return { ...taskHost, feed, schema, cluster, leadership, router };
 }
 
 /** Defines what a new leader does before its first command, and in the background afterwards. */
@@ -143,7 +153,7 @@ function createLeadership(
   schema: SchemaMigrator,
   cluster: Node,
 ): Leadership {
-  const { definition, executor, handlers, reads, scheduler, logger } = host;
+  const { definition, executor, reads, scheduler, logger } = host;
   return new Leadership({
     executor,
     scheduler,
@@ -153,33 +163,21 @@ function createLeadership(
       await executor.submit((tx) => skipLostRevisions(tx, cluster));
       await schema.prepare(signal);
       if (signal.aborted) return;
-      await executor.submit((tx) => {
+      const interruptions = await executor.submit((tx) => {
         setHistoryLimit(tx, definition.maxHistoryBytes);
-        runOnElected(tx, definition, handlers, logger);
+        return definition.onElected.length === 0 ? null : beginAttempt(tx, "onElected");
       });
+      if (interruptions === null || signal.aborted) return;
+      await executor.submit((tx) => runOnElected(tx, host, interruptions));
     },
     lead(signal) {
-      new TaskRunner(host, taskOptions, signal).start();
+      const tasks = new TaskRunner(host, taskOptions, signal);
+      tasks.start();
       sweepExpired(host, signal);
       void schema.awaitUpgrade(signal);
+      return () => tasks.stop();
     },
   });
-}
-
-/** A handler that throws is rolled back and logged. It must not keep the cluster from working. */
-function runOnElected(
-  tx: Transaction,
-  definition: StoreDefinition,
-  handlers: Handlers,
-  logger: Logger,
-): void {
-  for (const handler of definition.onElected) {
-    try {
-      tx.attempt(() => handlers.run(tx, "onElected", handler));
-    } catch (error) {
-      logger.error({ error }, "onElected failed");
-    }
-  }
 }
 
 function bindAll(
@@ -215,11 +213,6 @@ function checkArguments(
   checkArgument(call, "options", options, anObject);
   checkArgument(call, "options.engine", options.engine, optional(anEngine));
   checkArgument(call, "dependencies", dependencies, anObject);
-  checkArgument(
-    call,
-    "dependencies.wrapStateMachine",
-    dependencies.wrapStateMachine,
-    optional(aFunction),
-  );
-  checkArgument(call, "dependencies.onEvent", dependencies.onEvent, optional(aFunction));
+  for (const name of ["wrapStateMachine", "runContained", "onEvent"] as const)
+    checkArgument(call, `dependencies.${name}`, dependencies[name], optional(aFunction));
 }

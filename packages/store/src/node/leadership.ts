@@ -16,8 +16,11 @@ export interface LeadershipDependencies {
   readonly catchUp: () => Promise<unknown>;
   /** Commits what must precede every command of this leader. It is retried if it rejects. */
   readonly prepare: (signal: AbortSignal) => Promise<void>;
-  /** Starts the leader's background work, which must end when `signal` aborts. */
-  readonly lead: (signal: AbortSignal) => void;
+  /**
+   * Starts the leader's background work, which must end when `signal` aborts. Returns a function
+   * that ends it gracefully, while this node still leads.
+   */
+  readonly lead: (signal: AbortSignal) => () => Promise<void>;
 }
 
 /** Starts and stops the executor as this node gains and loses leadership. */
@@ -26,6 +29,7 @@ export class Leadership {
   #controller: AbortController | null = null;
   /** Aborts when this leader has become ready for commands, or has resigned. */
   #takingOver: AbortController | null = null;
+  #endWork: (() => Promise<void>) | undefined;
   #isExecuting = false;
   #isClosed = false;
 
@@ -54,6 +58,11 @@ export class Leadership {
     const { signal } = this.#controller;
     // Raft emits the event in the middle of a step, and must not be called from it.
     this.#dependencies.scheduler.nextTurn(() => void this.#takeOver(event.term, signal));
+  }
+
+  /** Ends the background work before this node closes. */
+  async drain(): Promise<void> {
+    await this.#endWork?.();
   }
 
   /** Stops executing permanently. Entries in flight may still be applied. */
@@ -91,6 +100,6 @@ export class Leadership {
     if (signal.aborted) return;
     this.#isExecuting = true;
     this.#takingOver?.abort();
-    lead(signal);
+    this.#endWork = lead(signal);
   }
 }

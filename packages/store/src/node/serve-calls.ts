@@ -5,12 +5,13 @@ import type { RpcRouter } from "@octopii/rpc";
 import type { BatcherDependencies } from "../client/batcher.js";
 import { Caller, type CallerOptions } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { isStoreError } from "../definition/errors.js";
+import { isStoreError, StoreError } from "../definition/errors.js";
 import { createNotLeaderError } from "../executor/executor.js";
-import type { Handlers } from "../executor/handlers.js";
+import { type Handlers, maxGuardedMs } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Submitter } from "../executor/transaction.js";
-import { getLane } from "../requests/batch.js";
+import { type Batch, getLane } from "../requests/batch.js";
+import { claimBatch, refuseCommand } from "../requests/claim-batch.js";
 import { type RunCommand, runBatch } from "../requests/run-batch.js";
 import { Gateway, type LocalStore, type RunQuery } from "../rpc/gateway.js";
 import { serveFeed } from "../rpc/serve-feed.js";
@@ -50,6 +51,16 @@ function createFailureLog({ clock, logger }: Parts): (error: unknown, handler: s
   };
 }
 
+/** Returns the runner for one suspect batch, whose queries share the time limit. */
+function guardQueries(run: RunQuery, { handlers, clock }: Parts): RunQuery {
+  const deadline = clock.now() + maxGuardedMs;
+  return (query, input) => {
+    if (clock.now() <= deadline) return handlers.guard(() => run(query, input));
+    const message = `Query ${query} did not run, because the queries sent with it blocked the node for ${maxGuardedMs} ms. Retry it.`;
+    throw new StoreError("OCTOPII_BUSY", message);
+  };
+}
+
 /** Serves the calls of clients and other members, and returns the caller for this node's own. */
 export function serveCalls(
   { name }: StoreDefinition,
@@ -72,21 +83,28 @@ export function serveCalls(
       throw logFailure(error, `queries.${query}`);
     }
   };
+  const submit: Submitter["submit"] = (work, lane) =>
+    leadership.isExecuting
+      ? executor.submit(work, lane)
+      : Promise.reject(schema.explain() ?? createNotLeaderError());
+  const execute = (batch: Batch, run: RunCommand) =>
+    parts.metrics.measure(submit((tx) => runBatch(tx, batch, run, clock), getLane(batch)));
+  const processId = parts.random.uint32();
+  const runGuarded: RunCommand = (...call) => handlers.guard(() => runCommand(...call));
+  const executeSuspect = async (batch: Batch) => {
+    const isClaimed = await submit((tx) => claimBatch(tx, batch, processId, clock), getLane(batch));
+    return execute(batch, isClaimed ? runGuarded : refuseCommand);
+  };
   const local: LocalStore = {
     name,
     cluster,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
-    execute: (batch) =>
-      leadership.isExecuting
-        ? parts.metrics.measure(
-            executor.submit((tx) => runBatch(tx, batch, runCommand, clock), getLane(batch)),
-          )
-        : Promise.reject(schema.explain() ?? createNotLeaderError()),
+    execute: (batch) => (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand)),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
-    getQueryRunner() {
-      if (schema.isMatching) return runQuery;
+    getQueryRunner(isSuspect) {
+      if (schema.isMatching) return isSuspect ? guardQueries(runQuery, parts) : runQuery;
       if (cluster.isLeader) throw schema.explain() ?? createNotLeaderError();
       return null;
     },

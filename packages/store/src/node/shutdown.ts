@@ -42,6 +42,7 @@ export class Shutdown {
     onAbort(signal, () => this.#stopCalls());
     this.#isDraining = true;
     await this.#parts.caller.drain();
+    await this.#parts.leadership.drain();
   }
 
   #stopCalls(): void {

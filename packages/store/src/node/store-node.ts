@@ -24,6 +24,11 @@ export interface StoreNodeDependencies
   extends Omit<NodeDependencies, "stateMachine" | "remoteProposals" | "beforeClose"> {
   /** Wraps the store's state machine, so that a simulator can observe its calls. */
   readonly wrapStateMachine?: (machine: StateMachine) => StateMachine;
+  /**
+   * Runs a handler that another node may have died with, and throws if it exits or runs for more
+   * than `timeoutMs`. A simulator replaces it. Default: `node:vm`'s timeout, in real time.
+   */
+  readonly runContained?: (run: () => unknown, timeoutMs: number) => unknown;
 }
 
 /** A cluster member that runs a store inside your process. */

@@ -22,6 +22,8 @@ export interface Batch {
   readonly calls: readonly Call[];
   /** Set if the calls are commands with the option `reserved`. */
   readonly isReserved?: boolean | undefined;
+  /** Set if an attempt to send these calls had no response, so they may have ended a node. */
+  readonly isSuspect?: boolean | undefined;
 }
 
 /** The response to a {@link Batch}. */

@@ -39,7 +39,7 @@ export interface LocalStore {
   /** Makes one attempt to catch up until reads have the given consistency. */
   barrier(consistency: Consistency, timeoutMs: number): Promise<unknown>;
   /** Returns null if this node's code does not match its rows. Valid until the next `await`. */
-  getQueryRunner(): RunQuery | null;
+  getQueryRunner(isSuspect?: boolean): RunQuery | null;
 }
 
 /** The remaining queries of a batch are sent again once a response has this size. */
@@ -70,7 +70,7 @@ export class Gateway {
   ): Promise<BatchResponse> {
     const local = this.#local;
     checkStoreName(request.store, local.name);
-    const { calls, consistency } = request;
+    const { consistency } = request;
     if (consistency === undefined) {
       if (local.isExecuting()) return local.execute(request);
       return this.#runOnLeader(commandMethod, request, { timeoutMs, context }, async (leftMs) => {
@@ -79,9 +79,9 @@ export class Gateway {
       });
     }
     return (
-      (await this.#query(calls, consistency, timeoutMs)) ??
+      (await this.#query(request, consistency, timeoutMs)) ??
       this.#runOnLeader(queryMethod, request, { timeoutMs, context }, (leftMs) =>
-        this.#query(calls, consistency, leftMs),
+        this.#query(request, consistency, leftMs),
       )
     );
   }
@@ -111,12 +111,12 @@ export class Gateway {
   }
 
   async #query(
-    calls: readonly Call[],
+    { calls, isSuspect }: Batch,
     consistency: Consistency,
     timeoutMs: number,
   ): Promise<BatchResponse | null> {
     await this.#local.barrier(consistency, timeoutMs);
-    const run = this.#local.getQueryRunner();
+    const run = this.#local.getQueryRunner(isSuspect);
     if (run === null) return null;
     const results: Result[] = [];
     let bytes = 0;

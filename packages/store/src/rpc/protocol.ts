@@ -82,7 +82,7 @@ function encodeRequest({ calls, ...rest }: BatchRequest): Uint8Array {
 
 function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   const [header, inputs] = decodeMessage(message, maxBatchCalls);
-  const { id, time, labels, isReserved, store, consistency } = Object(header);
+  const { id, time, labels, isReserved, isSuspect, store, consistency } = Object(header);
   const isValid =
     isText(id, 64) &&
     Number.isSafeInteger(time) &&
@@ -101,7 +101,8 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
     const key = labels[next]?.[0] === index ? labels[next++][2] : undefined;
     return [labels[next - 1][1], input, key] as Call;
   });
-  return { id, time, calls, isReserved: isReserved === true, store, consistency };
+  const flags = { isReserved: isReserved === true, isSuspect: isSuspect === true };
+  return { id, time, calls, ...flags, store, consistency };
 }
 
 function encodeReply(reply: BatchReply): Uint8Array {

@@ -6,11 +6,11 @@ import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import {
   type DeadLetterRow,
   deadLettersTable,
+  getQueue,
   inputsTable,
   type Task,
   type TaskKey,
   tasksTable,
-  timerQueue,
 } from "./queue.js";
 
 const maxPageBytes = 1024 * 1024;
@@ -53,11 +53,10 @@ export class DeadLetterTable extends DeadLetterReader implements DeadLetters {
     const letters = tx.table<DeadLetterRow>(deadLettersTable);
     const letter = letters.get(id);
     if (letter === undefined) return false;
-    const { kind, name, key } = letter;
-    const taskKey: TaskKey = [kind === "timer" ? timerQueue : name, tx.now, id];
+    const { name, key } = letter;
     const task = { name, attempts: 0, ...(key !== undefined && { key }) };
     return tx.attempt(() => {
-      tx.table<Task, TaskKey>(tasksTable).set(taskKey, task);
+      tx.table<Task, TaskKey>(tasksTable).set([getQueue(task), tx.now, id], task);
       return letters.delete(id);
     });
   }

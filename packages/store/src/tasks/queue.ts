@@ -1,5 +1,6 @@
 import type { DeadLetter } from "../definition/tasks.js";
-import type { Transaction } from "../executor/transaction.js";
+import { decodeValue } from "../encoding/values.js";
+import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 
 // Timers and effects are both tasks, and share these system tables.
 /** Every waiting task: {@link TaskKey} to {@link Task}. */
@@ -14,14 +15,23 @@ export const inputsTable = "$taskInputs";
 /** A task's id to {@link DeadLetterRow}. */
 export const deadLettersTable = "$deadLetters";
 
-/** Each effect has a queue with its own name. All timers are in this one. */
-export const timerQueue = "";
-
 /** Orders each queue by due time, a whole number of milliseconds since the epoch. */
 export type TaskKey = readonly [queue: string, dueAt: number, id: string];
 
-/** A waiting timer or effect. `attempts` counts its recorded failures. */
-export type Task = Pick<DeadLetter, "name" | "key" | "attempts">;
+/** A timer, which has a `key`, or an effect. `attempts` counts those that are recorded. */
+export interface Task extends Pick<DeadLetter, "name" | "key" | "attempts"> {
+  /** Set from the attempt that follows an interruption, until an attempt ends normally. */
+  readonly isSuspect?: true;
+}
+
+/** Holds the tasks whose attempt was recorded before it started, until that attempt ends. */
+export const startedQueue = "";
+
+export const getKind = ({ key }: Task): DeadLetter["kind"] =>
+  key === undefined ? "effect" : "timer";
+
+/** Each command and each effect has its own queue, so that a backlog delays no other. */
+export const getQueue = (task: Task): string => `${getKind(task)}/${task.name}`;
 
 /** A dead letter as it is stored. */
 export type DeadLetterRow = Omit<DeadLetter, "id" | "input">;
@@ -33,4 +43,22 @@ export function dequeue(tx: Transaction, taskKey: TaskKey, task: Task): boolean 
   const timers = tx.table<TaskKey>(timersTable);
   // A retried dead letter does not hold its key, which may belong to a newer timer by now.
   return timers.get(task.key)?.[2] === taskKey[2] && timers.delete(task.key);
+}
+
+/** Gives a queued task another position and state. A timer keeps its key. */
+export function moveTask(tx: Transaction, from: TaskKey, to: TaskKey, task: Task): void {
+  const heldKey = dequeue(tx, from, task);
+  tx.table<Task, TaskKey>(tasksTable).set(to, task);
+  if (heldKey) tx.table<TaskKey>(timersTable).set(task.key as string, to);
+}
+
+export const isQueued = (tx: Transaction, taskKey: TaskKey): boolean =>
+  tx.table<Task, TaskKey>(tasksTable).get(taskKey) !== undefined;
+
+export const readInput = (view: ReadTransaction, id: string): unknown =>
+  decodeValue(view.table<Uint8Array>(inputsTable).get(id) as Uint8Array);
+
+export function completeTask(tx: Transaction, taskKey: TaskKey, task: Task): void {
+  dequeue(tx, taskKey, task);
+  tx.table(inputsTable).delete(taskKey[2]);
 }

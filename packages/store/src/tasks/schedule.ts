@@ -9,11 +9,11 @@ import { encodeValue } from "../encoding/values.js";
 import { validate } from "../executor/handlers.js";
 import type { Transaction } from "../executor/transaction.js";
 import {
+  getQueue,
   inputsTable,
   type Task,
   type TaskKey,
   tasksTable,
-  timerQueue,
   timersTable,
 } from "./queue.js";
 
@@ -41,12 +41,13 @@ export function scheduleTimer(
   checkArgument("schedule()", "timer", timer, oneDueTime);
   const { key } = timer;
   const dueAt = timer.at === undefined ? tx.now + timer.afterMs : Number(timer.at);
-  const taskKey: TaskKey = [timerQueue, Math.ceil(dueAt), createId(tx, random)];
+  const task = { name: command, key, attempts: 0 };
+  const taskKey: TaskKey = [getQueue(task), Math.ceil(dueAt), createId(tx, random)];
   // A handler that catches an error from here must not commit half of a timer.
   tx.attempt(() => {
     cancelTimer(tx, key);
     tx.table<TaskKey>(timersTable).set(key, taskKey);
-    addTask(tx, taskKey, { name: command, key, attempts: 0 }, input);
+    addTask(tx, taskKey, task, input);
   });
 }
 
@@ -73,7 +74,8 @@ export function enqueueEffect(
 ): string {
   bindEffect(definition, name, payload);
   const id = createId(tx, random);
-  tx.attempt(() => addTask(tx, [name, tx.now, id], { name, attempts: 0 }, payload));
+  const task = { name, attempts: 0 };
+  tx.attempt(() => addTask(tx, [getQueue(task), tx.now, id], task, payload));
   return id;
 }
 

@@ -1,40 +1,48 @@
-import { getErrorCode, getMessageWithCause, onAbort, sleep } from "@octopii/common";
-import type { Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
+import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
+import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { isStoreError, StoreError } from "../definition/errors.js";
-import { isStoreRejection } from "../definition/store.js";
 import type { ReadonlyTable } from "../definition/table.js";
 import type { TaskOptions } from "../definition/tasks.js";
 import type { Write } from "../encoding/rows.js";
-import { decodeValue } from "../encoding/values.js";
 import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import { runDetached } from "../executor/run-detached.js";
-import type { ReadTransaction, Transaction } from "../executor/transaction.js";
+import type { Transaction } from "../executor/transaction.js";
 import type { StoreMachine } from "../machine/store-machine.js";
-import { maxRetryDelayMs } from "./options.js";
 import {
-  type DeadLetterRow,
-  deadLettersTable,
-  dequeue,
-  inputsTable,
+  completeTask,
+  getKind,
+  getQueue,
+  isQueued,
+  moveTask,
+  readInput,
+  startedQueue,
   type Task,
   type TaskKey,
   tasksTable,
-  timerQueue,
-  timersTable,
 } from "./queue.js";
+import { type Failure, recordFailure } from "./record-failure.js";
 import { bindEffect } from "./schedule.js";
 
-/** The most timers that are firing at once, so that a backlog cannot starve commands. */
+/**
+ * Bound the timers of one command that are firing at once, by number and by the expected time in
+ * their handler. All timers share a lane of the executor, which keeps them in order, so another
+ * command's timer waits behind that much.
+ */
 const maxFiringTimers = 128;
+const maxFiringMs = 20;
+/** The assumed duration of a command that this leader has not measured yet. */
+const initialCostMs = 2.5;
 /** A scheduler's timer is monotonic, so it misses a forward step of the wall clock. */
 const maxSleepMs = 10_000;
 const resubmitDelayMs = 250;
 /** How long a timer waits if its command would grow the data while space is short. */
 const noSpaceDelayMs = 5_000;
-const maxMessageChars = 1_000;
+/** A leader without a quorum cannot return its attempts, and must still close. */
+const maxStopMs = 500;
+const maxPageRows = 1_000;
 
 /** The dependencies of a {@link TaskRunner}. */
 interface TaskDependencies {
@@ -43,27 +51,46 @@ interface TaskDependencies {
   readonly executor: Executor;
   readonly handlers: Handlers;
   readonly reads: Reads;
+  readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
 }
 
-interface Failure {
-  readonly task: Task;
-  readonly error: unknown;
-  readonly isFinal: boolean;
+interface Row {
+  readonly key: TaskKey;
+  readonly value: Task;
+}
+
+/** What this leader knows about one queue. */
+interface QueueState {
+  /** The ids of the tasks that occupy a slot. */
+  readonly running: Set<string>;
+  /** How many of those are timers that record their attempt first. */
+  claims: number;
+  /** The moving average of a timer's time in its handler. */
+  costMs: number;
 }
 
 /**
  * Fires due timers and runs due effects until `signal` aborts. Each transaction first checks that
  * its task is still queued, so repeating one is harmless, on this leader or on another.
+ *
+ * A task may end the process, so its attempt is claimed: committed before it starts. A timer skips
+ * that entry unless it has failed or is older than this leader. The claims that a new leader finds
+ * were interrupted. It repeats them one at a time, and only a second interruption is a failure.
  */
 export class TaskRunner {
   readonly #dependencies: TaskDependencies;
   readonly #options: Required<TaskOptions>;
   readonly #signal: AbortSignal;
-  /** The ids of the tasks in progress, by queue. */
-  readonly #running = new Map<string, Set<string>>();
+  /** Aborts with `#signal`, or earlier in {@link stop}. */
+  readonly #stopping = new AbortController();
+  readonly #queues = new Map<string, QueueState>();
+  readonly #work = new PendingWork();
+  readonly #startedAt: number;
+  /** The tasks that must not start, because an interrupted one is running alone. */
+  #paused: "all" | "effects" | null = "all";
   #timer: Timer | undefined;
   #isWaking = false;
 
@@ -71,6 +98,7 @@ export class TaskRunner {
     this.#dependencies = dependencies;
     this.#signal = signal;
     this.#options = options;
+    this.#startedAt = dependencies.executor.now();
   }
 
   start(): void {
@@ -80,97 +108,209 @@ export class TaskRunner {
       },
       onRestored: () => this.#wake(),
     });
-    onAbort(this.#signal, () => {
+    onAbort(this.#stopping.signal, () => {
       unsubscribe();
       this.#timer?.cancel();
     });
+    onAbort(this.#signal, (reason) => this.#stopping.abort(reason));
+    this.#track(this.#recover());
+  }
+
+  /** Aborts the running effects and returns their attempts, so that closing a node costs none. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    if (this.#work.isIdle) return;
+    await settlesWithin(this.#work.waitUntilIdle(), maxStopMs, this.#dependencies.scheduler);
+  }
+
+  get #isStopped(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  #track(work: Promise<void>): void {
+    this.#work.begin();
+    void work.then(() => this.#work.end());
+  }
+
+  /** Handles the attempts that earlier leaders claimed and did not end. */
+  async #recover(): Promise<void> {
+    const rows = this.#dependencies.reads.read((view) => readStarted(view.table(tasksTable)));
+    const failures = rows.filter(({ value }) => value.isSuspect);
+    for (const { key, value } of failures)
+      this.#track(
+        this.#settle({ key, value }, (tx) => this.#fail(tx, key, value, createInterruptedError())),
+      );
+    const others = rows.filter(({ value }) => !value.isSuspect);
+    for (const row of others) if (getKind(row.value) === "timer") await this.#runClaimed(row);
+    for (const row of others.filter(({ value }) => getKind(value) === "effect")) {
+      // Another effect's crash must not turn this one into a dead letter.
+      this.#paused = row.value.attempts + 1 >= this.#options.maxAttempts ? "effects" : null;
+      this.#wake();
+      await this.#runClaimed(row);
+    }
+    this.#paused = null;
     this.#wake();
   }
 
   #wake(): void {
-    if (this.#isWaking || this.#signal.aborted) return;
+    if (this.#isWaking || this.#isStopped) return;
     this.#isWaking = true;
     this.#dependencies.scheduler.nextTurn(() => {
       this.#isWaking = false;
-      if (!this.#signal.aborted)
+      if (!this.#isStopped && this.#paused !== "all")
         this.#dependencies.reads.read((view) => this.#scan(view.table(tasksTable)));
     });
   }
 
   #scan(tasks: ReadonlyTable<Task, TaskKey>): void {
     const now = this.#dependencies.executor.now();
-    const findFirst = (gt?: TaskKey) =>
-      tasks.range({ ...(gt && { gt }), limit: 1 }).entries[0]?.key;
+    const findFirst = (gt: TaskKey) => tasks.range({ gt, limit: 1 }).entries[0];
+    const findNextQueue = (queue: string) => findFirst([queue, Infinity, "~"]);
+    const due: Row[] = [];
     let nextDueAt = Infinity;
-    // The queues come from the table, because one may belong to an effect that this code lacks.
-    for (let head = findFirst(); head; head = findFirst([head[0], Infinity, "~"])) {
-      const queue = head[0];
-      if (head[1] <= now) this.#startDue(tasks, queue, now);
-      const next = head[1] > now ? head : findFirst([queue, now + 1, ""]);
+    // The queues come from the table, because one may belong to a name that this code lacks.
+    for (let head = findNextQueue(startedQueue); head; head = findNextQueue(head.key[0])) {
+      const [queue, dueAt] = head.key;
+      if (dueAt <= now) due.push(...this.#takeDue(tasks, head, now));
+      const next = dueAt > now ? head.key : findFirst([queue, now + 1, ""])?.key;
       if (next?.[0] === queue) nextDueAt = Math.min(nextDueAt, next[1]);
     }
+    for (const row of due.sort((a, b) => a.key[1] - b.key[1])) this.#track(this.#run(row));
     this.#timer?.cancel();
-    if (nextDueAt === Infinity || this.#signal.aborted) return;
+    if (nextDueAt === Infinity) return;
     const delayMs = Math.min(nextDueAt - now, maxSleepMs);
     this.#timer = this.#dependencies.scheduler.setTimer(delayMs, () => this.#wake());
   }
 
-  #startDue(tasks: ReadonlyTable<Task, TaskKey>, queue: string, now: number): void {
-    const limit = queue === timerQueue ? maxFiringTimers : this.#options.maxConcurrentEffects;
-    const running = this.#running.get(queue) ?? new Set();
-    this.#running.set(queue, running);
-    if (running.size >= limit) return;
-    const due = tasks.range({ prefix: [queue], lt: [queue, now + 1], limit }).entries;
-    for (const { key, value } of due) {
-      const id = key[2];
-      if (running.size >= limit || this.#signal.aborted) return;
-      if (running.has(id)) continue;
-      running.add(id);
-      void this.#run(key, value).then(() => {
-        running.delete(id);
-        this.#wake();
-      });
-    }
+  #getState(task: Task): QueueState {
+    const queue = getQueue(task);
+    const state = this.#queues.get(queue) ?? {
+      running: new Set(),
+      claims: 0,
+      costMs: initialCostMs,
+    };
+    this.#queues.set(queue, state);
+    return state;
   }
 
-  async #run(key: TaskKey, task: Task): Promise<void> {
-    let settle = (tx: Transaction): Failure | undefined => this.#fireTimer(tx, key, task);
-    if (key[0] !== timerQueue) {
-      settle = await this.#runEffect(key[2], task).then(
-        () => (tx: Transaction) => void completeTask(tx, key, task),
-        (error) => (tx: Transaction) => this.#recordFailure(tx, key, task, error, false),
-      );
+  /** Fills the free slots of the queue that starts with `head`. */
+  #takeDue(tasks: ReadonlyTable<Task, TaskKey>, head: Row, now: number): Row[] {
+    const isTimer = getKind(head.value) === "timer";
+    const state = this.#getState(head.value);
+    const { running } = state;
+    const limit = isTimer
+      ? Math.min(Math.ceil(maxFiringMs / state.costMs), maxFiringTimers)
+      : this.#options.maxConcurrentEffects;
+    if (running.size >= limit || (!isTimer && this.#paused !== null)) return [];
+    const [queue] = head.key;
+    const taken: Row[] = [];
+    for (const row of tasks.range({ prefix: [queue], lt: [queue, now + 1], limit }).entries) {
+      if (running.has(row.key[2])) continue;
+      const needsClaim = this.#needsClaim(row);
+      // A timer without a claim would overtake the earlier ones that wait for theirs.
+      if (running.size >= limit || (state.claims > 0 && !needsClaim)) break;
+      if (needsClaim) state.claims++;
+      running.add(row.key[2]);
+      taken.push(row);
     }
-    const work = (tx: Transaction): Failure | undefined =>
-      tx.table<Task, TaskKey>(tasksTable).get(key) === undefined ? undefined : settle(tx);
+    return taken;
+  }
+
+  #needsClaim({ key, value }: Row): boolean {
+    return getKind(value) === "effect" || value.attempts > 0 || key[1] <= this.#startedAt;
+  }
+
+  async #run(row: Row): Promise<void> {
+    const { key, value } = row;
+    const state = this.#getState(value);
+    const needsClaim = this.#needsClaim(row);
+    const freeSlot = (): void => {
+      if (state.running.delete(key[2]) && needsClaim) state.claims--;
+      this.#wake();
+    };
+    if (needsClaim) return this.#runClaimed(row, freeSlot);
+    await this.#settle(row, (tx) => this.#fireTimer(tx, key, row));
+    freeSlot();
+  }
+
+  /** Commits an attempt, runs it, and commits its result. */
+  async #runClaimed(row: Row, freeSlot?: () => void): Promise<void> {
+    if (this.#isStopped) return;
+    const { key, value } = row;
+    const started: TaskKey = [startedQueue, key[1], key[2]];
+    const task = countAttempt(value);
+    const claimed = { key: started, value: task };
+    const isSuspect = value.isSuspect === true || key[0] === startedQueue;
+    const isClaimed = await this.#submit(row, (tx) => {
+      if (isQueued(tx, key)) moveTask(tx, key, started, isSuspect ? { ...task, isSuspect } : task);
+      return isQueued(tx, started);
+    });
+    if (!isClaimed || this.#signal.aborted) return freeSlot?.();
+    if (getKind(task) === "timer") {
+      const { handlers } = this.#dependencies;
+      await this.#settle(claimed, (tx) => handlers.guard(() => this.#fireTimer(tx, started, row)));
+      return freeSlot?.();
+    }
+    const release = (tx: Transaction) => void moveTask(tx, started, key, value);
+    const settle = this.#isStopped
+      ? release
+      : await this.#runEffect(key[2], task).then(
+          () => (tx: Transaction) => void completeTask(tx, started, task),
+          (error) =>
+            this.#isStopped ? release : (tx: Transaction) => this.#fail(tx, started, task, error),
+        );
+    // The next claim can then share an entry with this result.
+    freeSlot?.();
+    await this.#settle(claimed, settle);
+  }
+
+  /** Commits the result of an attempt, if the task is still queued as `row`. */
+  async #settle(row: Row, work: (tx: Transaction) => Failure | undefined): Promise<void> {
+    const { key } = row;
+    const failure = await this.#submit(row, (tx) => (isQueued(tx, key) ? work(tx) : undefined));
+    if (failure === undefined) return;
+    const { task, error, isFinal } = failure;
+    const { name, attempts } = task;
+    const fields = { id: key[2], kind: getKind(task), task: name, key: task.key, attempts, error };
+    if (isFinal) this.#dependencies.logger.error(fields, "Task moved to the dead-letter table");
+    else this.#dependencies.logger.warn(fields, "Task failed and will be retried");
+  }
+
+  /** Retries until `work` commits. Returns undefined if this node stops leading first. */
+  async #submit<T>({ key, value }: Row, work: (tx: Transaction) => T): Promise<T | undefined> {
     while (!this.#signal.aborted) {
       try {
-        const failure = await this.#dependencies.executor.submit(work, `tasks/${key[0]}`);
-        if (failure !== undefined) this.#logFailure(key[2], failure);
-        return;
+        return await this.#dependencies.executor.submit(work, `tasks/${getKind(value)}`);
       } catch (error) {
-        if (this.#signal.aborted) return;
+        if (this.#signal.aborted) break;
         this.#dependencies.logger.debug({ id: key[2], error }, "Task transaction failed");
         await sleep(this.#dependencies.scheduler, resubmitDelayMs, this.#signal);
       }
     }
+    return undefined;
   }
 
-  #fireTimer(tx: Transaction, key: TaskKey, task: Task): Failure | undefined {
+  /** @param key - Where the timer is now. A claim has moved it from `row.key`. */
+  #fireTimer(tx: Transaction, key: TaskKey, { value: task }: Row): Failure | undefined {
+    const { clock, handlers } = this.#dependencies;
+    const startedAt = clock.now();
     try {
       tx.attemptIfSpace(() => {
         const input = readInput(tx, key[2]);
         // Deleting first lets the command schedule the same key again.
         completeTask(tx, key, task);
-        this.#dependencies.handlers.runCommand(tx, task.name, input);
+        handlers.runCommand(tx, task.name, input);
       });
       return undefined;
     } catch (error) {
       if (!isStoreError(error, "OCTOPII_NO_SPACE"))
-        return this.#recordFailure(tx, key, task, error, isStoreRejection(error));
+        return this.#fail(tx, key, countAttempt(task), error);
       // Not an attempt, because the command is not at fault.
-      requeue(tx, [key[0], tx.now + noSpaceDelayMs, key[2]], task, dequeue(tx, key, task));
+      moveTask(tx, key, [getQueue(task), tx.now + noSpaceDelayMs, key[2]], task);
       return undefined;
+    } finally {
+      const state = this.#getState(task);
+      state.costMs += (clock.now() - startedAt - state.costMs) / 4;
     }
   }
 
@@ -186,11 +326,11 @@ export class TaskRunner {
       const message = `Effect ${name} did not finish within ${effectTimeoutMs} ms. Raise tasks.effectTimeoutMs if it needs longer.`;
       controller.abort(new StoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" }));
     });
-    const removeListener = onAbort(this.#signal, (reason) => controller.abort(reason));
+    const removeListener = onAbort(this.#stopping.signal, (reason) => controller.abort(reason));
     try {
       await new Promise((resolve, reject) => {
         onAbort(signal, reject);
-        const result = runDetached(() => effect({ id, attempt: attempts + 1, signal }));
+        const result = runDetached(() => effect({ id, attempt: attempts, signal }));
         Promise.resolve(result).then(resolve, reject);
       });
     } finally {
@@ -199,62 +339,33 @@ export class TaskRunner {
     }
   }
 
-  #recordFailure(
-    tx: Transaction,
-    key: TaskKey,
-    previous: Task,
-    error: unknown,
-    isRejection: boolean,
-  ): Failure {
-    const { maxAttempts, retryDelayMs } = this.#options;
-    const [queue, , id] = key;
-    const task = { ...previous, attempts: previous.attempts + 1 };
-    const heldKey = dequeue(tx, key, task);
-    const isFinal = isRejection || task.attempts >= maxAttempts;
-    if (isFinal) {
-      const kind = queue === timerQueue ? "timer" : "effect";
-      const letter = { kind, ...task, failedAt: tx.now, error: describeError(error) } as const;
-      tx.table<DeadLetterRow>(deadLettersTable).set(id, letter);
-    } else {
-      const delayMs = Math.min(retryDelayMs * 2 ** previous.attempts, maxRetryDelayMs);
-      const jitter = 1 - this.#dependencies.random.uint32() / 2 ** 33;
-      requeue(tx, [queue, tx.now + Math.ceil(delayMs * jitter), id], task, heldKey);
-    }
-    return { task, error, isFinal };
-  }
-
-  #logFailure(id: string, { task, error, isFinal }: Failure): void {
-    const kind = task.key === undefined ? "effect" : "timer";
-    const fields = { id, kind, task: task.name, key: task.key, attempts: task.attempts, error };
-    if (isFinal) this.#dependencies.logger.error(fields, "Task moved to the dead-letter table");
-    else this.#dependencies.logger.warn(fields, "Task failed and will be retried");
+  #fail(tx: Transaction, key: TaskKey, task: Task, error: unknown): Failure {
+    return recordFailure(tx, key, task, error, this.#options, this.#dependencies.random);
   }
 }
 
 const isTaskWrite = ({ key }: Write): boolean => key.startsWith(tasksTable);
 
-const readInput = (view: ReadTransaction, id: string): unknown =>
-  decodeValue(view.table<Uint8Array>(inputsTable).get(id) as Uint8Array);
+/** Returns the task as it is after one more attempt that ends normally. */
+const countAttempt = ({ isSuspect, ...task }: Task): Task => ({
+  ...task,
+  attempts: task.attempts + 1,
+});
 
-/** @param heldKey - The result of {@link dequeue}. */
-function requeue(tx: Transaction, key: TaskKey, task: Task, heldKey: boolean): void {
-  tx.table<Task, TaskKey>(tasksTable).set(key, task);
-  if (heldKey) tx.table<TaskKey>(timersTable).set(task.key as string, key);
+function readStarted(tasks: ReadonlyTable<Task, TaskKey>): Row[] {
+  const rows: Row[] = [];
+  let cursor: TaskKey | undefined;
+  do {
+    const page = tasks.range({ prefix: [startedQueue], limit: maxPageRows, cursor });
+    rows.push(...page.entries);
+    cursor = page.cursor;
+  } while (cursor !== undefined);
+  return rows;
 }
 
-function completeTask(tx: Transaction, key: TaskKey, task: Task): void {
-  dequeue(tx, key, task);
-  tx.table(inputsTable).delete(key[2]);
-}
-
-/** Returns bounded, encodable text for any thrown value. */
-function describeError(error: unknown): DeadLetterRow["error"] {
-  const clip = (text: string): string => Buffer.from(text.slice(0, maxMessageChars)).toString();
-  try {
-    const code = getErrorCode(error);
-    const message = clip(getMessageWithCause(error));
-    return typeof code === "string" ? { message, code: clip(code) } : { message };
-  } catch {
-    return { message: "The thrown value cannot be converted to a string." };
-  }
-}
+const createInterruptedError = (): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_HANDLER_FAILED",
+    "Several leaders in a row stopped while they ran this task, so it may end or block the process. Check their logs for the cause.",
+    { outcome: "unknown" },
+  );

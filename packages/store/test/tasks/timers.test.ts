@@ -220,6 +220,8 @@ describe("timers", () => {
   it("keeps a rejected or oversized command as a dead letter, to page and delete", async () => {
     const { set, world, run, leader, names, dead } = await start({ maxAttempts: 2 });
     await set([{ key: "a", afterMs: 0 }, "refuse"]);
+    // Dead letters are ordered by the millisecond in which their task was created.
+    await world.runFor(2);
     await set([{ key: "b", afterMs: 0 }, "huge"]);
     await world.runFor(1_200);
     const first = await run(leader().queries.dead({ limit: 1 }));
