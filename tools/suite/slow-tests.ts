@@ -63,6 +63,7 @@ export const slowTests: readonly string[] = [
   "packages/simulator/test/trace",
   "packages/simulator/test/viewer/browser",
   "packages/store-lmdb/test/kill",
+  "packages/store/test/crashes/",
   "packages/store/test/remote/graceful-close",
   "packages/store/test/schema/real-processes",
   "packages/system/test/directory-lock",

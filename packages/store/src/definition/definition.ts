@@ -16,7 +16,8 @@ export type Effect =
 
 /**
  * One bounded step of a migration. Returns the cursor of the next step, or undefined or null when
- * done. A step that returns a boolean or the cursor that it received is rolled back and fails.
+ * done. A step fails if it returns a boolean or an earlier cursor, or if 16 steps in a row use the
+ * same rows. The store may run a step and roll it back, to find that out.
  */
 export type Migration<T = Tables, Context = CommandContext<T>> = (
   context: Context,

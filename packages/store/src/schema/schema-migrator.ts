@@ -1,14 +1,14 @@
-import { formatValue, getErrorMessage, sleep } from "@octopii/common";
+import { getErrorMessage, sleep } from "@octopii/common";
 import type { Node } from "@octopii/core";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type RpcRouter } from "@octopii/rpc";
 import type { StoreDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
-import { encodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Submitter, Transaction } from "../executor/transaction.js";
 import { type CodeReport, chooseLeaders } from "./choose-leaders.js";
+import { MigrationRun } from "./migration-run.js";
 import {
   getSchema,
   isMatching,
@@ -120,8 +120,13 @@ export class SchemaMigrator {
   async #migrate(signal: AbortSignal): Promise<boolean> {
     const { executor, logger } = this.#dependencies;
     if (this.#failure === null) logger.info({ version: this.#version }, "Migration started");
+    let run: MigrationRun | undefined;
     while (!signal.aborted) {
-      const result = await executor.submit((tx) => this.#step(tx));
+      const result = await executor.submit((tx) => this.#step(tx, run));
+      if (result instanceof MigrationRun) {
+        run = result;
+        continue;
+      }
       if (result === "done") logger.info({ version: this.#version }, "Migration finished");
       if (result === "done") break;
       if (result === "more") this.#problem = null;
@@ -135,19 +140,16 @@ export class SchemaMigrator {
     return true;
   }
 
-  #step(tx: Transaction): "more" | "done" | StoreError {
+  /** Runs a step of `run`. If the next migration is another, begins that one and returns it. */
+  #step(tx: Transaction, run?: MigrationRun): "more" | "done" | MigrationRun | StoreError {
     const { definition, handlers } = this.#dependencies;
     const stored = getSchema(tx) as StoredSchema;
     const target = stored.version + 1;
     const migration = definition.migrations[target];
     if (migration === undefined) return "done";
+    if (run?.version !== target) return new MigrationRun(tx, target, migration, handlers);
     try {
-      tx.attempt(() => {
-        // Keep a copy, because the step may modify its cursor and return it.
-        const previous = structuredClone(stored.cursor);
-        const cursor =
-          handlers.run(tx, `Migration ${target}`, migration, stored.cursor) ?? undefined;
-        validateProgress(cursor, previous);
+      run.step(tx, stored.cursor, (cursor) => {
         const progress =
           cursor === undefined ? { version: target } : { version: stored.version, cursor };
         setSchema(tx, { ...progress, isMigrating: true });
@@ -225,18 +227,6 @@ export class SchemaMigrator {
     return sleep(this.#dependencies.scheduler, pollMs, signal);
   }
 }
-
-/** @throws if repeating the step with `cursor` would convert the same rows again without end. */
-function validateProgress(cursor: unknown, previous: unknown): void {
-  if (typeof cursor !== "boolean" && (cursor === undefined || !isSameCursor(cursor, previous)))
-    return;
-  throw new Error(
-    `The step returned ${formatValue(cursor)}, which does not advance its cursor. Return nothing when the migration is done, and otherwise a new cursor, such as the last key or a count.`,
-  );
-}
-
-const isSameCursor = (cursor: unknown, previous: unknown): boolean =>
-  previous !== undefined && Buffer.compare(encodeValue(cursor), encodeValue(previous)) === 0;
 
 function getRemedy(stored: StoredSchema, reports: CodeReport[]): string {
   const newer = reports.filter(({ version }) => version > stored.version);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { defineStore, table } from "../../src/index.js";
+import { defineStore, type Engine, memoryEngine, readTables, table } from "../../src/index.js";
 import { startCluster } from "../support/cluster.js";
 
 /** Version 2 converts a price to cents in a step that ends with `getCursor`. */
@@ -44,8 +44,46 @@ describe("a migration step", () => {
     expect(await deploy(definePrices())).toBe(4);
   });
 
-  it("fails if it returns the cursor that it received", async () => {
-    expect((await upgrade(() => ({ after: "tea" }))).result).toMatchObject(failed);
+  it.each([
+    ["is constant", () => ({ after: "tea" })],
+    ["changes while the rows stay the same", (count = 0) => count + 1],
+  ])("fails before it changes a row if its cursor %s", async (_, getCursor) => {
+    const { result, deploy } = await upgrade(getCursor);
+    expect(result).toMatchObject(failed);
+    expect(await deploy(definePrices())).toBe(4);
+  });
+
+  it("fails before it converts a row twice if its cursor starts over", async () => {
+    const define = (version: number) =>
+      defineStore({
+        name: "prices",
+        version,
+        tables: { prices: table<number, number>() },
+        commands: { set: ({ db }, key: number) => db.prices.set(key, 4) },
+        queries: { all: ({ db }) => db.prices.range().entries.map(({ value }) => value) },
+        migrations:
+          version === 1
+            ? {}
+            : {
+                2({ db }, cursor) {
+                  const page = db.prices.range({ cursor, limit: 1 });
+                  for (const { key, value } of page.entries) db.prices.set(key, value * 100);
+                  return page.cursor ?? -1;
+                },
+              },
+      });
+    const engines: Engine[] = [];
+    const { run, leader, restart, nodes } = await startCluster(define(1), (id) => {
+      engines[id] = memoryEngine();
+      return { engine: engines[id] };
+    });
+    await run(Promise.all([0, 1, 2].map((key) => leader().commands.set(key))));
+    for (const id of [1, 2, 3]) await restart(id, define(2));
+    await expect(run(Promise.all(nodes.map(({ queries }) => queries.all())))).rejects.toMatchObject(
+      failed,
+    );
+    const { entries } = readTables(define(2), engines[1] as Engine).prices.range();
+    expect(entries.map(({ value }) => value)).toEqual([400, 400, 400]);
   });
 
   it("may modify its cursor and return it", async () => {

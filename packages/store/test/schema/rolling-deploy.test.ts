@@ -75,13 +75,14 @@ describe("a rolling deploy", () => {
 
     await deploy(next, 2);
     await world.runFor(1_000);
-    expect(steps).toEqual([...Array(6).fill(2), ...Array(6).fill(3)]);
+    // Six steps each, and one that the store rolls back after it has seen progress.
+    expect(steps).toEqual([...Array(7).fill(2), ...Array(7).fill(3)]);
     await run(node(3).cluster.transferLeadership(3));
     expect(await add(3)).toBe(3);
     expect(leader().cluster.id).not.toBe(3);
     expect(await total(3)).toEqual({ version: 3, total: rows + 2 });
     await deploy(next, 3);
-    expect(steps).toHaveLength(12);
+    expect(steps).toHaveLength(14);
   });
 
   it("resumes a migration after its leader crashes, while requests and timers wait", async () => {

@@ -1,0 +1,140 @@
+import { describe, expect, it } from "vitest";
+import { defineStore, type TaskOptions, table } from "../../src/index.js";
+import { type Host, startSupervised } from "./supervised.js";
+
+type Death = "exit" | "abort";
+
+async function start(tasks: TaskOptions = {}) {
+  const seen = { attempts: [] as number[], finished: [] as number[], spentAtNote: 0 };
+  const faults: { onElected?: Death } = {};
+  const define = (host: Host) =>
+    defineStore({
+      name: "crashes",
+      tables: { notes: table<true>() },
+      onElected: () => faults.onElected && host[faults.onElected](),
+      commands: {
+        die: (_, how: Death) => host[how](),
+        note({ db }, key: string) {
+          seen.spentAtNote = cluster.state.spentMs;
+          db.notes.set(key, true);
+        },
+        slow: () => host.spend(10),
+        later({ schedule }, timers: [command: string, input: unknown, afterMs: number][]) {
+          for (const [index, [command, input, afterMs]] of timers.entries())
+            schedule({ key: `${index}`, afterMs }, command as "note", input as string);
+        },
+        send({ enqueue }, effects: ("crash" | "innocent" | "hang")[]) {
+          for (const name of effects) enqueue(name);
+        },
+      },
+      queries: {
+        die: (_, how: Death) => host[how](),
+        notes: ({ db }) => db.notes.range().entries.map(({ key }) => key),
+        dead: ({ deadLetters }) => deadLetters.list().entries.map(({ value }) => value),
+      },
+      effects: {
+        async crash(_: undefined, { attempt }) {
+          seen.attempts.push(attempt);
+          await host.sleep(20);
+          host.abort();
+        },
+        async innocent(_: undefined, { attempt }) {
+          await host.sleep(100);
+          seen.finished.push(attempt);
+        },
+        hang(_: undefined, { attempt }) {
+          seen.attempts.push(attempt);
+          return host.sleep(20_000);
+        },
+      },
+    });
+  const cluster: Awaited<ReturnType<typeof startSupervised<ReturnType<typeof define>>>> =
+    await startSupervised(define, { retryDelayMs: 100, ...tasks });
+  return { ...cluster, ...cluster.client, seen, faults };
+}
+
+describe("an effect that ends its process", () => {
+  it.each([
+    [1, [1, 2]],
+    [4, [1, 2, 3, 4]],
+  ])("becomes a dead letter, unlike those beside it (maxAttempts %i)", async (max, attempts) => {
+    const { world, run, commands, queries, seen, state } = await start({ maxAttempts: max });
+    await run(commands.send(["innocent", "crash", "innocent", "innocent"]));
+    await world.runFor(10_000);
+    expect(await run(queries.dead())).toMatchObject([
+      { name: "crash", attempts: attempts.length, error: { code: "OCTOPII_STORE_HANDLER_FAILED" } },
+    ]);
+    expect([seen.attempts, state.deaths]).toEqual([attempts, attempts.length]);
+    expect(seen.finished).toHaveLength(3);
+  });
+});
+
+it("does not count an effect's attempt that close() aborts", async () => {
+  const { world, run, commands, seen, restartLeader } = await start({ maxAttempts: 1 });
+  await run(commands.send(["hang"]));
+  await world.runFor(100);
+  for (let i = 0; i < 3; i++) await restartLeader();
+  expect(seen.attempts).toEqual([1, 1, 1, 1]);
+});
+
+describe.each([
+  { how: "exit", calls: 1, timers: 1, elections: 1 },
+  { how: "abort", calls: 2, timers: 4, elections: 10 },
+] as const)("a handler that calls $how()", ({ how, calls, timers, elections }) => {
+  const code = how === "exit" ? "OCTOPII_STORE_HANDLER_FAILED" : "OCTOPII_UNAVAILABLE";
+
+  it.each(["commands", "queries"] as const)(
+    "ends a bounded number of nodes in %s",
+    async (kind) => {
+      const cluster = await start();
+      const call = cluster.run(cluster[kind].die(how));
+      await expect(call).rejects.toMatchObject({ code, outcome: "failed" });
+      await cluster.run(cluster.commands.note("later"));
+      expect(cluster.state.deaths).toBe(calls);
+    },
+  );
+
+  it("becomes a dead letter as a timer, while the timers beside it fire", async () => {
+    const { world, run, commands, queries, state } = await start({ maxAttempts: 3 });
+    await run(
+      commands.later([
+        ["note", "a", 50],
+        ["die", how, 50],
+        ["note", "b", 50],
+      ]),
+    );
+    await world.runFor(10_000);
+    expect(await run(queries.dead())).toMatchObject([{ name: "die", attempts: 3 }]);
+    expect([await run(queries.notes()), state.deaths]).toEqual([["a", "b"], timers]);
+  });
+
+  it("leaves the cluster with a leader as onElected", async () => {
+    const { run, commands, state, faults, restartLeader } = await start();
+    faults.onElected = how;
+    await restartLeader();
+    await run(commands.note("later"));
+    expect(state.deaths).toBe(elections);
+  });
+
+  it("fails as a migration step, until a corrected one is deployed", async () => {
+    const { world, run, queries, state, deploy } = await start();
+    const parts = { name: "crashes", version: 2, queries: { notes: () => [] } };
+    await deploy((host) => defineStore({ ...parts, migrations: { 2: () => host[how]() } }));
+    await world.runFor(20_000);
+    await expect(run(queries.notes())).rejects.toMatchObject({
+      code: "OCTOPII_STORE_MIGRATION_FAILED",
+    });
+    await deploy(() => defineStore({ ...parts, migrations: { 2: () => null } }));
+    await world.runFor(2_000);
+    expect([await run(queries.notes()), state.deaths]).toEqual([[], elections]);
+  });
+});
+
+it("fires a timer on time behind a backlog of another command's slow timers", async () => {
+  const { world, run, commands, queries, seen } = await start();
+  const backlog = Array.from({ length: 500 }, () => ["slow", null, 50] as [string, null, number]);
+  await run(commands.later([...backlog, ["note", "a", 51]]));
+  await world.runFor(2_000);
+  expect(await run(queries.notes())).toEqual(["a"]);
+  expect(seen.spentAtNote).toBeLessThan(150);
+});
