@@ -21,7 +21,7 @@ import {
   removeTemporaries,
 } from "./recovery/directory.js";
 import { type LogIdentity, readLogIdentity } from "./recovery/log-identity.js";
-import { recoverTail } from "./recovery/recover-tail.js";
+import { recoverTail, restoreMissingBits } from "./recovery/recover-tail.js";
 import { recover } from "./recovery/recovery.js";
 import { LogState } from "./state/log-state.js";
 import { Replayer } from "./tools/replay.js";
@@ -37,10 +37,9 @@ const deadCorruptionWarning =
 /**
  * Opens the log in a directory, creating it if necessary, and locks the directory.
  *
- * After an unclean shutdown, an invalid last commit is truncated as a torn write. Later corruption
- * of the last acknowledged commit looks the same and is also truncated. With a `sync` policy other
- * than `always`, this covers everything in the last fsync. Any other corruption is reported as an
- * error and leaves every file unchanged, including a stale lock file.
+ * After an unclean shutdown, a last commit that lacks sectors or its last bytes is truncated as a
+ * torn write. Any other corruption, also in the last commit, is reported as an error and leaves
+ * every file unchanged, including a stale lock file.
  * @throws {WalrusError} `OCTOPII_INVALID_ARGUMENT`, `OCTOPII_WALRUS_LOCKED`,
  *   `OCTOPII_WALRUS_WRONG_LOG`, `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`,
  *   `OCTOPII_WALRUS_IO_FAILED`
@@ -131,11 +130,12 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
   const files = await readLogDirectory(fileSystem, directory);
   const deadCorruption =
     context.config.verifyOnOpen === "all" ? await verifyAll(files, context.logger) : [];
-  const log = await recover(files);
-  const name = log === null ? null : await readLogIdentity(files, log.logId);
+  const found = await recover(files);
+  const name = found === null ? null : await readLogIdentity(files, found.logId);
   checkLogId(context, name);
   await lock.confirm();
   await removeTemporaries(files);
+  const log = await restoreMissingBits(files, found, context.logger);
   const createSegmentWriter = (logId: Uint8Array): SegmentWriter =>
     new SegmentWriter({ fileSystem, directorySyncer, logId, hasher, ...context.config });
   if (log === null || name === null) {

@@ -207,16 +207,13 @@ test("never returns wrong data after a bit flip in a closed log, and verify find
 });
 
 test.each(["closed", "not closed"])(
-  "reports every flip outside a possibly torn commit with verifyOnOpen all: %s",
+  "reports every flip with verifyOnOpen all: %s",
   async (state) => {
     const fixture = state === "closed" ? closedLog : openLog;
-    const { start } = openLog.lastCommit;
     let warned = 0;
     await flipEveryByte(fixture, async ({ path, at, files }) => {
       const outcome = await tryOpen(files, "all");
-      if (state === "not closed" && path === secondSegmentPath && at >= start)
-        expect(outcome).toEqual({ opened: openLog.after.at(-2), isWarned: false });
-      else if (path === firstSegmentPath && "opened" in outcome) {
+      if (path === firstSegmentPath && "opened" in outcome) {
         expect(outcome).toEqual({ opened: fixture.after.at(-1), isWarned: true });
         warned++;
       } else expectCorrupt(outcome, `${path} flipped at ${at}`);
@@ -227,25 +224,17 @@ test.each(["closed", "not closed"])(
   120_000,
 );
 
-test("treats only a flip in the last commit of an unclosed log as a torn write", {
+test("never treats a flip in an unclosed log as a torn write", {
   timeout: 120_000,
 }, async () => {
-  const { start, end } = openLog.lastCommit;
   const right = openLog.after.at(-1) ?? "";
-  let passed = 0;
   await flipEveryByte(openLog, async ({ path, at, files }) => {
     const what = `${path} flipped at ${at}`;
     const outcome = await tryOpen(files);
-    if (path === secondSegmentPath && at >= start) {
-      expect(outcome).toEqual({ opened: openLog.after.at(-2), isWarned: false });
-      passed++;
-      return;
-    }
     if (path === secondSegmentPath) expectCorrupt(outcome, what);
     else expectNoWrongData(outcome, right, what);
     await expectFound(files, what);
   });
-  expect(passed).toBe(end - start);
 });
 
 /** Parses a log description into entries by topic and index. */
@@ -342,14 +331,18 @@ test("recovers a prefix of whole calls from a truncated unclosed log, or rejects
   expect(opened.size).toBeGreaterThan(2);
 });
 
-test("truncates trailing bytes of an unclosed log and rejects those of a closed one", async () => {
+test("accepts only trailing zeros, and only after an unclosed log", async () => {
   for (const garbage of [new Uint8Array(5), new Uint8Array(3000), payload("garbage", 200)]) {
     const open = withFile(
       openLog.files,
       secondSegmentPath,
       Buffer.concat([getFile(openLog, secondSegmentPath), garbage]),
     );
-    expect(await tryOpen(open)).toMatchObject({ opened: openLog.after.at(-1) });
+    expect(await tryOpen(open)).toMatchObject(
+      garbage.some(Boolean)
+        ? { rejected: "OCTOPII_WALRUS_CORRUPT" }
+        : { opened: openLog.after.at(-1) },
+    );
     const closed = withFile(
       closedLog.files,
       secondSegmentPath,
@@ -396,7 +389,7 @@ test("reports corruption before the last commit with file, offset and problem", 
   });
 });
 
-test("logs a truncated tail with its location and both possible causes", async () => {
+test("logs a truncated tail with its location", async () => {
   const bytes = getFile(openLog, secondSegmentPath).slice(0, -1);
   const lines: unknown[] = [];
   const quiet = (): void => undefined;
@@ -408,13 +401,13 @@ test("logs a truncated tail with its location and both possible causes", async (
   });
   const { start } = openLog.lastCommit;
   expect(log.status().recovery).toMatchObject({ clean: false, tornBytes: bytes.length - start });
-  const words = expect.stringMatching(/\(torn write or corruption in the last sync\)$/);
+  const words = expect.stringContaining("torn write");
   expect(lines).toEqual([
     [{ file: secondSegmentPath, offset: start, bytes: bytes.length - start }, words],
   ]);
 });
 
-test("treats all data of the last deferred fsync as torn until more is written", async () => {
+test("reports a flip in the data of the last deferred fsync", async () => {
   const disk = new CrashDisk();
   const relaxed = { directory: "/log", sync: "never" } as const;
   const log = await openWalrus(relaxed, { fileSystem: disk });
@@ -429,7 +422,7 @@ test("treats all data of the last deferred fsync as torn until more is written",
   };
   for (let at = 0; at < 100; at++) await log.append("a", new Uint8Array(20).fill(7));
   await log.sync();
-  expect(await openCorrupt()).toEqual({ count: 0, isTruncated: true });
+  expect(await openCorrupt()).toBe("OCTOPII_WALRUS_CORRUPT");
   await log.append("b", new Uint8Array(0));
   expect(await openCorrupt()).toBe("OCTOPII_WALRUS_CORRUPT");
   await log.close();

@@ -76,12 +76,16 @@ test("agrees with the format document on corruption versus torn write for each b
     for (let at = 0; at < 9; at++)
       await log.append(`topic ${at % 3}`, new Uint8Array(500).fill(at));
     await log.truncateFront("topic 1", 2);
-    await log.append("topic 2", new Uint8Array(30));
+    await log.append("topic 2", new Uint8Array(300).fill(3));
     if (isClosed) await log.close();
     for (const [path, bytes] of disk.files()) {
       for (let at = 0; at < bytes.length; at += 7) {
-        const flipped = new CrashDisk(disk.files());
-        flipped.overwrite(path, at, (bytes[at] ?? 0) ^ (1 << (at % 8)));
+        // Every other change zeroes the rest of the sector, as an interrupted write may.
+        const changed =
+          at % 2 === 0 || bytes[at] === 0
+            ? bytes.with(at, (bytes[at] ?? 0) ^ (1 << (at % 8)))
+            : bytes.slice().fill(0, at, at - (at % 512) + 512);
+        const flipped = new CrashDisk(disk.files().set(path, changed));
         // The independent reader also rejects corruption in dead data.
         const report = await verifyWalrus("/log", {}, { fileSystem: flipped });
         const valid = report.valid && report.deadCorruption.length === 0;

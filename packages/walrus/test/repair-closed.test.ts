@@ -124,7 +124,8 @@ it("reports a lost torn write but keeps the log ID, as recovery would", async ()
   const last = files.get(
     segment([...files.keys()].filter((name) => name.endsWith(".wal")).length),
   ) as Uint8Array;
-  last[last.length - 1] = (last.at(-1) as number) ^ 1;
+  // The last frame lacks its header, and has data up to its last byte.
+  last.fill(0, -472, -424).fill(1, -400);
   const head = files.get(segment(2)) as Uint8Array;
   head[30] = (head[30] as number) ^ 1;
   const report = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });

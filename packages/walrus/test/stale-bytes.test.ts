@@ -84,7 +84,7 @@ test("reports a valid frame with the wrong previous checksum as corruption", asy
   });
 });
 
-test("truncates a torn frame that is completed by stale records of an older write", async () => {
+test("reports a frame header that is followed by the records of another write", async () => {
   const log = await smallLog();
   const written = frameAt(log, log.length, lastChecksum(log), 2, "new");
   const older = frameAt(log, log.length, lastChecksum(log), 2, "old");
@@ -92,7 +92,7 @@ test("truncates a torn frame that is completed by stale records of an older writ
     written.subarray(0, frameHeaderBytes),
     older.subarray(frameHeaderBytes),
   ]);
-  expect(await open(log, mixed)).toEqual({ next: 2, tornBytes: mixed.length });
+  await expect(open(log, mixed)).rejects.toThrow("do not match the frame's digest");
 });
 
 test.each([

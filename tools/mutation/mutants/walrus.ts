@@ -53,11 +53,30 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/recovery/segment-scan.ts",
     patches: [
       {
-        find: "if (later === null) return null;",
-        replace: "if (later !== -1) return null;",
+        find: "if (torn !== null && later === null) {",
+        replace: "if (torn !== null) {",
       },
     ],
+    tests: ["torn-write"],
     profile: "swarm",
+  },
+  {
+    name: "truncate a corrupt last frame as a torn write",
+    file: "packages/walrus/src/recovery/torn-write.ts",
+    patches: [
+      {
+        find: "if (missing <= 0) return null;",
+        replace: "if (missing <= 0) return { patch: null };",
+      },
+    ],
+    tests: ["torn-write"],
+    profile: "data-loss",
+  },
+  {
+    name: "truncate a last frame that lacks one bit",
+    file: "packages/walrus/src/recovery/segment-scan.ts",
+    patches: [{ find: "this.#patch = torn.patch;", replace: "" }],
+    tests: ["torn-write"],
   },
   {
     name: "ignore the clean shutdown marker",

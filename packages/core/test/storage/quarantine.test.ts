@@ -29,6 +29,12 @@ const remove = (pattern: RegExp) => (image: Image) => {
   for (const path of find(image, pattern)) image.delete(path);
 };
 
+function restoreQuarantinedLog(image: Image): void {
+  remove(/^\/data\/log\//)(image);
+  for (const path of find(image, /quarantine\/1\/log/))
+    image.set(path.replace("quarantine/1/", ""), image.get(path) as Uint8Array);
+}
+
 /** Commits writes that only the leader and `damaged` have, then crashes every node. */
 async function crashAfterWrites(seed: number) {
   const cluster = new RestartableCluster(seed, options);
@@ -192,12 +198,55 @@ describe("a member with damaged files", () => {
     cluster.crash(1);
     await expect(recover()).rejects.toThrow("damaged files of this node are in /data/quarantine/1");
     cluster.crash(1);
-    cluster.tamper(1, (image) => {
-      remove(/^\/data\/log\//)(image);
-      for (const path of find(image, /quarantine\/1\/log/))
-        image.set(path.replace("quarantine/1/", ""), image.get(path) as Uint8Array);
-    });
+    cluster.tamper(1, restoreQuarantinedLog);
     await recover();
+    cluster.crash(1);
+    await cluster.start(1);
+    await cluster.expectAllWrites(1);
+  });
+});
+
+describe("a member with a flipped bit in its last record", () => {
+  /** Flips a bit in the last copy of `text` in the log. */
+  const flipLast = (text: string) => (image: Image) => {
+    const [path = ""] = find(image, segments);
+    flip(segments, Buffer.from(image.get(path) ?? []).lastIndexOf(text))(image);
+  };
+
+  it("does not elect a leader that lacks the acknowledged write", async () => {
+    const cluster = new RestartableCluster(12);
+    await cluster.start(1, 2, 3);
+    await cluster.write(1);
+    const leader = (await cluster.leader()).id;
+    const [damaged, lagging] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
+    await cluster.world.runFor(200);
+    cluster.crash(lagging);
+    await cluster.write(1);
+    cluster.crash(leader, damaged);
+    cluster.tamper(damaged, flipLast("key 1"));
+    await cluster.start(damaged, lagging);
+    await cluster.expectNoLeader();
+    await cluster.start(leader);
+    for (const id of [1, 2, 3]) await cluster.expectAllWrites(id);
+  });
+
+  it("waits if it is the only voter, and keeps the earlier writes after a repair", async () => {
+    const own = { members: members.slice(0, 1) };
+    const cluster = new RestartableCluster(13, own);
+    const { world } = cluster;
+    await cluster.start(1);
+    await cluster.write(3);
+    await world.runUntilSettled(keyValueClient(cluster.node(1)).put("last key", bytes("v")));
+    cluster.crash(1);
+    cluster.tamper(1, flipLast("last key"));
+    await cluster.start(1);
+    await cluster.expectNoLeader();
+    cluster.crash(1);
+    cluster.tamper(1, restoreQuarantinedLog);
+    const { fileSystem, clock, scheduler, random } = world.process("n1").restart();
+    await world.runUntilSettled(repairWalrus("/data/log", {}, { fileSystem, random }));
+    const node = { id: 1, cluster: "test", directory: "/data", ...own };
+    await world.runUntilSettled(recoverCluster(node, { fileSystem, clock, scheduler, random }));
     cluster.crash(1);
     await cluster.start(1);
     await cluster.expectAllWrites(1);
@@ -218,7 +267,7 @@ describe("a member whose log lost its tail while no leader was running", () => {
     const length = cluster.image(damaged).get(path)?.findLastIndex(Boolean) ?? 0;
     if (size > 1) cluster.crash(lagging);
     await cluster.write(14);
-    await cluster.world.runFor(250);
+    await cluster.world.runFor(1_100);
     for (const id of cluster.nodes.keys()) cluster.world.process(`n${id}`).kill();
     cluster.nodes.clear();
     const process = cluster.world.process(`n${damaged}`).restart();

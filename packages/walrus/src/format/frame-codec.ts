@@ -3,9 +3,10 @@ import { FrameKind, frameHeaderBytes, frameMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
 /*
- * Frame header: u32 magic, u8 kind, u24 zero, u32 record count, u32 body length, u32 durable, u32
- * zero, u64 checksum of the previous frame (or of the segment header), u64 hash of the record
- * checksums, u64 checksum. The checksum is computed with the frame's file offset in its field.
+ * Frame header: u32 magic, u8 kind, u24 weighted fill, u32 record count, u32 body length, u32
+ * durable, u32 fill, u64 checksum of the previous frame (or of the segment header), u64 hash of the
+ * record checksums, u64 checksum. The checksum is computed with the frame's file offset in its
+ * field.
  */
 
 const checksumAt = 40;
@@ -21,6 +22,9 @@ export interface FrameHeader {
    * therefore corruption, not a torn write.
    */
   readonly durable: number;
+  /** The `SectorFill` of the body as it was written. */
+  readonly fill: number;
+  readonly weightedFill: number;
   /** The previous frame's checksum. The chain exposes missing and stale frames. */
   readonly previous: bigint;
   /** The hash of the record checksums, which binds the header to its records. */
@@ -38,11 +42,11 @@ export function writeFrameHeader(
   hasher: Hasher,
 ): bigint {
   view.setUint32(0, frameMagic, true);
-  view.setUint32(4, header.kind, true);
+  view.setUint32(4, header.weightedFill * 256 + header.kind, true);
   view.setUint32(8, header.count, true);
   view.setUint32(12, header.bodyBytes, true);
   view.setUint32(16, header.durable, true);
-  view.setUint32(20, 0, true);
+  view.setUint32(20, header.fill, true);
   view.setBigUint64(24, header.previous, true);
   view.setBigUint64(32, header.digest, true);
   setUint64(view, checksumAt, position);
@@ -70,10 +74,12 @@ export function readFrameHeader(
   view.setBigUint64(at + checksumAt, checksum, true);
   if (actual !== checksum) return null;
   return {
-    kind: view.getUint32(at + 4, true),
+    kind: view.getUint8(at + 4),
     count: view.getUint32(at + 8, true),
     bodyBytes: view.getUint32(at + 12, true),
     durable: view.getUint32(at + 16, true),
+    fill: view.getUint32(at + 20, true),
+    weightedFill: view.getUint32(at + 4, true) >>> 8,
     previous: view.getBigUint64(at + 24, true),
     digest: view.getBigUint64(at + 32, true),
     checksum,

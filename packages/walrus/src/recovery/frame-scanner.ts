@@ -34,8 +34,8 @@ export type ScannedFrame =
   /** All checksums are valid. */
   | { readonly corrupt: false; readonly header: FrameHeader; readonly end: number }
   /**
-   * Invalid bytes. `torn` is true if an interrupted write could have left them, and false if they
-   * were written this way or mix several writes.
+   * Invalid bytes. `torn` is false if valid checksums show that they were written this way.
+   * Otherwise `findTornWrite` decides whether an interrupted write could have left them.
    */
   | {
       readonly corrupt: true;
@@ -54,9 +54,9 @@ function impossible(offset: number, problem: string): ScannedFrame {
 
 /** Reads the frames of one segment and verifies their checksums, without applying them. */
 export class FrameScanner {
+  readonly seed: bigint;
+  readonly hasher: Hasher;
   readonly #window: ScanWindow;
-  readonly #seed: bigint;
-  readonly #hasher: Hasher;
   readonly #checksums: ChecksumBatch;
   readonly #recordHasher: RecordHasher;
   /** The window load that `#recordHasher` currently reads. */
@@ -64,8 +64,8 @@ export class FrameScanner {
 
   constructor(window: ScanWindow, seed: bigint, hasher: Hasher) {
     this.#window = window;
-    this.#seed = seed;
-    this.#hasher = hasher;
+    this.seed = seed;
+    this.hasher = hasher;
     this.#checksums = new ChecksumBatch(seed, hasher);
     this.#recordHasher = new RecordHasher(hasher, seed);
   }
@@ -203,8 +203,8 @@ export class FrameScanner {
       window.view,
       window.at(offset),
       offset,
-      this.#seed,
-      this.#hasher,
+      this.seed,
+      this.hasher,
     );
   }
 
@@ -216,8 +216,8 @@ export class FrameScanner {
       window.view,
       window.at(offset),
       offset,
-      this.#seed,
-      this.#hasher,
+      this.seed,
+      this.hasher,
     );
     const end = offset + recordHeaderBytes + length;
     for (let at = offset + recordHeaderBytes; at < end; ) {
@@ -249,8 +249,8 @@ export class FrameScanner {
           window.view,
           at,
           offset + at,
-          this.#seed,
-          this.#hasher,
+          this.seed,
+          this.hasher,
         );
         if (header !== null && header.durable >= durable) return offset + at;
       }

@@ -1,11 +1,33 @@
 import type { FileSystem, Logger } from "@octopii/interfaces";
-import { asWalrusError } from "../errors.js";
+import { asWalrusError, corruptionError } from "../errors.js";
 import { copyBytes, writeAndSync } from "../files.js";
 import { segmentHeaderBytes, temporarySuffix } from "../format/format.js";
-import type { RecoveredLog } from "./recovery.js";
+import type { LogDirectory } from "./directory.js";
+import { type RecoveredLog, recover } from "./recovery.js";
 
-const tailTruncatedWarning =
-  "Truncated the WAL tail after an unclean shutdown (torn write or corruption in the last sync)";
+const tailTruncatedWarning = "Truncated a torn write at the end of the WAL";
+
+/**
+ * Restores the single bits that frames at the end of the log lack, and returns the resulting log.
+ * This is correct for either cause: it completes an interrupted write, or undoes a bit flip.
+ */
+export async function restoreMissingBits(
+  files: LogDirectory,
+  log: RecoveredLog | null,
+  logger: Logger | null,
+): Promise<RecoveredLog | null> {
+  if (log === null || log.patch === null) return log;
+  const { offset, value } = log.patch;
+  const path = files.path(log.end.segment);
+  await writeAndSync(files.fileSystem, path, "readWrite", (file) =>
+    file.write([Uint8Array.of(value)], offset),
+  );
+  logger?.warn({ file: path, offset }, "Restored one bit at the end of the WAL");
+  const restored = await recover(files);
+  if (restored?.patch?.offset === offset)
+    throw corruptionError(path, offset, "the disk does not store a corrected bit");
+  return restoreMissingBits(files, restored, logger);
+}
 
 /**
  * Makes the recovered state durable before anything is appended to it.

@@ -15,7 +15,7 @@ import { FrameBuilder } from "../write/frame-builder.js";
 import { FrameRecords } from "../write/frame-records.js";
 import type { LogDirectory } from "./directory.js";
 import { FrameScanner } from "./frame-scanner.js";
-import { ScanWindow, windowBytes } from "./scan-window.js";
+import { type BytePatch, ScanWindow, windowBytes } from "./scan-window.js";
 import { readHeader, readSegmentMetadata, type SegmentMetadata } from "./segment-metadata.js";
 import { type LogEnd, SegmentScan } from "./segment-scan.js";
 
@@ -29,6 +29,8 @@ export interface RecoveredLog {
   readonly end: LogEnd;
   /** The size of the torn write after `end`, excluding preallocated zeros. */
   readonly tornBytes: number;
+  /** If set, the frame after `end` lacks only this bit. Write it, and read the log again. */
+  readonly patch: BytePatch | null;
   /** Whether the log was shut down cleanly. */
   readonly clean: boolean;
 }
@@ -210,7 +212,8 @@ class Recovery {
       try {
         const end = await scan.run();
         state.segments.lengthen(end.end - size);
-        return { logId: header.logId, end, tornBytes: clean ? 0 : await scan.tornBytes(end.end) };
+        const tornBytes = clean ? 0 : await scan.tornBytes(end.end);
+        return { logId: header.logId, end, tornBytes, patch: scan.patch };
       } finally {
         await window.settled();
       }

@@ -7,10 +7,16 @@ export const windowBytes: number = 1024 * 1024;
 /** Space reserved in front of read-ahead data, for a record that starts in the previous window. */
 const headBytes = 128 * 1024;
 
+/** A new value for the byte at a file offset. */
+export interface BytePatch {
+  readonly offset: number;
+  readonly value: number;
+}
+
 /** A sliding view of a file that is read from front to back. */
 export class ScanWindow {
   readonly size: number;
-  readonly #file: File;
+  readonly #file: Pick<File, "read">;
   readonly #onRead: ((offset: number) => void) | null;
   #buffer: Uint8Array;
   /** The buffer for reading ahead. Null disables read-ahead. */
@@ -30,7 +36,7 @@ export class ScanWindow {
    *   before closing the file.
    */
   constructor(
-    file: File,
+    file: Pick<File, "read">,
     size: number,
     buffer: Uint8Array = new Uint8Array(Math.min(size, windowBytes)),
     onRead: ((offset: number) => void) | null = null,
@@ -80,6 +86,24 @@ export class ScanWindow {
     this.#onRead?.(this.#end);
     this.#readAhead();
     return got;
+  }
+
+  /** Returns a copy of `length` bytes at `offset`. Bytes past the end of the file are zero. */
+  async copy(offset: number, length: number): Promise<Uint8Array> {
+    await this.load(offset);
+    const bytes = new Uint8Array(length);
+    bytes.set(this.#bytes.subarray(0, length));
+    return bytes;
+  }
+
+  /** Returns a window on the first `size` bytes of the file as they would be after `patch`. */
+  withPatch({ offset, value }: BytePatch, size: number): ScanWindow {
+    const read = async (buffer: Uint8Array, position: number): Promise<number> => {
+      const got = await this.#file.read(buffer, position);
+      if (offset >= position && offset < position + got) buffer[offset - position] = value;
+      return got;
+    };
+    return new ScanWindow({ read }, size);
   }
 
   /** Resolves when no read is in flight. */

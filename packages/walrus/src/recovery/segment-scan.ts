@@ -4,7 +4,11 @@ import type { FrameHeader } from "../format/frame-codec.js";
 import type { Inconsistency } from "../state/log-state.js";
 import type { FrameRecords } from "../write/frame-records.js";
 import type { FrameScanner, ScannedFrame } from "./frame-scanner.js";
-import type { ScanWindow } from "./scan-window.js";
+import type { BytePatch, ScanWindow } from "./scan-window.js";
+import { findTornWrite } from "./torn-write.js";
+
+const lastSyncRemedy =
+  'Nothing was changed. The record may have been acknowledged. Rebuild the log from another copy of its data, or accept the loss with repairWalrus() or "octopii wal repair".';
 
 /** Where a log ends. */
 export interface LogEnd {
@@ -54,6 +58,7 @@ export class SegmentScan {
   readonly #scanner: FrameScanner;
   readonly #records: FrameRecords;
   readonly #sink: FrameSink;
+  #patch: BytePatch | null = null;
 
   constructor(
     segment: ScannedSegment,
@@ -67,6 +72,11 @@ export class SegmentScan {
     this.#scanner = scanner;
     this.#records = records;
     this.#sink = sink;
+  }
+
+  /** The change that completes the frame after the log's end, if any. Valid after {@link run}. */
+  get patch(): BytePatch | null {
+    return this.#patch;
   }
 
   /** @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` */
@@ -153,10 +163,21 @@ export class SegmentScan {
       );
     if (clean)
       throw corruptionError(path, offset, `${problem}, though the log was shut down cleanly`);
+    const torn = await findTornWrite(this.#window, this.#scanner, end.end);
     const later = await this.#scanner.find(end.end + 1, end.end + 1);
-    if (later === null) return null;
+    if (torn !== null && later === null) {
+      this.#patch = torn.patch;
+      return null;
+    }
     const again = await this.#scanner.read(end.end, this.#records);
     if (!again.corrupt) return again;
+    if (later === null)
+      throw corruptionError(
+        path,
+        offset,
+        `${problem} in the last sync, which an interrupted write does not explain`,
+        lastSyncRemedy,
+      );
     throw corruptionError(
       path,
       offset,

@@ -25,7 +25,7 @@ interface Row {
 
 /**
  * Emits every valid record of a part of a segment, in order, up to the seal. A corrupt frame with
- * no durable frame after it counts as a torn write and is dropped entirely.
+ * no durable frame after it is dropped entirely, which keeps the entries before it.
  * @param onSkip - called for each unreadable region, in order with the records.
  * @returns whether the seal was reached.
  */
@@ -48,7 +48,7 @@ export async function readCorruptSegment(
       continue;
     }
     if (at >= durable && (await scanner.find(at + 1, at + 1)) === null) {
-      // This is a torn write at the end of the log, so its records do not count.
+      // The log reverts to the state before this frame, so its records do not count.
       onSkip({ at, next: end, records: 0 });
       return false;
     }

@@ -406,6 +406,8 @@ class Repair {
    */
   async #rewriteFromCorruption(log: LogDirectory, replay: Replay, end: LogEnd): Promise<void> {
     const later = log.contents.segments.filter((number) => number > end.segment);
+    const isTail = later.length === 0 && replay.marker === null;
+    const tailLoss = isTail ? await findTailLoss(log, replay, end) : null;
     const { lost, unread, lostBytes, write } = await readAfterCorruption(log, replay, end);
     await this.#confirm();
     const { hasShutdownMarker } = log.contents;
@@ -416,8 +418,12 @@ class Repair {
     if (replay.marker !== null)
       await this.#recordMissingEnd(log, replay.marker, later.at(-1) ?? end.segment);
     addLost(this.#journal, lost, false);
-    addOtherLosses(this.#journal, [...unread, ...(await this.#describeHeaderless(log, later))]);
-    this.#journal.lostBytes += lostBytes;
+    // A corrupt last commit is dropped whole, including the records that are still readable.
+    if (tailLoss?.bytes === lostBytes) this.#recordTailLoss(tailLoss);
+    else {
+      addOtherLosses(this.#journal, [...unread, ...(await this.#describeHeaderless(log, later))]);
+      this.#journal.lostBytes += lostBytes;
+    }
     const location = `offset ${end.end} of ${segmentName(end.segment)}`;
     await this.#recordLossyAction(
       log,

@@ -15,6 +15,7 @@ import {
   writeRecordHeader,
 } from "../format/record-codec.js";
 import { RecordHasher } from "../format/record-hasher.js";
+import { SectorFill } from "../format/sector-fill.js";
 import { FrameRecords } from "./frame-records.js";
 
 /**
@@ -177,16 +178,25 @@ export class FrameBuilder {
     this.checkPayloads();
     this.hashAhead(seed, position, hasher);
     const digest = hasher.hash(this.#checksums.subarray(0, this.#count * 8), seed);
+    const buffers = this.#pieces();
+    const body = new SectorFill(position + frameHeaderBytes);
+    let from = frameHeaderBytes;
+    for (const buffer of buffers) {
+      body.add(buffer, from, buffer.length);
+      from = 0;
+    }
     const header = {
       kind,
       count: this.#count,
       bodyBytes: this.byteLength - frameHeaderBytes,
       durable,
+      fill: body.fill,
+      weightedFill: body.weightedFill,
       previous,
       digest,
     };
     const checksum = writeFrameHeader(this.#bytes, this.#view, header, position, seed, hasher);
-    return { buffers: this.#pieces(), byteLength: this.byteLength, checksum };
+    return { buffers, byteLength: this.byteLength, checksum };
   }
 
   #hashRecords(recordHasher: RecordHasher, hasher: Hasher): void {

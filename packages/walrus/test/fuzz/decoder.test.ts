@@ -193,7 +193,7 @@ function forged(random: () => number): Uint8Array {
     writeFrameHeader(
       copy,
       toDataView(copy),
-      { previous: 5n, durable: 0, digest: 0n, ...lie },
+      { previous: 5n, durable: 0, fill: 0, weightedFill: 0, digest: 0n, ...lie },
       0,
       checksumSeed,
       hasher,

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
 import type { File, FileLock, FileSystem, OpenOptions } from "@octopii/interfaces";
 
+const sectorBytes = 512;
+
 /** Contents are replaced and never modified, so crash images can share them. */
 interface Inode {
   /** What readers see. */
@@ -294,18 +296,29 @@ export class CrashDisk implements FileSystem {
     };
   }
 
+  /**
+   * Splits a write into changes that survive independently. Sectors are atomic, so a write across
+   * sectors is split at their boundaries. A write within one sector can only stop early.
+   */
   #torn(inode: Inode, position: number, bytes: Uint8Array): Pending[] {
-    // The first tear splits a frame header. The others are evenly spaced.
-    const head = 20;
-    const size = Math.max(16, Math.ceil((bytes.length - head) / (this.#pieces - 1)));
+    const createPart = (from: number, to: number | undefined): Pending => {
+      const part = bytes.subarray(from, to);
+      return { kind: "write", inode, position: position + from, bytes: part, results: new Map() };
+    };
+    const room = sectorBytes - (position % sectorBytes);
+    const unit = bytes.length > room ? sectorBytes : 1;
+    // The first tear within a sector splits a frame header. The others are evenly spaced.
+    const head = unit === 1 ? 20 : room;
+    const size = Math.max(
+      16,
+      Math.ceil((bytes.length - head) / (this.#pieces - 1) / unit) * unit,
+      unit,
+    );
     const cuts = [
       0,
       ...Array.from({ length: this.#pieces - 1 }, (_, cut) => head + cut * size),
     ].filter((cut) => cut < bytes.length);
-    return cuts.map((cut, at) => {
-      const part = bytes.subarray(cut, cuts[at + 1]);
-      return { kind: "write", inode, position: position + cut, bytes: part, results: new Map() };
-    });
+    return cuts.map((cut, at) => createPart(unit === 1 ? 0 : cut, cuts[at + 1]));
   }
 
   #sync(path: string, isCovered: (change: Pending) => boolean): void {

@@ -130,7 +130,8 @@ export class FormatReader {
     for (let isHead = true; at < bytes.length || isHead; isHead = false) {
       const frame = segment.frame(at);
       if (typeof frame === "string") {
-        if (!isLast || isHead || this.#mark !== null || segment.wasDurable(at))
+        const mayBeTorn = isLast && !isHead && this.#mark === null;
+        if (!mayBeTorn || segment.wasDurable(at) || !segment.isIncomplete(at))
           throw new Corruption(name, at, frame);
         return;
       }

@@ -152,6 +152,33 @@ export class Segment {
     );
   }
 
+  /** Whether an interrupted write could have left the invalid frame at `start`. */
+  isIncomplete(start: number): boolean {
+    const { bytes } = this;
+    if (start + 48 > bytes.length) return true;
+    const getPiece = (from: number, to: number): Uint8Array =>
+      bytes.subarray(from, Math.min(to, from - (from % 512) + 512));
+    if (!this.#hasHeader(start))
+      return [getPiece(start, start + 48), getPiece(start + 47, start + 72)].some(
+        (piece) => !piece.some(Boolean),
+      );
+    const view = toDataView(bytes);
+    const end = start + 48 + view.getUint32(start + 12, true);
+    if (end > bytes.length) return true;
+    let missing = view.getUint32(start + 20, true);
+    let weighted = 0;
+    let hasBlankPiece = false;
+    for (let at = start + 48; at < end; at += getPiece(at, end).length) {
+      const fill = getPiece(at, end).findLastIndex(Boolean) + 1;
+      missing -= fill;
+      weighted += fill * Math.floor(at / 512);
+      hasBlankPiece ||= fill === 0;
+    }
+    weighted += missing * Math.floor((end - 1) / 512);
+    const isLastPieceShort = weighted % 2 ** 24 === view.getUint32(start + 4, true) >>> 8;
+    return missing > 0 && (hasBlankPiece || isLastPieceShort);
+  }
+
   /** Whether a later frame proves that the byte at `start` was durable. */
   wasDurable(start: number): boolean {
     for (let at = start + 1; at + 48 <= this.bytes.length; at++) {

@@ -1,0 +1,107 @@
+import { toDataView } from "@octopii/common";
+import { frameHeaderBytes, recordHeaderBytes } from "../format/format.js";
+import { type FrameHeader, readFrameHeader } from "../format/frame-codec.js";
+import { getSector, SectorFill, sectorBytes, weightedFillModulus } from "../format/sector-fill.js";
+import { FrameRecords } from "../write/frame-records.js";
+import { FrameScanner } from "./frame-scanner.js";
+import type { BytePatch, ScanWindow } from "./scan-window.js";
+
+/** An invalid frame that an interrupted write could have left. */
+export interface TornWrite {
+  /**
+   * Set if changing one bit makes the frame, or its header, valid. A flipped bit in an acknowledged
+   * frame would look the same, so recovery must restore the bit instead of truncating the frame.
+   */
+  readonly patch: BytePatch | null;
+}
+
+/**
+ * Returns null unless an interrupted write could have left the invalid frame at `start` (invariant:
+ * corruption is not a torn write).
+ *
+ * Frames are only written over zeros or past the end of the file. A write can stop at any byte, and
+ * a power failure can lose any of its sectors. The missing bytes then read as zeros, or the file
+ * ends early.
+ */
+export async function findTornWrite(
+  window: ScanWindow,
+  scanner: FrameScanner,
+  start: number,
+): Promise<TornWrite | null> {
+  if (start + frameHeaderBytes > window.size) return { patch: null };
+  const header = await scanner.headerAt(start);
+  return header === null
+    ? findTornHeader(window, scanner, start)
+    : findTornBody(window, scanner, start, header);
+}
+
+async function findTornHeader(
+  window: ScanWindow,
+  { seed, hasher }: FrameScanner,
+  start: number,
+): Promise<TornWrite | null> {
+  // The magic and the header of the first record are never written as zeros.
+  const bytes = await window.copy(start, frameHeaderBytes + recordHeaderBytes);
+  const isBlankFrom = (at: number, end: number): boolean =>
+    bytes.subarray(at, Math.min(end, getSectorEnd(start + at) - start)).every((byte) => byte === 0);
+  if (!isBlankFrom(0, frameHeaderBytes) && !isBlankFrom(frameHeaderBytes - 1, bytes.length))
+    return null;
+  const view = toDataView(bytes);
+  for (const [at, byte] of bytes.subarray(0, frameHeaderBytes).entries()) {
+    for (let bit = 0; bit < 8; bit++) {
+      const value = byte ^ (1 << bit);
+      bytes[at] = value;
+      if (readFrameHeader(bytes, view, 0, start, seed, hasher) !== null)
+        return { patch: { offset: start + at, value } };
+    }
+    bytes[at] = byte;
+  }
+  return { patch: null };
+}
+
+async function findTornBody(
+  window: ScanWindow,
+  { seed, hasher }: FrameScanner,
+  start: number,
+  header: FrameHeader,
+): Promise<TornWrite | null> {
+  const from = start + frameHeaderBytes;
+  const end = from + header.bodyBytes;
+  if (end > window.size) return { patch: null };
+  const found = await measureFill(window, from, end);
+  const missing = header.fill - found.fill;
+  if (missing <= 0) return null;
+  const first = getSector(from);
+  const last = getSector(end - 1);
+  const isOnlyShortPiece = (sector: number): boolean =>
+    missing <= sectorBytes &&
+    (found.weightedFill + missing * sector) % weightedFillModulus === header.weightedFill;
+  // Without a blank piece, the write can only have stopped in the last one.
+  if (found.filledPieces > last - first && !isOnlyShortPiece(last)) return null;
+  for (let sector = first; sector <= last; sector++) {
+    if (!isOnlyShortPiece(sector)) continue;
+    const pieceStart = Math.max(from, sector * sectorBytes);
+    const { fill } = await measureFill(window, pieceStart, Math.min(end, getSectorEnd(pieceStart)));
+    for (let bit = 0; bit < 8; bit++) {
+      const patch = { offset: pieceStart + fill + missing - 1, value: 1 << bit };
+      const patched = new FrameScanner(window.withPatch(patch, end), seed, hasher);
+      if (!(await patched.read(start, new FrameRecords())).corrupt) return { patch };
+    }
+  }
+  return { patch: null };
+}
+
+async function measureFill(window: ScanWindow, from: number, end: number): Promise<SectorFill> {
+  const fill = new SectorFill(from);
+  for (let at = from; at < end; ) {
+    const got = Math.min(await window.load(at), end - at);
+    if (got === 0) break;
+    fill.add(window.bytes, 0, got);
+    at += got;
+  }
+  return fill;
+}
+
+function getSectorEnd(offset: number): number {
+  return (getSector(offset) + 1) * sectorBytes;
+}
