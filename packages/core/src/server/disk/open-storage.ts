@@ -106,7 +106,7 @@ export async function openLog(
   }
 }
 
-const appliedIndexIntervalMs = 100;
+const appliedIndexIntervalMs = 1_000;
 
 /** Periodically records the applied index in the data directory, until Raft stops. */
 export function trackAppliedIndex(

@@ -7,8 +7,8 @@ const markerBytes = 12;
 
 /**
  * The file `applied`, which holds a recent applied index. Applied entries are committed and
- * durable, so a log that ends before that index has lost data. The log alone cannot show this,
- * because a truncated tail looks like a torn write.
+ * durable, so a log that ends before that index has lost data. The log reports corruption itself,
+ * but an end that was cut off or zeroed, or an older copy of its files, looks like a crash.
  *
  * The file is never fsynced: an outdated, torn or missing marker only detects less. Its checksum
  * covers a `scope`, so that the marker of another log or cluster is ignored.
