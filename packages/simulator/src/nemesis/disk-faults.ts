@@ -54,7 +54,7 @@ export const diskFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> =
   tooManyFiles: (context, injection) =>
     limit(context, injection, { maxOpenFiles: injection.random.pick([1, 3]) }),
   rotOnRead: (_context, { member, random, onHit }) => {
-    // During startup, a corrupt last commit cannot be distinguished from a torn write.
+    // A starting node would repair itself, which the oracles expect only from repairable faults.
     if (member.process.state !== "running" || !member.isStarted) return false;
     member.diskFaultCount++;
     member.process.disk.failSilently("rotOnRead", {

@@ -34,7 +34,7 @@ export function createStaleBackupCheck(member: SimulatedMember, backup: DiskImag
 /**
  * Lets a member run on a corrupt disk for a while, then closes or crashes it and restarts it. It
  * must start recovering, fail to start and leave a corrupt log unchanged, or have lost nothing. The
- * last is required only after a clean close: otherwise a corrupt last write looks like a torn one.
+ * last is required only after a clean close: otherwise a misdirected write looks like a torn one.
  */
 export function restartOnCorruptDisk(
   context: FaultContext,

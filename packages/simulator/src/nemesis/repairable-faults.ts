@@ -4,13 +4,20 @@ import type { DiskImage, SeededRandom } from "@octopii/testing";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { repairableFaults as kinds } from "../plan/kinds.js";
 import { fenceOff } from "./bad-disk-checks.js";
-import type { FaultAction, FaultContext } from "./fault.js";
+import type { FaultAction, FaultContext, Injection } from "./fault.js";
 import { countUsedBytes, isInLog } from "./lost-disks.js";
 
 /** How long a member may take to report its loss before it is taken out of the cluster. */
 const detectionLimitMs = 3_000;
 /** The interval at which a fault checks whether its member is a follower that can lose data. */
 const retryMs = 20;
+/** Enough time to elect a new leader, if that is possible. */
+const electionWindowMs = 1_000;
+/** How many commits a fault waits for its member to acknowledge a new entry. */
+const maxCommitsToWait = 20;
+/** Source: docs/reference/walrus-format.md. */
+const segmentHeaderBytes = 64;
+const frameHeaderBytes = 48;
 
 /** Returns the damaged contents of a disk. `backup` is an older copy of it. */
 type Damage = (image: DiskImage, backup: DiskImage, random: SeededRandom) => DiskImage;
@@ -19,8 +26,8 @@ type Damage = (image: DiskImage, backup: DiskImage, random: SeededRandom) => Dis
 export const repairableFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
   rollback: createFault((_image, backup) => backup, "leader"),
   lostTail: createFault(truncateLog, "leader"),
-  // A flipped bit in the last write looks like a torn write.
   corruptFile: createFault(flipBit, "leader"),
+  corruptTail,
   lostSegment: createFault(removeSegment, "leader"),
   lostLog: createFault((image) => new Map([...image].filter(([path]) => !isInLog(path))), "itself"),
   wipedDisk: createFault(() => new Map(), "itself"),
@@ -54,6 +61,80 @@ function flipBit(image: DiskImage, _backup: DiskImage, random: SeededRandom): Di
   const at = random.below(countUsedBytes(bytes));
   bytes[at] = (bytes[at] as number) ^ (1 << random.below(8));
   return new Map(image).set(path, bytes);
+}
+
+/** Flips a bit in the records of the last frame. Returns null if that frame has none. */
+function flipLastRecord(image: DiskImage, random: SeededRandom): DiskImage | null {
+  const path = listSegments(image).at(-1) as string;
+  const bytes = Buffer.from(image.get(path) as Uint8Array);
+  let start = 0;
+  let end = segmentHeaderBytes;
+  while (bytes.toString("latin1", end, end + 4) === "WLFR") {
+    start = end + frameHeaderBytes;
+    end = start + bytes.readUInt32LE(end + 12);
+  }
+  if (start === end) return null;
+  const at = start + random.below(end - start);
+  const byte = bytes[at] as number;
+  const mask = 1 << random.below(8);
+  // The log may restore the only set bit of a byte, and the member would then have lost nothing.
+  bytes[at] = byte === mask ? byte ^ (mask === 1 ? 2 : 1) : byte ^ mask;
+  return new Map(image).set(path, Uint8Array.from(bytes));
+}
+
+/**
+ * Cuts off all members but a bare quorum. At the next commit, the leader and a follower stop, and a
+ * bit flips in the follower's last record. The follower restarts first, and must not help the
+ * others to elect a leader.
+ */
+function corruptTail(context: FaultContext, { random, onHit }: Injection): "armed" | false {
+  const { atlas, fleet, world, plan } = context;
+  const leader = fleet.leader();
+  const isEligible = (one: SimulatedMember): boolean =>
+    one !== leader?.member && atlas.mayLoseData(one) && isHealthy(one);
+  const member = random.shuffle([...fleet.members]).find(isEligible);
+  if (leader === null || member === undefined) return false;
+  const { disk } = member.process;
+  const countErrors = (): number => {
+    const { write = 0, sync = 0 } = disk.faults.triggerCounts;
+    return write + sync + disk.resourceErrorCount;
+  };
+  const { node } = member;
+  const errors = countErrors();
+  const lastIndex = node?.status().lastIndex ?? 0;
+  // After a failed write or fsync, the last frame may really be torn. A newly acknowledged entry
+  // rules out an earlier failure.
+  const isLogSound = (): boolean => {
+    const progress = fleet.leader()?.status.members.find(({ id }) => id === member.id);
+    return (
+      member.node === node && countErrors() === errors && (progress?.matchIndex ?? 0) > lastIndex
+    );
+  };
+  const cutOff = fleet.members
+    .filter((other) => other !== member && other !== leader.member && other.id <= plan.nodes)
+    .slice(0, (plan.nodes - 1) >> 1)
+    .map(({ host }) => world.network.isolate(host));
+  for (const fault of cutOff) context.impose(fault, electionWindowMs);
+  let commitsLeft = maxCommitsToWait;
+  const arm = (): boolean => context.atNext("commit", () => context.later(0, strike));
+  const strike = (): void => {
+    if (!isEligible(member) || --commitsLeft < 0) return;
+    if (!isLogSound()) return void arm();
+    const image = flipLastRecord(disk.durableImage(), random);
+    if (image === null) return;
+    member.crash();
+    disk.restore(image);
+    atlas.markDamaged(member);
+    context.oracle.loseData(member.id, leader.status.term, 0, true);
+    if (leader.member.process.state !== "dead" && leader.member.outOfService === null) {
+      leader.member.kill();
+      context.revive(leader.member, electionWindowMs);
+    }
+    for (const fault of cutOff) fault.heal();
+    onHit(member);
+    member.start();
+  };
+  return arm() && "armed";
 }
 
 /**

@@ -54,6 +54,7 @@ export const repairableFaults = [
   "rollback",
   "lostTail",
   "corruptFile",
+  "corruptTail",
   "lostSegment",
   "lostLog",
   "wipedDisk",

@@ -14,8 +14,9 @@ const endBytes = 64;
  * Flips bits in a stopped node's log, one at a time. Reading the log must then either report
  * corruption or return the same contents (invariant: corruption is not a torn write).
  *
- * In half of the runs the log is cleanly closed. In the others, a small record is appended and the
- * process killed, so that every flipped bit is still followed by durable data.
+ * The log is either cleanly closed, or followed by one more durable record, or left as after a
+ * crash. The first two prove that its end was durable, so there the first change zeroes the last
+ * byte, exactly as a torn write would.
  * @param log - the contents before any flip.
  */
 export async function checkBitRot(
@@ -26,14 +27,21 @@ export async function checkBitRot(
 ): Promise<void> {
   const { disk } = member.process;
   const before = disk.durableImage();
-  if (random.chance(1, 2)) await appendAndCrash(world, member);
+  const ending = random.pick(["closed", "followed", "crashed"] as const);
+  if (ending === "followed") await appendAndCrash(world, member);
+  if (ending === "crashed")
+    disk.restore(new Map([...before].filter(([path]) => path !== `${logDirectory}/closed.mark`)));
   const whole = disk.durableImage();
   const places = findSegmentRanges(before, whole);
   for (let flip = 0; flip < flips && places.length > 0; flip++) {
     const { path, bytes } =
       flip === 0 ? places.reduce((a, b) => (a.path > b.path ? a : b)) : random.pick(places);
-    const offset = bytes - 1 - random.below(flip === 0 ? Math.min(bytes, endBytes) : bytes);
-    disk.flipByte(path, offset, 1 << random.below(8));
+    const file = before.get(path) as Uint8Array;
+    const isZeroed = flip === 0 && ending !== "crashed";
+    const offset = isZeroed
+      ? file.findLastIndex((byte) => byte !== 0)
+      : bytes - 1 - random.below(flip === 0 ? Math.min(bytes, endBytes) : bytes);
+    disk.flipByte(path, offset, isZeroed ? (file[offset] as number) : 1 << random.below(8));
     const found = await readStoredLog(world, member);
     disk.restore(whole);
     if (found === null) continue;
@@ -41,7 +49,7 @@ export async function checkBitRot(
     if (held === holds) continue;
     throw new OracleViolation(
       "bit rot",
-      `a flipped bit at offset ${offset} of ${path} on ${member.host} went undetected: the log changed from ${held} to ${holds}`,
+      `a changed byte at offset ${offset} of ${path} on ${member.host} went undetected: the log changed from ${held} to ${holds}`,
     );
   }
   disk.restore(before);
@@ -51,7 +59,7 @@ export async function checkBitRot(
 const summarize = ({ compactedIndex, lastIndex, hardState, entries }: StoredLog): string =>
   `${compactedIndex + 1} to ${lastIndex} (hash ${entries.reduce((hash, entry) => chainHash(hash, entry), 0)}) with ${JSON.stringify(hardState)}`;
 
-/** Returns the segment ranges that existed in `before`. Later bytes could pass as a torn write. */
+/** Returns the segment ranges that existed in `before`. Later bytes are not compared. */
 function findSegmentRanges(
   before: DiskImage,
   whole: DiskImage,
