@@ -115,6 +115,28 @@ groups:
           runbook_url: >-
             https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiidigestfailed
 
+      - alert: OctopiiClockSkew
+        expr: octopii_alarm_active{type="clockSkew"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The clock of node {{ $labels.node }} differs from the rest of {{ $labels.cluster }}.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiiclockskew
+
+      - alert: OctopiiTimeAhead
+        expr: octopii_alarm_active{type="timeAhead"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The store's time on node {{ $labels.node }} of {{ $labels.cluster }} is ahead.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiitimeahead
+
       - alert: OctopiiQuotaExceeded
         expr: octopii_alarm_active{type="quotaExceeded"} == 1
         labels:

@@ -11,6 +11,7 @@ import { addMembersCommand } from "./commands/members.js";
 import { addNodeCommand } from "./commands/node.js";
 import { addReceiveCommand } from "./commands/receive.js";
 import { addRecoverCommand } from "./commands/recover.js";
+import { addResetTimeCommand } from "./commands/reset-time.js";
 import { addRestoreCommand } from "./commands/restore.js";
 import { addSendCommand } from "./commands/send.js";
 import { addSimCommand } from "./commands/sim.js";
@@ -33,6 +34,7 @@ const commands = [
   addBackupCommand,
   addRestoreCommand,
   addSkipCommand,
+  addResetTimeCommand,
   addRecoverCommand,
   addKvCommand,
   addLockCommand,

@@ -12,6 +12,7 @@ const commands = [
   "backup",
   "restore",
   "skip",
+  "reset-time",
   "recover",
   "kv",
   "lock",

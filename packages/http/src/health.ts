@@ -1,5 +1,5 @@
 import { getErrorCode } from "@octopii/common";
-import type { Node } from "@octopii/core";
+import type { Node, NodeStatus } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { findProblems, type Problem } from "./problems.js";
 import { createReply, type Reply, type Routes } from "./router.js";
@@ -49,9 +49,16 @@ function toReply(problems: readonly Problem[]): Reply {
  * Lag is measured against the leader's commit index. A follower's own commit index never exceeds
  * its log, so it does not show how much the follower lacks.
  */
+/** Leaves out the alarms about time. The node serves correctly, or no better than the others. */
+function getStatus(node: Node): NodeStatus {
+  const status = node.status();
+  const alarms = status.alarms.filter(({ type }) => type !== "clockSkew" && type !== "timeAhead");
+  return { ...status, alarms };
+}
+
 async function checkReadiness(node: Node, options: HealthOptions): Promise<Problem[]> {
   const { maxLagMs, clock, scheduler } = options;
-  const status = node.status();
+  const status = getStatus(node);
   const problems = findProblems(status);
   if (problems.length > 0) return problems;
   let commitIndex: number;
@@ -64,7 +71,7 @@ async function checkReadiness(node: Node, options: HealthOptions): Promise<Probl
   const deadline = clock.now() + maxLagMs;
   while (node.status().appliedIndex < commitIndex && clock.now() < deadline)
     await new Promise<void>((resolve) => scheduler.setTimer(pollIntervalMs, resolve));
-  const latest = node.status();
+  const latest = getStatus(node);
   if (latest.appliedIndex >= commitIndex) return findProblems(latest);
   const message = `The node has applied entry ${latest.appliedIndex}, but the leader committed entry ${commitIndex} more than ${maxLagMs} ms ago.`;
   return [...findProblems(latest), { reason: "lagging", message }];

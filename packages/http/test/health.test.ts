@@ -81,4 +81,15 @@ describe("/livez and /readyz", () => {
     for (const path of ["/readyz", "/livez", "/metrics", "/dashboard.json", "/"])
       expect(await get(path)).not.toContain("hunter2");
   });
+
+  it("stays ready with an alarm about time", async () => {
+    const idle = { apply: () => new Uint8Array(), query: () => new Uint8Array() };
+    const { start, run } = await createSimulatedCluster(() => idle);
+    const [{ node, get }] = await start();
+    await run(node.propose(new Uint8Array(1)));
+    const alarms = (["clockSkew", "timeAhead"] as const).map((type) => ({ type, message: "" }));
+    const getStatus = node.status.bind(node);
+    vi.spyOn(node, "status").mockImplementation(() => ({ ...getStatus(), alarms }));
+    expect(await get("/readyz")).toMatch(/^200/);
+  });
 });

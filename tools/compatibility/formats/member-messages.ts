@@ -22,7 +22,7 @@ import {
 } from "../../../packages/core/src/replication/divergence/hash.js";
 import { diskLowMethod } from "../../../packages/core/src/server/disk/disk-monitor.js";
 import { handoverMethod } from "../../../packages/core/src/server/lifecycle/handover.js";
-import { hashesMethod } from "../../../packages/core/src/server/monitoring/exchange-hashes.js";
+import { memberReportMethod } from "../../../packages/core/src/server/monitoring/exchange-reports.js";
 import {
   encodeForwarded,
   getForwardedCaller,
@@ -142,9 +142,18 @@ export const memberMessages: Format = defineSamples({
   ),
   [handoverMethod.name]: createSample(true, handoverMethod.response),
   [diskLowMethod.name]: createSample(true, diskLowMethod.message),
-  [hashesMethod.name]: createSample(
-    { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
-    hashesMethod.message,
+  [memberReportMethod.name]: createSample(
+    {
+      time: {
+        wallTime: 1_700_000_000_000,
+        clusterTime: null,
+        sentAt: 2.5,
+        echo: 1,
+        wantsReply: false,
+      },
+      hashes: { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
+    },
+    memberReportMethod.message,
   ),
   [reportMethod.name]: createSample(
     { id: 1, version: 3, migratesFrom: 2, hasFailed: false },

@@ -13,6 +13,7 @@ export type AdminRequest =
     }
   | { readonly type: "promote" | "demote" | "remove" | "transfer"; readonly id: NodeId }
   | { readonly type: "skip"; readonly index: number }
+  | { readonly type: "resetTime" }
   | { readonly type: "revoke"; readonly serialNumber: string }
   | {
       readonly type: "replace";
@@ -39,6 +40,7 @@ const withoutAddress: readonly unknown[] = [
  * is not trusted.
  */
 export function findAdminRequestError(request: AdminRequest): string | null {
+  if (request?.type === "resetTime") return null;
   if (request?.type === "revoke")
     return parseSerialNumber(request.serialNumber) === null
       ? `The serial number must be hexadecimal, got ${formatValue(request.serialNumber)}.`
@@ -70,7 +72,7 @@ const isPositiveInteger = (value: unknown): boolean =>
  * certificate may close the connection that carries the response.
  */
 export const isIdempotent = ({ type }: AdminRequest): boolean =>
-  type === "updateAddress" || type === "revoke";
+  type === "updateAddress" || type === "revoke" || type === "resetTime";
 
 function checkRequest(value: unknown): AdminRequest {
   const problem = findAdminRequestError(value as AdminRequest);

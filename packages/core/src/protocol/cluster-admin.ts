@@ -68,6 +68,12 @@ export interface ClusterAdmin {
    */
   skipEntry(index: number, options?: CallOptions): Promise<void>;
   /**
+   * Sets a store's time back to the clocks of a majority of the voters, which clears the alarm
+   * `timeAhead`. Correct the clocks first. It is the only way in which that time decreases. Rejected
+   * if the cluster does not run a store.
+   */
+  resetTime(options?: CallOptions): Promise<void>;
+  /**
    * Revokes a node or client certificate permanently. Each member closes the certificate's
    * connections when it applies the change, and rejects new ones. Resolves once the leader has.
    * Rejected for the caller's own certificate, and if the voters that use other certificates could
@@ -126,6 +132,10 @@ export abstract class AdminBase implements ClusterAdmin {
 
   skipEntry(index: number, options: CallOptions = {}): Promise<void> {
     return this.operate({ type: "skip", index }, options);
+  }
+
+  resetTime(options: CallOptions = {}): Promise<void> {
+    return this.operate({ type: "resetTime" }, options);
   }
 
   revokeCertificate(serialNumber: string, options: CallOptions = {}): Promise<void> {

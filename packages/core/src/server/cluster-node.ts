@@ -220,6 +220,8 @@ class ClusterNode extends AdminBase implements Node {
     const attempt = async (limits: AttemptLimits): Promise<Uint8Array> => {
       const running = this.#expectRunning(wasAccepted);
       await catchUpForQuery(running, consistency, limits, remote);
+      const waiting = consistency === "stale" ? undefined : running.timekeeper.waitUntilCurrent();
+      if (waiting !== undefined) await waiting;
       const run = (): Uint8Array => running.group.stateMachine.query(request);
       return remote === undefined ? run() : this.#queries.run(run, remote);
     };
@@ -245,6 +247,10 @@ class ClusterNode extends AdminBase implements Node {
 
   get isRestored(): boolean {
     return this.#running?.bootstrapper.isRestored ?? false;
+  }
+
+  get clusterTime(): number | null {
+    return this.#running?.timekeeper.now() ?? null;
   }
 
   get isLeader(): boolean {

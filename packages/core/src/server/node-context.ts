@@ -17,6 +17,7 @@ import type { Recorders } from "./monitoring/recorders.js";
 import type { ResolvedDependencies } from "./options/dependencies.js";
 import type { Permissions } from "./permissions/permissions.js";
 import type { ConnectedPeers } from "./rpc/node-lane.js";
+import type { Timekeeper } from "./time/timekeeper.js";
 
 /** The state that a node has from its creation, before it is started. */
 export interface NodeContext {
@@ -44,6 +45,7 @@ export interface RunningNode {
   readonly snapshots: FileSnapshotStorage;
   readonly bootstrapper: Bootstrapper;
   readonly diskMonitor: DiskMonitor;
+  readonly timekeeper: Timekeeper;
   /** Whether a majority of the voters has confirmed this node's state at an applied index. */
   isStateConfirmed(index: number): boolean;
   /** Closes every component, even if some fail to close. */

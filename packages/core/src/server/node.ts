@@ -31,6 +31,12 @@ export interface Node extends ClusterAdmin {
   /** Whether `restoreBackup` created the data directory of this running node. */
   readonly isRestored: boolean;
   /**
+   * The time by the wall clocks of a majority of the voters, in milliseconds since the epoch. A
+   * minority of wrong clocks does not move it. It can decrease. Null while the node waits for
+   * the clocks of other voters: after its start, a pause, or a step of its own clock.
+   */
+  readonly clusterTime: number | null;
+  /**
    * Validates the data directory and certificate, listens, loads the log and starts Raft. If it
    * fails, no existing file has changed and nothing is left open; create a new node to try again.
    * @throws {CoreError} `CONFIGURATION_INVALID`, `DATA_DIRECTORY_MISMATCH`, `LOG_MISSING` or

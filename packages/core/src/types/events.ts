@@ -25,7 +25,12 @@ export interface AlarmChanged {
  * A condition that needs an operator. A node has at most one alarm of each `type`. More types may
  * be added.
  */
-export type Alarm = LogDivergedAlarm | StateDivergedAlarm | DigestFailedAlarm | SpaceAlarm;
+export type Alarm =
+  | LogDivergedAlarm
+  | StateDivergedAlarm
+  | DigestFailedAlarm
+  | SpaceAlarm
+  | TimeAlarm;
 
 /** This node's committed log contradicts the leader's. */
 export interface LogDivergedAlarm {
@@ -68,6 +73,17 @@ export interface DigestFailedAlarm {
  */
 export interface SpaceAlarm {
   readonly type: "quotaExceeded" | "diskLow";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/**
+ * `clockSkew`: this node's wall clock differs from `Node.clusterTime` by more than 5 seconds.
+ * `timeAhead`: a store's time is that far ahead of it; see `resetTime`. Both clear within about a
+ * second after the difference has fallen to half of that.
+ */
+export interface TimeAlarm {
+  readonly type: "clockSkew" | "timeAhead";
   /** The cause and the remedy. */
   readonly message: string;
 }

@@ -23,7 +23,8 @@ export type NodeOperation =
   | "remove"
   | "updateAddress"
   | "transfer"
-  | "skip";
+  | "skip"
+  | "resetTime";
 
 /** Returns true to permit an operation that the peer's role already permits. */
 export type Authorize = (peer: PeerIdentity, operation: NodeOperation) => boolean;

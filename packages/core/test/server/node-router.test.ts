@@ -12,8 +12,8 @@ it("drops an internal report from a non-member without an error", () => {
     permissions,
   );
   const handler = vi.fn();
-  router.onOneWay(bytesOneWay("octopii.hashes"), handler);
+  router.onOneWay(bytesOneWay("octopii.report"), handler);
   const context = { peer: { name: "node-9", nodeId: 9 } } as RpcContext;
-  expect(router.findOneWay("octopii.hashes")?.(new Uint8Array(), context)).toBeUndefined();
+  expect(router.findOneWay("octopii.report")?.(new Uint8Array(), context)).toBeUndefined();
   expect(handler).not.toHaveBeenCalled();
 });

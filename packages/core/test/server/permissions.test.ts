@@ -104,6 +104,7 @@ const calls: Record<string, (client: Client) => Promise<unknown>> = {
   remove: (client) => client.remove(7),
   transfer: (client) => client.transferLeadership(1),
   skip: (client) => client.skipEntry(1),
+  resetTime: (client) => client.resetTime(),
 };
 const reads = ["status", "query", "staleQuery", "service"];
 const writes = [...reads, "propose", "openSession", "offer"];

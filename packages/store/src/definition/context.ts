@@ -22,7 +22,10 @@ export type ReadonlyDatabase<T> = {
 /** The first argument of a query handler. It is valid only until the handler returns. */
 export interface QueryContext<T = Tables> {
   readonly db: ReadonlyDatabase<T>;
-  /** The replicated store time, in milliseconds since the epoch. It never decreases. */
+  /**
+   * The current store time, in milliseconds since the epoch. It follows the clocks of a majority of
+   * the voters. It is never before the time of an earlier write, unless an operator has reset it.
+   */
   readonly now: number;
   /** In a query, the revision of the last write. In a command, its own revision if it writes. */
   readonly revision: number;

@@ -92,7 +92,10 @@ export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, EN extends
   readonly queries?: Q & Handlers<QueryContext<T & Included<M, "tables">>, QS>;
   /** Work outside the store, which the leader runs after the command that enqueued it commits. */
   readonly effects?: Record<EN, unknown> & Effects<ES>;
-  /** A transaction that each new leader commits before any timer or command. */
+  /**
+   * A transaction that each new leader commits before any timer or command. It also runs when an
+   * operator resets the store's time.
+   */
   readonly onElected?: (context: NoInfer<ContextOf<M, T, CN, CS, EN, ES>>) => void;
 }
 

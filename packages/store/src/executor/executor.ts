@@ -12,6 +12,7 @@ import {
 import { isDiscarded, type StoreMachine } from "../machine/store-machine.js";
 import { FairQueue, type Queued } from "./fair-queue.js";
 import { Overlay } from "./overlay.js";
+import type { StoreClock } from "./store-clock.js";
 import {
   OverlayTransaction,
   reservedLane,
@@ -29,8 +30,7 @@ const targetEntryBytes = 256 * 1024;
 const maxTurnMs = 10;
 /** The least share of a turn that a job is charged. */
 const minJobCost = 1 / 4_096;
-/** The speed of store time while it is ahead of the wall clock. */
-const slewRate = 0.9;
+const clockPollMs = 2;
 
 /** The dependencies of an {@link Executor}. */
 export interface ExecutorDependencies {
@@ -40,6 +40,7 @@ export interface ExecutorDependencies {
   /** See `getNoSpaceReason` of core's node. Default: space is never short. */
   readonly getNoSpaceReason?: (pendingBytes: number) => string | null;
   readonly hasQuota?: boolean;
+  readonly storeClock: StoreClock;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -82,9 +83,6 @@ export class Executor implements Submitter {
   #toleratedDataBytes: number | null = null;
   #sequence = 0;
   #isScheduled = false;
-  /** The latest store time that was read, and the monotonic time of that reading. */
-  #time = -Infinity;
-  #timeReadAt = 0;
 
   constructor(dependencies: ExecutorDependencies) {
     this.#dependencies = dependencies;
@@ -95,17 +93,9 @@ export class Executor implements Submitter {
     });
   }
 
-  /**
-   * Returns the store time. If the wall clock is behind it, store time runs slowly until the two
-   * meet. Stopping it would suspend every timer for as long as the clock was wrong.
-   */
+  /** Returns the log time of the next entry. */
   now(): number {
-    const { clock, machine } = this.#dependencies;
-    const readAt = clock.now();
-    const slewed = this.#time + (readAt - this.#timeReadAt) * slewRate;
-    this.#time = Math.max(clock.wallTime(), (this.#inFlight.at(-1) ?? machine.head).time, slewed);
-    this.#timeReadAt = readAt;
-    return Math.floor(this.#time);
+    return Math.max(this.#dependencies.storeClock.now(), this.#inFlight.at(-1)?.time ?? 0);
   }
 
   get maxEntryBytes(): number {
@@ -186,7 +176,9 @@ export class Executor implements Submitter {
 
   #runTurn(): void {
     if (this.#queue.length === 0 || !this.#hasRoom()) return;
-    const { clock, maxEntryBytes } = this.#dependencies;
+    const { clock, storeClock, scheduler, maxEntryBytes } = this.#dependencies;
+    // A lease that is granted at an outdated time would expire early.
+    if (storeClock.isWaiting) return void scheduler.setTimer(clockPollMs, () => this.#schedule());
     let now = clock.now();
     const deadline = now + maxTurnMs;
     const maxBytes = Math.min(maxEntryBytes, targetEntryBytes);

@@ -135,7 +135,8 @@ export class Handlers {
       rejection ??= created;
       return created;
     };
-    const base = { db: new this.#database(tx), now: tx.now, revision: tx.revision, reject };
+    const now = tx.now - tx.timeOffsetMs;
+    const base = { db: new this.#database(tx), now, revision: tx.revision, reject };
     const context = Object.assign(base, features) as never;
     const run = (): unknown =>
       typeof handler === "function"

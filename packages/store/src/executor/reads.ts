@@ -1,5 +1,6 @@
 import type { Node, QueryOptions } from "@octopii/core";
 import type { StoreMachine } from "../machine/store-machine.js";
+import type { StoreClock } from "./store-clock.js";
 import { type ReadTransaction, ReadView } from "./transaction.js";
 
 const emptyQuery = new Uint8Array(0);
@@ -8,8 +9,10 @@ const emptyQuery = new Uint8Array(0);
 export class Reads {
   readonly #machine: StoreMachine;
   readonly #cluster: Pick<Node, "query">;
+  readonly #clock: StoreClock;
 
-  constructor(machine: StoreMachine, cluster: Pick<Node, "query">) {
+  constructor(machine: StoreMachine, cluster: Pick<Node, "query">, clock: StoreClock) {
+    this.#clock = clock;
     this.#machine = machine;
     this.#cluster = cluster;
   }
@@ -22,7 +25,7 @@ export class Reads {
   /** Runs `work` on the rows that this node has applied so far. */
   read<T>(work: (tx: ReadTransaction) => T): T {
     const { engine, head } = this.#machine;
-    const view = new ReadView(engine, head.time, head.revision);
+    const view = new ReadView(engine, this.#clock.now(), head.revision);
     try {
       return work(view);
     } finally {

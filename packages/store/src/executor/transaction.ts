@@ -1,16 +1,23 @@
 import { StoreError } from "../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../definition/table.js";
+import { encodeKey } from "../encoding/keys.js";
 import { measureRow, type Write } from "../encoding/rows.js";
+import { encodeValue, readValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import { measureGrowth } from "../machine/data-size.js";
 import { type EntryTransaction, transactionHeaderBytes } from "../machine/entry.js";
 import type { Overlay } from "./overlay.js";
 import { type RowAccess, RowTable } from "./row-table.js";
 
+/** The row that holds {@link ReadTransaction.timeOffsetMs}. */
+export const timeOffsetKey: string = encodeKey("$settings", "timeOffset");
+
 /** A consistent view of all tables. It and its tables are valid only until the work returns. */
 export interface ReadTransaction {
-  /** The store time, in milliseconds since the epoch. */
+  /** The log time, in milliseconds. It never decreases. */
   readonly now: number;
+  /** The log time minus the store time, which handlers see. It is 0 until the time is reset. */
+  readonly timeOffsetMs: number;
   readonly revision: number;
   /** Returns any table. The names of system tables start with `$`. */
   table<Value, K extends Key = string>(name: string): ReadonlyTable<Value, K>;
@@ -43,6 +50,7 @@ export interface Transaction extends ReadTransaction {
   endRevision(): void;
   /** Raises this transaction's revision. Call it before the first write. */
   skipToRevision(revision: number): void;
+  setTimeOffset(offsetMs: number): void;
 }
 
 /** The lane of reserved commands. At the quota, it has its own allowance for small growth. */
@@ -77,6 +85,10 @@ export class ReadView implements ReadTransaction, RowAccess {
   get reader(): EngineReader {
     this.checkOpen();
     return this.#reader;
+  }
+
+  get timeOffsetMs(): number {
+    return readValue<number>(this.reader, timeOffsetKey) ?? 0;
   }
 
   table<Value, K extends Key = string>(name: string): Table<Value, K> {
@@ -212,6 +224,10 @@ export class OverlayTransaction extends ReadView implements Transaction {
 
   skipToRevision(revision: number): void {
     this.revision = Math.max(this.revision, revision);
+  }
+
+  setTimeOffset(offsetMs: number): void {
+    this.write(timeOffsetKey, encodeValue(offsetMs));
   }
 
   /** Returns the writes, split by revision. */

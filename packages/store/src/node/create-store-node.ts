@@ -16,8 +16,9 @@ import type { StoreDefinition } from "../definition/definition.js";
 import { memoryEngine } from "../engine/memory-engine.js";
 import { runContained as runInVm } from "../executor/adapters/run-contained.js";
 import { beginAttempt } from "../executor/attempts.js";
-import { Executor } from "../executor/executor.js";
+import { createNotLeaderError, Executor } from "../executor/executor.js";
 import { Reads } from "../executor/reads.js";
+import { StoreClock } from "../executor/store-clock.js";
 import { setHistoryLimit } from "../feed/history.js";
 import { skipLostRevisions } from "../feed/recovery.js";
 import { watch } from "../feed/watch.js";
@@ -94,7 +95,8 @@ function createParts(
   const machine = new StoreMachine(definition.name, engine, scheduler);
   const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
   const router = createRouter();
-  const cluster = createNode(nodeOptions, {
+  const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
+  const cluster: Node = createNode(nodeOptions, {
     ...coreDependencies,
     stateMachine: wrapStateMachine?.(machine) ?? machine,
     services: addServices(router, dependencies.services),
@@ -102,6 +104,10 @@ function createParts(
     // A raw entry would bypass the handlers.
     remoteProposals: false,
     beforeClose,
+    replicatedTime: {
+      measureLead: () => storeClock.measureLead(),
+      reset: () => resetTime(taskHost, storeClock, leadership),
+    },
     onEvent(event) {
       leadership.observe(event);
       onEvent?.(event);
@@ -114,12 +120,13 @@ function createParts(
     getNoSpaceReason: (pendingBytes) => cluster.getNoSpaceReason(pendingBytes),
     hasQuota: options.maxDataBytes !== undefined,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
+    storeClock,
     clock,
     scheduler,
     random,
   });
   const handlers = createHandlers(definition, random, { clock, runContained });
-  const reads = new Reads(machine, cluster);
+  const reads = new Reads(machine, cluster, storeClock);
   const taskHost = {
     definition,
     machine,
@@ -177,6 +184,19 @@ function createLeadership(
       void schema.awaitUpgrade(signal);
       return () => tasks.stop();
     },
+  });
+}
+
+/** Also runs the `onElected` handlers, so that modules can adjust the times in their rows. */
+async function resetTime(
+  host: Parameters<typeof runOnElected>[1] & { executor: Executor },
+  storeClock: StoreClock,
+  leadership: Leadership,
+): Promise<void> {
+  if (!leadership.isExecuting) throw createNotLeaderError();
+  await host.executor.submit((tx) => {
+    storeClock.reset(tx);
+    runOnElected(tx, host, beginAttempt(tx, "onElected"));
   });
 }
 

@@ -21,7 +21,10 @@ export interface StoreNodeOptions extends NodeOptions {
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */
 export interface StoreNodeDependencies
-  extends Omit<NodeDependencies, "stateMachine" | "remoteProposals" | "beforeClose"> {
+  extends Omit<
+    NodeDependencies,
+    "stateMachine" | "remoteProposals" | "beforeClose" | "replicatedTime"
+  > {
   /** Wraps the store's state machine, so that a simulator can observe its calls. */
   readonly wrapStateMachine?: (machine: StateMachine) => StateMachine;
   /**

@@ -15,13 +15,15 @@ export const inputsTable = "$taskInputs";
 /** A task's id to {@link DeadLetterRow}. */
 export const deadLettersTable = "$deadLetters";
 
-/** Orders each queue by due time, a whole number of milliseconds since the epoch. */
+/** Orders each queue by due time, a whole number of milliseconds of log time. */
 export type TaskKey = readonly [queue: string, dueAt: number, id: string];
 
 /** A timer, which has a `key`, or an effect. `attempts` counts those that are recorded. */
 export interface Task extends Pick<DeadLetter, "name" | "key" | "attempts"> {
   /** Set from the attempt that follows an interruption, until an attempt ends normally. */
   readonly isSuspect?: true;
+  /** The store time of a timer that was set to a date. A reset of the time postpones it. */
+  readonly at?: number;
 }
 
 /** Holds the tasks whose attempt was recorded before it started, until that attempt ends. */

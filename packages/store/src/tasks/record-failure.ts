@@ -36,8 +36,9 @@ export function recordFailure(
   const kind = getKind(task);
   const isFinal = task.attempts >= maxAttempts || (kind === "timer" && isStoreRejection(error));
   if (isFinal) {
-    const { isSuspect, ...rest } = task;
-    const letter = { kind, ...rest, failedAt: tx.now, error: describeError(error) };
+    const { isSuspect, at, ...rest } = task;
+    const failedAt = tx.now - tx.timeOffsetMs;
+    const letter = { kind, ...rest, failedAt, error: describeError(error) };
     dequeue(tx, key, task);
     tx.table<DeadLetterRow>(deadLettersTable).set(key[2], letter);
   } else {

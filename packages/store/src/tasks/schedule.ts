@@ -40,8 +40,9 @@ export function scheduleTimer(
   checkOptions("schedule()", timer, timerRules, "timer");
   checkArgument("schedule()", "timer", timer, oneDueTime);
   const { key } = timer;
-  const dueAt = timer.at === undefined ? tx.now + timer.afterMs : Number(timer.at);
-  const task = { name: command, key, attempts: 0 };
+  const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
+  const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;
+  const task = { name: command, key, attempts: 0, ...date };
   const taskKey: TaskKey = [getQueue(task), Math.ceil(dueAt), createId(tx, random)];
   // A handler that catches an error from here must not commit half of a timer.
   tx.attempt(() => {

@@ -35,7 +35,7 @@ const maxFiringTimers = 128;
 const maxFiringMs = 20;
 /** The assumed duration of a command that this leader has not measured yet. */
 const initialCostMs = 2.5;
-/** A scheduler's timer is monotonic, so it misses a forward step of the wall clock. */
+/** A scheduler's timer is monotonic, so it misses a forward step of the clocks. */
 const maxSleepMs = 10_000;
 const resubmitDelayMs = 250;
 /** How long a timer waits if its command would grow the data while space is short. */
@@ -292,6 +292,8 @@ export class TaskRunner {
 
   /** @param key - Where the timer is now. A claim has moved it from `row.key`. */
   #fireTimer(tx: Transaction, key: TaskKey, { value: task }: Row): Failure | undefined {
+    const dueAt = (task.at ?? -Infinity) + tx.timeOffsetMs;
+    if (dueAt > tx.now) return void moveTask(tx, key, [getQueue(task), dueAt, key[2]], task);
     const { clock, handlers } = this.#dependencies;
     const startedAt = clock.now();
     try {

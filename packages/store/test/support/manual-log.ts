@@ -2,6 +2,7 @@ import { systemRandom } from "@octopii/system";
 import { memoryEngine } from "../../src/engine/memory-engine.js";
 import { Executor } from "../../src/executor/executor.js";
 import { Reads } from "../../src/executor/reads.js";
+import { StoreClock } from "../../src/executor/store-clock.js";
 import { StoreMachine } from "../../src/machine/store-machine.js";
 
 interface Proposal {
@@ -20,6 +21,7 @@ export function createManualLog(maxEntryBytes = 1 << 20) {
     setTimer: () => ({ cancel: () => undefined }),
   };
   const machine = new StoreMachine("test", memoryEngine(), scheduler);
+  const storeClock = new StoreClock(machine, clock, () => time.wall);
   const proposals: Proposal[] = [];
   const createExecutor = (): Executor => {
     const propose = (entry: Uint8Array) =>
@@ -28,6 +30,7 @@ export function createManualLog(maxEntryBytes = 1 << 20) {
       machine,
       propose,
       maxEntryBytes,
+      storeClock,
       clock,
       scheduler,
       random: systemRandom,
@@ -49,7 +52,7 @@ export function createManualLog(maxEntryBytes = 1 << 20) {
       await Promise.resolve();
     } while (turns.length + proposals.length > 0);
   };
-  const reads = new Reads(machine, { query: async (request) => request });
+  const reads = new Reads(machine, { query: async (request) => request }, storeClock);
   return {
     machine,
     executor: createExecutor(),

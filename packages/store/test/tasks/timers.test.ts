@@ -144,13 +144,13 @@ describe("timers", () => {
   });
 
   it("appends nothing during a long delay, and notices a forward clock step", async () => {
-    const { set, world, leader, leaderProcess, names } = await start();
+    const { set, world, leader, names } = await start();
     const afterMs = 100 * 86_400_000;
     await set([{ key: "a", afterMs }, "note", "a"]);
     const { commitIndex } = leader().cluster.status();
     await world.runFor(25_000);
     expect(leader().cluster.status().commitIndex).toBe(commitIndex);
-    leaderProcess().stepWallClock(afterMs);
+    for (const id of [1, 2, 3]) world.process(`n${id}`).stepWallClock(afterMs);
     await world.runFor(10_100);
     expect(await names()).toEqual(["a"]);
   });

@@ -1,3 +1,4 @@
+import { describeCause } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
 import {
@@ -57,7 +58,7 @@ export async function runAdminRequest(
       if (caller !== undefined) node.permissions.checkAdminRequest(caller, request);
       if (!isAudited) audit(logger, "allowed", call);
       isAudited = true;
-      const runHere = (left: AttemptLimits) => runChange(ready, request, caller, left);
+      const runHere = (left: AttemptLimits) => runChange(node, ready, request, caller, left);
       return ready.forwarder.run(
         { method: adminMethod, request, runHere, context, onLeaderChange: "wait" },
         limits,
@@ -74,11 +75,13 @@ export async function runAdminRequest(
 }
 
 function runChange(
+  node: NodeContext,
   running: RunningNode,
   request: AdminRequest,
   caller: PeerIdentity | undefined,
   limits: AttemptLimits,
 ): Promise<void> {
+  if (request.type === "resetTime") return resetTime(node, running, limits);
   if (request.type === "revoke")
     return revokeOnLeader(running, request.serialNumber, caller, limits);
   // A member's request may be queued behind its own removal, and must not undo that.
@@ -87,4 +90,22 @@ function runChange(
     request.id === caller?.nodeId &&
     running.group.raft.isMember(request.id);
   return runOnLeader(running, request, { ...limits, ...(membersOnly && { membersOnly }) });
+}
+
+async function resetTime(
+  { dependencies: { replicatedTime } }: NodeContext,
+  { group, timekeeper }: RunningNode,
+  limits: AttemptLimits,
+): Promise<void> {
+  if (replicatedTime === null) {
+    const message = "This cluster does not run a store, so it has no time to reset.";
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+  await group.raft.readIndex(limits);
+  await timekeeper.waitUntilCurrent();
+  await replicatedTime.reset().catch((cause: unknown) => {
+    const outcome = Object(cause).outcome === "failed" ? "failed" : "unknown";
+    const message = `The leader could not reset the time: ${describeCause(cause)}. Retry.`;
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause });
+  });
 }

@@ -19,7 +19,7 @@ interface Limits {
  */
 export async function runOnLeader(
   leader: LeaderContext,
-  request: Exclude<AdminRequest, { type: "revoke" }>,
+  request: Exclude<AdminRequest, { type: "revoke" | "resetTime" }>,
   limits: Limits,
 ): Promise<void> {
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
@@ -34,7 +34,7 @@ export async function runOnLeader(
 
 async function changeMembers(
   leader: LeaderContext,
-  request: Exclude<AdminRequest, { type: "skip" | "revoke" }>,
+  request: Exclude<AdminRequest, { type: "skip" | "revoke" | "resetTime" }>,
   limits: Limits,
 ): Promise<void> {
   const { raft, addressBook } = leader.group;

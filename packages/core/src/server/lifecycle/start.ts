@@ -26,7 +26,7 @@ import {
   openLog,
   trackAppliedIndex,
 } from "../disk/open-storage.js";
-import { exchangeHashes } from "../monitoring/exchange-hashes.js";
+import { exchangeReports } from "../monitoring/exchange-reports.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { pinInitialMembers } from "../options/discovery.js";
 import { type FetchStatus, guardNetwork } from "../permissions/guard-network.js";
@@ -77,7 +77,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       () => group.close(),
     );
     bootstrapper.start();
-    const isStateConfirmed = exchangeHashes(context, { rpc, memberCalls, group });
+    const reports = exchangeReports(context, { rpc, memberCalls, group });
     trackAppliedIndex(context, directory, group.raft);
     const links = [peers, managedTransport ?? transport];
     const closeOrder = [
@@ -99,7 +99,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       group,
       snapshots,
       bootstrapper,
-      isStateConfirmed,
+      ...reports,
       diskMonitor: new DiskMonitor(context, { rpc, memberCalls, group, wal }),
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };

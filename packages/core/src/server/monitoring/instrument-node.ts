@@ -15,6 +15,8 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   digestFailed: true,
   quotaExceeded: true,
   diskLow: true,
+  clockSkew: true,
+  timeAhead: true,
 };
 
 /** Implements `Node.instrument`. */

@@ -37,6 +37,17 @@ import type { NodeEvent } from "../../types/events.js";
 import type { Authorize } from "../../types/operation.js";
 import { isStateMachineName, type StateMachine } from "../../types/state-machine.js";
 
+/** A time that an application derives from `Node.clusterTime` and keeps in its state. */
+export interface ReplicatedTime {
+  /**
+   * Returns by how many milliseconds the time is ahead of the cluster time. The node calls it about
+   * once a second, for the alarm `timeAhead`. Must not throw.
+   */
+  measureLead(): number;
+  /** Implements `resetTime()`. The node calls it while it is the leader. */
+  reset(): Promise<void>;
+}
+
 /** The objects and callbacks that a node uses. Only `stateMachine` is required. */
 export interface NodeDependencies {
   readonly stateMachine: StateMachine;
@@ -97,6 +108,11 @@ export interface NodeDependencies {
    * started.
    */
   readonly beforeClose?: (signal: AbortSignal) => Promise<void>;
+  /**
+   * Set by an application that replicates a time, as `@octopii/store` does. Queries that are not
+   * stale then also wait until `clusterTime` is current. Default: none.
+   */
+  readonly replicatedTime?: ReplicatedTime;
   /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
   readonly faults?: NetworkFaults;
   /**
@@ -126,6 +142,7 @@ export interface ResolvedDependencies {
   readonly authorize: Authorize | null;
   readonly remoteProposals: boolean;
   readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
+  readonly replicatedTime: ReplicatedTime | null;
   readonly faults: NetworkFaults | null;
   /** The node's timers and its periodic work, such as scheduled backups. */
   readonly tasks: TaskGroup;
@@ -164,6 +181,7 @@ export function validateDependencies(dependencies: NodeDependencies, hasQuota: b
       serviceOperations: withMethods("a Map", "get"),
       remoteProposals: boolean,
       beforeClose: aFunction,
+      replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
       faults: withMethods("a fault table", "of"),
       runtime: withMethods("a runtime", "group"),
       ownsRuntime: boolean,
@@ -225,6 +243,7 @@ export function resolveDependencies(
     authorize: provided.authorize ?? null,
     remoteProposals: provided.remoteProposals ?? true,
     beforeClose: provided.beforeClose ?? null,
+    replicatedTime: provided.replicatedTime ?? null,
     faults: provided.faults ?? null,
     tasks,
     closeTasks: async () => {

@@ -45,6 +45,7 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   updateAddress: admins,
   transfer: admins,
   skip: admins,
+  resetTime: admins,
   internal: ["member", "learner"],
 };
 

@@ -1,3 +1,4 @@
+import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
 import {
@@ -5,33 +6,46 @@ import {
   type HashReport,
 } from "../../replication/divergence/divergence-detector.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { Timekeeper, type TimeReport } from "../time/timekeeper.js";
 
 const roundMs = 1_000;
 
-export const hashesMethod: OneWayMethod<HashReport> = defineOneWay(
-  "octopii.hashes",
-  cborCodec<HashReport>(),
+/** The message that each member sends to the others once per round. */
+export interface MemberReport {
+  readonly time: TimeReport;
+  /** Null between rounds, and while the sender has no state to compare. */
+  readonly hashes: HashReport | null;
+}
+
+export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
+  "octopii.report",
+  cborCodec<MemberReport>(),
 );
 
 /**
- * Sends this replica's hashes to the other members once per round, and compares theirs with its
- * own, until the node closes. A lost report is made up for by the next one.
- * @returns See {@link RunningNode.isStateConfirmed}.
+ * Sends this replica's hashes and clock to the other members once per round, and compares theirs
+ * with its own, until the node closes. A lost report is made up for by the next one.
  */
-export function exchangeHashes(
-  { config: { id, cluster }, dependencies }: NodeContext,
+export function exchangeReports(
+  context: NodeContext,
   { rpc, memberCalls, group }: Pick<RunningNode, "rpc" | "memberCalls" | "group">,
-): RunningNode["isStateConfirmed"] {
+): Pick<RunningNode, "isStateConfirmed" | "timekeeper"> {
+  const { config, dependencies } = context;
+  const { id, cluster } = config;
   const { scheduler } = dependencies;
   const { raft, stateMachine, alarms } = group;
   const detector = new DivergenceDetector(id, alarms);
-  rpc.router.onOneWay(hashesMethod, (report, { peer }) => {
+  const send = (member: NodeId, time: TimeReport, hashes: HashReport | null = null): void =>
+    void memberCalls.notify(member, memberReportMethod, { time, hashes }, {});
+  const timekeeper = new Timekeeper(context, group, send);
+  rpc.router.onOneWay(memberReportMethod, ({ time, hashes }, { peer }) => {
     const { configuration } = raft.status();
     const from = listMembers(configuration).find((member) => member === peer.nodeId);
     if (from === undefined || (peer.cluster ?? cluster) !== cluster) return;
+    timekeeper.receive(from, time);
     const own = stateMachine.getHashes();
-    if (own === null) return;
-    detector.compare(own, from, report);
+    if (own === null || hashes === null) return;
+    detector.compare(own, from, hashes);
     detector.updateAlarm(configuration);
   });
   const runRound = (): void => {
@@ -46,13 +60,13 @@ export function exchangeHashes(
     const { configuration } = raft.status();
     detector.updateAlarm(configuration);
     const own = stateMachine.getHashes();
-    if (own === null) return;
-    const report = { ...own, hasMajority: detector.hasMajority };
+    const hashes = own && { ...own, hasMajority: detector.hasMajority };
+    timekeeper.runRound();
     for (const member of listMembers(configuration))
-      if (member !== id) memberCalls.notify(member, hashesMethod, report, {});
+      if (member !== id) send(member, timekeeper.createReport(member), hashes);
   };
   scheduler.setTimer(roundMs, runRound);
-  return (index) => {
+  const isStateConfirmed = (index: number): boolean => {
     const own = stateMachine.getHashes();
     if (own === null) return false;
     const [, lastCommandIndex = 0] = own.results.at(-1) ?? [];
@@ -60,4 +74,5 @@ export function exchangeHashes(
     const { configuration } = raft.status();
     return detector.isConfirmed(configuration, Math.min(index, lastCommandIndex), hasDigest);
   };
+  return { isStateConfirmed, timekeeper };
 }

@@ -1,0 +1,88 @@
+import type { Clock } from "@octopii/interfaces";
+import { readValue } from "../encoding/values.js";
+import type { Head, StoreMachine } from "../machine/store-machine.js";
+import { type Transaction, timeOffsetKey } from "./transaction.js";
+
+/** Up to this lead over the cluster time, log time stands still until the two meet. */
+const maxStandstillMs = 1_000;
+/** The speed of log time beyond that lead. Stopping it would suspend every timer. */
+const slewRate = 0.9;
+/** The clock is read once a second. A longer gap may be a jump of the monotonic clock. */
+const maxSlewStepMs = 2_000;
+
+/**
+ * Returns the log time on any node. Log time follows the cluster time but never decreases. Entries,
+ * tasks, batch records and idempotency keys use it. Handlers see the store time, which is the log
+ * time minus the sum of all resets, so a reset rewrites none of those rows.
+ */
+export class StoreClock {
+  readonly #machine: StoreMachine;
+  readonly #clock: Clock;
+  readonly #getClusterTime: () => number | null;
+  /** The latest log time that this node has used, and the monotonic time of its last update. */
+  #time = 0;
+  #updatedAt = 0;
+  /** The last cluster time that was known. */
+  #clusterTime: number | null = null;
+  /** The sum of all resets, as of `#head`. */
+  #offsetMs = 0;
+  #head: Head | null = null;
+
+  constructor(machine: StoreMachine, clock: Clock, getClusterTime: () => number | null) {
+    this.#machine = machine;
+    this.#clock = clock;
+    this.#getClusterTime = getClusterTime;
+  }
+
+  /** Whether {@link now} may be behind, because this node waits for the clocks of the others. */
+  get isWaiting(): boolean {
+    return this.#getClusterTime() === null;
+  }
+
+  /** Returns the log time. It is never before the last applied entry. */
+  now(): number {
+    const target = this.#update();
+    this.#time = Math.max(this.#time, target ?? 0);
+    return Math.floor(this.#time);
+  }
+
+  /**
+   * Returns by how much the store time is ahead of the cluster time. Unlike {@link now}, it does not
+   * adopt the cluster time, so a wrong time that no call has seen leaves no trace.
+   */
+  measureLead(): number {
+    try {
+      const target = this.#update();
+      return target === null ? 0 : this.#time - target;
+    } catch {
+      // An engine that cannot read fails the next call or entry, which reports the cause.
+      return 0;
+    }
+  }
+
+  /** Sets the store time back to the cluster time. */
+  reset(tx: Transaction): void {
+    const offsetMs = Math.floor(tx.now - (this.#getClusterTime() ?? tx.now));
+    // The offset must change, because a follower may be ahead even if the leader is not.
+    tx.setTimeOffset(Math.max(offsetMs, tx.timeOffsetMs + 1));
+  }
+
+  /** Returns the log time that corresponds to the cluster time. */
+  #update(): number | null {
+    const { head, engine } = this.#machine;
+    if (head !== this.#head) {
+      const offsetMs = head.id === "" ? 0 : (readValue<number>(engine, timeOffsetKey) ?? 0);
+      if (offsetMs !== this.#offsetMs) this.#time = 0;
+      this.#offsetMs = offsetMs;
+      this.#head = head;
+    }
+    const now = this.#clock.now();
+    this.#clusterTime = this.#getClusterTime() ?? this.#clusterTime;
+    const target = this.#clusterTime === null ? null : this.#clusterTime + this.#offsetMs;
+    if (target !== null && this.#time - target > maxStandstillMs)
+      this.#time += Math.min(now - this.#updatedAt, maxSlewStepMs) * slewRate;
+    this.#time = Math.max(this.#time, head.time);
+    this.#updatedAt = now;
+    return target;
+  }
+}
