@@ -57,6 +57,24 @@ it.each<[CronJob["missed"] & string, number[]]>([
   expect(await cluster.getRunsAt(130_000)).toEqual(expected);
 });
 
+it.each(["latest", "skip"] as const)(
+  "resumes after a reset of the store time, and repeats no time (%s)",
+  async (missed) => {
+    const cluster = await start(withCron(app, { job: { schedule: "*/10 * * * * *", missed } }));
+    const { world, run, leader, stepClocks, getRunsAt } = cluster;
+    await stepClocks(600_000);
+    const early = await getRunsAt(12_000);
+    expect(early).toContain(610);
+    await stepClocks(-600_000);
+    await run(leader().cluster.resetTime());
+    expect(await getRunsAt(31_000)).toEqual([...early, 20, 30]);
+    await stepClocks(595_000 - world.now());
+    const runs = await getRunsAt(world.now() + 30_000);
+    expect(runs).toContain(620);
+    expect(runs).toEqual([...new Set(runs)]);
+  },
+);
+
 it("follows deploys that add, change and remove a job", async () => {
   const { restart, getRunsAt } = await start(app);
   await restart(4_000, withCron(app, { job: { schedule: "*/4 * * * * *" } }));
@@ -103,6 +121,26 @@ it.each([
   for (let at = schedule.getNext(Date.parse(from)); at && at < end; at = schedule.getNext(at))
     times.push(new Date(at).toISOString().slice(11, 16));
   expect(times.join(" ")).toBe(expected);
+});
+
+it.each([
+  ["America/New_York", "2027-11-07T06:00Z"],
+  ["America/New_York", "2027-03-14T07:00Z"],
+  ["Europe/Berlin", "2027-10-31T01:00Z"],
+  ["Australia/Lord_Howe", "2027-04-03T15:00Z"],
+  ["Australia/Lord_Howe", "2027-10-02T15:30Z"],
+  ["America/Havana", "2027-11-07T05:00Z"],
+])("keeps an interval, and always advances, when %s changes at %s", (timeZone, change) => {
+  const from = Date.parse(change) - 3 * 3_600_000;
+  for (const expression of ["*/15 * * * *", "*/15 0-23 * * *", "*/15 */2 * * *", "0 * * * *"]) {
+    const schedule = new Schedule(expression, timeZone);
+    for (let at = from; at < from + 6 * 3_600_000; at += 900_000) {
+      const next = schedule.getNext(at) ?? 0;
+      expect(next).toBeGreaterThan(at);
+      expect(schedule.getNext(next - 1)).toBe(next);
+      if (expression === "*/15 * * * *") expect(next).toBe(at + 900_000);
+    }
+  }
 });
 
 it("rejects an invalid job when the store is defined", () => {

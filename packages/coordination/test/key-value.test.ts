@@ -98,7 +98,7 @@ it("revokes a lease whose keys do not fit in one transaction", async () => {
   expect((await run(kv.range())).entries).toEqual([]);
 });
 
-it("gives every lease its full time again after an election", async () => {
+it("does not count the time without a leader against a lease", async () => {
   const { run, world, grantLease, kv, restart, leader } = await start();
   const lease = await run(grantLease({ ttlMs: 2_000, keepAlive: false }));
   await run(kv.put("k", "", { lease: lease.id }));

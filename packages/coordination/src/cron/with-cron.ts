@@ -55,7 +55,21 @@ interface Job {
   readonly missed: NonNullable<CronJob["missed"]>;
 }
 
-type CronTables = { cronJobs: TableDefinition<{ source: string; next: number | null }, string> };
+/** The times from `from` up to, but not including, `to`. */
+type Period = readonly [from: number, to: number];
+
+interface JobRow {
+  readonly source: string;
+  readonly next: number | null;
+  /** No run precedes this time. */
+  readonly startedAt: number;
+  /** Times that were missed and did not run. A reset of the store time may return to them. */
+  readonly missed?: Period;
+  /** After a reset of the store time, the future times that may have run already. */
+  readonly done?: Period;
+}
+
+type CronTables = { cronJobs: TableDefinition<JobRow, string> };
 type Context = CommandContext<CronTables>;
 
 const maxLatenessMs = 60_000;
@@ -103,11 +117,16 @@ function parseJob(definition: StoreDefinition, name: string, job: CronJob): Job 
 
 const getTimerKey = (name: string): string => `coordination/cron/${name}`;
 
-function setNext(context: Context, { name, source }: Job, next: number | null): void {
-  context.db.cronJobs.set(name, { source, next });
+function setNext(context: Context, job: Job, row: JobRow, time: number | null): void {
+  const { name, source, schedule } = job;
+  const { done } = row;
+  const next = done && time !== null && includes(done, time) ? schedule.getNext(done[1] - 1) : time;
+  context.db.cronJobs.set(name, { ...row, source, next });
   if (next === null) context.cancel(getTimerKey(name));
   else context.schedule({ key: getTimerKey(name), at: next }, "cronTick", name);
 }
+
+const includes = ([from, to]: Period, time: number): boolean => from <= time && time < to;
 
 /** Makes the stored jobs match the new leader's code. Every deploy includes an election. */
 function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
@@ -122,28 +141,52 @@ function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
     cursor = page.cursor;
   } while (cursor !== undefined);
   for (const job of jobs.values()) {
-    const row = db.cronJobs.get(job.name);
+    const stored = db.cronJobs.get(job.name) ?? { source: "", next: null, startedAt: now };
+    const row = rewind(stored, job, now);
     // A changed schedule resumes just before the pending run, or now if that is earlier. All
     // completed runs precede that time, so the new schedule repeats none of them.
-    const start = Math.min(now, (row?.next ?? Number.POSITIVE_INFINITY) - 1);
+    const start = Math.min(now, (row.next ?? Number.POSITIVE_INFINITY) - 1);
     // Sets the timer of an unchanged job too: a leader without withCron() may have dropped it.
-    setNext(context, job, row?.source === job.source ? row.next : job.schedule.getNext(start));
+    setNext(context, job, row, row.source === job.source ? row.next : job.schedule.getNext(start));
   }
+}
+
+/** After a reset of the store time, returns to the times that are ahead again and have not run. */
+function rewind(row: JobRow, { schedule }: Job, now: number): JobRow {
+  const { source, next, startedAt, missed, done } = row;
+  const period: Period | undefined = now < startedAt ? [now, startedAt + 1] : missed;
+  if (period === undefined || now >= period[1]) return row;
+  const end = Math.max(next ?? Number.MAX_SAFE_INTEGER, done?.[1] ?? 0);
+  const from = done && done[1] > now ? Math.min(period[1], done[0]) : period[1];
+  const first = schedule.getNext(Math.max(now, period[0] - 1));
+  return { source, next: first, startedAt: Math.min(now, startedAt), done: [from, end] };
+}
+
+/**
+ * Records missed times. A reset can return to a period for as long after its end as the period is
+ * long, so the row keeps the one for which that ends last.
+ */
+function addMissed(row: JobRow, missed: Period): JobRow {
+  const getReach = ([from, to]: Period): number => 2 * to - from;
+  const isKept = row.missed !== undefined && getReach(row.missed) > getReach(missed);
+  return isKept || missed[0] >= missed[1] ? row : { ...row, missed };
 }
 
 /** Starts a due run as its own timer, so that a job that throws does not stop its schedule. */
 function tick(context: Context, job: Job | undefined): void {
   const { db, now } = context;
-  const due = job === undefined ? null : (db.cronJobs.get(job.name)?.next ?? null);
-  if (job === undefined || due === null) return;
+  const row = job && db.cronJobs.get(job.name);
+  if (job === undefined || row === undefined || row.next === null) return;
   const { name, schedule, missed } = job;
-  const isSkipped = missed === "skip" && due < now - maxLatenessMs;
-  if (due > now || isSkipped) {
-    setNext(context, job, isSkipped ? schedule.getNext(now - maxLatenessMs) : due);
-    return;
+  const due = row.next;
+  if (due > now) return setNext(context, job, row, due);
+  if (missed === "skip" && due < now - maxLatenessMs) {
+    const limit = now - maxLatenessMs;
+    return setNext(context, job, addMissed(row, [due, limit]), schedule.getNext(limit));
   }
   const scheduledAt = missed === "latest" ? schedule.getLatest(due, now) : due;
   const run: CronRun = { scheduledAt };
-  context.schedule({ key: `${getTimerKey(name)}/${scheduledAt}`, at: scheduledAt }, name, run);
-  setNext(context, job, schedule.getNext(scheduledAt));
+  if (row.done === undefined || !includes(row.done, scheduledAt))
+    context.schedule({ key: `${getTimerKey(name)}/${scheduledAt}`, at: scheduledAt }, name, run);
+  setNext(context, job, addMissed(row, [due, scheduledAt]), schedule.getNext(scheduledAt));
 }

@@ -1,3 +1,4 @@
+import { anything } from "@octopii/common";
 import {
   defineModule,
   defineStore,
@@ -18,7 +19,8 @@ import {
   toSchema,
 } from "./inputs.js";
 import { deleteKey, deleteRange, getKey, getRange, putKey, runTransaction } from "./keys.js";
-import { expireLease, extendAllLeases, grantLease, renewLease, revokeLease } from "./leases.js";
+import { checkpointLeaseTime, resumeLeaseTime } from "./lease-clock.js";
+import { expireLease, grantLease, renewLease, revokeLease } from "./leases.js";
 import { enqueueClaim } from "./locks.js";
 import type {
   ClaimInput,
@@ -48,7 +50,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
     kv: table(),
     leases: table(),
     leaseKeys: table(),
-    leaseEpoch: table(),
+    leaseClock: table(),
     lockClaims: table(),
     lockHolders: table(),
   };
@@ -65,6 +67,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
       leaseKeepAlive: { input: lease, run: renewLease },
       leaseRevoke: { input: lease, run: revokeLease },
       leaseExpire: { input: lease, run: expireLease },
+      leaseCheckpoint: { input: toSchema<void>(anything), run: checkpointLeaseTime },
       lockEnqueue: { input: toSchema<ClaimInput>(checkClaim), run: enqueueClaim },
     },
     queries: {
@@ -79,7 +82,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
         run: ({ db, revision }, name) => ({ claim: db.lockHolders.get([name]), revision }),
       },
     },
-    onElected: extendAllLeases,
+    onElected: resumeLeaseTime,
   });
   return module as unknown as Checked<NonNullable<typeof module.types>>;
 }

@@ -109,6 +109,7 @@ export interface Claim {
 
 interface LeaseRow {
   readonly ttlMs: number;
+  /** In lease time. */
   readonly renewedAt: number;
   /** Each acquisition has its own lease, so a lease has at most one claim. */
   readonly claim?: ClaimKey;
@@ -116,12 +117,22 @@ interface LeaseRow {
   readonly ended?: true;
 }
 
+/** Relates lease time to store time. */
+export interface LeaseClockRow {
+  /** The last store time at which the cluster is known to have had a leader. */
+  readonly checkpointAt: number;
+  /** The store time minus the lease time. */
+  readonly downtimeMs: number;
+  /** The time until the next checkpoint, or 0 if there are no leases. */
+  readonly intervalMs: number;
+}
+
 /** The tables of the module. */
 export type CoordinationTables = {
   readonly kv: TableDefinition<EntryRow, string>;
   readonly leases: TableDefinition<LeaseRow, number>;
   readonly leaseKeys: TableDefinition<true, [lease: number, key: string]>;
-  readonly leaseEpoch: TableDefinition<number, "electedAt">;
+  readonly leaseClock: TableDefinition<LeaseClockRow, "">;
   readonly lockClaims: TableDefinition<Claim, ClaimKey>;
   readonly lockHolders: TableDefinition<Claim, [name: string]>;
 };
@@ -158,6 +169,7 @@ export interface CoordinationTypes {
     readonly leaseKeepAlive: Signature<number, { token: number } | LeaseNotFound>;
     readonly leaseRevoke: Signature<number, { more: boolean }>;
     readonly leaseExpire: Signature<number, void>;
+    readonly leaseCheckpoint: Signature<void, void>;
     readonly lockEnqueue: Signature<
       ClaimInput,
       { position: number; token: number } | LeaseNotFound

@@ -36,6 +36,11 @@ export async function startCluster<D extends StoreDefinition>(
     leader,
     follower: () => nodes.find((node) => !node.cluster.isLeader) as StoreNode<D>,
     isolateLeader: () => world.network.isolate(`n${nodes.indexOf(leader()) + 1}`),
+    /** Steps the wall clock of every node, and waits until the others know. */
+    async stepClocks(ms: number): Promise<void> {
+      for (const { id } of members) world.process(`n${id}`).stepWallClock(ms);
+      await world.runFor(1_100);
+    },
     /** Crashes every node, and starts them again after `downMs`, optionally with other code. */
     async restart(downMs: number, code = definition): Promise<void> {
       for (const { id } of members) world.process(`n${id}`).crash();
