@@ -91,6 +91,26 @@ export const storeMutants: readonly Mutant[] = [
     tests: ["executor"],
   },
   {
+    name: "let the latest clock set the store time",
+    file: "packages/core/src/server/time/cluster-clock.ts",
+    patches: [
+      { find: "const index = ranges.length >> 1;", replace: "const index = 0;" },
+      { find: "sort((a, b) => a - b)[index] ?? Infinity", replace: "at(99) ?? Infinity" },
+    ],
+    profile: "store-clocks",
+  },
+  {
+    name: "subtract the time without a leader from a lease",
+    file: "packages/coordination/src/module/lease-clock.ts",
+    patches: [
+      {
+        find: "downtimeMs + context.now - checkpointAt",
+        replace: "downtimeMs - context.now + checkpointAt",
+      },
+    ],
+    profile: "store-clocks",
+  },
+  {
     name: "hand a lock over without a new fencing token",
     file: "packages/coordination/src/module/locks.ts",
     patches: [{ find: "token: revision });", replace: "token: claim.token });" }],

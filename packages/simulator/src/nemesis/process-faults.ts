@@ -1,5 +1,9 @@
 import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { clockFaults as clockKinds, processFaults as kinds } from "../plan/kinds.js";
+import {
+  type clockFaults as clockKinds,
+  isMembershipChange,
+  type processFaults as kinds,
+} from "../plan/kinds.js";
 import {
   drawStallMs,
   type FaultAction,
@@ -40,6 +44,7 @@ export const processFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
 
 /** The largest wall clock step, in either direction. */
 const wallStepMs = 300_000;
+const minEntriesForWrongClock = 10;
 
 /** Clock drift, wall clock steps and suspended machines. */
 export const clockFaults: Readonly<Record<(typeof clockKinds)[number], FaultAction>> = {
@@ -51,10 +56,26 @@ export const clockFaults: Readonly<Record<(typeof clockKinds)[number], FaultActi
     member.process.stepWallClock(random.between(-wallStepMs, wallStepMs));
     return true;
   },
+  wrongClock,
   // Leases assume that the clock keeps running.
   suspend: (context, injection) =>
     context.plan.tuning.leaseReads !== true && stall(context, injection, "suspend"),
 };
+
+/** Sets a wall clock wrong by days. It strikes only the same minority of a fixed set of voters. */
+function wrongClock(context: FaultContext, { random, durationMs, onHit }: Injection): boolean {
+  const { plan, fleet } = context;
+  const minority = fleet.members.slice(0, (plan.nodes - 1) >> 1);
+  if (minority.length === 0 || plan.changes.some(isMembershipChange) || plan.repairs) return false;
+  // A store that has no time yet takes the earlier of two clocks if the third is down.
+  if ((fleet.leader()?.status.appliedIndex ?? 0) < minEntriesForWrongClock) return false;
+  const victim = random.pick(minority);
+  const stepMs = random.pick([-1, 1]) * random.between(2, 30) * 86_400_000;
+  victim.process.stepWallClock(stepMs);
+  context.undo(4 * durationMs, () => victim.process.stepWallClock(-stepMs));
+  onHit(victim);
+  return true;
+}
 
 /** @param selectVictims - returns the members to crash, given the one that fired the trigger. */
 function powerAt(

@@ -32,7 +32,7 @@ export const networkFaults = [
 ] as const;
 
 /** Clock faults. */
-export const clockFaults = ["skew", "wallStep", "suspend"] as const;
+export const clockFaults = ["skew", "wallStep", "wrongClock", "suspend"] as const;
 
 /** Disk faults that a node recovers from, at the latest by restarting. */
 export const diskFaults = [

@@ -194,6 +194,21 @@ export const profiles: Readonly<Record<string, Profile>> = {
     service: "locks",
     operations: [40, 100],
   },
+  "store-clocks": {
+    ...everything,
+    name: "store-clocks",
+    summary: "locks and cron while a minority of clocks is wrong by days",
+    service: "locks",
+    sizes: [3, 3, 5],
+    operations: [40, 100],
+    fixed: {
+      faults: ["wrongClock", "isolate", "pause", "suspend", "kill", "blackout"],
+      meanMsBetweenFaults: 200,
+      changes: ["transfer", "campaign"],
+      meanMsBetweenChanges: 300,
+      repairs: false,
+    },
+  },
   "store-leaders": {
     ...everything,
     name: "store-leaders",

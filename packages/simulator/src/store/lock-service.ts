@@ -15,6 +15,8 @@ import { createStoreService, type ProcessTime, toCoreError } from "./store-servi
 const names = ["a", "b", "c"];
 /** How many locks the coordinator of each node and client tries to acquire. */
 const locksPerCoordinator = 2;
+/** More than a run and its `wallStep` faults add up to, and less than one `wrongClock`. */
+const maxTimeErrorMs = 86_400_000;
 
 const defineLockStore = () =>
   withCron(
@@ -22,7 +24,9 @@ const defineLockStore = () =>
       name: "locks",
       include: [coordination()],
       tables: { lastRun: table<number>(), violations: table<string>() },
+      queries: { now: ({ now }) => now },
       commands: {
+        now: ({ now }) => now,
         everySecond: ({ db, now }, { scheduledAt }: CronRun) => {
           sometimes("cron job ran");
           const last = db.lastRun.get("at") ?? scheduledAt - 1_000;
@@ -47,8 +51,8 @@ interface Attempt {
 }
 
 /**
- * Creates the service of the `store-locks` profile: a cron job, and clients that compete for a few
- * locks.
+ * Creates the service of the profiles `store-locks` and `store-clocks`: a cron job, and clients that
+ * compete for a few locks.
  */
 export function lockService(): SimulatedService<Attempt, number> {
   /** The tokens that replicas have stored, and those that clients have received. */
@@ -58,6 +62,12 @@ export function lockService(): SimulatedService<Attempt, number> {
   let runAtHealing: number | undefined;
   const check = (): void => {
     if (violation !== undefined) throw violation;
+  };
+  let firstTime: number | undefined;
+  const checkTime = (time: number): void => {
+    firstTime ??= time;
+    if (Math.abs(time - firstTime) > maxTimeErrorMs)
+      throw new OracleViolation("store time", `the time moved from ${firstTime} to ${time}`);
   };
   return createStoreService<LockStore, Attempt, number>({
     definition: defineLockStore(),
@@ -73,15 +83,12 @@ export function lockService(): SimulatedService<Attempt, number> {
         releases: random.chance(3, 4),
       }),
     },
-    call: (store, attempt) =>
-      tryLock(store, attempt, received).catch((error: unknown) => {
-        if (!isStoreRejection(error)) throw error;
-        sometimes("lease expired");
-        return 0;
-      }),
+    call: (store, attempt) => tryLockInTime(store, attempt, received, checkTime),
     // Replicas apply entries in order, so each token is first seen in the order of the log.
     checkState: (db) => {
       check();
+      const checkpoint = db.leaseClock.get("");
+      if (checkpoint !== undefined) checkTime(checkpoint.checkpointAt);
       const cron = db.violations.get("cron");
       if (cron !== undefined) throw new OracleViolation("cron", cron);
       for (const { key, value } of db.lockHolders.range().entries)
@@ -120,6 +127,31 @@ async function contend(
       if (!isTimeout && !isCoreError(toCoreError(error))) throw error;
     }
   }
+}
+
+/** Calls {@link tryLock}, and checks the store time before and after it. */
+async function tryLockInTime(
+  store: Store<LockStore>,
+  attempt: Attempt,
+  received: Tokens,
+  checkTime: (time: number) => void,
+): Promise<number> {
+  const before = await store.commands.now();
+  checkTime(before);
+  const token = await tryLock(store, attempt, received).catch((error: unknown) => {
+    if (!isStoreRejection(error)) throw error;
+    sometimes("lease expired");
+    return null;
+  });
+  const after = await store.queries.now();
+  checkTime(after);
+  if (after < before)
+    throw new OracleViolation("store time", `a query saw ${after} after a command saw ${before}`);
+  if (token === null && after < before + attempt.ttlMs) {
+    const message = `a lease of ${attempt.ttlMs} ms ended within ${after - before} ms`;
+    throw new OracleViolation("lease", message);
+  }
+  return token ?? 0;
 }
 
 /** @returns the fencing token, or 0 if another client holds the lock. */

@@ -6,6 +6,7 @@ const plan = { operations: 60, meanMsBetweenFaults: 200 };
 it.each([
   ["store", ["timer fired", "effect retried", "engine reopened", "migration step"]],
   ["store-leaders", ["timer fired", "effect retried"]],
+  ["store-clocks", ["lock granted", "cron job ran"]],
   ["store-locks", ["lock granted", "coordinator got a lock", "cron job ran"]],
 ])("passes the checks of the profile %s", { timeout: 240_000 }, async (profile, marks) => {
   // Any change to the protocol changes what a given seed reaches.
