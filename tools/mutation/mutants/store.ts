@@ -38,6 +38,24 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store",
   },
   {
+    name: "forget the attempts of a task that ended its process",
+    file: "packages/store/src/tasks/task-runner.ts",
+    patches: [{ find: "isSuspect ? { ...task, isSuspect } : task", replace: "value" }],
+    profile: "store-crashes",
+  },
+  {
+    name: "run a command that ended a process again without the guard",
+    file: "packages/store/src/node/serve-calls.ts",
+    patches: [{ find: "isClaimed ? runGuarded :", replace: "isClaimed ? runCommand :" }],
+    profile: "store-crashes",
+  },
+  {
+    name: "run a command that ended two processes on a third",
+    file: "packages/store/src/requests/claim-batch.ts",
+    patches: [{ find: "results?.[0] === processId", replace: "results !== null" }],
+    profile: "store-crashes",
+  },
+  {
     name: "remove a failed effect from the outbox",
     file: "packages/store/src/tasks/task-runner.ts",
     patches: [

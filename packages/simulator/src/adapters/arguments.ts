@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { ClusterPlan } from "../plan/plan.js";
-import { getProfile, profiles } from "../plan/profiles.js";
+import { getProfile, hasHistory, profiles } from "../plan/profiles.js";
 import { createPlan } from "../run/cluster-run.js";
 
 /** The command name to show in messages. `pnpm sim` and `octopii sim` set their own. */
@@ -181,7 +181,7 @@ function validateArguments(
     );
   if (seed !== null && given.includes("watchdog") && report === null && shrinkSeconds === 0)
     throw new RangeError("--watchdog with --seed requires --shrink or --report");
-  if ((edn ?? history) !== null && getProfile(profile).service === "locks")
+  if ((edn ?? history) !== null && !hasHistory(profile))
     throw new RangeError(`--edn and --history cannot be used with --profile ${profile}`);
   if (seed !== null) createPlan({ seed, profile, plan });
   for (const path of [json === standardOutput ? null : json, trace, view, edn, history])

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterPlan } from "../plan/plan.js";
-import { getProfile } from "../plan/profiles.js";
+import { hasHistory } from "../plan/profiles.js";
 import { createPlan } from "../run/cluster-run.js";
 import type { ClusterRunResult } from "../run/options.js";
 import { describeSize } from "../run/options.js";
@@ -136,7 +136,7 @@ async function writeTrace(
     plan,
     trace: `${name}.ndjson`,
     view: `${name}.html`,
-    edn: getProfile(profile).service === "locks" ? null : `${name}.edn`,
+    edn: hasHistory(profile) ? `${name}.edn` : null,
   });
   printLine(
     typeof outcome === "string" ? `  no trace written: ${outcome}` : `  page: ${name}.html`,

@@ -25,11 +25,16 @@ export interface HostedNode extends Endpoint {
 
 /** Creates the nodes and clients of a service that is built on top of core. */
 export interface ServiceHost {
-  /** @param observe - must wrap the service's state machine before the core node receives it. */
+  /**
+   * @param observe - must wrap the service's state machine before the core node receives it.
+   * @param endProcess - kills the node's process, which a supervisor then restarts. Returns false
+   *   if the process was already dead.
+   */
   createNode(
     options: NodeOptions,
     dependencies: Omit<NodeDependencies, "stateMachine">,
     observe: (machine: StateMachine) => StateMachine,
+    endProcess: () => boolean,
   ): HostedNode;
   connect(options: ClientOptions, dependencies: ClientDependencies): Endpoint;
 }

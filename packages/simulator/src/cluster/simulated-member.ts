@@ -33,6 +33,8 @@ const snapshotDirectory = `${dataDirectory}/snapshots`;
 const requestTimeoutMs = 1_000;
 /** Longer than the request timeout, because some plans throttle snapshot transfers. */
 const snapshotStallMs = 3_000;
+/** The time until a process that has ended itself starts again. */
+const supervisorDelayMs = 50;
 /** Small limits, so that transfers have many chunks and get queued. */
 const shippingLane = {
   chunkBytes: 2_048,
@@ -351,6 +353,13 @@ export class SimulatedMember {
     this.#stopTwin();
   }
 
+  #exit(process: SimulatedProcess): boolean {
+    if (process.state === "dead") return false;
+    this.kill({ resetConnections: process.random.chance(2, 3) });
+    this.#world.scheduler().setTimer(supervisorDelayMs, () => this.start());
+    return true;
+  }
+
   #stopTwin(): void {
     this.#runningTwin?.kill();
     this.#runningTwin = null;
@@ -394,7 +403,9 @@ export class SimulatedMember {
       ...(onMessage && { onMessage }),
     };
     if (typeof this.#source !== "function") {
-      const service = this.#source.createNode(options, dependencies, observe);
+      const service = this.#source.createNode(options, dependencies, observe, () =>
+        this.#exit(process),
+      );
       return { node: service.cluster, service };
     }
     const node = createNode(options, { ...dependencies, stateMachine: observe(this.#source()) });

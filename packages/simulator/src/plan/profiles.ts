@@ -17,7 +17,7 @@ export interface Profile {
   /** One line for `--help`. */
   readonly summary: string;
   /** The service to run. Default: `keyValue`, the key-value state machine of core. */
-  readonly service?: "keyValue" | "bank" | "locks";
+  readonly service?: "keyValue" | "bank" | "locks" | "crashes";
   readonly sizes: readonly number[];
   readonly faults: readonly FaultKind[];
   readonly changes: readonly ChangeKind[];
@@ -209,6 +209,16 @@ export const profiles: Readonly<Record<string, Profile>> = {
       repairs: false,
     },
   },
+  "store-crashes": {
+    ...everything,
+    name: "store-crashes",
+    summary: "commands, queries, timers and effects that end their process",
+    service: "crashes",
+    sizes: [3, 3, 5],
+    faults: ["power", "kill", "close", "pause", "isolate", "lostResponse"],
+    changes: nonMembershipChanges,
+    operations: [60, 120],
+  },
   "store-leaders": {
     ...everything,
     name: "store-leaders",
@@ -244,3 +254,7 @@ export function getProfile(name: string): Profile {
     `unknown profile ${name}: choose one of ${Object.keys(profiles).join(", ")}`,
   );
 }
+
+/** Whether the operations of a profile are those of a key-value store, which can be exported. */
+export const hasHistory = (profile: string): boolean =>
+  ["keyValue", "bank"].includes(getProfile(profile).service ?? "keyValue");

@@ -37,6 +37,7 @@ import { keyValueService } from "../service/key-value-service.js";
 import type { SimulatedService } from "../service/service.js";
 import { ServiceGuard } from "../service/service-guard.js";
 import { bankService } from "../store/bank-service.js";
+import { crashService } from "../store/crash-service.js";
 import { lockService } from "../store/lock-service.js";
 import { describeMember } from "./convergence.js";
 import { Marks } from "./marks.js";
@@ -61,7 +62,7 @@ const defaultProfile = "swarm";
 const services: Record<
   NonNullable<Profile["service"]>,
   (plan: ClusterPlan) => SimulatedService<unknown, unknown>
-> = { keyValue: keyValueService, bank: bankService, locks: lockService };
+> = { keyValue: keyValueService, bank: bankService, locks: lockService, crashes: crashService };
 
 /**
  * Returns the plan that a seed gives, with overrides applied, without running it.

@@ -12,6 +12,8 @@ import {
   type Store,
   type StoreDefinition,
   type StoreErrorCode,
+  type StoreNodeDependencies,
+  type StoreNodeOptions,
   type TypesOf,
 } from "@octopii/store";
 import type { Calls } from "../cluster/calls.js";
@@ -30,10 +32,20 @@ export interface ProcessTime {
   readonly scheduler: Scheduler;
 }
 
+type NodeParts<D> = Required<
+  { readonly definition: D } & Pick<StoreNodeOptions, "tasks"> &
+    Pick<StoreNodeDependencies, "runContained">
+>;
+
 /** A store, its workload and its checks. Each check throws an {@link OracleViolation} to fail. */
 export interface StoreScenario<D extends StoreDefinition, Input, Output> {
   /** Read each time a node starts, so changing it begins a rolling deploy. */
   readonly definition: D;
+  /**
+   * Gives a new node its own copy of `definition`, and other settings.
+   * @param endProcess - See {@link ServiceHost.createNode}.
+   */
+  createNodeParts?(endProcess: () => boolean): NodeParts<D>;
   /** Called when the fault phase ends. `definition` must not change afterwards. */
   endDeploy?(): void;
   readonly workload: Omit<Workload<Input, Output>, "call">;
@@ -111,12 +123,12 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
 }
 
 function createHost<D extends StoreDefinition>(
-  scenario: Pick<StoreScenario<D, unknown, unknown>, "definition" | "onOpen">,
+  scenario: Pick<StoreScenario<D, unknown, unknown>, "definition" | "createNodeParts" | "onOpen">,
   replicas: WeakMap<StateMachine, Replica<D>>,
 ): ServiceHost {
   const commits: Commits = new Map();
   return {
-    createNode: (options, dependencies, observe) => {
+    createNode: (options, dependencies, observe, endProcess) => {
       const { definition } = scenario;
       const files = dependencies.fileSystem as FileSystem;
       const engine =
@@ -126,10 +138,16 @@ function createHost<D extends StoreDefinition>(
         replicas.set(machine, { definition, rows: new StoreReplica(engine), db, node: () => node });
         return observe(machine);
       };
+      const parts = scenario.createNodeParts?.(endProcess);
       const node = createStoreNode(
-        definition,
-        { ...options, engine },
-        { ...dependencies, wrapStateMachine },
+        parts?.definition ?? definition,
+        { ...options, engine, tasks: parts?.tasks ?? {} },
+        // A timeout in real time would make runs depend on the machine's speed.
+        {
+          ...dependencies,
+          wrapStateMachine,
+          runContained: parts?.runContained ?? ((run) => run()),
+        },
       );
       const start = async (): Promise<void> => {
         await node.start();

@@ -5,6 +5,7 @@ const plan = { operations: 60, meanMsBetweenFaults: 200 };
 
 it.each([
   ["store", ["timer fired", "effect retried", "engine reopened", "migration step"]],
+  ["store-crashes", ["exit contained", "effect abort reached its bound"]],
   ["store-leaders", ["timer fired", "effect retried"]],
   ["store-clocks", ["lock granted", "cron job ran"]],
   ["store-locks", ["lock granted", "coordinator got a lock", "cron job ran"]],

@@ -8,7 +8,7 @@ import { type RunCommand, runBatch } from "./run-batch.js";
  * Records that one process is about to run a suspect batch. Commit it first: if the batch ends that
  * process too, no third one runs it. The claim is the record of another batch, and expires like it.
  * @param processId - A random number that identifies this process.
- * @returns false if another process has claimed the batch.
+ * @returns false if another process has claimed the batch, or if it is too old to run.
  */
 export function claimBatch(
   tx: Transaction,
@@ -18,7 +18,7 @@ export function claimBatch(
 ): boolean {
   const claim: Batch = { id: `${batch.id}/claim`, time: batch.time, calls: [["", null]] };
   const { results } = runBatch(tx, claim, () => processId, clock);
-  return results === null || results[0] === processId;
+  return results?.[0] === processId;
 }
 
 /** Takes the place of the handlers of a batch that another process has claimed. */
