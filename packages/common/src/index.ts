@@ -64,6 +64,7 @@ export {
 } from "./options.js";
 export { findPemCertificates, findPemPrivateKey } from "./pem.js";
 export { PendingWork } from "./pending-work.js";
+export { runDetached } from "./run-detached.js";
 export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
 export { getParentDirectory, sanitizeText } from "./text.js";

@@ -44,9 +44,9 @@ export const rpcMutants: readonly Mutant[] = [
     file: "packages/rpc/src/connection/inbound-call.ts",
     patches: [
       {
-        find: "const scope = rootScope",
+        find: "result = runDetached",
         replace:
-          "Promise.resolve(handler(payload, new CallContext(this))).catch(() => undefined); const scope = rootScope",
+          "Promise.resolve(handler(payload, new CallContext(this))).catch(() => undefined); result = runDetached",
       },
     ],
     profile: "swarm",

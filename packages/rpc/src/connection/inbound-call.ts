@@ -1,4 +1,4 @@
-import { AsyncResource } from "node:async_hooks";
+import { runDetached } from "@octopii/common";
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "../context.js";
 import type { RpcError } from "../errors.js";
@@ -10,12 +10,6 @@ import { isThenable } from "../router.js";
 import type { Duplex } from "../streaming/duplex.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";
-
-/** The async context in which this module was loaded. No handler runs in it directly. */
-const rootScope = new AsyncResource("OctopiiRpc");
-
-/** Each call needs its own resource, because `enterWith()` modifies the current one. */
-const createCallScope = (): AsyncResource => new AsyncResource("OctopiiRpcCall");
 
 /** Callbacks of an {@link InboundCall}. */
 export interface InboundCallOwner {
@@ -111,8 +105,7 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
   run(handler: (payload: Uint8Array, context: RpcContext) => unknown, payload: Uint8Array): void {
     let result: unknown;
     try {
-      const scope = rootScope.runInAsyncScope(createCallScope);
-      result = scope.runInAsyncScope(handler, undefined, payload, new CallContext(this));
+      result = runDetached(handler, payload, new CallContext(this));
     } catch (error) {
       this.owner.onFailure(this, error);
       return;

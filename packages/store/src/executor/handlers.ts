@@ -1,5 +1,5 @@
 import { promiseHooks } from "node:v8";
-import { describeCause, sanitizeText } from "@octopii/common";
+import { describeCause, runDetached, sanitizeText } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext } from "../definition/context.js";
@@ -12,7 +12,6 @@ import {
   StoreRejection,
 } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
-import { runDetached } from "./run-detached.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
 /** The members of a context that higher layers provide. */
@@ -147,7 +146,7 @@ export class Handlers {
       this.#isGuarding || this.#looksAsync(handler)
         ? () => this.#forbidPromises(subject, handler, contained)
         : run;
-    const result = runDetached(() => call(subject, checked));
+    const result = runDetached(call, subject, checked);
     // The handler called reject(), but neither returned nor threw the rejection.
     if (rejection !== undefined) throw rejection;
     return result;

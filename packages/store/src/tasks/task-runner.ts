@@ -1,4 +1,4 @@
-import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
+import { onAbort, PendingWork, runDetached, settlesWithin, sleep } from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { isStoreError, StoreError } from "../definition/errors.js";
@@ -8,7 +8,6 @@ import type { Write } from "../encoding/rows.js";
 import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
-import { runDetached } from "../executor/run-detached.js";
 import type { Transaction } from "../executor/transaction.js";
 import type { StoreMachine } from "../machine/store-machine.js";
 import {
