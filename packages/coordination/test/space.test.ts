@@ -1,5 +1,6 @@
+import { defineStore, table } from "@octopii/store";
 import { expect, it } from "vitest";
-import { coordinationStore } from "../src/index.js";
+import { type CronRun, coordinationStore, withCron } from "../src/index.js";
 import { startCluster } from "./support/cluster.js";
 
 it("renews and expires leases at the quota, and the expiry makes room", async () => {
@@ -38,3 +39,39 @@ it.each(["resigns", "crashes"])(
     expect(await run(b.store.queries.lockHolder("election/x"))).toMatchObject({ claim: { value } });
   },
 );
+
+it("runs a cron job that only deletes at the quota, and keeps the schedule of one that cannot run", async () => {
+  const epoch = Date.UTC(2030, 0, 1);
+  const app = defineStore({
+    name: "app",
+    tables: { rows: table<string>(), runs: table<true, number>() },
+    commands: {
+      fill: ({ db }) => db.rows.set("big", "x".repeat(10_000)),
+      prune: ({ db, now }) => now > epoch + 20_000 && db.rows.delete("big"),
+      record: ({ db }, { scheduledAt }: CronRun) =>
+        db.runs.set((scheduledAt - epoch) / 1_000, true),
+    },
+    queries: { runs: ({ db }) => db.runs.range().entries.map(({ key }) => key) },
+  });
+  const schedule = "* * * * * *";
+  const { run, world, leader, restart } = await startCluster(
+    withCron(app, { prune: { schedule }, record: { schedule, missed: "all" } }),
+    epoch,
+    { maxDataBytes: 5_000 },
+  );
+  await world.runUntil(2_500);
+  await run(leader().commands.fill());
+  const getDataBytes = () => leader().cluster.status().disk?.dataBytes;
+  await world.runFor(1_100);
+  const fullBytes = getDataBytes();
+  // The jobs also miss some times.
+  await restart(4_000);
+  await world.runUntil(19_500);
+  expect(getDataBytes()).toBe(fullBytes);
+  expect(Math.max(...(await run(leader().queries.runs())))).toBe(2);
+  await world.runUntil(22_000);
+  expect(getDataBytes()).toBeLessThan(5_000);
+  await world.runUntil(30_500);
+  const runs = await run(leader().queries.runs());
+  expect(runs.filter((second) => second > 1)).toEqual(Array.from({ length: 29 }, (_, i) => i + 2));
+});

@@ -69,7 +69,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "resume a feed at its first position after a failure",
     file: "packages/store/src/feed/feed-client.ts",
-    patches: [{ find: "  ...request,\n  after,", replace: "  ...request," }],
+    patches: [{ find: "request, after, pages }", replace: "request, request: { after }, pages }" }],
     profile: "store",
   },
   {

@@ -64,7 +64,7 @@ interface JobRow {
   /** No run precedes this time. */
   readonly startedAt: number;
   /** Times that were missed and did not run. A reset of the store time may return to them. */
-  readonly missed?: Period;
+  readonly missed: Period;
   /** After a reset of the store time, the future times that may have run already. */
   readonly done?: Period;
 }
@@ -72,6 +72,8 @@ interface JobRow {
 type CronTables = { cronJobs: TableDefinition<JobRow, string> };
 type Context = CommandContext<CronTables>;
 
+/** An empty period long ago. It is as large as a real one, so that no tick grows the data. */
+const nothingMissed: Period = [-(2 ** 40), -(2 ** 40)];
 const maxLatenessMs = 60_000;
 const jobRules = { schedule: aString, timeZone: aString, missed: oneOf("latest", "all", "skip") };
 
@@ -141,8 +143,8 @@ function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
     cursor = page.cursor;
   } while (cursor !== undefined);
   for (const job of jobs.values()) {
-    const stored = db.cronJobs.get(job.name) ?? { source: "", next: null, startedAt: now };
-    const row = rewind(stored, job, now);
+    const initial = { source: "", next: null, startedAt: now, missed: nothingMissed };
+    const row = rewind(db.cronJobs.get(job.name) ?? initial, job, now);
     // A changed schedule resumes just before the pending run, or now if that is earlier. All
     // completed runs precede that time, so the new schedule repeats none of them.
     const start = Math.min(now, (row.next ?? Number.POSITIVE_INFINITY) - 1);
@@ -154,12 +156,18 @@ function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
 /** After a reset of the store time, returns to the times that are ahead again and have not run. */
 function rewind(row: JobRow, { schedule }: Job, now: number): JobRow {
   const { source, next, startedAt, missed, done } = row;
-  const period: Period | undefined = now < startedAt ? [now, startedAt + 1] : missed;
-  if (period === undefined || now >= period[1]) return row;
+  const period: Period = now < startedAt ? [now, startedAt + 1] : missed;
+  if (now >= period[1]) return row;
   const end = Math.max(next ?? Number.MAX_SAFE_INTEGER, done?.[1] ?? 0);
   const from = done && done[1] > now ? Math.min(period[1], done[0]) : period[1];
   const first = schedule.getNext(Math.max(now, period[0] - 1));
-  return { source, next: first, startedAt: Math.min(now, startedAt), done: [from, end] };
+  return {
+    source,
+    next: first,
+    startedAt: Math.min(now, startedAt),
+    missed: nothingMissed,
+    done: [from, end],
+  };
 }
 
 /**
@@ -168,7 +176,7 @@ function rewind(row: JobRow, { schedule }: Job, now: number): JobRow {
  */
 function addMissed(row: JobRow, missed: Period): JobRow {
   const getReach = ([from, to]: Period): number => 2 * to - from;
-  const isKept = row.missed !== undefined && getReach(row.missed) > getReach(missed);
+  const isKept = getReach(row.missed) > getReach(missed);
   return isKept || missed[0] >= missed[1] ? row : { ...row, missed };
 }
 
@@ -186,7 +194,9 @@ function tick(context: Context, job: Job | undefined): void {
   }
   const scheduledAt = missed === "latest" ? schedule.getLatest(due, now) : due;
   const run: CronRun = { scheduledAt };
+  // At the quota, one run starts. If it cannot commit, the next tick waits with it.
+  const timer = { key: `${getTimerKey(name)}/${scheduledAt}`, at: scheduledAt, reserved: true };
   if (row.done === undefined || !includes(row.done, scheduledAt))
-    context.schedule({ key: `${getTimerKey(name)}/${scheduledAt}`, at: scheduledAt }, name, run);
+    context.schedule(timer, name, run);
   setNext(context, job, addMissed(row, [due, scheduledAt]), schedule.getNext(scheduledAt));
 }

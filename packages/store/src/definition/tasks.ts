@@ -1,7 +1,14 @@
 import type { Page } from "./table.js";
 
 /** The key and due time of a timer. Give either `afterMs` or `at`. */
-export type TimerOptions = { readonly key: string } & (
+export type TimerOptions = {
+  readonly key: string;
+  /**
+   * If the command has no other timer and the input has at most 256 bytes, the timer does not count
+   * against the quota. It can then start a cleanup when the store is full. Default: false.
+   */
+  readonly reserved?: boolean | undefined;
+} & (
   | { readonly afterMs: number; readonly at?: undefined }
   | { readonly at: number | Date; readonly afterMs?: undefined }
 );

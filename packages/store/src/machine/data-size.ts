@@ -5,6 +5,15 @@ import type { EngineReader } from "../engine/engine.js";
 // and its idempotency keys. The other system rows have limits of their own.
 const countedSystemRows = /^\$(taskInputs|idempotencyKeys|idempotencyExpiries)\0/;
 
+/** Ends the ID of a timer that uses the space reserved for its command. Other IDs are in hex. */
+export const reservedIdSuffix = "r";
+export const maxReservedInputBytes = 256;
+
+const isCounted = (key: string): boolean =>
+  key[0] !== "$" ||
+  (countedSystemRows.test(key) &&
+    !(key.startsWith("$taskInputs") && key.endsWith(`${reservedIdSuffix}\0`)));
+
 /** Approximates a row's index entry. */
 const rowOverheadBytes = 32;
 
@@ -20,7 +29,7 @@ export const maxToleratedGrowthBytes: number = 64 * 1024;
 
 /** Returns by how many bytes a write changes the size of the data in `reader`. */
 export function measureGrowth(reader: EngineReader, { key, value }: Write): number {
-  if (key[0] === "$" && !countedSystemRows.test(key)) return 0;
+  if (!isCounted(key)) return 0;
   const length = reader.getLength === undefined ? reader.get(key)?.length : reader.getLength(key);
   return measure(key, value?.length) - measure(key, length);
 }

@@ -1,5 +1,13 @@
 import { types } from "node:util";
-import { aString, checkArgument, checkOptions, formatValue, rule, toHex } from "@octopii/common";
+import {
+  aString,
+  boolean,
+  checkArgument,
+  checkOptions,
+  formatValue,
+  rule,
+  toHex,
+} from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import type { EffectContext } from "../definition/context.js";
 import type { ModuleDefinition } from "../definition/definition.js";
@@ -8,6 +16,7 @@ import type { TimerOptions } from "../definition/tasks.js";
 import { encodeValue } from "../encoding/values.js";
 import { validate } from "../executor/handlers.js";
 import type { Transaction } from "../executor/transaction.js";
+import { maxReservedInputBytes, reservedIdSuffix } from "../machine/data-size.js";
 import {
   getQueue,
   inputsTable,
@@ -19,6 +28,7 @@ import {
 
 const timerRules = {
   key: aString,
+  reserved: boolean,
   afterMs: rule("a finite number", Number.isFinite),
   at: rule("a Date or milliseconds since the epoch", (value) =>
     Number.isFinite(types.isDate(value) ? value.getTime() : value),
@@ -43,12 +53,17 @@ export function scheduleTimer(
   const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
   const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;
   const task = { name: command, key, attempts: 0, ...date };
-  const taskKey: TaskKey = [getQueue(task), Math.ceil(dueAt), createId(tx, random)];
+  const queue = getQueue(task);
+  const bytes = encodeInput(task, input);
   // A handler that catches an error from here must not commit half of a timer.
   tx.attempt(() => {
     cancelTimer(tx, key);
+    const isReserved =
+      timer.reserved === true && bytes.length <= maxReservedInputBytes && isEmpty(tx, queue);
+    const id = createId(tx, random) + (isReserved ? reservedIdSuffix : "");
+    const taskKey: TaskKey = [queue, Math.ceil(dueAt), id];
     tx.table<TaskKey>(timersTable).set(key, taskKey);
-    addTask(tx, taskKey, task, input);
+    addTask(tx, taskKey, task, bytes);
   });
 }
 
@@ -76,7 +91,7 @@ export function enqueueEffect(
   bindEffect(definition, name, payload);
   const id = createId(tx, random);
   const task = { name, attempts: 0 };
-  tx.attempt(() => addTask(tx, [getQueue(task), tx.now, id], task, payload));
+  tx.attempt(() => addTask(tx, [getQueue(task), tx.now, id], task, encodeInput(task, payload)));
   return id;
 }
 
@@ -101,8 +116,13 @@ export function bindEffect(
   );
 }
 
-function addTask(tx: Transaction, taskKey: TaskKey, task: Task, input: unknown): void {
-  const bytes = encodeValue(input, `The input of ${task.name}`);
+const isEmpty = (tx: Transaction, queue: string): boolean =>
+  tx.table<Task, TaskKey>(tasksTable).range({ prefix: [queue], limit: 1 }).entries.length === 0;
+
+const encodeInput = ({ name }: Task, input: unknown): Uint8Array =>
+  encodeValue(input, `The input of ${name}`);
+
+function addTask(tx: Transaction, taskKey: TaskKey, task: Task, bytes: Uint8Array): void {
   tx.table<Uint8Array>(inputsTable).set(taskKey[2], bytes);
   tx.table<Task, TaskKey>(tasksTable).set(taskKey, task);
 }
