@@ -14,6 +14,7 @@ const statuses: Record<string, ContentfulStatusCode> = {
   OCTOPII_TIMEOUT: 503,
   OCTOPII_BUSY: 503,
   OCTOPII_UNAVAILABLE: 503,
+  OCTOPII_STORE_SCHEMA_MISMATCH: 503,
   OCTOPII_NO_SPACE: 507,
 };
 

@@ -1,4 +1,5 @@
 /** Runs one node and its HTTP server. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { serve } from "@hono/node-server";
 import { createHttpHandler } from "@octopii/http";
 import { closeOnSignal, startNode } from "@octopii/store";
@@ -11,7 +12,14 @@ import { store } from "./store.js";
 // The OCTOPII_* variables describe the cluster. Without them, this starts a single node.
 const node = await startNode(store);
 
+let isStopping = false;
+
 const app = new Hono();
+app.use(async (c, next) => {
+  await next();
+  // A keep-alive connection would otherwise bring new requests to a stopping server.
+  if (isStopping) c.header("Connection", "close");
+});
 app.use(bodyLimit({ maxSize: 1024 * 1024 }));
 app.mount("/ops", createHttpHandler(node).fetch); // dashboard, /livez, /readyz and /metrics
 app.route("/", createApi(node));
@@ -26,7 +34,9 @@ const server = serve({ fetch: app.fetch, hostname, port }, (info) =>
 closeOnSignal({
   events: node.cluster.events,
   async close() {
-    server.close();
-    await node.close(); // finishes pending calls and transfers leadership
+    isStopping = true;
+    // Accepted requests still need the node. A call takes at most 10 s, but a client may stall.
+    await Promise.race([new Promise((resolve) => server.close(resolve)), sleep(15_000)]);
+    await node.close(); // transfers leadership
   },
 });

@@ -10,7 +10,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -120,6 +120,35 @@ describe("create-app", () => {
   it("does not overwrite a project", () => {
     const directory = createDirectory({ "package.json": "{}" });
     expect(() => copyStarter({ directory, manager: "npm" })).toThrow("is not empty");
+  });
+
+  it("finishes an accepted request before it closes the node", { timeout: 120_000 }, async () => {
+    const [port, raftPort] = await reservePorts(2);
+    const env = {
+      ...process.env,
+      HTTP_PORT: String(port),
+      OCTOPII_LISTEN_ADDRESS: `127.0.0.1:${raftPort}`,
+    };
+    const cwd = createDirectory();
+    copyStarter({ directory: cwd, manager: "npm" });
+    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
+    const server = spawn(process.execPath, ["--import", "tsx", "src/server.ts"], { cwd, env });
+    onTestFinished(() => void server.kill("SIGKILL"));
+    const closed = once(server, "close");
+    const url = `http://127.0.0.1:${port}`;
+    const isListening = () => fetch(`${url}/ops/livez`).then(Boolean, () => false);
+    await expect.poll(isListening, { timeout: 90_000 }).toBe(true);
+
+    const body = JSON.stringify({ account: "ann", amount: 1 });
+    const headers = { Expect: "100-continue", "Content-Length": body.length };
+    const accepted = request(`${url}/deposits`, { method: "POST", headers });
+    await once(accepted, "continue");
+    server.kill("SIGTERM");
+    await expect.poll(isListening).toBe(false);
+    const [response] = await once(accepted.end(body), "response");
+    response.resume();
+    expect([response.statusCode, response.headers.connection]).toEqual([200, "close"]);
+    expect(await closed).toEqual([0, null]);
   });
 
   it("creates three nodes that survive killing one", { timeout: 120_000 }, async () => {
