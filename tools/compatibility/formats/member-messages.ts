@@ -31,9 +31,15 @@ import type { Connection, Stream } from "../../../packages/interfaces/src/index.
 import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
 import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
 import { inputLimitMethod, queryMethod } from "../../../packages/store/src/rpc/protocol.js";
-import { reportMethod } from "../../../packages/store/src/schema/schema-migrator.js";
+import {
+  announceMethod,
+  reportMethod,
+} from "../../../packages/store/src/schema/schema-migrator.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
+
+const release = { version: 3, number: 7, fingerprint: "0123456789abcdef" };
+const report = { ...release, id: 1, migratesFrom: 2, hasFailed: false, isReady: true };
 
 const hello: Handshake = {
   kind: "hello",
@@ -155,10 +161,8 @@ export const memberMessages: Format = defineSamples({
     },
     memberReportMethod.message,
   ),
-  [reportMethod.name]: createSample(
-    { id: 1, version: 3, migratesFrom: 2, hasFailed: false },
-    reportMethod.response,
-  ),
+  [reportMethod.name]: createSample(report, reportMethod.response),
+  [announceMethod.name]: createSample(report, announceMethod.request),
   [inputLimitMethod.name]: createSample(1_048_576, inputLimitMethod.response),
   [queryMethod.name]: createSample(
     {
@@ -166,6 +170,7 @@ export const memberMessages: Format = defineSamples({
       time: 1_700_000_000_000,
       calls: [["add", 1.5, "key"]],
       store: "ledger",
+      release,
       consistency: "lease",
     },
     queryMethod.request,

@@ -43,6 +43,8 @@ interface Group {
   count: number;
   bytes: number;
   readonly deadline: number;
+  /** A later retry could still be in flight at the deadline, which makes `failed` `unknown`. */
+  readonly lastRetryAt: number;
   timer: Timer | null;
   retryTimer: Timer | null;
   /** Null until `calls` have been sent. */
@@ -68,6 +70,7 @@ const maxSendingBytes = 4 * 1024 * 1024;
 const correctedTimeDelayMs = 50;
 /** About one election. A node that has lost power closes no connections. */
 const firstAttemptTimeoutMs = 2_000;
+const maxRetryMarginMs = 250;
 
 /**
  * Sends the calls of each event-loop turn in batches, and retries a batch until its deadline. This
@@ -155,6 +158,7 @@ export class Batcher {
       count: 0,
       bytes: 0,
       deadline: this.#clock.now() + timeoutMs,
+      lastRetryAt: this.#clock.now() + Math.max(0.9 * timeoutMs, timeoutMs - maxRetryMarginMs),
       timer: this.#scheduler.setTimer(timeoutMs, () => this.#timeOut(group, timeoutMs)),
       retryTimer: null,
       batch: null,
@@ -236,6 +240,7 @@ export class Batcher {
   #retry(group: Group, delayMs: number): void {
     // A batch that cannot have run is replaced, which drops aborted calls and renews its time.
     if (!group.retries.mayHaveRun) group.batch = null;
+    if (!group.retries.mayHaveRun && this.#clock.now() + delayMs > group.lastRetryAt) return;
     group.retryTimer = this.#scheduler.setTimer(delayMs, () => this.#enqueue(group));
   }
 

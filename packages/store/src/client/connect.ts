@@ -54,6 +54,14 @@ export interface ConnectOptions extends ClientOptions, CertificateOptions {
    * Default: any.
    */
   readonly name?: string;
+  /**
+   * The definition's `version` that this client was written for. Its calls wait for the migration
+   * to that version, and fail with `SCHEMA_MISMATCH` after a later one. The type of a definition
+   * above version 1 requires it. Default: the version of the first response.
+   */
+  readonly version?: number;
+  /** Calls wait until the leader's definition has at least this `release`. Default: 0. */
+  readonly release?: number;
   /** The client's certificate, its private key and the authorities that it trusts. */
   readonly credentials?: TlsCredentials;
   /** The protocols to dial. Default: `auto`, which prefers QUIC and falls back to TCP. */
@@ -77,6 +85,8 @@ const optionRules: Rules<ConnectOptions> = {
   connectTimeoutMs: between(1, maxTimerMs),
   maxEntryBytes: integer(1),
   name: text("the name of a store", /^[\w.-]{1,64}$/),
+  version: integer(1),
+  release: integer(0),
   certificates: aPath,
   dev: boolean,
   credentials: anObject,
@@ -91,6 +101,15 @@ const aTransport = withMethods("a transport", "connect", "close");
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if an option is invalid.
  */
 export function connect<D extends ModuleDefinition>(
+  options: ConnectOptions &
+    (D extends { readonly version: infer V }
+      ? 1 extends V
+        ? { version?: V }
+        : { version: V }
+      : unknown),
+  dependencies?: Partial<ClientDependencies>,
+): Store<D>;
+export function connect<D extends ModuleDefinition>(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies> = {},
 ): Store<D> {
@@ -104,8 +123,9 @@ export function connect<D extends ModuleDefinition>(
   const opening = openClient(options, { ...system, ...pickGiven(dependencies) });
   // Each call reports a failure to load the certificates.
   opening.catch(() => undefined);
-  const caller = new Caller(createSender(opening, options.name, clock), options, system);
-  const feed = createRemoteFeed(opening, options, system);
+  const release = { version: options.version, number: options.release };
+  const caller = new Caller(createSender(opening, options.name, release, clock), options, system);
+  const feed = createRemoteFeed(opening, options, system, release);
   const close = (): Promise<void> => {
     feed.close("The client is closed.");
     caller.close();
@@ -132,7 +152,16 @@ async function openClient(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies>,
 ): Promise<Client> {
-  const { name, certificates, dev, credentials, transport: kind = "auto", ...rest } = options;
+  const {
+    name,
+    version,
+    release,
+    certificates,
+    dev,
+    credentials,
+    transport: kind = "auto",
+    ...rest
+  } = options;
   try {
     const transport =
       dependencies.transport ??
@@ -150,7 +179,13 @@ async function openClient(
   }
 }
 
-function createSender(opening: Promise<Client>, store: string | undefined, clock: Clock) {
+/** @param release - The first response sets its `version`, if it has none. */
+function createSender(
+  opening: Promise<Client>,
+  store: string | undefined,
+  release: { version: number | undefined },
+  clock: Clock,
+) {
   let nodeLimit: number | null = null;
   return async (request: BatchRequest, timeoutMs: number): Promise<BatchResponse> => {
     const client = await opening;
@@ -163,7 +198,10 @@ function createSender(opening: Promise<Client>, store: string | undefined, clock
       }
       const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false };
       const method = request.consistency === undefined ? commandMethod : queryMethod;
-      return fromReply(await client.call(method, { ...request, calls, store }, limits));
+      const sent = { ...request, calls, store, release };
+      const response = fromReply(await client.call(method, sent, limits));
+      release.version ??= response.version;
+      return response;
     } catch (error) {
       // The next node may have another limit.
       nodeLimit = null;

@@ -7,6 +7,7 @@ import type { FeedCommand } from "../feed/messages.js";
 import { decodeError } from "../requests/wire-error.js";
 import { fromReply } from "../rpc/protocol.js";
 import { type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
+import type { CallerRelease } from "../schema/release.js";
 import { defaultRequestTimeoutMs } from "./caller.js";
 
 /** Creates the client's side of its watches. */
@@ -17,6 +18,7 @@ export function createRemoteFeed(
     requestTimeoutMs = defaultRequestTimeoutMs,
   }: { readonly name?: string; readonly requestTimeoutMs?: number },
   { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
+  release: CallerRelease,
 ): FeedClient {
   async function* address(commands: AsyncIterable<FeedCommand>): AsyncGenerator<WatchRequest> {
     for await (const command of commands)
@@ -26,6 +28,7 @@ export function createRemoteFeed(
     clock,
     scheduler,
     timeoutMs: requestTimeoutMs,
+    release,
     async *open(commands, signal) {
       const client = await opening;
       const replies = client.stream(watchMethod, address(commands), { signal, retry: false });

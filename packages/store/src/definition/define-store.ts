@@ -106,6 +106,17 @@ export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, EN extends 
   readonly name: string;
   /** The schema version, a positive integer. Default: 1. */
   readonly version?: number;
+  /**
+   * A number that grows with each build. No call runs on a lower release than its caller's. Nodes
+   * detect changed handlers and schemas without it, but not a change in a function that a handler
+   * calls. Default: 0.
+   */
+  readonly release?: number;
+  /**
+   * The oldest `version` of a caller that is still served after a migration. Lower it only if
+   * inputs, results and watched rows have kept their format since then. Default: `version`.
+   */
+  readonly minCallerVersion?: number;
   /** How much history each table keeps for `watch`. Default: 16 MiB. */
   readonly maxHistoryBytes?: number;
   /** For each version, the step that upgrades the data from the version before it. */
@@ -157,16 +168,33 @@ export function defineStore<
   QS = Empty,
   EN extends string = never,
   ES = Empty,
+  V extends number = 1,
 >(
-  options: StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> & NoInfer<Synchronous<C, Q>>,
-): StoreDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>>;
+  options: StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> & { readonly version?: V } & NoInfer<
+      Synchronous<C, Q>
+    >,
+): StoreDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>> & { readonly version: V };
 export function defineStore(options: object): StoreDefinition {
-  const module = mergeModule(options, ["name", "version", "migrations", "maxHistoryBytes"]);
+  const module = mergeModule(options, [
+    "name",
+    "version",
+    "release",
+    "minCallerVersion",
+    "migrations",
+    "maxHistoryBytes",
+  ]);
   const { name, version = 1, migrations = {} } = options as StoreDefinition;
   if (typeof name !== "string" || !/^[\w.-]{1,48}$/.test(name))
     throw invalid(`name must be 1 to 48 letters, digits and _.-, got ${formatValue(name)}`);
   if (!Number.isSafeInteger(version) || version < 1)
     throw invalid(`version must be a positive integer, got ${formatValue(version)}`);
+  const { release = 0, minCallerVersion = version } = options as StoreDefinition;
+  if (!Number.isSafeInteger(release) || release < 0)
+    throw invalid(`release must be a non-negative integer, got ${formatValue(release)}`);
+  if (!Number.isSafeInteger(minCallerVersion) || minCallerVersion < 1 || minCallerVersion > version)
+    throw invalid(
+      `minCallerVersion must be from 1 to version (${version}), got ${formatValue(minCallerVersion)}`,
+    );
   const { maxHistoryBytes = 16 * 1024 * 1024 } = options as StoreDefinition;
   if (!Number.isSafeInteger(maxHistoryBytes) || maxHistoryBytes < 1)
     throw invalid(
@@ -177,7 +205,7 @@ export function defineStore(options: object): StoreDefinition {
       throw invalid(`migrations.${key} must be for a version from 2 to version (${version})`);
     checkSynchronous(`migrations.${key}`, migration);
   }
-  return { ...module, name, version, migrations, maxHistoryBytes };
+  return { ...module, name, version, release, minCallerVersion, migrations, maxHistoryBytes };
 }
 
 const checks = {

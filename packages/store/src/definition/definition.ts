@@ -50,6 +50,8 @@ export interface StoreDefinition<Types extends ModuleTypes = ModuleTypes>
   extends ModuleDefinition<Types> {
   readonly name: string;
   readonly version: number;
+  readonly release: number;
+  readonly minCallerVersion: number;
   readonly maxHistoryBytes: number;
   readonly migrations: Readonly<Record<number, Migration>>;
 }

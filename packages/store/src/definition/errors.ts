@@ -6,15 +6,18 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * The codes of {@link StoreError}: those of `CallErrorCode`, such as `OCTOPII_TIMEOUT`, and
  * - `INVALID_DEFINITION`: the argument of `defineStore` or `defineModule` is invalid, or a handler
  *   or a schema returned a promise.
- * - `INVALID_INPUT`: the input does not match the handler's schema. See `details.issues`.
+ * - `INVALID_INPUT`: the input does not match the handler's schema, or has a field that the
+ *   schema does not know. See `details.issues`.
  * - `INVALID_VALUE`: a key is not a string, a number or a tuple of those; or a value, an input or a
  *   result cannot be encoded as CBOR.
  * - `UNKNOWN_NAME`: the node's code has no command, query, effect or table with that name.
  * - `HANDLER_FAILED`: a handler threw the error in `cause`, and its writes were rolled back; or its
  *   context was used after it had returned.
  * - `IDEMPOTENCY_KEY_REUSED`: the key was used with another command or input.
- * - `REVISION_UNAVAILABLE`: a watch's revision has left the history, or does not exist.
- * - `SCHEMA_MISMATCH`: no reachable voter has code that can use the stored schema version.
+ * - `REVISION_UNAVAILABLE`: a watch's revision has left the history, precedes a migration, or does
+ *   not exist.
+ * - `SCHEMA_MISMATCH`: no reachable voter has code that can use the stored schema version, or
+ *   the data has been migrated past the caller's version.
  * - `MIGRATION_FAILED`: a migration threw the error in `cause`, and no node can serve.
  */
 export type StoreErrorCode =

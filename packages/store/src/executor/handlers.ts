@@ -12,6 +12,7 @@ import {
   StoreRejection,
 } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
+import { findDroppedField } from "./find-dropped-field.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
 /** The members of a context that higher layers provide. */
@@ -32,6 +33,8 @@ type BaseContext = Pick<QueryContext, "db" | "now" | "revision" | "reject">;
 /** How long a guarded handler may run. A longer one would cost a leader its leadership. */
 export const maxGuardedMs = 1_000;
 const maxIssues = 10;
+/** Stripping the field would lose it silently if newer code sent it (invariant: no older code). */
+const unknownFieldMessage = "Unknown field. Remove it, or deploy a schema that has it";
 const maxIssueChars = 200;
 const transactionOf = Symbol("transaction");
 
@@ -229,8 +232,10 @@ function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>)
 export function validate(subject: string, schema: StandardSchema, input: unknown): unknown {
   const pending = schema["~standard"].validate(input);
   const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
-  if (!result.issues) return result.value;
-  const issues = result.issues.slice(0, maxIssues).map(({ message, path = [] }) => ({
+  const dropped = result.issues ? undefined : findDroppedField(schema, input, result.value);
+  if (!result.issues && dropped === undefined) return result.value;
+  const found = result.issues ?? [{ path: dropped, message: unknownFieldMessage }];
+  const issues = found.slice(0, maxIssues).map(({ message, path = [] }) => ({
     path: shorten(path.map((at) => String(typeof at === "object" ? at.key : at)).join(".")),
     message: shorten(message),
   }));

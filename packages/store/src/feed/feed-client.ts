@@ -2,6 +2,7 @@ import { getErrorMessage, onAbort, sleep } from "@octopii/common";
 import { isRetryable } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { StoreError, toStoreError } from "../definition/errors.js";
+import type { CallerRelease } from "../schema/release.js";
 import type { Position, RawChange } from "./history.js";
 import {
   catchUpTimeoutMs,
@@ -22,6 +23,7 @@ export interface FeedClientDependencies {
   readonly timeoutMs: number;
   /** Connects to the local node, or to any node of a remote cluster. */
   readonly open: OpenSession;
+  readonly release: CallerRelease;
 }
 
 interface OpenWatch {
@@ -119,7 +121,7 @@ export class FeedClient {
     }
     const watch: OpenWatch = {
       id: this.#sequence++,
-      request,
+      request: { ...request, release: this.#dependencies.release },
       reportsProgress,
       after: request.after,
       pages: [],

@@ -2,6 +2,7 @@ import { getErrorCode, getErrorMessage } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { StoreError } from "../definition/errors.js";
 import type { EngineReader } from "../engine/engine.js";
+import type { Admission } from "../schema/admission.js";
 import {
   type ChangePage,
   type Commit,
@@ -21,6 +22,7 @@ export interface FeedDependencies {
   readonly engine: EngineReader;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly admission: Admission;
   hasTable(name: string): boolean;
   /** Returns the last applied revision. */
   getRevision(): number;
@@ -93,10 +95,10 @@ export class Feed {
 
   /**
    * Returns the next page, which may be empty.
-   * @throws {StoreError} `REVISION_UNAVAILABLE`.
+   * @throws {StoreError} `REVISION_UNAVAILABLE`, or as {@link Admission.checkWatch}.
    */
   read(subscription: Subscription): ChangePage {
-    const { engine, getRevision } = this.#dependencies;
+    const { engine, admission, getRevision } = this.#dependencies;
     const revision = getRevision();
     // A restore replaces the rows some time before it ends.
     if (revision !== this.#revision) this.reset();
@@ -105,6 +107,8 @@ export class Feed {
       this.#clearBuffer(subscription);
       return { ...this.#getPosition(subscription), changes };
     }
+    // A migration step returns every watch to the history, so none passes it without this check.
+    admission.checkWatch(request.release ?? {}, request.table, position.revision);
     // A node that rebuilds its state passes through old revisions.
     const page =
       revision < position.revision
@@ -129,14 +133,20 @@ export class Feed {
    * Returns the position at which a watch starts.
    * @throws {StoreError} `UNKNOWN_NAME`, `REVISION_UNAVAILABLE`, or `UNAVAILABLE` without a quorum.
    */
-  async findStart({ table, after }: FeedRequest): Promise<Position> {
-    if (!this.#dependencies.hasTable(table)) {
+  async findStart({ table, after, release = {} }: FeedRequest): Promise<Position> {
+    const { admission, hasTable } = this.#dependencies;
+    // A watch runs no handler, so old code can serve a new table.
+    if (!hasTable(table) && !admission.mayLackTables(release)) {
       const message = `This node has no table named "${table}". Check the name, or finish deploying the code that defines it.`;
       throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
     }
     // A node that has just started may still be replaying its log.
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
-    if (after === undefined) return { revision: this.#dependencies.getRevision() };
+    if (after === undefined) {
+      const revision = this.#dependencies.getRevision();
+      admission.checkWatch(release, table, revision);
+      return { revision };
+    }
     // A shared confirmation may have started before the revision was committed.
     if (after.revision > this.#dependencies.getRevision()) await this.#catchUp();
     const currentRevision = this.#dependencies.getRevision();

@@ -1,3 +1,4 @@
+import type { CallerRelease } from "../schema/release.js";
 import type { ChangePage, Position } from "./history.js";
 
 // All watches of a node or client share one session, which is a stream of commands and a stream of
@@ -10,6 +11,8 @@ export interface FeedRequest {
   readonly prefix: string;
   /** Default: the revision that the node has applied. */
   readonly after?: Position | undefined;
+  /** The code of the caller. Default: any. */
+  readonly release?: CallerRelease | undefined;
 }
 
 /**

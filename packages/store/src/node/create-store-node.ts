@@ -27,7 +27,9 @@ import { sweepExpired } from "../requests/sweep-expired.js";
 import { addServices } from "../rpc/add-services.js";
 import { commandMethod, queryMethod } from "../rpc/protocol.js";
 import { watchMethod } from "../rpc/serve-feed.js";
-import { reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
+import { Admission } from "../schema/admission.js";
+import { getRelease } from "../schema/release.js";
+import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
 import { resolveTaskOptions } from "../tasks/options.js";
 import { TaskRunner } from "../tasks/task-runner.js";
 import { createHandlers } from "./create-handlers.js";
@@ -45,6 +47,7 @@ const serviceOperations = [
   [queryMethod.name, "query"],
   [watchMethod.name, "query"],
   [reportMethod.name, "internal"],
+  [announceMethod.name, "internal"],
 ] as const;
 
 /**
@@ -103,13 +106,14 @@ function createParts(
     serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),
     // A raw entry would bypass the handlers.
     remoteProposals: false,
-    beforeClose,
+    beforeClose: async (signal) => void (await Promise.all([schema.close(), beforeClose(signal)])),
     replicatedTime: {
       measureLead: () => storeClock.measureLead(),
       reset: () => resetTime(taskHost, storeClock, leadership),
     },
     onEvent(event) {
       leadership.observe(event);
+      schema.observe(event);
       onEvent?.(event);
     },
   });
@@ -127,8 +131,11 @@ function createParts(
   });
   const handlers = createHandlers(definition, random, { clock, runContained });
   const reads = new Reads(machine, cluster, storeClock);
+  const release = getRelease(definition);
+  const admission = new Admission(release, engine);
   const taskHost = {
     definition,
+    admission,
     machine,
     executor,
     handlers,
@@ -142,10 +149,13 @@ function createParts(
     definition,
     machine,
     cluster,
-    { clock, scheduler },
+    { clock, scheduler, admission },
     options.requestTimeoutMs,
   );
-  const schema = new SchemaMigrator({ ...taskHost, cluster, engine }, router);
+  const schema: SchemaMigrator = new SchemaMigrator(
+    { ...taskHost, release, cluster, engine },
+    router,
+  );
   const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
   return { ...taskHost, feed, schema, cluster, leadership, router };
 }
@@ -181,7 +191,7 @@ function createLeadership(
       const tasks = new TaskRunner(host, taskOptions, signal);
       tasks.start();
       sweepExpired(host, signal);
-      void schema.awaitUpgrade(signal);
+      schema.lead(signal);
       return () => tasks.stop();
     },
   });

@@ -1,14 +1,14 @@
 import type { Node } from "@octopii/core";
-import type { Clock, Scheduler } from "@octopii/interfaces";
 import { defaultRequestTimeoutMs } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { Feed } from "../feed/feed.js";
+import { Feed, type FeedDependencies } from "../feed/feed.js";
 import { FeedClient } from "../feed/feed-client.js";
 import { FeedSession } from "../feed/feed-session.js";
 import { recordChanges } from "../feed/history.js";
 import type { OpenSession } from "../feed/messages.js";
 import { isRecovery } from "../feed/recovery.js";
 import type { StoreMachine } from "../machine/store-machine.js";
+import { changesSchema } from "../schema/stored-schema.js";
 
 /** Serves the watches of a node and of its clients. */
 export interface LocalFeed {
@@ -23,7 +23,7 @@ export function createLocalFeed(
   definition: StoreDefinition,
   machine: StoreMachine,
   cluster: Node,
-  { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
+  { clock, scheduler, admission }: Pick<FeedDependencies, "clock" | "scheduler" | "admission">,
   timeoutMs: number = defaultRequestTimeoutMs,
 ): LocalFeed {
   const { engine } = machine;
@@ -31,6 +31,7 @@ export function createLocalFeed(
     engine,
     clock,
     scheduler,
+    admission,
     hasTable: (name) => name in definition.tables,
     getRevision: () => machine.head.revision,
     catchUp: (timeoutMs) => cluster.query(new Uint8Array(0), { timeoutMs }),
@@ -38,7 +39,7 @@ export function createLocalFeed(
   machine.subscribe({
     onApplied(entry) {
       const tables = recordChanges(engine, entry);
-      if (isRecovery(entry)) feed.reset();
+      if (isRecovery(entry) || changesSchema(entry)) feed.reset();
       else feed.notify(tables);
     },
     onRestored: () => feed.reset(),
@@ -47,6 +48,7 @@ export function createLocalFeed(
     client.closed.throwIfAborted();
     yield* new FeedSession(feed, { clock, scheduler }).run(commands, signal);
   };
-  const client: FeedClient = new FeedClient({ clock, scheduler, timeoutMs, open });
+  const { release } = admission;
+  const client: FeedClient = new FeedClient({ clock, scheduler, timeoutMs, open, release });
   return { open, client, close: () => client.close("The node is closed.") };
 }

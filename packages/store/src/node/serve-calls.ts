@@ -10,11 +10,13 @@ import { createNotLeaderError } from "../executor/executor.js";
 import { type Handlers, maxGuardedMs } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Submitter } from "../executor/transaction.js";
-import { type Batch, getLane } from "../requests/batch.js";
+import { type Batch, type BatchResponse, getLane } from "../requests/batch.js";
 import { claimBatch, refuseCommand } from "../requests/claim-batch.js";
-import { type RunCommand, runBatch } from "../requests/run-batch.js";
+import { findResponse, type RunCommand, runBatch } from "../requests/run-batch.js";
 import { Gateway, type LocalStore, type RunQuery } from "../rpc/gateway.js";
+import type { BatchRequest } from "../rpc/protocol.js";
 import { serveFeed } from "../rpc/serve-feed.js";
+import type { Admission } from "../schema/admission.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Leadership } from "./leadership.js";
 import type { LocalFeed } from "./local-feed.js";
@@ -29,6 +31,7 @@ interface Parts extends BatcherDependencies {
   readonly reads: Reads;
   readonly leadership: Leadership;
   readonly schema: SchemaMigrator;
+  readonly admission: Admission;
   readonly feed: LocalFeed;
   readonly metrics: StoreMetrics;
 }
@@ -61,13 +64,33 @@ function guardQueries(run: RunQuery, { handlers, clock }: Parts): RunQuery {
   };
 }
 
+/** Responds to a batch of commands that must not run on this node's code. Otherwise returns null. */
+function refuseBatch(parts: Parts, batch: BatchRequest): Promise<BatchResponse> | null {
+  const { executor, reads, leadership, admission, clock } = parts;
+  const { release = {} } = batch;
+  const isCurrent = leadership.isExecuting && release.version === admission.release.version;
+  const obsolete = isCurrent ? null : admission.findObsoleteError(release);
+  if (obsolete !== null) {
+    // Recording the refusal also settles earlier attempts, so the caller's outcome is `failed`.
+    const refuse = (): never => {
+      throw obsolete;
+    };
+    return executor.submit((tx) => runBatch(tx, batch, refuse, clock));
+  }
+  const newer = leadership.isExecuting ? admission.findNewerError(release) : null;
+  if (newer === null) return null;
+  // An earlier attempt may have run on newer code.
+  const response = reads.read((view) => findResponse(view, batch));
+  return response === undefined ? Promise.reject(newer) : Promise.resolve(response);
+}
+
 /** Serves the calls of clients and other members, and returns the caller for this node's own. */
 export function serveCalls(
-  { name }: StoreDefinition,
+  { name, version }: StoreDefinition,
   options: CallerOptions,
   parts: Parts,
 ): Caller {
-  const { cluster, executor, handlers, reads, leadership, schema, clock } = parts;
+  const { cluster, executor, handlers, reads, leadership, schema, admission, clock } = parts;
   const logFailure = createFailureLog(parts);
   const runCommand: RunCommand = (tx, command, input) => {
     try {
@@ -97,19 +120,26 @@ export function serveCalls(
   };
   const local: LocalStore = {
     name,
+    version,
     cluster,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
-    execute: (batch) => (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand)),
+    execute: (batch) => refuseBatch(parts, batch) ?? (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand)),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
-    getQueryRunner(isSuspect) {
-      if (schema.isMatching) return isSuspect ? guardQueries(runQuery, parts) : runQuery;
-      if (cluster.isLeader) throw schema.explain() ?? createNotLeaderError();
+    getQueryRunner(caller, isSuspect) {
+      if (admission.canQuery(caller)) return isSuspect ? guardQueries(runQuery, parts) : runQuery;
+      if (cluster.isLeader)
+        throw schema.explain() ?? admission.findNewerError(caller) ?? createNotLeaderError();
       return null;
     },
   };
   const gateway = new Gateway(local, parts.router);
   serveFeed(parts.router, parts.feed.open, local);
-  return new Caller((request, timeoutMs) => gateway.send(request, timeoutMs), options, parts);
+  const { release } = admission;
+  return new Caller(
+    (request, timeoutMs) => gateway.send({ ...request, release }, timeoutMs),
+    options,
+    parts,
+  );
 }

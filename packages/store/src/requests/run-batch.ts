@@ -36,6 +36,12 @@ const recordsTable = "$requests";
 const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>(recordsTable);
 const getSummaries = (tx: Transaction) => tx.table<Summary>("$requestSummary");
 
+/** Returns the response of a batch that has already run. */
+export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse | undefined {
+  const results = view.table<Result[], [number, string]>("$requests").get([batch.time, batch.id]);
+  return results && { time: view.now, results };
+}
+
 /**
  * Runs the commands of a batch at most once. One row records their results, in the same entry as
  * their writes. A batch without a record runs only if no record of its time has been deleted, so

@@ -2,7 +2,6 @@ import { type Consistency, CoreError, type Node } from "@octopii/core";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
 import { StoreError } from "../definition/errors.js";
 import {
-  type Batch,
   type BatchResponse,
   type Call,
   getSize,
@@ -11,6 +10,7 @@ import {
   unpack,
 } from "../requests/batch.js";
 import { encodeError } from "../requests/wire-error.js";
+import type { CallerRelease } from "../schema/release.js";
 import {
   type BatchReply,
   type BatchRequest,
@@ -28,6 +28,7 @@ export type RunQuery = (name: string, input: unknown) => unknown;
 /** The operations that a node runs locally. */
 export interface LocalStore {
   readonly name: string;
+  readonly version: number;
   readonly cluster: Node;
   readonly maxEntryBytes: number;
   /** Whether this node leads and is ready for commands. */
@@ -35,11 +36,11 @@ export interface LocalStore {
   /** Resolves when this new leader is ready for commands, or after a short time. */
   waitUntilExecuting(timeoutMs: number): Promise<void>;
   /** Runs commands. Rejects unless this node executes them. */
-  execute(batch: Batch): Promise<BatchResponse>;
+  execute(batch: BatchRequest): Promise<BatchResponse>;
   /** Makes one attempt to catch up until reads have the given consistency. */
   barrier(consistency: Consistency, timeoutMs: number): Promise<unknown>;
-  /** Returns null if this node's code does not match its rows. Valid until the next `await`. */
-  getQueryRunner(isSuspect?: boolean): RunQuery | null;
+  /** Returns null if this node's code cannot serve the caller. Valid until the next `await`. */
+  getQueryRunner(caller: CallerRelease, isSuspect?: boolean): RunQuery | null;
 }
 
 /** The remaining queries of a batch are sent again once a response has this size. */
@@ -57,7 +58,10 @@ export class Gateway {
     for (const method of [commandMethod, queryMethod])
       router.handle(method, (request, context) =>
         // An error that names the cause must reach the client before its own deadline.
-        this.send(request, 0.9 * context.remainingMs(), context).catch(toErrorReply),
+        this.send(request, 0.9 * context.remainingMs(), context).then(
+          (response) => ({ version: local.version, ...response }),
+          toErrorReply,
+        ),
       );
     router.handle(inputLimitMethod, () => local.maxEntryBytes);
   }
@@ -111,12 +115,12 @@ export class Gateway {
   }
 
   async #query(
-    { calls, isSuspect }: Batch,
+    { calls, isSuspect, release = {} }: BatchRequest,
     consistency: Consistency,
     timeoutMs: number,
   ): Promise<BatchResponse | null> {
     await this.#local.barrier(consistency, timeoutMs);
-    const run = this.#local.getQueryRunner(isSuspect);
+    const run = this.#local.getQueryRunner(release, isSuspect);
     if (run === null) return null;
     const results: Result[] = [];
     let bytes = 0;

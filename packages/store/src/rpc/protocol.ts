@@ -10,12 +10,15 @@ import {
   maxIdempotencyKeyChars,
 } from "../requests/batch.js";
 import { decodeError, encodeError } from "../requests/wire-error.js";
+import { type CallerRelease, isCallerRelease } from "../schema/release.js";
 import { decodeMessage, encodeMessage } from "./batch-codec.js";
 
 /** A batch on the wire. */
 export interface BatchRequest extends Batch {
   /** The name of the store that the caller expects. */
   readonly store?: string | undefined;
+  /** The code of the caller. Default: any. */
+  readonly release?: CallerRelease | undefined;
   /** Set if the calls are queries. */
   readonly consistency?: Consistency | undefined;
 }
@@ -33,7 +36,7 @@ const defineBatchMethod = (name: string, isQuery: boolean): Method<BatchRequest,
 /** Runs a batch of commands. A follower forwards it to the leader. */
 export const commandMethod: Method<BatchRequest, BatchReply> = defineBatchMethod("command", false);
 
-/** Runs a batch of queries. A node whose code does not match its rows forwards it. */
+/** Runs a batch of queries. A node whose code cannot serve the caller forwards it. */
 export const queryMethod: Method<BatchRequest, BatchReply> = defineBatchMethod("query", true);
 
 /** Returns the node's `maxEntryBytes`. */
@@ -82,11 +85,12 @@ function encodeRequest({ calls, ...rest }: BatchRequest): Uint8Array {
 
 function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   const [header, inputs] = decodeMessage(message, maxBatchCalls);
-  const { id, time, labels, isReserved, isSuspect, store, consistency } = Object(header);
+  const { id, time, labels, isReserved, isSuspect, store, release, consistency } = Object(header);
   const isValid =
     isText(id, 64) &&
     Number.isSafeInteger(time) &&
     (store === undefined || isText(store, 64)) &&
+    isCallerRelease(release) &&
     (isQuery
       ? ["linearizable", "lease", "stale"].includes(consistency)
       : consistency === undefined) &&
@@ -102,19 +106,20 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
     return [labels[next - 1][1], input, key] as Call;
   });
   const flags = { isReserved: isReserved === true, isSuspect: isSuspect === true };
-  return { id, time, calls, ...flags, store, consistency };
+  return { id, time, calls, ...flags, store, release, consistency };
 }
 
 function encodeReply(reply: BatchReply): Uint8Array {
   if (reply instanceof Uint8Array) return encodeMessage(reply, []);
-  return encodeMessage(reply.time, reply.results ?? []);
+  return encodeMessage([reply.time, reply.version], reply.results ?? []);
 }
 
 function decodeReply(message: Uint8Array): BatchReply {
   const [header, results] = decodeMessage(message, maxBatchCalls);
   if (header instanceof Uint8Array) return header;
-  if (typeof header !== "number") throw new TypeError("The response is malformed.");
-  return { time: header, results: results.length === 0 ? null : results };
+  const [time, version] = Array.isArray(header) ? header : [];
+  if (typeof time !== "number") throw new TypeError("The response is malformed.");
+  return { time, version, results: results.length === 0 ? null : results };
 }
 
 const isText = (value: unknown, maxChars: number): boolean =>

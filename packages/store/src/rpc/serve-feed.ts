@@ -3,6 +3,7 @@ import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@oct
 import { maxKeyBytes } from "../encoding/keys.js";
 import type { FeedCommand, FeedMessage, OpenSession } from "../feed/messages.js";
 import { encodeError } from "../requests/wire-error.js";
+import { isCallerRelease } from "../schema/release.js";
 import { checkStoreName, toErrorReply } from "./protocol.js";
 
 /** A command on the wire. One that opens a watch names the store that the caller expects. */
@@ -48,10 +49,11 @@ const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (val
 const isKey = (text: unknown): boolean => typeof text === "string" && text.length <= maxKeyBytes;
 
 function checkRequest(value: unknown): WatchRequest {
-  const { type, id, credit, table, prefix, after, store } = Object(value);
+  const { type, id, credit, table, prefix, after, store, release } = Object(value);
   const isOpen =
     type === "open" &&
     isCount(credit) &&
+    isCallerRelease(release) &&
     typeof table === "string" &&
     table.length <= 64 &&
     isKey(prefix) &&

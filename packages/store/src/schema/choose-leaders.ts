@@ -1,14 +1,16 @@
 import type { NodeId } from "@octopii/interfaces";
+import type { Release } from "./release.js";
 import { isMatching, type StoredSchema } from "./stored-schema.js";
 
-/** The schema versions that a node's code can serve and migrate. */
-export interface CodeReport {
+/** A node's release, and the schema versions that it can migrate. */
+export interface CodeReport extends Release {
   readonly id: NodeId;
-  readonly version: number;
   /** The oldest version from which it has every migration. */
   readonly migratesFrom: number;
   /** Whether a migration has failed in this process since it last served. */
   readonly hasFailed: boolean;
+  /** Whether it has caught up with a leader, and is neither recovering nor closing. */
+  readonly isReady: boolean;
 }
 
 /**

@@ -1,14 +1,24 @@
 import { getErrorMessage, sleep } from "@octopii/common";
-import type { Node } from "@octopii/core";
+import type { Node, NodeEvent } from "@octopii/core";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type RpcRouter } from "@octopii/rpc";
 import type { StoreDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Handlers } from "../executor/handlers.js";
+import type { Reads } from "../executor/reads.js";
 import type { Submitter, Transaction } from "../executor/transaction.js";
+import { Announcer } from "./announcer.js";
 import { type CodeReport, chooseLeaders } from "./choose-leaders.js";
 import { MigrationRun } from "./migration-run.js";
+import type { Release } from "./release.js";
+import {
+  addRelease,
+  getHandovers,
+  isNewer,
+  readReleases,
+  setHandovers,
+} from "./release-history.js";
 import {
   getSchema,
   isMatching,
@@ -20,7 +30,9 @@ import {
 /** The dependencies of a {@link SchemaMigrator}. */
 export interface SchemaDependencies {
   readonly definition: StoreDefinition;
+  readonly release: Release;
   readonly cluster: Node;
+  readonly reads: Reads;
   readonly engine: EngineReader;
   readonly executor: Submitter;
   readonly handlers: Handlers;
@@ -33,15 +45,28 @@ export const reportMethod: Method<null, CodeReport> = defineMethod("octopii-stor
   response: cborCodec<CodeReport>(),
 });
 
-/** How often the leader checks the voters' versions, and how long it waits for them. */
+/** Carries a follower's report to the leader. Returns false if the follower must repeat it. */
+export const announceMethod: Method<CodeReport, boolean> = defineMethod(
+  "octopii-store.v1.announce",
+  { request: cborCodec<CodeReport>(), response: cborCodec<boolean>() },
+);
+
+/** How often a leader that cannot serve checks the voters, and how long a leader waits for them. */
 const pollMs = 500;
 const transferTimeoutMs = 3_000;
 /** A voter that misses a few polls is not a reason to fail requests. */
 const maxQuietPolls = 4;
+/** A transfer suspends commands, so a serving leader does not repeat a failed one at once. */
+const transferBackoffMs = 5_000;
+/** How often older code hands over to a release that keeps losing the leadership. */
+const maxHandovers = 5;
+/** A release that leads for this long has not failed. */
+const stableLeaderMs = 10 * 60_000;
 
 /**
- * Moves leadership to a node whose code can use the stored data, and runs migrations. Every node
+ * Moves leadership to the newest code that can use the stored data, and runs migrations. Every node
  * stays eligible in elections, because the only one with the whole log may have the wrong code.
+ * Serving leaders hand over only upwards in one replicated order, so they cannot form a cycle.
  */
 export class SchemaMigrator {
   readonly #dependencies: SchemaDependencies;
@@ -50,6 +75,13 @@ export class SchemaMigrator {
   #failure: StoreError | null = null;
   #problem: StoreError | null = null;
   #transfers = 0;
+  readonly #announcer: Announcer;
+  /** Aborted unless this node serves as the leader. */
+  #leading = AbortSignal.abort();
+  #isReviewing = false;
+  #hasCaughtUp = false;
+  #isClosing = false;
+  #reportedRelease: string | null = null;
 
   constructor(dependencies: SchemaDependencies, router: RpcRouter) {
     this.#dependencies = dependencies;
@@ -58,6 +90,25 @@ export class SchemaMigrator {
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;
     router.handle(reportMethod, () => this.#report());
+    router.handle(announceMethod, (report) => this.#receive(report));
+    const { cluster, reads, scheduler } = dependencies;
+    this.#announcer = new Announcer(cluster.id, scheduler, async (leaderId, signal) => {
+      // A node that is still catching up would keep calls waiting as the leader.
+      if (!this.#hasCaughtUp) await reads.barrier({ signal });
+      this.#hasCaughtUp = true;
+      return cluster.call(leaderId, announceMethod, this.#report(), { signal });
+    });
+  }
+
+  observe(event: NodeEvent): void {
+    this.#announcer.observe(event);
+  }
+
+  /** Stops asking for the leadership. Giving it up in this way is not a failure of the release. */
+  close(): Promise<void> {
+    this.#isClosing = true;
+    this.#announcer.close();
+    return this.#clearHandovers();
   }
 
   /** Whether this node's handlers may read its rows. */
@@ -78,7 +129,12 @@ export class SchemaMigrator {
 
   /** Resolves when this new leader may run handlers, or when `signal` aborts. */
   async prepare(signal: AbortSignal): Promise<void> {
+    const { engine, release } = this.#dependencies;
     try {
+      // Another voter may still have the last leader's code, on which clients depend.
+      const last = readSchema(engine)?.leader;
+      if (last !== undefined && this.isMatching && isNewer(last, release, engine))
+        await this.#handOver(signal);
       for (let polls = 0; !signal.aborted; polls++) {
         // A transaction, because the predecessor check validates what it reads.
         const stored = await this.#dependencies.executor.submit((tx) => this.#claim(tx));
@@ -98,21 +154,90 @@ export class SchemaMigrator {
     }
   }
 
-  /** While this node executes, waits for a majority to run a newer version and hands over to it. */
-  async awaitUpgrade(signal: AbortSignal): Promise<void> {
+  /** Accepts announcements until `signal` aborts. */
+  lead(signal: AbortSignal): void {
+    const { engine, release, scheduler } = this.#dependencies;
     this.#failure = null;
-    for (await this.#sleep(signal); !signal.aborted; await this.#sleep(signal)) {
-      const leaders = this.#choose({ version: this.#version }, await this.#poll(signal));
-      if (leaders.some(({ version }) => version > this.#version))
-        await this.#transfer(leaders, signal);
+    this.#hasCaughtUp = true;
+    this.#leading = signal;
+    if (getHandovers(readReleases(engine), release))
+      void sleep(scheduler, stableLeaderMs, signal).then(() =>
+        signal.aborted ? undefined : this.#clearHandovers(),
+      );
+  }
+
+  async #clearHandovers(): Promise<void> {
+    const { engine, executor, release } = this.#dependencies;
+    if (this.#leading.aborted || !getHandovers(readReleases(engine), release)) return;
+    // If the leadership ends first, the count stays.
+    await executor.submit((tx) => setHandovers(tx, release, 0)).catch(() => undefined);
+  }
+
+  async #receive(report: CodeReport): Promise<boolean> {
+    const { cluster, engine, executor, release, scheduler } = this.#dependencies;
+    const signal = this.#leading;
+    if (report.fingerprint === release.fingerprint) return cluster.isLeader;
+    if (signal.aborted) return false;
+    if (getHandovers(readReleases(engine), report) === undefined)
+      await executor.submit((tx) => addRelease(tx, report, release));
+    if (!isNewer(report, release, engine)) return true;
+    if (this.#isReviewing || report.hasFailed) return false;
+    this.#isReviewing = true;
+    try {
+      if (await this.#handOver(signal)) await sleep(scheduler, transferBackoffMs, signal);
+    } finally {
+      this.#isReviewing = false;
     }
+    return false;
+  }
+
+  /** Transfers leadership if a voter has newer code that can lead. Returns whether it tried. */
+  async #handOver(signal: AbortSignal): Promise<boolean> {
+    const { engine, executor, release } = this.#dependencies;
+    const newer = this.#choose({ version: this.#version }, await this.#poll(signal)).filter(
+      (one) => one.isReady && isNewer(one, release, engine) && this.#hasHandoversLeft(one),
+    );
+    const newest = newer.filter((one) => !newer.some((other) => isNewer(other, one, engine)));
+    const [target] = newest;
+    if (target === undefined || signal.aborted || this.#isClosing) return false;
+    // Count first, because the target may end its process as soon as it leads.
+    const count = getHandovers(readReleases(engine), target) ?? 0;
+    await executor.submit((tx) => setHandovers(tx, target, count + 1));
+    await this.#transfer(newest, signal);
+    if (!signal.aborted) await executor.submit((tx) => setHandovers(tx, target, count));
+    return true;
+  }
+
+  /** False also for a release that has not been announced, because it has no position yet. */
+  #hasHandoversLeft(report: CodeReport): boolean {
+    const { engine, logger } = this.#dependencies;
+    const handovers = getHandovers(readReleases(engine), report);
+    if (handovers === undefined) return false;
+    if (handovers < maxHandovers) return true;
+    if (this.#reportedRelease !== report.fingerprint)
+      logger.error(
+        { target: report.id, release: report.fingerprint, handovers },
+        "Newer release keeps losing the leadership; fix it or roll it back",
+      );
+    this.#reportedRelease = report.fingerprint;
+    return false;
   }
 
   /** Returns null if the data matches this code, which a new store does. */
   #claim(tx: Transaction): StoredSchema | null {
+    const { release, definition } = this.#dependencies;
     const stored = getSchema(tx);
     if (stored !== undefined && !isMatching(stored, this.#version)) return stored;
-    if (stored === undefined || stored.isMigrating) setSchema(tx, { version: this.#version });
+    const { version, minCallerVersion } = definition;
+    addRelease(tx, release, release);
+    // A migration step clears `leader`.
+    if (stored?.leader?.fingerprint === release.fingerprint) return null;
+    setSchema(tx, {
+      version,
+      minCallerVersion,
+      migratedAt: stored?.migratedAt ?? 0,
+      leader: release,
+    });
     return null;
   }
 
@@ -152,7 +277,9 @@ export class SchemaMigrator {
       run.step(tx, stored.cursor, (cursor) => {
         const progress =
           cursor === undefined ? { version: target } : { version: stored.version, cursor };
-        setSchema(tx, { ...progress, isMigrating: true });
+        const minCallerVersion = Math.min(definition.minCallerVersion, target);
+        const migratedAt = minCallerVersion < target ? (stored.migratedAt ?? 0) : tx.revision;
+        setSchema(tx, { ...progress, isMigrating: true, migratedAt, minCallerVersion });
       });
       return "more";
     } catch (cause) {
@@ -165,12 +292,14 @@ export class SchemaMigrator {
   }
 
   #report(): CodeReport {
-    const { id } = this.#dependencies.cluster;
+    const { cluster, release } = this.#dependencies;
+    const { isRecovering, halted } = cluster.status();
     return {
-      id,
-      version: this.#version,
+      ...release,
+      id: cluster.id,
       migratesFrom: this.#migratesFrom,
       hasFailed: this.#failure !== null,
+      isReady: this.#hasCaughtUp && !this.#isClosing && !isRecovering && halted === null,
     };
   }
 
@@ -200,9 +329,12 @@ export class SchemaMigrator {
     const { cluster, logger } = this.#dependencies;
     if (signal.aborted) return;
     // Takes turns, because one of them may be too far behind.
-    const { id, version } = leaders[this.#transfers++ % leaders.length] as CodeReport;
+    const { id, version, fingerprint } = leaders[this.#transfers++ % leaders.length] as CodeReport;
     this.#problem = null;
-    logger.info({ target: id, version }, "Transferring leadership to another schema version");
+    logger.info(
+      { target: id, version, release: fingerprint },
+      "Transferring leadership to another release",
+    );
     try {
       await cluster.transferLeadership(id, { timeoutMs: transferTimeoutMs, signal });
     } catch (error) {

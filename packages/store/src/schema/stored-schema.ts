@@ -2,6 +2,8 @@ import { encodeKey } from "../encoding/keys.js";
 import { readValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
+import type { StoreEntry } from "../machine/entry.js";
+import type { Release } from "./release.js";
 
 /** The replicated schema state. A new store has none until its first leader writes it. */
 export interface StoredSchema {
@@ -11,6 +13,12 @@ export interface StoredSchema {
   readonly isMigrating?: boolean;
   /** Set while the data is partly migrated to the next version. */
   readonly cursor?: unknown;
+  /** The revision at which the migration to `minCallerVersion` ended. */
+  readonly migratedAt?: number;
+  /** Callers of an older version are refused. */
+  readonly minCallerVersion?: number;
+  /** The release of the last leader that served. */
+  readonly leader?: Release;
 }
 
 const rowKey = encodeKey("$settings", "schema");
@@ -18,6 +26,9 @@ const rowKey = encodeKey("$settings", "schema");
 /** Whether the handlers of a version may use the data. */
 export const isMatching = (stored: StoredSchema, version: number): boolean =>
   stored.version === version && stored.cursor === undefined;
+
+export const changesSchema = ({ transactions }: StoreEntry): boolean =>
+  transactions.some(({ writes }) => writes.some(({ key }) => key === rowKey));
 
 /** Returns the committed schema state. */
 export function readSchema(engine: EngineReader): StoredSchema | undefined {

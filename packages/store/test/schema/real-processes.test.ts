@@ -11,7 +11,8 @@ import {
 import { expect, it, onTestFinished, vi } from "vitest";
 import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { connect } from "../../src/index.js";
-import type { Ledger } from "./ledger.js";
+import type { ShopName, shops } from "./shop.js";
+import type { ShopReport } from "./shop-node.js";
 
 const ids = [1, 2, 3];
 const waitOptions = { timeout: 60_000 };
@@ -26,11 +27,11 @@ async function kill(child: ChildProcess | undefined): Promise<void> {
   if (child?.kill("SIGKILL")) await once(child, "exit");
 }
 
-it("ends a rolling deploy with a migration under load with identical replicas", async () => {
+async function startShop() {
   const root = await mkdtemp(join(tmpdir(), "octopii-deploy-"));
   const addresses = (await reservePorts(ids.length)).map((port) => `127.0.0.1:${port}`);
   const members = addresses.map((address, i) => ({ id: i + 1, address }));
-  const cluster = "ledger";
+  const cluster = "shop";
   const authority = await createAuthority({ cluster });
   const trust = ({ certificate, privateKey }: { certificate: string; privateKey: string }) => ({
     certificate,
@@ -38,13 +39,13 @@ it("ends a rolling deploy with a migration under load with identical replicas", 
     authorities: authority.certificate,
   });
   const children = new Map<number, ChildProcess>();
-  const deploy = async (id: number, version: number) => {
-    await kill(children.get(id));
+  const start = async (id: number, shop: ShopName) => {
     const credentials = trust(
       await issueNodeCertificate(authority, { cluster, nodeId: id, name: `n${id}` }),
     );
     const options = {
-      version,
+      shop,
+      requestTimeoutMs: waitOptions.timeout,
       id,
       cluster,
       members,
@@ -52,44 +53,76 @@ it("ends a rolling deploy with a migration under load with identical replicas", 
       directory: join(root, `${id}`),
       tickMs: 50,
     };
-    const child = fork(new URL("./ledger-node.ts", import.meta.url), [JSON.stringify(options)], {
+    const child = fork(new URL("./shop-node.ts", import.meta.url), [JSON.stringify(options)], {
       execArgv: ["--import", "tsx"],
     });
     children.set(id, child);
     await receive(child);
   };
-  const credentials = trust(await issueClientCertificate(authority, { cluster, name: "load" }));
-  const client = connect<Ledger>({ addresses, credentials, requestTimeoutMs: waitOptions.timeout });
+  const credentials = trust(await issueClientCertificate(authority, { cluster, name: "reader" }));
+  const client = connect<typeof shops.cents>({ addresses, credentials, version: 2 });
   onTestFinished(async () => {
     await Promise.all([client.close(), ...[...children.values()].map(kill)]);
     await rm(root, { recursive: true, force: true });
   });
-  await Promise.all(ids.map((id) => deploy(id, 1)));
-
-  const versions: number[] = [];
-  let isLoaded = true;
-  const load = Promise.all(
-    Array.from({ length: 8 }, async () => {
-      while (isLoaded) versions.push(await client.commands.add(`k${versions.length % 200}`));
-    }),
-  );
-  const progress = () => {
-    const target = versions.length + 200;
-    return Promise.race([load, vi.waitUntil(() => versions.length > target, waitOptions)]);
+  const ask = (id: number, message = "report"): Promise<ShopReport> => {
+    const child = children.get(id) as ChildProcess;
+    child.send(message);
+    return receive(child) as Promise<ShopReport>;
   };
-  await progress();
-  for (const id of ids) {
-    await deploy(id, 2);
-    await progress();
-  }
-  isLoaded = false;
-  await load;
+  const waitFor = (id: number, condition: (report: ShopReport) => unknown) =>
+    vi.waitUntil(async () => condition(await ask(id)), waitOptions);
+  const stopped: ShopReport[] = [];
+  /** Replaces one node as Kubernetes does: it finishes its work, and the next waits for /readyz. */
+  const replace = async (id: number, shop: ShopName) => {
+    stopped.push(await ask(id, "stop"));
+    const child = children.get(id) as ChildProcess;
+    child.disconnect();
+    await once(child, "exit");
+    await start(id, shop);
+    await waitFor(id, ({ isReady }) => isReady);
+  };
+  await Promise.all(ids.map((id) => start(id, "base")));
+  return { client, stopped, ask, waitFor, replace };
+}
 
-  expect([versions[0], versions.at(-1)]).toEqual([1, 2]);
-  expect(await client.queries.total()).toEqual({ version: 2, total: versions.length });
+it("deploys and rolls back each kind of change under load", async () => {
+  const { client, stopped, ask, waitFor, replace } = await startShop();
+  const makesProgress = async (id: number) => {
+    const before = (await ask(id)).placed;
+    await waitFor(id, ({ placed, problems }) => placed > before + 4 || problems.length > 0);
+  };
+  const roll = async (shop: ShopName, ...order: number[]) => {
+    for (const id of order) {
+      await replace(id, shop);
+      await Promise.all(ids.map(makesProgress));
+    }
+  };
+  await Promise.all(ids.map(makesProgress));
+  await roll("field", 3);
+  await roll("notes", 3, 2, 1);
+  await roll("field", 3);
+  await roll("base", 2, 1, 3);
+  expect(stopped.flatMap(({ problems }) => problems)).toEqual([]);
+
+  // The first new node is ready although its calls wait, so the rollout continues.
+  await replace(3, "cents");
+  await Promise.all([1, 2].map(makesProgress));
+  expect(await ask(3)).toMatchObject({ placed: 0, problems: [] });
+  await replace(2, "cents");
+  await Promise.all([2, 3].map(makesProgress));
+  await waitFor(1, ({ problems }) => problems.length > 0);
+  await replace(1, "cents");
+  await makesProgress(1);
+  const last = await Promise.all(ids.map((id) => ask(id, "stop")));
+  const reports = [...stopped, ...last];
+  expect(reports.flatMap(({ problems }) => problems)).toEqual([
+    "OCTOPII_STORE_SCHEMA_MISMATCH failed",
+  ]);
+  const placed = reports.reduce((sum, report) => sum + report.placed, 0);
+  expect(await client.queries.total()).toBe(100 * placed);
   await vi.waitFor(async () => {
-    for (const child of children.values()) child.send("hash");
-    const [first, ...others] = await Promise.all([...children.values()].map(receive));
+    const [first, ...others] = await Promise.all(ids.map(async (id) => (await ask(id)).hash));
     expect(others).toEqual([first, first]);
   }, waitOptions);
-}, 180_000);
+}, 300_000);

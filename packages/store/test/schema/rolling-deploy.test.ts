@@ -41,48 +41,52 @@ const failAt = (key: string | undefined) =>
     if (cursor === key) throw new Error("bad row");
   });
 
+const waited = {
+  code: "OCTOPII_TIMEOUT",
+  outcome: "failed",
+  message: expect.stringContaining("when a majority of the voters runs version"),
+};
+const obsolete = { code: "OCTOPII_STORE_SCHEMA_MISMATCH", outcome: "failed" };
+
 describe("a rolling deploy", () => {
   it("starts a new store at the current version without a migration", async () => {
     const { total } = await startLedger(defineLedger(2, { 2: failAt(undefined) }));
     expect(await total(1)).toEqual({ version: 2, total: rows });
   });
 
-  it("fails a command that the leader does not know, and changes nothing", async () => {
-    const { run, restart, follower, total } = await startLedger();
-    const old = defineLedger(1);
-    const code = { ...old, commands: { ...old.commands, extra: old.commands.add } } as Ledger;
-    const { commands } = await restart(follower().cluster.id, code);
-    const call = (commands as unknown as { extra: typeof commands.add }).extra("k10");
-    await expect(run(call)).rejects.toMatchObject({
-      code: "OCTOPII_STORE_UNKNOWN_NAME",
-      outcome: "failed",
-    });
-    expect(await total(1)).toEqual({ version: 1, total: rows });
-  });
-
-  it("forwards from a minority, and migrates once and in order with a majority", async () => {
+  it("holds the calls of a minority, and migrates once and in order with a majority", async () => {
     const steps: number[] = [];
     const next = defineLedger(3, { 2: scale(() => steps.push(2)), 3: scale(() => steps.push(3)) });
-    const { world, run, node, deploy, add, total, leader } = await startLedger();
+    const { run, node, deploy, add, total, leader } = await startLedger();
     await deploy(next, 1);
     await run(node(1).cluster.transferLeadership(1));
-    expect(await add(1)).toBe(1);
-    expect(await total(1)).toEqual({ version: 1, total: rows + 1 });
-    expect(await run(node(1).queries.total(undefined, { consistency: "stale" }))).toMatchObject({
-      version: 1,
-    });
+    expect(await add(1)).toMatchObject(waited);
+    expect(await total(1)).toMatchObject(waited);
+    const stale = node(1).queries.total(undefined, { consistency: "stale" });
+    await expect(run(stale)).rejects.toMatchObject(waited);
+    expect(await add(2)).toBe(1);
     expect(steps).toEqual([]);
 
+    const waiting = node(1).commands.add("k10");
     await deploy(next, 2);
-    await world.runFor(1_000);
+    expect(await run(waiting)).toBe(3);
     // Six steps each, and one that the store rolls back after it has seen progress.
     expect(steps).toEqual([...Array(7).fill(2), ...Array(7).fill(3)]);
     await run(node(3).cluster.transferLeadership(3));
-    expect(await add(3)).toBe(3);
+    expect(await add(3)).toMatchObject(obsolete);
+    expect(await total(3)).toMatchObject(obsolete);
+    expect(await total(1)).toEqual({ version: 3, total: rows + 2 });
+    expect(await add(1)).toBe(3);
     expect(leader().cluster.id).not.toBe(3);
-    expect(await total(3)).toEqual({ version: 3, total: rows + 2 });
     await deploy(next, 3);
     expect(steps).toHaveLength(14);
+  });
+
+  it("serves old callers after a migration if minCallerVersion allows it", async () => {
+    const { deploy, add, total } = await startLedger();
+    await deploy({ ...defineLedger(2, { 2: scale() }), minCallerVersion: 1 }, 1, 2);
+    expect(await add(3)).toBe(2);
+    expect(await total(3)).toEqual({ version: 2, total: rows + 1 });
   });
 
   it("resumes a migration after its leader crashes, while requests and timers wait", async () => {
@@ -98,23 +102,25 @@ describe("a rolling deploy", () => {
     // The timer becomes due while the migration is incomplete.
     for (const id of [1, 2, 3]) world.process(`n${id}`).stepWallClock(10_000);
     const waiting = Promise.all([
-      node(3).commands.add("k38"),
+      node(other).commands.add("k38"),
       node(other).queries.total(),
-      node(3).queries.total(),
+      node(3)
+        .commands.add("k37")
+        .catch((error) => error),
     ]);
     world.process(`n${crashed}`).crash();
-    expect(await run(waiting)).toMatchObject([2, { version: 2 }, { version: 2 }]);
+    expect(await run(waiting)).toMatchObject([2, { version: 2 }, obsolete]);
     expect(cursors.filter((cursor) => cursor === undefined)).toHaveLength(1);
     await world.runFor(500);
-    expect(await total(3)).toEqual({ version: 2, total: rows + 2 });
+    expect(await total(other)).toEqual({ version: 2, total: rows + 2 });
   });
 
   it("keeps serving the old version if the first step fails, while a node has it", async () => {
     const { world, deploy, add, total } = await startLedger();
     await deploy(defineLedger(2, { 2: failAt(undefined) }), 1, 2);
     await world.runFor(2_000);
-    expect(await add(1)).toBe(1);
-    expect(await total(2)).toEqual({ version: 1, total: rows + 1 });
+    expect(await add(3)).toBe(1);
+    expect(await total(3)).toEqual({ version: 1, total: rows + 1 });
   });
 
   it("reports a migration that fails midway, refuses old code, and resumes with a fix", async () => {
@@ -125,7 +131,8 @@ describe("a rolling deploy", () => {
       outcome: "failed",
       message: expect.stringContaining("bad row"),
     };
-    expect(await add(3)).toMatchObject(failed);
+    expect(await add(2)).toMatchObject(failed);
+    expect(await add(3)).toMatchObject(obsolete);
     expect(await total(1)).toMatchObject(failed);
     await deploy(defineLedger(1), 1, 2);
     expect(await add(1)).toMatchObject({
@@ -133,26 +140,26 @@ describe("a rolling deploy", () => {
       message: expect.stringContaining("partly migrated to 2"),
     });
     await deploy(defineLedger(2, { 2: scale() }), 3);
-    expect(await total(1)).toEqual({ version: 2, total: rows });
+    expect(await total(3)).toEqual({ version: 2, total: rows });
   });
 
   it("reports a missing migration before it runs any, and allows a rollback", async () => {
     const { deploy, add, total } = await startLedger();
     await deploy(defineLedger(3, { 3: scale() }), 1, 2);
-    expect(await add(1)).toBe(1);
+    expect(await add(3)).toBe(1);
     await deploy(defineLedger(3, { 3: scale() }), 3);
     expect(await add(1)).toMatchObject({
       code: "OCTOPII_STORE_SCHEMA_MISMATCH",
       message: expect.stringContaining("migrations[2]"),
     });
     await deploy(defineLedger(1), 2);
-    expect(await total(1)).toEqual({ version: 1, total: rows + 1 });
+    expect(await total(2)).toEqual({ version: 1, total: rows + 1 });
   });
 
   it("refuses to run older code on migrated data", async () => {
     const { deploy, add, total } = await startLedger(defineLedger(2));
     await deploy(defineLedger(1), 1, 2);
-    expect(await add(1)).toBe(2);
+    expect(await add(3)).toBe(2);
     await deploy(defineLedger(1), 3);
     const mismatch = {
       code: "OCTOPII_STORE_SCHEMA_MISMATCH",
@@ -161,6 +168,6 @@ describe("a rolling deploy", () => {
     expect(await add(1)).toMatchObject(mismatch);
     expect(await total(2)).toMatchObject(mismatch);
     await deploy(defineLedger(2), 1);
-    expect(await total(3)).toEqual({ version: 2, total: rows + 1 });
+    expect(await total(1)).toEqual({ version: 2, total: rows + 1 });
   });
 });

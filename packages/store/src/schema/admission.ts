@@ -1,0 +1,95 @@
+import { StoreError } from "../definition/errors.js";
+import type { EngineReader } from "../engine/engine.js";
+import type { CallerRelease, Release } from "./release.js";
+import { isNewer, readReleases } from "./release-history.js";
+import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
+
+/** Decides which callers this node's code and rows may serve (invariant: no older code). */
+export class Admission {
+  readonly release: Release;
+  readonly #engine: EngineReader;
+
+  constructor(release: Release, engine: EngineReader) {
+    this.release = release;
+    this.#engine = engine;
+  }
+
+  /** Whether the cluster has seen a release after this node's. */
+  get isSuperseded(): boolean {
+    return readReleases(this.#engine).at(-1)?.[0] !== this.release.fingerprint;
+  }
+
+  /** Returns the final error for a caller whose version the rows have left behind. */
+  findObsoleteError({ version }: CallerRelease): StoreError | null {
+    return findObsoleteError(readSchema(this.#engine), version);
+  }
+
+  /** Returns a retryable error if the caller's code is newer than this node's. */
+  findNewerError(caller: CallerRelease): StoreError | null {
+    if (!isNewer(caller, this.release, this.#engine)) return null;
+    const remedy =
+      (caller.version ?? 0) > this.release.version
+        ? `Its migration starts when a majority of the voters runs version ${caller.version}.`
+        : "Deploy the caller's release on a voter, or see the leader's log for why it does not lead.";
+    const message = `The caller's code is newer than the leader's, so the call did not run. ${remedy}`;
+    return new StoreError("OCTOPII_UNAVAILABLE", message);
+  }
+
+  /**
+   * Whether this node's handlers may read its rows for a caller. A client may depend on anything
+   * that the leader's code has, so older code does not serve it.
+   * @throws {StoreError} `SCHEMA_MISMATCH`.
+   */
+  canQuery(caller: CallerRelease): boolean {
+    const stored = readSchema(this.#engine);
+    const obsolete = findObsoleteError(stored, caller.version);
+    if (obsolete !== null) throw obsolete;
+    if (stored !== undefined && !isMatching(stored, this.release.version)) return false;
+    if (caller.fingerprint === undefined && this.#isBehind(stored)) return false;
+    return !isNewer(caller, this.release, this.#engine);
+  }
+
+  /** Whether a client may know tables that this node's code lacks. */
+  mayLackTables(caller: CallerRelease): boolean {
+    if (caller.fingerprint !== undefined) return false;
+    return this.#isBehind(readSchema(this.#engine)) || isNewer(caller, this.release, this.#engine);
+  }
+
+  /**
+   * Checks that the changes after `revision` have the format that the caller expects.
+   * @throws {StoreError} `SCHEMA_MISMATCH`, `UNAVAILABLE` or `REVISION_UNAVAILABLE`.
+   */
+  checkWatch(caller: CallerRelease, table: string, revision: number): void {
+    const stored = readSchema(this.#engine);
+    if (stored === undefined) return;
+    const { version = stored.version } = caller;
+    const obsolete = findObsoleteError(stored, caller.version);
+    if (obsolete !== null) throw obsolete;
+    if (version > stored.version || stored.cursor !== undefined) {
+      const message = `The watch is waiting for the migration of schema version ${stored.version}.`;
+      throw new StoreError("OCTOPII_UNAVAILABLE", message);
+    }
+    const { migratedAt: oldestRevision = 0 } = stored;
+    if (revision >= oldestRevision) return;
+    const message = `Revision ${revision} precedes the migration to schema version ${version}. Read the table again and watch from the revision of that read.`;
+    const details = { table, oldestRevision };
+    throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+  }
+
+  #isBehind(stored: StoredSchema | undefined): boolean {
+    return stored?.leader !== undefined && isNewer(stored.leader, this.release, this.#engine);
+  }
+}
+
+function findObsoleteError(
+  stored: StoredSchema | undefined,
+  version: number | undefined,
+): StoreError | null {
+  if (stored === undefined || version === undefined) return null;
+  if (version >= (stored.minCallerVersion ?? stored.version)) return null;
+  const isPartial = stored.cursor !== undefined;
+  const needed = stored.version + (isPartial ? 1 : 0);
+  const message = `The caller has schema version ${version}, but the data is ${isPartial ? "partly " : ""}migrated to ${needed}. Deploy version ${needed} or later to the caller.`;
+  const details = { storedVersion: stored.version };
+  return new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details });
+}

@@ -1,0 +1,72 @@
+import { createHash } from "node:crypto";
+import type { Effect, Handler, StoreDefinition } from "../definition/definition.js";
+
+/** Identifies the code of a node. */
+export interface Release {
+  readonly version: number;
+  /** The definition's `release`. */
+  readonly number: number;
+  readonly fingerprint: string;
+}
+
+/** What a caller states about its code. A client has no fingerprint, because its build differs. */
+export type CallerRelease = { readonly [Key in keyof Release]?: Release[Key] | undefined };
+
+/** Whether a decoded value is a {@link CallerRelease}, or undefined. */
+export function isCallerRelease(value: unknown): boolean {
+  const { version = 1, number = 0, fingerprint = "" } = Object(value);
+  return (
+    value !== null &&
+    [version, number].every(Number.isSafeInteger) &&
+    typeof fingerprint === "string" &&
+    fingerprint.length <= 64
+  );
+}
+
+/** Hashes the names, handler sources and input schemas of a definition and its modules. */
+export function getRelease(definition: StoreDefinition): Release {
+  const { version, release: number, tables, commands, queries, effects, migrations } = definition;
+  const handlers = [commands, queries, effects, migrations].map((part) =>
+    Object.keys(part)
+      .sort()
+      .map((name) => [name, describeHandler(Reflect.get(part, name))]),
+  );
+  const settings = [version, number, definition.minCallerVersion];
+  const onElected = definition.onElected.map(String);
+  const text = JSON.stringify([settings, Object.keys(tables).sort(), handlers, onElected]);
+  const fingerprint = createHash("sha256").update(text).digest("hex").slice(0, 16);
+  return { version, number, fingerprint };
+}
+
+const describeHandler = (handler: Handler<never> | Effect): string[] =>
+  typeof handler === "function"
+    ? [String(handler)]
+    : [String(handler.run), describeSchema(handler.input)];
+
+/** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
+function describeSchema(schema: { readonly "~standard": object }): string {
+  const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };
+  const { jsonSchema } = Object(schema["~standard"]);
+  for (const describe of [() => jsonSchema.input(options), () => ({ ...schema })]) {
+    try {
+      return stringify(describe());
+    } catch {
+      // The library cannot describe this schema.
+    }
+  }
+  return "";
+}
+
+function stringify(root: unknown): string {
+  const seen = new Map<unknown, number>();
+  return JSON.stringify(root, (key, value) => {
+    // A default may be the time or a random ID, which differs between processes.
+    if (key === "default" || key === "defaultValue") return true;
+    if (typeof value === "function" || typeof value === "bigint" || value instanceof RegExp)
+      return String(value);
+    if (typeof value !== "object" || value === null) return value;
+    if (seen.has(value)) return seen.get(value);
+    seen.set(value, seen.size);
+    return value;
+  });
+}

@@ -1,0 +1,202 @@
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { validate } from "../../src/executor/handlers.js";
+import {
+  type ConnectOptions,
+  connect,
+  defineModule,
+  defineStore,
+  type StoreDefinition,
+  type StoreNode,
+} from "../../src/index.js";
+import { getRelease } from "../../src/schema/release.js";
+import { asClient, getSystem } from "../remote/support.js";
+import { members, startCluster } from "../support/cluster.js";
+import { shops } from "./shop.js";
+
+type Shop = typeof shops.notes;
+const euros = { id: "tea", amount: 100, currency: "EUR" };
+
+async function startShop(first: StoreDefinition = shops.base) {
+  const cluster = await startCluster(first as Shop);
+  const { world, nodes } = cluster;
+  let clients = 0;
+  return {
+    ...cluster,
+    node: (id: number) => nodes[id - 1] as StoreNode<Shop>,
+    /** Resolves with the result or the error. */
+    settle: (call: Promise<unknown>) => cluster.run(call.catch((error: unknown) => error)),
+    connect(options: Partial<ConnectOptions> = {}) {
+      const host = world.process(`client${clients++}`, { identity: asClient() });
+      const addresses = members.map(({ address }) => address);
+      return connect<Omit<Shop, "version">>({ addresses, ...options }, getSystem(host));
+    },
+  };
+}
+
+describe("a fingerprint", () => {
+  const of = (input: object, run: () => unknown = () => 1) => {
+    const module = defineModule({ commands: { set: { input: input as z.ZodAny, run } } });
+    return getRelease(defineStore({ name: "s", include: [module] })).fingerprint;
+  };
+  const create = () => z.object({ at: z.date(), id: z.number().default(Math.random) });
+
+  it("is equal for equal code, even with a random default", () => {
+    expect(of(create())).toBe(of(create()));
+  });
+
+  it("changes with a module's input schema or handler", () => {
+    expect(of(create().extend({ note: z.string() }))).not.toBe(of(create()));
+    expect(of(create(), () => 2)).not.toBe(of(create()));
+  });
+
+  it("covers a schema without JSON Schema by its properties", () => {
+    const standard = { "~standard": { version: 1, validate: (value: unknown) => ({ value }) } };
+    expect(of({ ...standard, entries: { a: 1 } })).not.toBe(of({ ...standard, entries: {} }));
+  });
+});
+
+describe("an input schema", () => {
+  const item = z.object({ a: z.number() });
+  const extra = { a: 1, b: 2 };
+
+  it.each<[string, z.ZodType, unknown]>([
+    ["b", item, extra],
+    ["b", z.object({}), { b: 2 }],
+    ["list.0.b", z.object({ list: z.array(item) }), { list: [extra] }],
+    ["k.b", z.map(z.string(), item), new Map([["k", extra]])],
+    ["item.b", z.object({ item }).transform(({ item }) => item.a), { item: extra }],
+  ])("rejects the field %s instead of stripping it", (path, schema, input) => {
+    expect(() => validate("Command", schema, input)).toThrow(`${path}: Unknown field`);
+  });
+
+  it.each<[z.ZodType, unknown]>([
+    [item, { a: 1, b: undefined }],
+    [item.loose(), extra],
+    [item.transform(({ a }) => ({ renamed: a })), { a: 1 }],
+    [z.unknown().transform((wrapped) => ({ wrapped })), { nested: extra }],
+  ])("may rename, wrap or pass on fields (%#)", (schema, input) => {
+    expect(validate("Command", schema, input)).toEqual(schema.parse(input));
+  });
+});
+
+describe("a deploy without a migration", () => {
+  it("runs the calls of one new node on its code, and old calls too", async () => {
+    const { run, restart, follower, leader } = await startShop();
+    const added = await restart(follower().cluster.id, shops.field);
+    expect(await run(added.commands.place(euros))).toMatchObject({ currency: "EUR" });
+    expect(leader()).toBe(added);
+    const old = follower();
+    expect(await run(old.commands.place({ id: "old", amount: 1 }))).toMatchObject({ amount: 1 });
+    await run(old.cluster.transferLeadership(old.cluster.id)).catch(() => undefined);
+    expect(await run(added.commands.place(euros))).toMatchObject({ currency: "EUR" });
+  });
+
+  it("orders releases by their number before their age", async () => {
+    const { world, run, restart, follower, leader } = await startShop({
+      ...shops.base,
+      release: 2,
+    });
+    const before = leader();
+    const older = await restart(follower().cluster.id, { ...shops.field, release: 1 });
+    await run(older.commands.place({ id: "tea", amount: 1 }));
+    await world.runFor(1_000);
+    expect(leader()).toBe(before);
+  });
+
+  it("loses no field when the removal of that field is rolled back", async () => {
+    const { world, settle, restart } = await startShop(shops.field);
+    await restart(1, shops.base);
+    await world.runFor(1_000);
+    const { commands } = await restart(2, shops.field);
+    expect(await settle(commands.place(euros))).toMatchObject({ outcome: "failed" });
+  });
+
+  it("stops handing over to a release that crashes whenever it leads", async () => {
+    const { world, run, node, restart, follower, elect } = await startShop();
+    const { id } = follower().cluster;
+    const process = () => world.process(`n${id}`);
+    let crashes = 0;
+    for (let starts = 0; starts < 8; starts++) {
+      const { cluster } = await restart(id, shops.field);
+      await world.runFor(1_000);
+      if (!cluster.isLeader) continue;
+      crashes++;
+      // Without a quorum, closing is the same as a crash to the other nodes.
+      world.network.isolate(process().name);
+      await world.runFor(1_000);
+      await run(node(id).close());
+      world.network.heal();
+      await elect();
+    }
+    expect(crashes).toBe(5);
+    await run(node((id % 3) + 1).commands.place({ id: "tea", amount: 1 }));
+    const refused = { code: "OCTOPII_TIMEOUT", outcome: "failed" };
+    await expect(run(node(id).commands.place(euros))).rejects.toMatchObject(refused);
+  });
+
+  it("does not count a graceful restart as a crash", async () => {
+    const { run, restart } = await startShop();
+    for (let starts = 0; starts < 7; starts++)
+      await run((await restart(1, shops.field)).commands.place(euros));
+  });
+});
+
+describe("a client", () => {
+  it("fails or waits until the nodes have its code, and then skips the old ones", async () => {
+    const { run, settle, restart, connect } = await startShop();
+    const client = connect({ addresses: ["n3:7000"] });
+    expect(await settle(client.commands.place(euros))).toMatchObject({
+      code: "OCTOPII_STORE_INVALID_INPUT",
+      outcome: "failed",
+    });
+    expect(await settle(client.commands.note("tea"))).toMatchObject({
+      code: "OCTOPII_STORE_UNKNOWN_NAME",
+      outcome: "failed",
+    });
+    const waiting = connect({ release: 7 }).commands.place(euros);
+    await restart(1, { ...shops.notes, release: 7 });
+    expect(await run(waiting)).toMatchObject({ currency: "EUR" });
+    expect(await run(client.queries.get("tea"))).toMatchObject({ isNew: true });
+    const change = client.watch("notes", { afterRevision: 0 }).next();
+    await run(client.commands.note("tea"));
+    expect((await run(change)).value).toMatchObject({ key: "tea" });
+  });
+
+  it("gets no rows of another version from a query or a watch, nor does a node", async () => {
+    const { world, run, settle, node, restart, connect } = await startShop(shops.field);
+    const unversioned = connect();
+    await run(unversioned.commands.place(euros));
+    const next = (store: Pick<typeof unversioned, "watch">, afterRevision?: number) =>
+      store
+        .watch("orders", afterRevision === undefined ? {} : { afterRevision })
+        .next()
+        .catch((error: unknown) => error);
+    const oldWatches = Promise.all([next(node(3)), next(unversioned)]);
+    const upgraded = connect({ version: 2 });
+    const early = Promise.all([upgraded.queries.get("tea"), next(upgraded, 0)]);
+    await world.runFor(1_000);
+    for (const id of [1, 2]) await restart(id, shops.cents);
+    const mismatch = { code: "OCTOPII_STORE_SCHEMA_MISMATCH", outcome: "failed" };
+    expect(await run(oldWatches)).toMatchObject([mismatch, mismatch]);
+    expect(await run(early)).toMatchObject([
+      { amount: 10_000 },
+      { code: "OCTOPII_STORE_REVISION_UNAVAILABLE" },
+    ]);
+    for (const old of [unversioned, connect({ version: 1 })]) {
+      expect(await settle(old.queries.get("tea"))).toMatchObject(mismatch);
+      expect(await settle(old.commands.place(euros))).toMatchObject(mismatch);
+    }
+    const change = next(upgraded);
+    await world.runFor(500);
+    await run(connect().commands.place(euros));
+    expect(await run(change)).toMatchObject({ value: { value: { amount: 10_000 } } });
+  });
+
+  it("must state a version above 1 to compile", () => {
+    const options = { addresses: ["n1:7000"], dev: true };
+    // @ts-expect-error The version is missing.
+    const create = () => connect<typeof shops.cents>(options);
+    expect(create).toBeTypeOf("function");
+  });
+});
