@@ -10,6 +10,7 @@ import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Transaction } from "../executor/transaction.js";
 import type { StoreMachine } from "../machine/store-machine.js";
+import type { Admission } from "../schema/admission.js";
 import {
   completeTask,
   getKind,
@@ -39,6 +40,8 @@ const maxSleepMs = 10_000;
 const resubmitDelayMs = 250;
 /** How long a timer waits if its command would grow the data while space is short. */
 const noSpaceDelayMs = 5_000;
+/** How long a task waits if only a newer release may be able to run it. */
+const newerCodeDelayMs = 10_000;
 /** A leader without a quorum cannot return its attempts, and must still close. */
 const maxStopMs = 500;
 const maxPageRows = 1_000;
@@ -46,6 +49,7 @@ const maxPageRows = 1_000;
 /** The dependencies of a {@link TaskRunner}. */
 interface TaskDependencies {
   readonly definition: ModuleDefinition;
+  readonly admission: Pick<Admission, "isSuperseded">;
   readonly machine: StoreMachine;
   readonly executor: Executor;
   readonly handlers: Handlers;
@@ -86,6 +90,8 @@ export class TaskRunner {
   /** Aborts with `#signal`, or earlier in {@link stop}. */
   readonly #stopping = new AbortController();
   readonly #queues = new Map<string, QueueState>();
+  /** The names for which this leader has logged that tasks wait for a newer release. */
+  readonly #deferred = new Set<string>();
   readonly #work = new PendingWork();
   readonly #startedAt: number;
   /** The tasks that must not start, because an interrupted one is running alone. */
@@ -340,8 +346,29 @@ export class TaskRunner {
     }
   }
 
-  #fail(tx: Transaction, key: TaskKey, task: Task, error: unknown): Failure {
-    return recordFailure(tx, key, task, error, this.#options, this.#dependencies.random);
+  /** @param task - Counts the failed attempt. */
+  #fail(tx: Transaction, key: TaskKey, task: Task, error: unknown): Failure | undefined {
+    const { admission, logger, random } = this.#dependencies;
+    if (!admission.isSuperseded || this.#accepts(task, readInput(tx, key[2])))
+      return recordFailure(tx, key, task, error, this.#options, random);
+    const uncounted = { ...task, attempts: task.attempts - 1 };
+    moveTask(tx, key, [getQueue(task), tx.now + newerCodeDelayMs, key[2]], uncounted);
+    if (!this.#deferred.has(task.name))
+      logger.warn({ task: task.name, error }, "Tasks are waiting for a newer release");
+    this.#deferred.add(task.name);
+    return undefined;
+  }
+
+  /** Whether this code has the task's name and accepts its input. */
+  #accepts(task: Task, input: unknown): boolean {
+    const { definition, handlers } = this.#dependencies;
+    try {
+      if (getKind(task) === "timer") handlers.checkCommand(task.name, input);
+      else bindEffect(definition, task.name, input);
+      return true;
+    } catch {
+      return false;
+    }
   }
 }
 

@@ -200,3 +200,37 @@ describe("a client", () => {
     expect(create).toBeTypeOf("function");
   });
 });
+
+describe("a rollback", () => {
+  it("keeps the timers and effects that old code cannot run until they can run", async () => {
+    const done: unknown[] = [];
+    const define = (input: z.ZodType<object, object>, effects: object) =>
+      defineStore({
+        name: "tasks",
+        commands: {
+          fire: { input, run: (_, value) => void done.push(value) },
+          start({ schedule, enqueue }) {
+            schedule({ key: "timer", afterMs: 5_000 }, "fire", { currency: "EUR" });
+            enqueue("send");
+          },
+        },
+        queries: { dead: ({ deadLetters }) => deadLetters.list().entries },
+        effects: effects as { send: () => void },
+      });
+    let isUp = false;
+    const send = () => (isUp ? done.push("sent") : new Promise(() => undefined));
+    const old = define(z.object({}), {});
+    const next = define(z.object({ currency: z.string() }), { send });
+    const tasks = { maxAttempts: 2, retryDelayMs: 10 };
+    const { world, run, restart, leader } = await startCluster(old, () => ({ tasks }));
+    const { commands } = await restart(1, next);
+    await run(commands.start());
+    await restart(1, old);
+    isUp = true;
+    await world.runFor(8_000);
+    expect([done, await run(leader().queries.dead())]).toEqual([[], []]);
+    await restart(1, next);
+    await world.runUntil(() => done.length === 2);
+    expect(done).toEqual(expect.arrayContaining(["sent", { currency: "EUR" }]));
+  });
+});
