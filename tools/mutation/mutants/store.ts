@@ -129,6 +129,17 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store-clocks",
   },
   {
+    name: "run a command on older code than its caller's",
+    file: "packages/store/src/schema/admission.ts",
+    patches: [
+      {
+        find: "if (!isNewer(caller, this.release, this.#engine)) return null;",
+        replace: "if ((caller.version ?? 0) <= this.release.version) return null;",
+      },
+    ],
+    profile: "store",
+  },
+  {
     name: "hand a lock over without a new fencing token",
     file: "packages/coordination/src/module/locks.ts",
     patches: [{ find: "token: revision });", replace: "token: claim.token });" }],

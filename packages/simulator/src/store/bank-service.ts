@@ -29,16 +29,27 @@ interface Write {
   readonly number: number;
   readonly key: string;
   readonly value: string | null;
+  /** The build of the caller. */
+  readonly build: number;
 }
+
+/** Build 1 adds only a table, without raising `version`. Build 2 has a migration. */
+const lastBuild = 2;
 
 /**
  * Each write also transfers money, schedules a timer, enqueues an effect and feeds the watchers, so
  * that a fault at any commit tests all of them.
  */
-const defineBank = (version: number, deliver: (number: number, id: string) => void) =>
+const defineBank = (
+  build: number,
+  deliver: (number: number, id: string) => void,
+  version: number,
+) =>
   defineStore({
     name: "bank",
     version,
+    // Clients and their watches outlive the deploy.
+    minCallerVersion: 1,
     tables: {
       registers: table<string>(),
       accounts: table<Account, number>(),
@@ -49,6 +60,7 @@ const defineBank = (version: number, deliver: (number: number, id: string) => vo
       journal: table<number>(),
       /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
       violations: table<string>(),
+      ...((build > 0 ? { unused: table() } : {}) as object),
     },
     migrations: version === 1 ? {} : { 2: migrate },
     commands: {
@@ -56,6 +68,11 @@ const defineBank = (version: number, deliver: (number: number, id: string) => vo
         const { number, key, value } = write;
         const mismatch = findMismatch(db.accounts, version);
         if (mismatch !== null) return db.violations.set("migration", mismatch);
+        if (write.build > build)
+          return db.violations.set(
+            "release",
+            `a write of build ${write.build} ran on build ${build}`,
+          );
         if (db.writes.get(number) !== undefined)
           return db.violations.set("exactly once", `write ${number} was committed twice`);
         if (value !== null) db.registers.set(key, value);
@@ -87,7 +104,9 @@ const defineBank = (version: number, deliver: (number: number, id: string) => vo
       },
     },
     queries: {
-      read: ({ db }, key: string) => {
+      read: ({ db }, [key, callerBuild]: [string, number]) => {
+        if (callerBuild > build)
+          throw new Error(`a read of build ${callerBuild} ran on build ${build}`);
         const mismatch = findMismatch(db.accounts, version);
         if (mismatch !== null) throw new Error(mismatch);
         return db.registers.get(key) ?? null;
@@ -125,20 +144,24 @@ export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, 
   const audit = new Audit();
   const feeds = new FeedChecker();
   const deliver = audit.deliver.bind(audit);
-  const upgraded = defineBank(2, deliver);
-  let definition = defineBank(1, deliver);
+  const builds = [0, 1, lastBuild].map((build) =>
+    defineBank(build, deliver, build < lastBuild ? 1 : 2),
+  );
+  let deployed = 0;
   let mayDeploy = true;
   return createStoreService<Bank, BankInput, StoreOutput>({
     get definition() {
-      return definition;
+      return builds[deployed] as Bank;
     },
     endDeploy: () => {
       mayDeploy = false;
     },
     workload: {
       next: ({ random, number }) => {
-        // From then on, each node that a fault restarts runs the new version.
-        if (random.chance(1, 100) && mayDeploy) definition = upgraded;
+        // From then on, each node that a fault restarts runs that build. The cluster must
+        // have seen build 0 first, and a migration cannot be rolled back.
+        if (random.chance(1, 10) && mayDeploy && audit.hasCommitted && deployed < lastBuild)
+          deployed = random.chance(1, 8) ? lastBuild : 1 - deployed;
         const key = random.pick(keys);
         const draw = random.below(10);
         if (draw < 5) return { kind: "put", key, value: `${padding}v${number}`, number };
@@ -147,10 +170,13 @@ export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, 
       model: storeModel(),
       finalReads: () => keys.map((key) => ({ kind: "get", key })),
     },
-    call: async (store, input, consistency) =>
-      input.kind === "get"
-        ? { kind: "get", value: await store.queries.read(input.key, { consistency }) }
-        : audit.write(store, input),
+    call: async (store, input, consistency) => {
+      const build = store.definition ? builds.indexOf(store.definition) : 0;
+      if (build > deployed) sometimes("call during a rollback");
+      return input.kind === "get"
+        ? { kind: "get", value: await store.queries.read([input.key, build], { consistency }) }
+        : audit.write(store, input, build);
+    },
     onOpen: (store, { scheduler }) => feeds.watch(store, scheduler),
     checkState: (db) => {
       feeds.check();
@@ -185,13 +211,16 @@ class Audit {
   /** The ID of each attempt to run each write's effect. */
   readonly #attempts = new Map<number, string[]>();
 
-  async write(store: Store<Bank>, input: BankInput): Promise<StoreOutput> {
+  hasCommitted = false;
+
+  async write(store: Store<Bank>, input: BankInput, build: number): Promise<StoreOutput> {
     const { key, number = 0 } = input;
     const value = input.kind === "put" ? input.value : null;
     this.#started.add(number);
     try {
       const options = number % 3 === 0 ? { idempotencyKey: `write ${number}` } : {};
-      await store.commands.write({ number, key, value }, options);
+      await store.commands.write({ number, key, value, build }, options);
+      this.hasCommitted = true;
       this.#outcomes.set(number, true);
       return value === null ? { kind: "delete", existed: true } : { kind: "put" };
     } catch (error) {

@@ -49,8 +49,9 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
   /** Called when the fault phase ends. `definition` must not change afterwards. */
   endDeploy?(): void;
   readonly workload: Omit<Workload<Input, Output>, "call">;
+  /** `store.definition` is the code of a node, and undefined for a client. */
   call(
-    store: Store<D>,
+    store: Store<D> & { readonly definition?: D },
     input: Input,
     consistency: Parameters<Workload<Input, Output>["call"]>[2],
   ): Promise<Output>;
@@ -153,10 +154,10 @@ function createHost<D extends StoreDefinition>(
         await node.start();
         scenario.onOpen?.(node, dependencies as ProcessTime);
       };
-      return { ...createEndpoint(node), cluster: node.cluster, start };
+      return { ...createEndpoint(node, definition), cluster: node.cluster, start };
     },
     connect: (options, dependencies) => {
-      const client = connect<D>(options, dependencies);
+      const client = connect<StoreDefinition>(options, dependencies) as Store<D>;
       scenario.onOpen?.(client, dependencies as ProcessTime);
       return createEndpoint(client);
     },
@@ -165,10 +166,11 @@ function createHost<D extends StoreDefinition>(
 
 type Caller = (input: unknown, options?: CallOptions) => Promise<unknown>;
 
-function createEndpoint<D extends StoreDefinition>(store: Store<D>): Endpoint {
+function createEndpoint<D extends StoreDefinition>(store: Store<D>, definition?: D): Endpoint {
   const intercept = (callers: object, wrap: (call: Caller) => Caller): object =>
     new Proxy({}, { get: (_, name) => wrap(Reflect.get(callers, name)) });
   const track = (calls: Calls): object => ({
+    definition,
     // A follower forwards commands, and may respond before it has applied them.
     commands: intercept(
       store.commands,

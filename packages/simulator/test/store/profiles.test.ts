@@ -4,7 +4,16 @@ import { runCluster } from "../../src/index.js";
 const plan = { operations: 60, meanMsBetweenFaults: 200 };
 
 it.each([
-  ["store", ["timer fired", "effect retried", "engine reopened", "migration step"]],
+  [
+    "store",
+    [
+      "timer fired",
+      "effect retried",
+      "engine reopened",
+      "migration step",
+      "call during a rollback",
+    ],
+  ],
   ["store-crashes", ["exit contained", "effect abort reached its bound"]],
   ["store-leaders", ["timer fired", "effect retried"]],
   ["store-clocks", ["lock granted", "cron job ran"]],
