@@ -125,7 +125,9 @@ export function serveCalls(
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
-    execute: (batch) => refuseBatch(parts, batch) ?? (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand)),
+    execute: (batch) =>
+      refuseBatch(parts, batch) ??
+      (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand)),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner(caller, isSuspect) {
       if (admission.canQuery(caller)) return isSuspect ? guardQueries(runQuery, parts) : runQuery;
