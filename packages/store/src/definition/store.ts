@@ -21,8 +21,8 @@ export interface CommandOptions extends CallOptions {
   readonly idempotencyKey?: string | undefined;
   /**
    * Uses capacity that other calls cannot fill, so that their backlog neither delays the command
-   * nor makes it fail with `BUSY`. For small commands with a deadline, such as keep-alives. Reserved
-   * commands wait for each other. Default: false.
+   * nor makes it fail with `BUSY`. For small commands with a deadline, such as keep-alives.
+   * Reserved commands wait for each other. Default: false.
    */
   readonly reserved?: boolean | undefined;
 }
