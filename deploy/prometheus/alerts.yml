@@ -95,7 +95,7 @@ groups:
             https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiistatemachinehalted
 
       - alert: OctopiiReplicaDiverged
-        expr: octopii_alarm_active{type=~"logDiverged|stateDiverged"} == 1
+        expr: octopii_alarm_active{type=~"logDiverged|stateDamaged|stateDiverged"} == 1
         labels:
           severity: critical
         annotations:

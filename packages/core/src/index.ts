@@ -91,6 +91,7 @@ export {
   isRejection,
   Rejection,
   type Restorable,
+  type StateIntegrity,
   type StateMachine,
   type StatePersistence,
 } from "./types/state-machine.js";

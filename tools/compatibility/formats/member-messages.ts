@@ -1,4 +1,6 @@
 /** What members send to each other apart from Raft messages. */
+
+import { hashBytes, hashText, hashWord } from "../../../packages/common/src/hash.js";
 import {
   acceptHandshake,
   type Handshake,
@@ -15,11 +17,6 @@ import {
 import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
 import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
 import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
-import {
-  hashBytes,
-  hashText,
-  hashWord,
-} from "../../../packages/core/src/replication/divergence/hash.js";
 import { diskLowMethod } from "../../../packages/core/src/server/disk/disk-monitor.js";
 import { handoverMethod } from "../../../packages/core/src/server/lifecycle/handover.js";
 import { memberReportMethod } from "../../../packages/core/src/server/monitoring/exchange-reports.js";

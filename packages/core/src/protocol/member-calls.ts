@@ -6,6 +6,7 @@ import type {
   Rpc,
   CallOptions as RpcCallOptions,
   RpcClient,
+  StreamMethod,
 } from "@octopii/rpc";
 import { CoreError } from "../types/errors.js";
 import type { RetryContext } from "./retry.js";
@@ -44,6 +45,16 @@ export class MemberCalls {
     options: RpcCallOptions,
   ): Promise<Response> {
     return this.#requireClient(member).call(method, request, options);
+  }
+
+  /** Like {@link callNow}, for a stream of responses. */
+  streamNow<Request, Response>(
+    member: NodeId,
+    method: StreamMethod<Request, Response>,
+    request: Request,
+    signal: AbortSignal,
+  ): AsyncIterable<Response> {
+    return this.#requireClient(member).stream(method, [request], { signal });
   }
 
   notify<Message>(

@@ -1,5 +1,6 @@
 import { CoreError } from "../types/errors.js";
 import { type Halt, haltedError, Rejection } from "../types/state-machine.js";
+import { damagedError } from "./damage.js";
 import {
   type CachedResult,
   maxResultBytes,
@@ -8,18 +9,21 @@ import {
 } from "./session-table.js";
 
 /**
- * The outcome of one command: a result, a rejection, a session error, or a halted state machine.
+ * The outcome of one command: a result, a rejection, a session error, or a state machine that has
+ * halted or is damaged.
  */
 export type ApplyResult =
   | CachedResult
   | { readonly sessionError: SessionError }
-  | { readonly halted: Halt };
+  | { readonly halted: Halt }
+  | { readonly damage: string };
 
 /** Returns a command's result, or throws its {@link Rejection} or {@link CoreError}. */
 export function unwrapResult(outcome: ApplyResult): Uint8Array {
   if ("result" in outcome) return outcome.result;
   if ("rejection" in outcome) throw new Rejection(outcome.rejection);
   if ("halted" in outcome) throw haltedError(outcome.halted, "unknown");
+  if ("damage" in outcome) throw damagedError(outcome.damage, "unknown");
   throw toSessionError(outcome.sessionError);
 }
 

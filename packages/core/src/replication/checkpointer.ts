@@ -1,8 +1,15 @@
-import { concatBytes, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
-import type { Scheduler } from "@octopii/interfaces";
+import {
+  concatBytes,
+  hashBytes,
+  hashText,
+  readU32,
+  readU64,
+  writeU32,
+  writeU64,
+} from "@octopii/common";
+import type { Logger, Scheduler } from "@octopii/interfaces";
 import type { Entry, Index, Term } from "@octopii/raft";
 import type { StatePersistence } from "../types/state-machine.js";
-import { hashBytes, hashText } from "./divergence/hash.js";
 
 /** Applied commands are persisted after this delay, or once they reach `batchBytes`. */
 const delayMs = 100;
@@ -62,6 +69,8 @@ export class Checkpointer {
   #persisting: Promise<void> | null = null;
   /** Called with the next `persist()`, which covers everything applied so far. */
   #waiters: ((persisting: Promise<void>) => void)[] = [];
+  /** The state is damaged, or is being repaired while Raft goes on. */
+  #isSuspended = false;
   #isLogCorrupt = false;
   #isClosed = false;
 
@@ -70,8 +79,8 @@ export class Checkpointer {
     this.#deps = deps;
   }
 
-  async open(directory: string): Promise<void> {
-    this.#stored = await this.#persistence.open(directory);
+  async open(directory: string, logger: Logger): Promise<void> {
+    this.#stored = await this.#persistence.open(directory, logger);
     this.#hasCheckpoint = this.#stored?.length !== 0 && this.#stored !== null;
   }
 
@@ -98,6 +107,17 @@ export class Checkpointer {
    */
   reportCorruptLog(): void {
     this.#isLogCorrupt = true;
+  }
+
+  /** While suspended, no checkpoint is written, and {@link close} discards the stored one. */
+  setSuspended(isSuspended: boolean): void {
+    this.#isSuspended = isSuspended;
+    if (this.#isDue) this.#persistIfIdle();
+  }
+
+  /** Records that the state has been replaced, and matches no index until {@link afterApply}. */
+  expectApplied(): void {
+    this.#isApplying = true;
   }
 
   /** Records that the node continues from a stored checkpoint. */
@@ -135,7 +155,8 @@ export class Checkpointer {
    * node that crashes before the next checkpoint then rebuilds the state instead of trusting it.
    */
   async invalidate(): Promise<void> {
-    this.#isApplying = true;
+    // No batch ends a repair, so the flag would stay set.
+    if (!this.#isSuspended) this.#isApplying = true;
     await this.#persisting;
     await this.#persist(new Uint8Array(0));
     this.#submittedIndex = 0;
@@ -170,7 +191,7 @@ export class Checkpointer {
       await this.#persisting?.catch(() => undefined);
       const state = isHealthy && !this.#isApplying ? this.#deps.encodeState() : null;
       if (this.#persisting !== null) return;
-      if (this.#isLogCorrupt) await this.#persist(new Uint8Array(0));
+      if (this.#isLogCorrupt || this.#isSuspended) await this.#persist(new Uint8Array(0));
       else if (state !== null) await this.#submit(state);
     } finally {
       await this.#persistence.close();
@@ -178,7 +199,8 @@ export class Checkpointer {
   }
 
   #persistIfIdle(): void {
-    if (this.#isApplying || this.#persisting !== null || this.#isClosed) return;
+    if (this.#isApplying || this.#isSuspended || this.#persisting !== null || this.#isClosed)
+      return;
     this.#isDue = false;
     const state = this.#deps.encodeState();
     const persisting =

@@ -109,3 +109,26 @@ async function* yieldChunks(
     if (!isDone) await iterator.return?.();
   }
 }
+
+/** Keeps a snapshot incomplete, and so the log uncompacted, until the state is durable too. */
+export function endAfter(
+  chunks: AsyncIterable<Uint8Array>,
+  persisted: Promise<void>,
+): AsyncIterable<Uint8Array> {
+  persisted.catch(() => undefined);
+  return (async function* (): AsyncGenerator<Uint8Array, void, void> {
+    yield* chunks;
+    await persisted;
+  })();
+}
+
+/** Yields `chunks`, and throws as soon as `signal` has aborted. */
+export async function* readUntilAborted(
+  chunks: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, void, void> {
+  for await (const chunk of chunks) {
+    signal.throwIfAborted();
+    yield chunk;
+  }
+}

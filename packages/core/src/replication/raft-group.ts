@@ -13,11 +13,12 @@ import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
 import type { Member, NodeConfig } from "../types/node-options.js";
-import { haltedError, type StateMachine } from "../types/state-machine.js";
+import type { StateMachine } from "../types/state-machine.js";
 import { AddressBook } from "./address-book.js";
 import { Alarms } from "./alarms.js";
 import { type ApplyResult, unwrapResult } from "./apply-result.js";
 import { Checkpointer } from "./checkpointer.js";
+import { StoredHistory } from "./history.js";
 import { type LogEntriesOptions, type LogEntry, readCommittedEntries } from "./log-entries.js";
 import { ReplicatedStateMachine, type StateMachineObserver } from "./replicated-state-machine.js";
 import { StateLoader } from "./state-loader.js";
@@ -71,6 +72,7 @@ export class RaftGroup {
   readonly stateMachine: ReplicatedStateMachine;
   readonly addressBook: AddressBook;
   readonly alarms: Alarms;
+  readonly history: StoredHistory;
   readonly #log: LogStorage;
   readonly #checkpointer: Checkpointer | null;
 
@@ -79,6 +81,7 @@ export class RaftGroup {
     stateMachine: ReplicatedStateMachine,
     addressBook: AddressBook,
     alarms: Alarms,
+    history: StoredHistory,
     log: LogStorage,
     checkpointer: Checkpointer | null,
   ) {
@@ -87,6 +90,7 @@ export class RaftGroup {
     this.stateMachine = stateMachine;
     this.addressBook = addressBook;
     this.alarms = alarms;
+    this.history = history;
     this.#log = log;
   }
 
@@ -117,15 +121,11 @@ export class RaftGroup {
       onEntry: (entry) => loader.read(entry),
       onLoaded: (stored) => loader.load(stored, replicated),
     });
-    const history = {
-      get snapshotIndex(): number {
-        return raft?.status().snapshotIndex ?? 0;
-      },
-      snapshot: (index: number) => snapshots.read(groupId, index),
-      read: (from: number, to: number) => storage.read(groupId, from, to, config.maxAppendBytes),
-    };
+    const getStatus = () => raft?.status();
+    const stored = { snapshots, log: storage, getStatus };
+    const history = new StoredHistory(stored, groupId, config.maxAppendBytes);
     const addressBook = new AddressBook(config.members);
-    const events = forwardEvents(observer, addressBook, logger);
+    const events = forwardEvents(observer, { addressBook, alarms, checkpointer, logger });
     const replicated: ReplicatedStateMachine = new ReplicatedStateMachine(
       machine,
       addressBook,
@@ -133,7 +133,7 @@ export class RaftGroup {
       events,
       checkpointer,
     );
-    await (checkpointer?.open(deps.stateDirectory) ?? replicated.initialize());
+    await (checkpointer?.open(deps.stateDirectory, logger) ?? replicated.initialize());
     const stateMachine = { ...replicated.forRaft(), resume: () => loader.resumePoint };
     const onEvent = (event: NodeEvent): void => {
       observer.onEvent(event);
@@ -150,7 +150,7 @@ export class RaftGroup {
       throw error;
     });
     checkDivergence(raft, alarms);
-    return new RaftGroup(raft, replicated, addressBook, alarms, storage, checkpointer);
+    return new RaftGroup(raft, replicated, addressBook, alarms, history, storage, checkpointer);
   }
 
   get isLogEmpty(): boolean {
@@ -168,10 +168,9 @@ export class RaftGroup {
     return unwrapResult(await this.raft.propose(data, options));
   }
 
-  /** @throws {CoreError} `HALTED`, or as {@link expectConsistentLog}. */
+  /** @throws {CoreError} `HALTED`, or `UNAVAILABLE` if the state or the log is unusable. */
   expectWorking(): void {
-    const { halt } = this.stateMachine;
-    if (halt !== null) throw haltedError(halt, "failed");
+    this.stateMachine.expectWorking();
     this.expectConsistentLog();
   }
 
@@ -180,6 +179,19 @@ export class RaftGroup {
     const alarm = this.alarms.get("logDiverged");
     if (alarm !== undefined)
       throw new CoreError("OCTOPII_UNAVAILABLE", alarm.message, { outcome: "failed" });
+  }
+
+  /**
+   * A diverged replica may keep serving, but copies of its state would look intact and replace the
+   * good ones.
+   * @throws {CoreError} `UNAVAILABLE`, so that a client tries another member.
+   */
+  expectMajorityState(): void {
+    const { id } = this.raft.status();
+    const alarm = this.alarms.get("stateDiverged");
+    if (alarm?.type !== "stateDiverged" || !alarm.minorityNodes.includes(id)) return;
+    const message = `Node ${id} takes no backup, because its state differs from that of a majority of the voters. Back up another node.`;
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
   }
 
   /** Reads committed entries from this node's log; see `Node.logEntries`. */
@@ -191,6 +203,7 @@ export class RaftGroup {
     try {
       await this.raft.close();
     } finally {
+      await this.stateMachine.damage.preempt(async () => undefined);
       await this.#checkpointer?.close(this.raft.stoppedBy === null);
     }
   }
@@ -211,10 +224,22 @@ function createInitialConfiguration({ members, join }: RaftGroupConfig) {
 
 function forwardEvents(
   observer: RaftGroupObserver,
-  addressBook: AddressBook,
-  logger: Logger,
+  parts: Pick<RaftGroup, "addressBook" | "alarms"> & {
+    readonly checkpointer: Checkpointer | null;
+    readonly logger: Logger;
+  },
 ): StateMachineObserver {
+  const { addressBook, alarms, checkpointer, logger } = parts;
   return {
+    damaged: (description) => {
+      checkpointer?.setSuspended(true);
+      const message = `The node serves no calls while it rebuilds its state, because ${description}. Check its disk and memory.`;
+      alarms.raise({ type: "stateDamaged", message });
+    },
+    repaired: () => {
+      checkpointer?.setSuspended(false);
+      alarms.clear("stateDamaged");
+    },
     addressesChanged: () => observer.onAddressesChanged(addressBook.members()),
     halted: (halt, error) => {
       const { index, term, reason } = halt;

@@ -12,25 +12,24 @@ import {
 import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
 import type { Checkpointer } from "./checkpointer.js";
+import { Damage, type DamageObserver, damagedError } from "./damage.js";
 import { DigestSamples, describeForStatus } from "./divergence/digest-samples.js";
 import type { ReplicaHashes } from "./divergence/divergence-detector.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
-import { captureInitialState, concatChunks, restoreMachine } from "./machine-snapshots.js";
+import type { History } from "./history.js";
+import {
+  captureInitialState,
+  concatChunks,
+  endAfter,
+  readUntilAborted,
+  restoreMachine,
+} from "./machine-snapshots.js";
 import { RevokedCertificates } from "./revoked-certificates.js";
 import { type CachedResult, SessionTable } from "./session-table.js";
 import { SkippedEntries } from "./skipped-entries.js";
 
-/** The snapshot and log from which a replica's state can be rebuilt. */
-export interface History {
-  /** The index of the newest snapshot; 0 if there is none. */
-  readonly snapshotIndex: Index;
-  snapshot(index: Index): AsyncIterable<Uint8Array>;
-  /** Reads at least one entry of `[from, to]`, or none if `from` has been compacted. */
-  read(from: Index, to: Index): Promise<readonly Entry[]>;
-}
-
 /** Receives state changes of a {@link ReplicatedStateMachine}. */
-export interface StateMachineObserver {
+export interface StateMachineObserver extends DamageObserver {
   /** The address book may have changed. */
   addressesChanged(): void;
   halted(halt: Halt, error: unknown): void;
@@ -67,9 +66,13 @@ const plainView = (bytes: Uint8Array): Uint8Array =>
  * have left the state half modified, so the replica then rolls back and replays the log without
  * that entry. Every replica does this at the same skip entry, whether or not it halted, so all
  * reach the same state.
+ *
+ * A replica whose state is damaged ignores entries in the same way, until {@link repair} has
+ * replayed them.
  */
 export class ReplicatedStateMachine {
   readonly revoked: RevokedCertificates = new RevokedCertificates();
+  readonly damage: Damage;
   readonly #machine: StateMachine;
   readonly #addressBook: AddressBook;
   readonly #history: History;
@@ -84,6 +87,8 @@ export class ReplicatedStateMachine {
   #halt: Halt | null = null;
   /** True while the state is being replaced. Queries must not see a partial state. */
   #isRestoring = false;
+  /** The last command that Raft has passed. Raft's applied index advances only after a batch. */
+  #receivedIndex: Index = 0;
 
   constructor(
     machine: StateMachine,
@@ -98,11 +103,23 @@ export class ReplicatedStateMachine {
     this.#history = history;
     this.#events = events;
     this.#digests = new DigestSamples(machine);
+    this.damage = new Damage(events);
+    machine.integrity?.onDamage((description) => this.damage.report(description));
   }
 
   /** Where the state machine halted; null while it is applying entries. */
   get halt(): Halt | null {
     return this.#halt;
+  }
+
+  get #isWhole(): boolean {
+    return !this.#isRestoring && this.damage.description === null;
+  }
+
+  /** @throws {CoreError} `UNAVAILABLE` if the state is damaged, or `HALTED`. */
+  expectWorking(): void {
+    if (this.damage.description !== null) throw damagedError(this.damage.description, "failed");
+    if (this.#halt !== null) throw haltedError(this.#halt, "failed");
   }
 
   hasSkipped(index: Index): boolean {
@@ -111,7 +128,7 @@ export class ReplicatedStateMachine {
 
   /** Returns the hashes to compare with other replicas; null while the state is being replaced. */
   getHashes(): ReplicaHashes | null {
-    if (this.#isRestoring) return null;
+    if (!this.#isWhole) return null;
     const skips = this.#skipped.checksum;
     return { skips, results: this.#results.list(), digests: this.#digests.list() };
   }
@@ -121,7 +138,7 @@ export class ReplicatedStateMachine {
    * @returns Why the last call to `digest()` failed, or null.
    */
   sampleDigest(): string | null {
-    if (!this.#isRestoring && this.#halt === null)
+    if (this.#isWhole && this.#halt === null)
       this.#digests.startRound(this.#results.count, this.#results.index);
     return this.#digests.failure;
   }
@@ -164,7 +181,7 @@ export class ReplicatedStateMachine {
         "OCTOPII_UNAVAILABLE",
         "This node is restoring its state. Retry shortly.",
       );
-    if (this.#halt !== null) throw haltedError(this.#halt, "failed");
+    this.expectWorking();
     const result = this.#machine.query(plainView(request));
     const invalid = findBytesError("The return value of query()", result);
     if (invalid !== null) throw invalid;
@@ -187,7 +204,7 @@ export class ReplicatedStateMachine {
     return {
       ...machine,
       snapshot: () => this.#snapshot(this.#machine as Restorable),
-      restore: (chunks) => this.#install(chunks),
+      restore: (chunks) => this.damage.preempt(() => this.#install(chunks)),
     };
   }
 
@@ -201,6 +218,7 @@ export class ReplicatedStateMachine {
       if (room !== null) return room.then(() => this.#apply(commands, i, results));
       const entry = commands[i] as Entry;
       const envelope = decodeEnvelope(entry.data);
+      this.#receivedIndex = entry.index;
       if (envelope.kind === "skip") this.#checkpointer?.addControlIndex(entry.index);
       // A skip entry can only refer to an earlier entry.
       if (
@@ -208,15 +226,15 @@ export class ReplicatedStateMachine {
         envelope.index < entry.index &&
         !this.#skipped.has(envelope.index)
       ) {
-        return this.#skipEntry(envelope.index, entry.index).then(() =>
-          this.#apply(commands, i + 1, [...results, { result: nothing }]),
-        );
+        return this.damage
+          .preempt(() => this.#skipEntry(envelope.index, entry.index))
+          .then(() => this.#apply(commands, i + 1, [...results, { result: nothing }]));
       }
-      results.push(
-        this.#halt === null || envelope.kind === "skip" || envelope.kind === "revoke"
-          ? this.#applyOne(entry, envelope)
-          : { halted: this.#halt },
-      );
+      const damage = this.damage.description;
+      const isControl = envelope.kind === "skip" || envelope.kind === "revoke";
+      if (damage !== null && !isControl) results.push({ damage });
+      else if (this.#halt !== null && !isControl) results.push({ halted: this.#halt });
+      else results.push(this.#applyOne(entry, envelope));
     }
     return results;
   }
@@ -226,9 +244,12 @@ export class ReplicatedStateMachine {
   }
 
   #applyOne(entry: Entry, envelope: Envelope): ApplyResult {
+    const { signal } = this.damage;
     try {
       return this.#applyEnvelope(entry, envelope);
     } catch (error) {
+      // The fault is this node's, not the entry's.
+      if (signal.aborted) return { damage: this.damage.description as string };
       const reason = `${describeForStatus(error)}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
       this.#halt = { index: entry.index, term: entry.term, reason, needsRestart: false };
       this.#events.halted(this.#halt, error);
@@ -287,25 +308,55 @@ export class ReplicatedStateMachine {
   }
 
   /**
-   * Rebuilds the state without the entry at `index`, as ordered by the skip entry at `decidedAt`.
+   * Rebuilds a damaged state, and clears the damage unless new damage is found meanwhile.
+   * @throws if the snapshot or the log cannot be read, or the state cannot be written.
    */
+  repair(): Promise<void> {
+    const getEnd = (): Index => Math.max(this.#receivedIndex, this.#history.appliedIndex);
+    return this.damage.runIfIdle(() => this.#rebuild(Infinity, getEnd, () => this.damage.clear()));
+  }
+
+  /** Rebuilds the state without the entry at `index`, as the skip entry at `decidedAt` orders. */
   async #skipEntry(index: Index, decidedAt: Index): Promise<void> {
     this.#skipped.decide(index);
-    const wasHalted = this.#halt !== null;
     this.#isRestoring = true;
     try {
-      for (let before: Index | null = -1; ; ) {
-        const from = await this.#rollBackBefore(index);
-        if (from === null) return this.#awaitRestart(index);
-        if (from === before)
-          throw new Error(`Cannot rebuild the state: entry ${from + 1} is missing from the log.`);
-        if (await this.#replay(from + 1, decidedAt - 1)) break;
-        // The log was compacted during the replay. Start again from the newer snapshot.
-        before = from;
-      }
+      await this.#rebuild(index, () => decidedAt - 1);
     } finally {
       this.#isRestoring = false;
     }
+  }
+
+  /**
+   * Rolls back to a point before `index`, and replays the log up to an end that may advance.
+   * @param onDone - Called before Raft can pass another entry.
+   */
+  async #rebuild(index: Index, getEnd: () => Index, onDone?: () => void): Promise<void> {
+    const { signal } = this.damage;
+    const wasHalted = this.#halt !== null;
+    try {
+      for (let start = -1, applied = -1; applied !== getEnd(); ) {
+        const end = getEnd();
+        if (applied >= 0 && (await this.#replay(applied + 1, end, signal))) {
+          applied = end;
+          continue;
+        }
+        // If the log was compacted during the replay, start again from the newer snapshot.
+        const from = await this.#rollBackBefore(index, signal);
+        if (from === null) return this.#awaitRestart(Math.min(index, end));
+        // The snapshot is the leader's, and Raft is about to install it.
+        if (from > getEnd()) return;
+        if (from === start)
+          throw new Error(`Cannot rebuild the state: entry ${from + 1} is missing from the log.`);
+        this.#halt = null;
+        start = applied = from;
+      }
+      signal.throwIfAborted();
+    } catch (error) {
+      if (signal.aborted) return;
+      throw error;
+    }
+    onDone?.();
     if (wasHalted && this.#halt === null) this.#events.resumed();
   }
 
@@ -319,16 +370,17 @@ export class ReplicatedStateMachine {
    * Rolls the state back to a point before `index`.
    * @returns The last index in the restored state; null if only a restart can roll back.
    */
-  async #rollBackBefore(index: Index): Promise<Index | null> {
+  async #rollBackBefore(index: Index, signal: AbortSignal): Promise<Index | null> {
+    if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     const { snapshotIndex } = this.#history;
     if (snapshotIndex >= index) {
       const message = `Cannot skip entry ${index}: this node has applied it and has no earlier snapshot. Remove the node and add a new one with a different ID.`;
       throw new Error(message);
     }
-    if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     if (snapshotIndex > 0) {
+      const chunks = readUntilAborted(this.#history.snapshot(snapshotIndex), signal);
       // Keep the current member addresses, which are newer than those in the snapshot.
-      await this.#restore(this.#history.snapshot(snapshotIndex), new AddressBook([]));
+      await this.#restore(chunks, new AddressBook([]));
       return snapshotIndex;
     }
     if (this.#reset === null) return null;
@@ -344,14 +396,14 @@ export class ReplicatedStateMachine {
    * Applies the entries in `[from, to]`.
    * @returns False if some of them have been compacted.
    */
-  async #replay(from: Index, to: Index): Promise<boolean> {
-    this.#halt = null;
+  async #replay(from: Index, to: Index, signal: AbortSignal): Promise<boolean> {
     for (let next = from; next <= to; ) {
       const entries = await this.#history.read(next, to);
       if (entries.length === 0) return false;
       for (const entry of entries) {
         for (let room = this.#backPressure(); room !== null; room = this.#backPressure())
           await room;
+        signal.throwIfAborted();
         if (entry.kind === "command" && this.#halt === null)
           this.#applyOne(entry, decodeEnvelope(entry.data));
       }
@@ -363,7 +415,7 @@ export class ReplicatedStateMachine {
   }
 
   #snapshot(machine: Restorable): AsyncIterable<Uint8Array> {
-    if (this.#halt !== null) throw haltedError(this.#halt, "failed");
+    this.expectWorking();
     const chunks = concatChunks(this.#encodeOwnState(), machine.snapshot());
     return this.#checkpointer === null ? chunks : endAfter(chunks, this.#checkpointer.flush());
   }
@@ -384,6 +436,8 @@ export class ReplicatedStateMachine {
     if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     await this.#restore(chunks, this.#addressBook);
     this.#isRestoring = false;
+    this.#checkpointer?.expectApplied();
+    this.damage.clear();
     const wasHalted = this.#halt !== null;
     this.#halt = null;
     this.#events.addressesChanged();
@@ -409,16 +463,4 @@ export class ReplicatedStateMachine {
     await this.revoked.restore(reader);
     this.#digests.restart(this.#results.count);
   }
-}
-
-/** Keeps a snapshot incomplete, and so the log uncompacted, until the state is durable too. */
-function endAfter(
-  chunks: AsyncIterable<Uint8Array>,
-  persisted: Promise<void>,
-): AsyncIterable<Uint8Array> {
-  persisted.catch(() => undefined);
-  return (async function* (): AsyncGenerator<Uint8Array, void, void> {
-    yield* chunks;
-    await persisted;
-  })();
 }

@@ -27,6 +27,7 @@ export interface AlarmChanged {
  */
 export type Alarm =
   | LogDivergedAlarm
+  | StateDamagedAlarm
   | StateDivergedAlarm
   | DigestFailedAlarm
   | SpaceAlarm
@@ -39,6 +40,16 @@ export interface LogDivergedAlarm {
   readonly message: string;
   /** This node's commit index. The logs conflict at or before it. */
   readonly index: number;
+}
+
+/**
+ * This node's state is damaged or differs from the majority's, so the node serves no calls. Clears
+ * when the node has rebuilt the state. Only a state machine with `integrity` raises it.
+ */
+export interface StateDamagedAlarm {
+  readonly type: "stateDamaged";
+  /** The cause and the remedy. */
+  readonly message: string;
 }
 
 /** Replicas applied the same commands, but their results or digests differ. */

@@ -1,4 +1,4 @@
-import type { CodedError } from "@octopii/interfaces";
+import type { CodedError, Logger } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import { CoreError } from "./errors.js";
 
@@ -92,6 +92,25 @@ export interface StateMachine {
    * and replaying the log. Requires `reset`, which is then not called at a start that resumes.
    */
   readonly persistence?: StatePersistence;
+  /** Lets the node repair a damaged or diverged state. Requires `snapshot` and `restore`. */
+  readonly integrity?: StateIntegrity;
+}
+
+/**
+ * The self-checks of a state machine. After a report of damage, the node raises `stateDamaged`,
+ * stops serving and rebuilds the state from its snapshot and log. If a majority of the voters has
+ * another state, the node replaces its own with theirs, so `apply` must give the same state in
+ * every release.
+ */
+export interface StateIntegrity {
+  /**
+   * Called once, before any other method of the state machine.
+   * @param report - Call it as soon as stored data proves to be damaged, with a description that
+   *   quotes no data. If that happens in `apply`, throw afterwards: the replica does not halt.
+   */
+  onDamage(report: (description: string) => void): void;
+  /** Checks a small part of the state. Called once a second. It must not throw. */
+  scrub(): void;
 }
 
 /**
@@ -103,9 +122,10 @@ export interface StatePersistence {
    * Opens the storage. Called at startup before any other method, and again after `close` if the
    * node quarantines its log. A rejection fails `start()`.
    * @param directory - A path in the node's data directory for this state. It may not exist yet.
+   * @param logger - The node's logger, to report damaged files that were discarded.
    * @returns The checkpoint of the last `persist` that was committed; null if there is none.
    */
-  open(directory: string): Promise<Uint8Array | null>;
+  open(directory: string, logger?: Logger): Promise<Uint8Array | null>;
   /**
    * Commits the writes buffered before this call together with `checkpoint`, atomically and
    * durably. Take the buffer before the first `await`: later commands are applied while the promise

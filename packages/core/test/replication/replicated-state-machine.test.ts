@@ -54,11 +54,18 @@ it.each([
 ])("closes the snapshot iterator if restore() %s", async (_name, restore) => {
   const book = new AddressBook([{ id: 1, address: "one:1" }]);
   const { chunks, released } = snapshot(book);
-  const history = { snapshotIndex: 0, snapshot: () => chunks, read: async () => [] };
+  const history = {
+    snapshotIndex: 0,
+    appliedIndex: 0,
+    snapshot: () => chunks,
+    read: async () => [],
+  };
   const events = {
     addressesChanged: () => undefined,
     halted: () => undefined,
     resumed: () => undefined,
+    damaged: () => undefined,
+    repaired: () => undefined,
   };
   await new ReplicatedStateMachine(machine(restore), book, history, events)
     .forRaft()
@@ -70,6 +77,7 @@ it.each([
 it("fails to skip an applied entry if there is no earlier state to roll back to", async () => {
   const history = {
     snapshotIndex: 7,
+    appliedIndex: 0,
     snapshot: () => snapshot(new AddressBook([])).chunks,
     read: async () => [],
   };
@@ -77,6 +85,8 @@ it("fails to skip an applied entry if there is no earlier state to roll back to"
     addressesChanged: () => undefined,
     halted: () => undefined,
     resumed: () => undefined,
+    damaged: () => undefined,
+    repaired: () => undefined,
   };
   const replica = new ReplicatedStateMachine(
     machine(async () => undefined),
@@ -106,6 +116,7 @@ it.each(["generator", "async generator"])(
     };
     const history = {
       snapshotIndex: 0,
+      appliedIndex: 0,
       snapshot: () => snapshot(new AddressBook([])).chunks,
       read: async () => [],
     };
@@ -113,6 +124,8 @@ it.each(["generator", "async generator"])(
       addressesChanged: () => undefined,
       halted: () => undefined,
       resumed: () => undefined,
+      damaged: () => undefined,
+      repaired: () => undefined,
     };
     const taken =
       new ReplicatedStateMachine(stateMachine, new AddressBook([]), history, events)

@@ -52,6 +52,7 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
   [{ node_recovering: 1 }, "NodeRecovering"],
   [{ node_halted: 1 }, "StateMachineHalted"],
   [{ 'alarm_active{type="logDiverged"}': 1 }, "ReplicaDiverged"],
+  [{ 'alarm_active{type="stateDamaged"}': 1 }, "ReplicaDiverged"],
   [{ 'alarm_active{type="stateDiverged"}': 1 }, "ReplicaDiverged"],
   [{ 'alarm_active{type="digestFailed"}': 1 }, "DigestFailed"],
   [{ 'alarm_active{type="quotaExceeded"}': 1 }, "QuotaExceeded"],

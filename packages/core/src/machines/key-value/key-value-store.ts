@@ -1,6 +1,6 @@
+import { hashBytes, hashText } from "@octopii/common";
 // The package's main entry has only a CommonJS default export, which loaders treat differently.
 import { BTreeEx } from "sorted-btree/extended/index.js";
-import { hashBytes, hashText } from "../../replication/divergence/hash.js";
 import type { Restorable } from "../../types/state-machine.js";
 import { Rejection } from "../../types/state-machine.js";
 import {

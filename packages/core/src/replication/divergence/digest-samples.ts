@@ -1,8 +1,7 @@
-import { describeCause } from "@octopii/common";
+import { describeCause, hashBytes, hashText } from "@octopii/common";
 import type { Index } from "@octopii/raft";
 import { findBytesError } from "../../types/errors.js";
 import type { StateMachine } from "../../types/state-machine.js";
-import { hashBytes, hashText } from "./hash.js";
 import type { Checkpoint } from "./result-hashes.js";
 
 const maxSamples = 32;

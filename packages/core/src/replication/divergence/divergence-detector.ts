@@ -59,6 +59,19 @@ export class DivergenceDetector {
     return this.#hasMajority;
   }
 
+  /** The members that differ from this replica and have reported that a majority agrees. */
+  listOutvoting(): NodeId[] {
+    if (this.#hasMajority) return [];
+    return [...this.#peers]
+      .filter(([, peer]) => peer.hasMajority && listDifferences(peer).length > 0)
+      .map(([id]) => id);
+  }
+
+  /** Forgets all comparisons, because this replica's state is being replaced. */
+  reset(): void {
+    this.#peers.clear();
+  }
+
   /** Records a member's report. Call {@link updateAlarm} afterwards. */
   compare(own: ReplicaHashes, from: NodeId, report: HashReport): void {
     if (own.skips !== report.skips) return;

@@ -1,8 +1,16 @@
-import { concatBytes, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
+import {
+  concatBytes,
+  hashBytes,
+  hashText,
+  hashWord,
+  readU32,
+  readU64,
+  writeU32,
+  writeU64,
+} from "@octopii/common";
 import type { Index } from "@octopii/raft";
 import type { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
 import type { CachedResult } from "../session-table.js";
-import { hashBytes, hashText, hashWord } from "./hash.js";
 
 /** A hash of a replica after its first `count` commands. The last of them was at `index`. */
 export type Checkpoint = readonly [count: number, index: Index, hash: number];

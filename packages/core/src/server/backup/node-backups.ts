@@ -14,8 +14,7 @@ import type {
   BackupTarget,
 } from "../../types/backup.js";
 import type { CallOptions } from "../../types/call-options.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import { haltedError } from "../../types/state-machine.js";
+import { isCoreError } from "../../types/errors.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { expectSpaceForFile, getMissingBytes } from "./backup-space.js";
 import { verifyBackup } from "./restore-backup.js";
@@ -39,17 +38,6 @@ const confirmationTimeoutMs = 5_000;
  * of its predecessor.
  */
 const namePattern = /^(\d+)-(\d+)\.backup(\.\d+\.tmp)?$/;
-
-/**
- * A diverged replica keeps serving, but its backups would look intact and replace the good ones.
- * @throws {CoreError} `UNAVAILABLE`, so that a client tries another member.
- */
-function expectMajorityState({ alarms }: RunningNode["group"], id: number): void {
-  const alarm = alarms.get("stateDiverged");
-  if (alarm?.type !== "stateDiverged" || !alarm.minorityNodes.includes(id)) return;
-  const message = `Node ${id} takes no backup, because its state differs from that of a majority of the voters. Back up another node.`;
-  throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
-}
 
 /** Takes a node's backups: on request, for remote clients, and on a schedule. */
 export class NodeBackups {
@@ -113,9 +101,9 @@ export class NodeBackups {
       this.#deps.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
         const { group } = expectRunning();
         group.expectConsistentLog();
-        expectMajorityState(group, this.#context.config.id);
+        group.expectMajorityState();
         await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
-        if (group.stateMachine.halt !== null) throw haltedError(group.stateMachine.halt, "failed");
+        group.stateMachine.expectWorking();
       }, new RetryState(true));
     return takeBackup({ context: this.#context, catchUp, expectRunning }, signal);
   }
@@ -186,7 +174,7 @@ export class NodeBackups {
     const { config, dependencies } = this.#context;
     const { group, isStateConfirmed } = this.#deps.expectReady();
     for (let waitedMs = 0; waitedMs < confirmationTimeoutMs; waitedMs += config.tickMs) {
-      expectMajorityState(group, config.id);
+      group.expectMajorityState();
       if (isStateConfirmed(index)) return true;
       await task.sleep(config.tickMs);
     }

@@ -16,25 +16,30 @@ const maxPreferenceMs = 20;
 
 /** @param isWilling - Whether this node stays up and has elections enabled. */
 export function serveHandover({ rpc, group }: RunningNode, isWilling: () => boolean): void {
-  const { raft, stateMachine } = group;
+  const { raft, stateMachine, alarms } = group;
   rpc.router.handle(
     handoverMethod,
     () =>
-      isWilling() && !raft.isRecovering && !raft.status().isDiverged && stateMachine.halt === null,
+      isWilling() &&
+      !raft.isRecovering &&
+      !raft.status().isDiverged &&
+      stateMachine.halt === null &&
+      !alarms.get("stateDamaged"),
   );
 }
 
 /**
  * The steps of `close()` that need a running Raft group. Each ends at a shared deadline, or as soon
- * as too few members are connected for it to succeed. None rejects.
+ * as too few members are connected for it to succeed. None rejects. A leader whose state is damaged
+ * transfers its leadership in the same way.
  */
 export class Handover {
   readonly #context: NodeContext;
-  readonly #running: RunningNode;
+  readonly #running: Pick<RunningNode, "group" | "memberCalls" | "peers">;
   readonly #deadline: number;
   #leaderlessSince: number | null = null;
 
-  constructor(context: NodeContext, running: RunningNode) {
+  constructor(context: NodeContext, running: Pick<RunningNode, "group" | "memberCalls" | "peers">) {
     const { electionTimeoutMs, closeTimeoutMs } = context.config;
     this.#context = context;
     this.#running = running;
@@ -69,10 +74,10 @@ export class Handover {
       if (target === null) break;
       tried.add(target);
       const transfer = raft.transferLeadership(target).then(
-        () => logger.info({ target }, "Leadership transferred before closing"),
+        () => logger.info({ target }, "Leadership handed over"),
         (error: unknown) => {
           if (raft.status().role === "leader" && this.#isConnected(target))
-            logger.warn({ error, target }, "Leadership transfer failed while closing");
+            logger.warn({ error, target }, "Leadership handover failed");
         },
       );
       await this.#wait(transfer, () => this.#hasQuorum() && this.#isConnected(target));

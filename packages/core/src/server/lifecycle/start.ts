@@ -26,6 +26,7 @@ import {
   openLog,
   trackAppliedIndex,
 } from "../disk/open-storage.js";
+import { StateRepairer } from "../disk/state-repairer.js";
 import { exchangeReports } from "../monitoring/exchange-reports.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { pinInitialMembers } from "../options/discovery.js";
@@ -77,13 +78,17 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       () => group.close(),
     );
     bootstrapper.start();
-    const reports = exchangeReports(context, { rpc, memberCalls, group });
+    const parts = { rpc, memberCalls, peers: { connectionTo }, wal, group, snapshots };
+    const repairer = new StateRepairer(context, parts);
+    const reports = exchangeReports(context, parts, repairer);
     trackAppliedIndex(context, directory, group.raft);
     const links = [peers, managedTransport ?? transport];
     const closeOrder = [
       bootstrapper,
       listener,
+      { close: () => repairer.stop() },
       { close: () => closeGroupAndNetwork(config, group, rpc, links) },
+      repairer,
       wal,
       { close: () => directory.drain() },
       { close: dependencies.closeTasks },
@@ -91,16 +96,11 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     return {
       transport,
       managedTransport,
-      peers: { connectionTo },
+      ...parts,
       links: peers,
-      rpc,
-      memberCalls,
-      wal,
-      group,
-      snapshots,
       bootstrapper,
       ...reports,
-      diskMonitor: new DiskMonitor(context, { rpc, memberCalls, group, wal }),
+      diskMonitor: new DiskMonitor(context, parts),
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };
   } catch (error) {

@@ -1,10 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
-import {
-  DivergenceDetector,
-  type HashReport,
-} from "../../replication/divergence/divergence-detector.js";
+import type { HashReport } from "../../replication/divergence/divergence-detector.js";
+import type { StateRepairer } from "../disk/state-repairer.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { Timekeeper, type TimeReport } from "../time/timekeeper.js";
 
@@ -29,12 +27,13 @@ export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
 export function exchangeReports(
   context: NodeContext,
   { rpc, memberCalls, group }: Pick<RunningNode, "rpc" | "memberCalls" | "group">,
+  repairer: StateRepairer,
 ): Pick<RunningNode, "isStateConfirmed" | "timekeeper"> {
   const { config, dependencies } = context;
   const { id, cluster } = config;
   const { scheduler } = dependencies;
   const { raft, stateMachine, alarms } = group;
-  const detector = new DivergenceDetector(id, alarms);
+  const { detector } = repairer;
   const send = (member: NodeId, time: TimeReport, hashes: HashReport | null = null): void =>
     void memberCalls.notify(member, memberReportMethod, { time, hashes }, {});
   const timekeeper = new Timekeeper(context, group, send);
@@ -51,6 +50,7 @@ export function exchangeReports(
   const runRound = (): void => {
     if (raft.stoppedBy !== null) return;
     scheduler.setTimer(roundMs, runRound);
+    repairer.runRound();
     const failure = stateMachine.sampleDigest();
     if (failure === null) alarms.clear("digestFailed");
     else if (!alarms.list().some(({ type }) => type === "digestFailed")) {

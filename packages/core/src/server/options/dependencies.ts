@@ -198,7 +198,12 @@ function validateStateMachine(machine: Partial<StateMachine>): string[] {
     .map((method) => `stateMachine.${method} must be a function, got ${typeof machine[method]}`);
   if ((machine.snapshot === undefined) !== (machine.restore === undefined))
     problems.push("stateMachine must have both snapshot() and restore(), or neither");
-  const { persistence } = machine;
+  const { persistence, integrity } = machine;
+  const checks = [integrity?.onDamage, integrity?.scrub, machine.restore];
+  if (integrity !== undefined && checks.some((method) => typeof method !== "function"))
+    problems.push(
+      "stateMachine.integrity needs onDamage() and scrub(), and stateMachine.restore()",
+    );
   const methods = [persistence?.open, persistence?.persist, persistence?.close, machine.reset];
   if (persistence !== undefined && methods.some((method) => typeof method !== "function"))
     problems.push(

@@ -1,8 +1,8 @@
-import { readU32 } from "@octopii/common";
+import { readU32 } from "./bytes.js";
 
 /**
  * Adds a 32-bit word to a hash, with the round function of MurmurHash3. It is a bijection of
- * `hash`, so two hashes that differ still differ after the same input. Most results are a few
+ * `hash`, so two hashes that differ still differ after the same input. Most inputs are a few
  * bytes, for which a call into WebAssembly would cost more than this hash. It detects mistakes, not
  * attacks.
  */

@@ -1,0 +1,82 @@
+import type { Outcome } from "@octopii/interfaces";
+import { CoreError } from "../types/errors.js";
+
+/** Receives the changes of a {@link Damage}, synchronously. */
+export interface DamageObserver {
+  damaged(description: string): void;
+  repaired(): void;
+}
+
+/**
+ * Records whether a replica's state is damaged. A repair runs beside Raft's applier, so this class
+ * also keeps it from overlapping with the installation of a snapshot or the roll-back for a skip.
+ */
+export class Damage {
+  readonly #observer: DamageObserver;
+  #description: string | null = null;
+  #controller = new AbortController();
+  #running: Promise<unknown> | null = null;
+
+  constructor(observer: DamageObserver) {
+    this.#observer = observer;
+  }
+
+  /** Null while the state is intact. */
+  get description(): string | null {
+    return this.#description;
+  }
+
+  /** Aborts when the state that is being built has become useless. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  report(description: string): void {
+    this.#abort();
+    if (this.#description !== null) return;
+    this.#description = description;
+    this.#observer.damaged(description);
+  }
+
+  clear(): void {
+    if (this.#description === null) return;
+    this.#description = null;
+    this.#observer.repaired();
+  }
+
+  /** Runs `replace` after aborting any repair. Only one function replaces the state at a time. */
+  preempt<Result>(replace: () => Promise<Result>): Promise<Result> {
+    if (this.#running !== null && this.#description !== null) this.#abort();
+    return this.#enqueue(replace);
+  }
+
+  /** Runs `repair` unless the state is being replaced already. */
+  async runIfIdle(repair: () => Promise<void>): Promise<void> {
+    if (this.#running === null) await this.#enqueue(repair);
+  }
+
+  #enqueue<Result>(replace: () => Promise<Result>): Promise<Result> {
+    const result = this.#running?.then(replace) ?? replace();
+    const release = (): void => {
+      if (this.#running === running) this.#running = null;
+    };
+    const running: Promise<void> = result.then(release, release);
+    this.#running = running;
+    return result;
+  }
+
+  #abort(): void {
+    const controller = this.#controller;
+    this.#controller = new AbortController();
+    controller.abort();
+  }
+}
+
+/**
+ * Builds the error for callers of a damaged replica.
+ * @param outcome - `unknown` if the command is already in the log.
+ */
+export function damagedError(description: string, outcome: Outcome): CoreError {
+  const message = `This node is rebuilding its state, because ${description}. Retry, or use another node.`;
+  return new CoreError("OCTOPII_UNAVAILABLE", message, { outcome });
+}
