@@ -216,7 +216,7 @@ describe("StoreMachine", () => {
         } catch (error) {
           rejections++;
           expect(isRejection(error)).toBe(true);
-          expect([...machine.engine.range("", "\xff", false)]).toEqual([]);
+          expect([...machine.rows.range("", "\xff", false)]).toEqual([]);
         }
       }),
       { numRuns: 500 },

@@ -1,17 +1,17 @@
 import { systemScheduler } from "@octopii/system";
 import { describe, expect, it, vi } from "vitest";
 import { encodeKey } from "../src/encoding/keys.js";
-import { defineStore, type Engine, memoryEngine, table } from "../src/index.js";
+import { defineStore, type EngineReader, memoryEngine, table } from "../src/index.js";
 import { StoreMachine } from "../src/machine/store-machine.js";
 import { startCluster } from "./support/cluster.js";
 
-const dump = (engine: Engine) =>
+const dump = (engine: EngineReader) =>
   [...engine.range("", "\xff", false)].map(([key, value]) => key + value.join());
 
 function createMachine(rows: number) {
   const scheduler = { ...systemScheduler, nextTurn: vi.fn(setImmediate) };
   const machine = new StoreMachine("test", memoryEngine(), scheduler);
-  for (let i = 0; i < rows; i++) machine.engine.put(encodeKey("t", i), new Uint8Array(100).fill(i));
+  for (let i = 0; i < rows; i++) machine.rows.write(encodeKey("t", i), new Uint8Array(100).fill(i));
   return { machine, turns: scheduler.nextTurn.mock.calls };
 }
 
@@ -30,11 +30,11 @@ describe("snapshots", () => {
     "capture one point in time and restore from %d-byte chunks, over many turns",
     async (size) => {
       const [source, target] = [createMachine(3_000), createMachine(3_001)];
-      const expected = dump(source.machine.engine);
+      const expected = dump(source.machine.rows);
       const chunks = source.machine.snapshot();
-      source.machine.engine.delete(encodeKey("t", 2_999));
+      source.machine.rows.write(encodeKey("t", 2_999), undefined);
       await target.machine.restore(split(await collect(chunks), size));
-      expect(dump(target.machine.engine)).toEqual(expected);
+      expect(dump(target.machine.rows)).toEqual(expected);
       expect(Math.min(source.turns.length, target.turns.length)).toBeGreaterThanOrEqual(5);
     },
   );
@@ -45,7 +45,7 @@ describe("snapshots", () => {
     await expect(machine.restore(split(bytes.subarray(0, -1), 50))).rejects.toThrow(
       "middle of a row",
     );
-    expect(dump(machine.engine)).toHaveLength(2);
+    expect(dump(machine.rows)).toHaveLength(2);
   });
 
   it("restore a restarted node, which then catches up", async () => {

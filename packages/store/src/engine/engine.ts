@@ -3,11 +3,17 @@ import type { StatePersistence } from "@octopii/core";
 /**
  * Reads one ordered keyspace. A key is a byte string: its code units are 0 to 255, so `<` is byte
  * order. It has at most 1,024 bytes. Callers do not modify the values.
+ *
+ * An engine that stores rows on disk must verify them, and throw instead of returning or omitting a
+ * damaged one. The node then replaces all rows through `restore`.
  */
 export interface EngineReader {
   get(key: string): Uint8Array | undefined;
-  /** Returns `get(key)?.length`. Implement it if that avoids a copy: every write calls it. */
-  getLength?(key: string): number | undefined;
+  /**
+   * A cheaper `get` for the previous value, which every write reads. The result may change with the
+   * next call of the engine, and a row with a damaged key may be missed.
+   */
+  peek?(key: string): Uint8Array | undefined;
   /** Iterates lazily over `from <= key < to`. The caller does not write to it while iterating. */
   range(from: string, to: string, reverse: boolean): Iterable<[string, Uint8Array]>;
 }

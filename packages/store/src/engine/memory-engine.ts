@@ -98,7 +98,10 @@ export function memoryEngine(): Engine {
   const snapshots = new Set<Tree<Row>>();
   return {
     get: (key) => toBytes(rows.get(key)),
-    getLength: (key) => rows.get(key)?.length,
+    peek(key) {
+      const row = rows.get(key);
+      return typeof row?.value === "object" ? row.value.subarray(0, row.length) : toBytes(row);
+    },
     range: (from, to, reverse) => scan(rows.tree, from, to, reverse),
     put: (key, value) => rows.set(key, value, snapshots.size > 0),
     delete: (key) => rows.delete(key, snapshots.size > 0),

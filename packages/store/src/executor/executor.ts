@@ -86,7 +86,7 @@ export class Executor implements Submitter {
 
   constructor(dependencies: ExecutorDependencies) {
     this.#dependencies = dependencies;
-    this.#overlay = new Overlay(dependencies.machine.engine);
+    this.#overlay = new Overlay(dependencies.machine.rows);
     dependencies.machine.subscribe({
       onApplied: (entry) => this.#onApplied(entry),
       onRestored: () => this.#abandon(0, "unknown", "the node installed a snapshot"),

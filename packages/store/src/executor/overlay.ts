@@ -20,9 +20,9 @@ export class Overlay implements EngineReader {
     return write === undefined ? this.#engine.get(key) : write.value;
   }
 
-  getLength(key: string): number | undefined {
-    if (this.#writes.has(key) || this.#engine.getLength === undefined) return this.get(key)?.length;
-    return this.#engine.getLength(key);
+  peek(key: string): Uint8Array | undefined {
+    if (this.#writes.has(key) || this.#engine.peek === undefined) return this.get(key);
+    return this.#engine.peek(key);
   }
 
   /** The range must lie within one table. */

@@ -17,19 +17,28 @@ export class Reads {
     this.#cluster = cluster;
   }
 
+  /** Runs background work like {@link read}. Returns undefined if the rows are damaged. */
+  readIfIntact<T>(work: (tx: ReadTransaction) => T): T | undefined {
+    return this.#machine.rows.readIfIntact(() => this.read(work));
+  }
+
   /** Resolves when {@link read} meets the consistency level. */
   barrier(options?: QueryOptions): Promise<unknown> {
     return this.#cluster.query(emptyQuery, options);
   }
 
-  /** Runs `work` on the rows that this node has applied so far. */
+  /**
+   * Runs `work` on the rows that this node has applied so far.
+   * @throws {StoreError} `UNAVAILABLE` if the rows are damaged, even if `work` caught that error.
+   */
   read<T>(work: (tx: ReadTransaction) => T): T {
-    const { engine, head } = this.#machine;
-    const view = new ReadView(engine, this.#clock.now(), head.revision);
+    const { rows, head } = this.#machine;
+    const view = new ReadView(rows, this.#clock.now(), head.revision);
     try {
       return work(view);
     } finally {
       view.close();
+      rows.expectReadable();
     }
   }
 }

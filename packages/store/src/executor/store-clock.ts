@@ -69,9 +69,10 @@ export class StoreClock {
 
   /** Returns the log time that corresponds to the cluster time. */
   #update(): number | null {
-    const { head, engine } = this.#machine;
-    if (head !== this.#head) {
-      const offsetMs = head.id === "" ? 0 : (readValue<number>(engine, timeOffsetKey) ?? 0);
+    const { head, rows } = this.#machine;
+    const readOffset = () => (head.id === "" ? 0 : (readValue<number>(rows, timeOffsetKey) ?? 0));
+    const offsetMs = head === this.#head ? undefined : rows.readIfIntact(readOffset);
+    if (offsetMs !== undefined) {
       if (offsetMs !== this.#offsetMs) this.#time = 0;
       this.#offsetMs = offsetMs;
       this.#head = head;

@@ -86,6 +86,7 @@ export class Feed {
     for (const subscription of this.#synced.keys())
       this.#unsync(subscription, this.#getPosition(subscription));
     this.#revision = this.#dependencies.getRevision();
+    this.#hasCaughtUp = false;
   }
 
   /** Whether {@link read} has something to return. */
@@ -140,7 +141,7 @@ export class Feed {
       const message = `This node has no table named "${table}". Check the name, or finish deploying the code that defines it.`;
       throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
     }
-    // A node that has just started may still be replaying its log.
+    // A node that has just started, or is rebuilding its rows, may still be replaying its log.
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
     if (after === undefined) {
       const revision = this.#dependencies.getRevision();

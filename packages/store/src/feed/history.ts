@@ -2,8 +2,9 @@ import { StoreError } from "../definition/errors.js";
 import { decodeKey, encodeKey, getPrefixRange, getTableName } from "../encoding/keys.js";
 import type { Write } from "../encoding/rows.js";
 import { encodeValue, readValue } from "../encoding/values.js";
-import type { Engine, EngineReader } from "../engine/engine.js";
+import type { EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
+import type { CheckedRows } from "../machine/checked-rows.js";
 import { decodeEntry, encodeEntry, type StoreEntry } from "../machine/entry.js";
 import { checkNotLost } from "./recovery.js";
 
@@ -54,7 +55,7 @@ export function setHistoryLimit(tx: Transaction, bytes: number): void {
  * Adds the changes of an applied entry to the history.
  * @returns The commits of each table that changed.
  */
-export function recordChanges(engine: Engine, entry: StoreEntry): Iterable<Commit[]> {
+export function recordChanges(engine: CheckedRows, entry: StoreEntry): Iterable<Commit[]> {
   const byTable = new Map<string, Commit[]>();
   for (const { revision, writes } of entry.transactions) {
     for (const write of writes) {
@@ -72,21 +73,21 @@ export function recordChanges(engine: Engine, entry: StoreEntry): Iterable<Commi
   return byTable.values();
 }
 
-function append(engine: Engine, table: string, transactions: Commit[]): void {
+function append(engine: CheckedRows, table: string, transactions: Commit[]): void {
   const row = encodeEntry({ id: "", predecessor: "", time: 0, transactions });
   // The new row is added afterwards, so it stays even if it exceeds the limit by itself.
   trim(engine, table, row.length + rowOverheadBytes);
-  engine.put(encodeKey("$history", [table, (transactions.at(-1) as Commit).revision]), row);
+  engine.write(encodeKey("$history", [table, (transactions.at(-1) as Commit).revision]), row);
 }
 
 /** Applies a lower limit to the tables that are no longer written, too. */
-function trimAll(engine: Engine): void {
+function trimAll(engine: CheckedRows): void {
   const extents = [...engine.range(...getPrefixRange("$historyExtent"), false)];
   for (const [key] of extents) trim(engine, decodeKey(key) as string, 0);
 }
 
 /** Counts `addedBytes`, and removes the oldest rows until the history is within its limit. */
-function trim(engine: Engine, table: string, addedBytes: number): void {
+function trim(engine: CheckedRows, table: string, addedBytes: number): void {
   const limit = readValue<number>(engine, limitKey) ?? 0;
   let [bytes, compacted] = getExtent(engine, table);
   bytes += addedBytes;
@@ -96,10 +97,10 @@ function trim(engine: Engine, table: string, addedBytes: number): void {
     bytes -= old.length + rowOverheadBytes;
     if (bytes <= limit) break;
   }
-  for (const key of evicted) engine.delete(key);
+  for (const key of evicted) engine.write(key, undefined);
   if (evicted.length > 0)
     compacted = (decodeKey(evicted.at(-1) as string) as number[])[1] as number;
-  engine.put(encodeKey("$historyExtent", table), encodeValue([bytes, compacted]));
+  engine.write(encodeKey("$historyExtent", table), encodeValue([bytes, compacted]));
 }
 
 /**

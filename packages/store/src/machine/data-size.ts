@@ -28,11 +28,16 @@ export const maxToleratedStepBytes = 16;
 export const maxToleratedGrowthBytes: number = 64 * 1024;
 
 /** Returns by how many bytes a write changes the size of the data in `reader`. */
-export function measureGrowth(reader: EngineReader, { key, value }: Write): number {
+export function measureGrowth(reader: EngineReader, write: Write): number {
+  const { key } = write;
   if (!isCounted(key)) return 0;
-  const length = reader.getLength === undefined ? reader.get(key)?.length : reader.getLength(key);
-  return measure(key, value?.length) - measure(key, length);
+  const previous = reader.peek === undefined ? reader.get(key) : reader.peek(key);
+  return measureChange(write, previous?.length);
 }
+
+/** Like {@link measureGrowth}, for a write that replaces a value of the given length. */
+export const measureChange = ({ key, value }: Write, previousLength: number | undefined): number =>
+  isCounted(key) ? measure(key, value?.length) - measure(key, previousLength) : 0;
 
 const measure = (key: string, length: number | undefined): number =>
   length === undefined ? 0 : rowOverheadBytes + key.length + length;

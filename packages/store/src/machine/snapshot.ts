@@ -1,5 +1,4 @@
 import type { Scheduler } from "@octopii/interfaces";
-import { endOfKeys } from "../encoding/keys.js";
 import {
   asBuffer,
   measureRow,
@@ -9,7 +8,7 @@ import {
   type Write,
   writeRow,
 } from "../encoding/rows.js";
-import type { EngineSnapshot } from "../engine/engine.js";
+import type { RowsSnapshot } from "./checked-rows.js";
 
 // A snapshot is all rows in key order.
 
@@ -20,35 +19,27 @@ const nextTurn = (scheduler: Scheduler): Promise<void> =>
   new Promise((resolve) => scheduler.nextTurn(resolve));
 
 /** Streams a view, and releases it when the stream ends or is abandoned. */
-export function writeSnapshot(
-  view: EngineSnapshot,
-  scheduler: Scheduler,
-): AsyncIterable<Uint8Array> {
-  let from: string | null = "";
+export function writeSnapshot(view: RowsSnapshot, scheduler: Scheduler): AsyncIterable<Uint8Array> {
+  let state: "new" | "started" | "released" = "new";
   const finish = async (): Promise<IteratorResult<Uint8Array>> => {
-    if (from !== null) view.release();
-    from = null;
+    if (state !== "released") view.release();
+    state = "released";
     return { done: true, value: undefined };
   };
   // Not a generator, whose `finally` does not run if it is abandoned before its first chunk.
   const next = async (): Promise<IteratorResult<Uint8Array>> => {
-    if (from) await nextTurn(scheduler);
-    if (from === null) return finish();
-    const rows: Write[] = [];
-    let size = 0;
+    if (state === "started") await nextTurn(scheduler);
+    if (state === "released") return finish();
+    state = "started";
+    let rows: Write[];
     try {
-      for (const [key, value] of view.range(from, endOfKeys, false)) {
-        const row = { key, value };
-        rows.push(row);
-        size += measureRow(row);
-        if (size >= chunkBytes) break;
-      }
+      rows = view.read(chunkBytes).map(([key, value]) => ({ key, value }));
     } catch (error) {
       await finish();
       throw error;
     }
-    if (size === 0) return finish();
-    from = `${rows.at(-1)?.key}\0`;
+    if (rows.length === 0) return finish();
+    const size = rows.reduce((sum, row) => sum + measureRow(row), 0);
     const value = new Uint8Array(size);
     const buffer = asBuffer(value);
     rows.reduce((at, row) => writeRow(buffer, at, row), 0);

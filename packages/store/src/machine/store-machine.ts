@@ -1,10 +1,16 @@
-import { describeCause } from "@octopii/common";
-import { Rejection, type StateMachine, type StatePersistence } from "@octopii/core";
-import type { Scheduler } from "@octopii/interfaces";
+import { concatBytes, describeCause, readU32, writeU32 } from "@octopii/common";
+import {
+  Rejection,
+  type StateIntegrity,
+  type StateMachine,
+  type StatePersistence,
+} from "@octopii/core";
+import type { Logger, Scheduler } from "@octopii/interfaces";
 import { encodeKey } from "../encoding/keys.js";
 import { encodeValue, readValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
-import { measureGrowth } from "./data-size.js";
+import { CheckedRows, hashRow } from "./checked-rows.js";
+import { measureChange } from "./data-size.js";
 import { decodeEntry, type StoreEntry } from "./entry.js";
 import { readSnapshot, writeSnapshot } from "./snapshot.js";
 
@@ -17,7 +23,7 @@ export interface Head {
   readonly dataBytes: number;
 }
 
-/** Called synchronously when the rows change. A listener must not throw. */
+/** Called synchronously when the rows change. A listener throws only if reading a row does. */
 export interface MachineListener {
   /** The entry's values are views of the log entry. Copy the ones that you keep. */
   onApplied(entry: StoreEntry): void;
@@ -25,6 +31,9 @@ export interface MachineListener {
 }
 
 const headKey = encodeKey("$head", 0);
+const sealBytes = 8;
+/** Unlike none, it makes core discard the stored checkpoint before it replaces the rows. */
+const invalidCheckpoint = Uint8Array.of(0);
 const emptyHead: Head = { id: "", revision: 0, time: 0, dataBytes: 0 };
 
 /** Whether the result of a proposal means that the predecessor check discarded the entry. */
@@ -33,40 +42,46 @@ export const isDiscarded = (result: Uint8Array): boolean => result[0] === 0;
 /** The state machine of every store. It writes rows as bytes and runs no application code. */
 export class StoreMachine implements StateMachine {
   readonly name: string;
-  readonly engine: Engine;
+  /** Read and write these, never the engine. */
+  readonly rows: CheckedRows;
+  readonly integrity: StateIntegrity;
   readonly persistence?: StatePersistence;
-  readonly reset?: () => Promise<void>;
   readonly #scheduler: Scheduler;
   readonly #listeners = new Set<MachineListener>();
-  #head: Head | null = null;
+  #head = emptyHead;
+  #headRow: Uint8Array | undefined;
   #isRestoring = false;
 
   /** @param storeName - The name of the store's definition. */
   constructor(storeName: string, engine: Engine, scheduler: Scheduler) {
     this.name = `store/${storeName}`;
-    this.engine = engine;
+    const rows = new CheckedRows(engine);
+    this.rows = rows;
+    this.integrity = {
+      onDamage: (report) => {
+        rows.onDamage = report;
+      },
+      scrub: () => rows.scrub(),
+    };
     this.#scheduler = scheduler;
     const { persistence } = engine;
     if (persistence === undefined) return;
-    // The engine has no rows to read until it is open.
-    this.#head = emptyHead;
-    this.reset = () => this.restore(noChunks());
     this.persistence = {
-      open: async (directory) => {
-        const checkpoint = await persistence.open(directory);
-        this.#head = readHead(engine);
-        for (const listener of this.#listeners) listener.onRestored();
-        return checkpoint;
+      open: async (directory, logger) =>
+        this.#resume(await persistence.open(directory, logger), logger),
+      persist: (checkpoint) =>
+        persistence.persist(checkpoint.length === 0 ? checkpoint : this.#seal(checkpoint)),
+      close: () => {
+        rows.isOpen = false;
+        return persistence.close();
       },
-      persist: (checkpoint) => persistence.persist(checkpoint),
-      close: () => persistence.close(),
     };
   }
 
   get head(): Head {
     // The engine replaces its rows at some point during a restore.
-    if (this.#head === null || this.#isRestoring) this.#head = readHead(this.engine);
-    return this.#head;
+    if (!this.#isRestoring) return this.#head;
+    return this.rows.readIfIntact(() => readHead(this.rows)) ?? this.#head;
   }
 
   /** Returns a function that removes the listener. */
@@ -77,21 +92,22 @@ export class StoreMachine implements StateMachine {
 
   apply(command: Uint8Array): Uint8Array {
     const entry = parseEntry(command);
-    const { engine, head } = this;
+    return this.rows.applying(() => this.#applyEntry(entry));
+  }
+
+  #applyEntry(entry: StoreEntry): Uint8Array {
+    const { rows, head } = this;
     // The transactions read another state than this one, so their writes are invalid.
     if (entry.predecessor !== head.id) return Uint8Array.of(0);
     let { revision, dataBytes } = head;
     for (const transaction of entry.transactions) {
       revision = Math.max(revision, transaction.revision);
-      for (const write of transaction.writes) {
-        const { key, value } = write;
-        dataBytes += measureGrowth(engine, write);
-        if (value === undefined) engine.delete(key);
-        else engine.put(key, value);
-      }
+      for (const write of transaction.writes)
+        dataBytes += measureChange(write, rows.write(write.key, write.value));
     }
     this.#head = { id: entry.id, revision, time: Math.max(head.time, entry.time), dataBytes };
-    engine.put(headKey, encodeValue(this.#head));
+    this.#headRow = encodeValue(this.#head);
+    rows.write(headKey, this.#headRow);
     for (const listener of this.#listeners) listener.onApplied(entry);
     return Uint8Array.of(1);
   }
@@ -111,22 +127,62 @@ export class StoreMachine implements StateMachine {
   }
 
   digest(): string {
-    return `${this.head.id}/${this.head.revision}`;
+    return `${this.head.id}/${this.head.revision}/${this.rows.sum}`;
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    return writeSnapshot(this.engine.snapshot(), this.#scheduler);
+    return writeSnapshot(this.rows.snapshot(), this.#scheduler);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#isRestoring = true;
     try {
-      await this.engine.restore(readSnapshot(chunks, this.#scheduler));
+      await this.rows.restore(readSnapshot(chunks, this.#scheduler));
     } finally {
       this.#isRestoring = false;
-      this.#head = null;
     }
-    for (const listener of this.#listeners) listener.onRestored();
+    this.#loadHead();
+  }
+
+  reset(): Promise<void> {
+    return this.restore(noChunks());
+  }
+
+  #loadHead(): void {
+    this.rows.applying(() => {
+      this.#head = readHead(this.rows);
+      this.#headRow = this.rows.get(headKey);
+      for (const listener of this.#listeners) listener.onRestored();
+    });
+  }
+
+  /** Appends the sum of the rows, and the hash of the head, which ties the checkpoint to them. */
+  #seal(checkpoint: Uint8Array): Uint8Array {
+    const seal = new Uint8Array(sealBytes);
+    writeU32(seal, 0, this.rows.sum);
+    writeU32(seal, 4, hashRow(headKey, this.#headRow));
+    return concatBytes([checkpoint, seal]);
+  }
+
+  /** Continues with the rows of an engine that has opened, and returns core's checkpoint. */
+  #resume(stored: Uint8Array | null, logger: Logger | undefined): Uint8Array | null {
+    const { rows } = this;
+    this.#head = emptyHead;
+    try {
+      // Core replaces the rows unless it receives a valid checkpoint.
+      if (stored === null || stored.length <= sealBytes) return stored;
+      const sealAt = stored.length - sealBytes;
+      rows.resume(readU32(stored, sealAt) | 0);
+      if (hashRow(headKey, rows.get(headKey)) !== (readU32(stored, sealAt + 4) | 0))
+        throw new Error("The rows do not belong to the checkpoint.");
+      this.#loadHead();
+      return stored.subarray(0, sealAt);
+    } catch (error) {
+      logger?.error({ error }, "The stored rows are damaged; rebuilding them");
+      return invalidCheckpoint;
+    } finally {
+      rows.isOpen = true;
+    }
   }
 }
 

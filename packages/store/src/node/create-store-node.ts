@@ -112,6 +112,10 @@ function createParts(
       reset: () => resetTime(taskHost, storeClock, leadership),
     },
     onEvent(event) {
+      if (event.type === "alarm" && event.alarm.type === "stateDamaged") {
+        machine.rows.isRepairing = event.isActive;
+        leadership.setSuspended(event.isActive);
+      }
       leadership.observe(event);
       schema.observe(event);
       onEvent?.(event);
@@ -132,7 +136,7 @@ function createParts(
   const handlers = createHandlers(definition, random, { clock, runContained });
   const reads = new Reads(machine, cluster, storeClock);
   const release = getRelease(definition);
-  const admission = new Admission(release, engine);
+  const admission = new Admission(release, machine.rows);
   const taskHost = {
     definition,
     admission,
@@ -153,11 +157,11 @@ function createParts(
     options.requestTimeoutMs,
   );
   const schema: SchemaMigrator = new SchemaMigrator(
-    { ...taskHost, release, cluster, engine },
+    { ...taskHost, release, cluster, engine: machine.rows },
     router,
   );
   const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
-  return { ...taskHost, feed, schema, cluster, leadership, router };
+  return { ...taskHost, engine, feed, schema, cluster, leadership, router };
 }
 
 /** Defines what a new leader does before its first command, and in the background afterwards. */

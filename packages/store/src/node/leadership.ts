@@ -30,7 +30,10 @@ export class Leadership {
   /** Aborts when this leader has become ready for commands, or has resigned. */
   #takingOver: AbortController | null = null;
   #endWork: (() => Promise<void>) | undefined;
+  /** Null unless this node is Raft's leader. */
+  #term: number | null = null;
   #isExecuting = false;
+  #isSuspended = false;
   #isClosed = false;
 
   constructor(dependencies: LeadershipDependencies) {
@@ -51,13 +54,25 @@ export class Leadership {
 
   observe(event: NodeEvent): void {
     if (event.type !== "role" && event.type !== "stopped") return;
+    this.#term = event.type === "role" && event.role === "leader" ? event.term : null;
+    this.#restart();
+  }
+
+  /** A leader with damaged rows runs nothing. It takes over again if it still leads afterwards. */
+  setSuspended(isSuspended: boolean): void {
+    this.#isSuspended = isSuspended;
+    this.#restart();
+  }
+
+  #restart(): void {
     this.#resign();
-    if (event.type !== "role" || event.role !== "leader" || this.#isClosed) return;
+    const term = this.#term;
+    if (term === null || this.#isSuspended || this.#isClosed) return;
     this.#controller = new AbortController();
     this.#takingOver = new AbortController();
     const { signal } = this.#controller;
     // Raft emits the event in the middle of a step, and must not be called from it.
-    this.#dependencies.scheduler.nextTurn(() => void this.#takeOver(event.term, signal));
+    this.#dependencies.scheduler.nextTurn(() => void this.#takeOver(term, signal));
   }
 
   /** Ends the background work before this node closes. */

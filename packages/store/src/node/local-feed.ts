@@ -26,7 +26,7 @@ export function createLocalFeed(
   { clock, scheduler, admission }: Pick<FeedDependencies, "clock" | "scheduler" | "admission">,
   timeoutMs: number = defaultRequestTimeoutMs,
 ): LocalFeed {
-  const { engine } = machine;
+  const engine = machine.rows;
   const feed = new Feed({
     engine,
     clock,

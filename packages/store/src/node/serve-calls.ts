@@ -10,6 +10,7 @@ import { createNotLeaderError } from "../executor/executor.js";
 import { type Handlers, maxGuardedMs } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Submitter } from "../executor/transaction.js";
+import type { StoreMachine } from "../machine/store-machine.js";
 import { type Batch, type BatchResponse, getLane } from "../requests/batch.js";
 import { claimBatch, refuseCommand } from "../requests/claim-batch.js";
 import { findResponse, type RunCommand, runBatch } from "../requests/run-batch.js";
@@ -27,6 +28,7 @@ interface Parts extends BatcherDependencies {
   readonly logger: Logger;
   readonly router: RpcRouter;
   readonly executor: Submitter;
+  readonly machine: StoreMachine;
   readonly handlers: Handlers;
   readonly reads: Reads;
   readonly leadership: Leadership;
@@ -96,6 +98,8 @@ export function serveCalls(
     try {
       return handlers.runCommand(tx, command, input);
     } catch (error) {
+      // Damaged rows are not the handler's failure. Core rejects the entry, and the caller retries.
+      parts.machine.rows.expectReadable();
       throw logFailure(error, `commands.${command}`);
     }
   };

@@ -15,7 +15,7 @@ interface Parts {
   readonly executor: Executor;
   readonly leadership: Leadership;
   readonly feed: { close(): void };
-  readonly machine: { readonly engine: Engine };
+  readonly engine: Engine;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
 }
@@ -68,8 +68,8 @@ export class Shutdown {
   }
 
   async #closeEngine(deadline: number): Promise<void> {
-    const { machine, clock, scheduler } = this.#parts;
-    const closed = Promise.resolve(machine.engine.close());
+    const { engine, clock, scheduler } = this.#parts;
+    const closed = Promise.resolve(engine.close());
     if (await settlesWithin(closed, Math.max(0, deadline - clock.now()), scheduler)) return;
     const message = `The store's engine did not close within ${this.#timeoutMs} ms. Check the disk and end the process; acknowledged writes are safe.`;
     throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });

@@ -78,12 +78,13 @@ export class StoreMetrics {
     yield ["octopii_store_queries_total", handlers.queryCount];
     // The engine is open only while the node runs.
     if (cluster.status().role === "stopped") return;
-    yield* reads.read((tx): MetricSample[] => {
+    const samples = reads.readIfIntact((tx): MetricSample[] => {
       const { entries } = tx.table(deadLettersTable).range({ limit: maxCountedDeadLetters });
       return [
         ["octopii_store_revision", tx.revision],
         ["octopii_store_dead_letters", entries.length],
       ];
     });
+    yield* samples ?? [];
   }
 }

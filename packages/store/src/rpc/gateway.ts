@@ -1,6 +1,6 @@
 import { type Consistency, CoreError, type Node } from "@octopii/core";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
-import { StoreError } from "../definition/errors.js";
+import { isStoreError, StoreError } from "../definition/errors.js";
 import {
   type BatchResponse,
   type Call,
@@ -142,6 +142,8 @@ export class Gateway {
       const message = `The result of ${name} is ${getSize(result)} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Read it in pages.`;
       throw new StoreError("OCTOPII_TOO_LARGE", message);
     } catch (error) {
+      // The rows are damaged. Failing the batch makes the caller retry it.
+      if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
       return [encodeError(error), error];
     }
   }

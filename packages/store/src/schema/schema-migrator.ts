@@ -4,10 +4,10 @@ import type { Logger, Scheduler } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type RpcRouter } from "@octopii/rpc";
 import type { StoreDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
-import type { EngineReader } from "../engine/engine.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Submitter, Transaction } from "../executor/transaction.js";
+import type { CheckedRows } from "../machine/checked-rows.js";
 import { Announcer } from "./announcer.js";
 import { type CodeReport, chooseLeaders } from "./choose-leaders.js";
 import { MigrationRun } from "./migration-run.js";
@@ -33,7 +33,7 @@ export interface SchemaDependencies {
   readonly release: Release;
   readonly cluster: Node;
   readonly reads: Reads;
-  readonly engine: EngineReader;
+  readonly engine: CheckedRows;
   readonly executor: Submitter;
   readonly handlers: Handlers;
   readonly scheduler: Scheduler;
@@ -160,7 +160,7 @@ export class SchemaMigrator {
     this.#failure = null;
     this.#hasCaughtUp = true;
     this.#leading = signal;
-    if (getHandovers(readReleases(engine), release))
+    if (engine.readIfIntact(() => getHandovers(readReleases(engine), release)))
       void sleep(scheduler, stableLeaderMs, signal).then(() =>
         signal.aborted ? undefined : this.#clearHandovers(),
       );
@@ -168,7 +168,8 @@ export class SchemaMigrator {
 
   async #clearHandovers(): Promise<void> {
     const { engine, executor, release } = this.#dependencies;
-    if (this.#leading.aborted || !getHandovers(readReleases(engine), release)) return;
+    if (this.#leading.aborted) return;
+    if (!engine.readIfIntact(() => getHandovers(readReleases(engine), release))) return;
     // If the leadership ends first, the count stays.
     await executor.submit((tx) => setHandovers(tx, release, 0)).catch(() => undefined);
   }

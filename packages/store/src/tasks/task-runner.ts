@@ -139,7 +139,8 @@ export class TaskRunner {
 
   /** Handles the attempts that earlier leaders claimed and did not end. */
   async #recover(): Promise<void> {
-    const rows = this.#dependencies.reads.read((view) => readStarted(view.table(tasksTable)));
+    const { reads } = this.#dependencies;
+    const rows = reads.readIfIntact((view) => readStarted(view.table(tasksTable))) ?? [];
     const failures = rows.filter(({ value }) => value.isSuspect);
     for (const { key, value } of failures)
       this.#track(
@@ -163,7 +164,7 @@ export class TaskRunner {
     this.#dependencies.scheduler.nextTurn(() => {
       this.#isWaking = false;
       if (!this.#isStopped && this.#paused !== "all")
-        this.#dependencies.reads.read((view) => this.#scan(view.table(tasksTable)));
+        this.#dependencies.reads.readIfIntact((view) => this.#scan(view.table(tasksTable)));
     });
   }
 
