@@ -1,24 +1,29 @@
 import { getErrorMessage } from "@octopii/common";
 import { type Engine, type EngineReader, type EngineSnapshot, StoreError } from "@octopii/store";
 import { RowFile } from "./adapters/row-file.js";
+import { StateFolder } from "./adapters/state-folder.js";
 import { createWriteBuffer, overlay } from "./write-buffer.js";
+
+type Persistence = NonNullable<Engine["persistence"]>;
 
 /**
  * Creates an engine that keeps its rows in LMDB, in the folder `state` of the node's data
- * directory. Each node needs its own. A storage error has the code `OCTOPII_INTERNAL`,
- * and fails the start or stops the node.
+ * directory. Each node needs its own. The node rebuilds a damaged database. Any other storage error
+ * has the code `OCTOPII_INTERNAL`, and fails the start or stops the node.
  */
 export function lmdbEngine(): Engine {
   return new LmdbEngine();
 }
 
 class LmdbEngine implements Engine {
-  readonly persistence: NonNullable<Engine["persistence"]> = {
-    open: (directory) => this.#open(directory),
+  readonly persistence: Persistence = {
+    open: (directory, logger) => this.#open(directory, logger),
     persist: (checkpoint) => this.#persist(checkpoint),
     close: () => this.close(),
   };
-  #directory = "";
+  #folder = new StateFolder("");
+  /** Nothing more is written to a damaged file. The next restore or start replaces it. */
+  #isDamaged = false;
   #file: RowFile | null = null;
   #buffer = createWriteBuffer();
   /** The writes of the running commit. They stay readable here until LMDB can read them. */
@@ -27,6 +32,10 @@ class LmdbEngine implements Engine {
 
   get(key: string): Uint8Array | undefined {
     return this.#getReader().get(key);
+  }
+
+  peek(key: string): Uint8Array | undefined {
+    return this.#getReader().peek?.(key);
   }
 
   range(from: string, to: string, reverse: boolean): Iterable<[string, Uint8Array]> {
@@ -47,38 +56,80 @@ class LmdbEngine implements Engine {
     return { ...reader, release: stored.release };
   }
 
-  restore(rows: AsyncIterable<[string, Uint8Array][]>): Promise<void> {
-    return this.#getFile().replace(rows, () => this.#dropBuffers());
+  async restore(rows: AsyncIterable<[string, Uint8Array][]>): Promise<void> {
+    if (this.#isDamaged) {
+      await this.close();
+      this.#folder.discard();
+      this.#openFile();
+    }
+    try {
+      await this.#getFile().replace(rows, () => this.#dropBuffers());
+    } catch (error) {
+      if (isDamage(error)) this.#recordDamage();
+      throw error;
+    }
+    // Damage that was found meanwhile was in the replaced rows.
+    this.#isDamaged = false;
   }
 
   async close(): Promise<void> {
     const file = this.#file;
     this.#file = null;
     this.#dropBuffers();
-    await file?.close();
+    if (file === null) return;
+    await file.close();
+    this.#folder.recordClosed();
   }
 
-  async #open(directory: string): Promise<Uint8Array | null> {
+  async #open(
+    directory: string,
+    logger: Parameters<Persistence["open"]>[1],
+  ): Promise<Uint8Array | null> {
     if (this.#file !== null) {
-      const message = `This engine is already open in ${this.#directory}. Call lmdbEngine() once for each node.`;
+      const message = `This engine is already open in ${this.#folder.path}. Call lmdbEngine() once for each node.`;
       throw new StoreError("OCTOPII_INTERNAL", message);
     }
-    this.#directory = directory;
+    this.#folder = new StateFolder(directory);
+    this.#isDamaged = false;
     try {
-      this.#file = new RowFile(directory);
-      return this.#file.readCheckpoint();
+      let damage = this.#folder.findDamage();
+      try {
+        if (damage === null) return this.#openFile().checkpoint;
+      } catch (error) {
+        if (!this.#isDamaged && !isDamage(error)) throw error;
+        damage = getErrorMessage(error);
+      }
+      logger?.error(
+        { directory, damage },
+        "Discarded the LMDB database; rebuilding it from the snapshot and the log",
+      );
+      this.#folder.discard();
+      return this.#openFile().checkpoint;
     } catch (error) {
-      await this.close();
       throw this.#wrapError("open", error);
     }
   }
 
+  #openFile(): RowFile {
+    this.#isDamaged = false;
+    this.#folder.recordOpening();
+    this.#file = new RowFile(this.#folder.path, () => this.#recordDamage());
+    return this.#file;
+  }
+
+  #recordDamage(): void {
+    this.#isDamaged = true;
+    this.#folder.recordDamage();
+  }
+
   async #persist(checkpoint: Uint8Array): Promise<void> {
     const file = this.#getFile();
+    if (this.#isDamaged) return;
     this.#committing = this.#buffer;
     this.#buffer = createWriteBuffer();
     this.#reader = null;
     await file.commit(this.#committing.entries(), checkpoint).catch((error: unknown) => {
+      if (isDamage(error)) this.#recordDamage();
       throw this.#wrapError("write to", error);
     });
     this.#committing = createWriteBuffer();
@@ -106,7 +157,13 @@ class LmdbEngine implements Engine {
   }
 
   #wrapError(action: string, cause: unknown): StoreError {
-    const message = `Cannot ${action} the LMDB database in ${this.#directory}: ${getErrorMessage(cause)}. Check the free space and permissions. If the files are damaged, delete that folder; the node rebuilds it at its next start.`;
+    const message = `Cannot ${action} the LMDB database in ${this.#folder.path}: ${getErrorMessage(cause)}. Check the free space and permissions, and restart the node.`;
     return new StoreError("OCTOPII_INTERNAL", message, { cause });
   }
 }
+
+/** Whether LMDB has reported an invalid page or file, as opposed to a failed system call. */
+const isDamage = (error: unknown): boolean =>
+  /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID|VERSION_MISMATCH|INCOMPATIBLE|PROBLEM|BAD_TXN|CURSOR_FULL)/.test(
+    getErrorMessage(error),
+  );

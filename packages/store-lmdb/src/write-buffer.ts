@@ -16,6 +16,10 @@ export function overlay(buffer: WriteBuffer, base: EngineReader): EngineReader {
       const value = buffer.get(key);
       return value === undefined ? base.get(key) : (value ?? undefined);
     },
+    peek(key) {
+      const value = buffer.get(key);
+      return value === undefined ? base.peek?.(key) : (value ?? undefined);
+    },
     *range(from, to, reverse) {
       const writes = scan(buffer, from, to, reverse);
       let write = writes.next().value;

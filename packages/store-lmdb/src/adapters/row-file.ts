@@ -1,5 +1,6 @@
 import type { EngineReader, EngineSnapshot } from "@octopii/store";
 import { type Database, open, type RootDatabase, type Transaction } from "lmdb";
+import { decodeRow, encodeRow, validateKey } from "../stored-row.js";
 
 type Rows = Database<Uint8Array, string>;
 
@@ -21,32 +22,42 @@ const keyEncoder = {
  * of `rows0` and `rows1`. A restore fills the other one in many transactions, and then switches.
  */
 export class RowFile {
+  /** The checkpoint at the time of opening. */
+  readonly checkpoint: Uint8Array | null;
   readonly #root: RootDatabase;
   readonly #meta: Rows;
   readonly #snapshots = new Set<() => void>();
+  readonly #onDamage: () => void;
+  /** Counts the calls of {@link replace}. Older snapshots do not read the current rows. */
+  #generation = 0;
   #slot: number;
   #rows: Rows;
   #spare: Rows;
 
-  constructor(directory: string) {
+  /** @param onDamage - Called before a read of the current rows throws. */
+  constructor(directory: string, onDamage: () => void) {
+    this.#onDamage = onDamage;
     // Without `overlappingSync`, a commit resolves after its fsync.
     const options = { noSubdir: false, overlappingSync: false, eventTurnBatching: false };
     this.#root = open({ path: directory, ...options, ...{ permissionsMode: 0o600 } });
     const openDatabase = (name: string): Rows =>
       this.#root.openDB({ name, encoding: "binary", ...{ keyEncoder } });
-    this.#meta = openDatabase("meta");
-    this.#slot = this.#meta.get("slot")?.[0] ?? 0;
-    this.#rows = openDatabase(`rows${this.#slot}`);
-    this.#spare = openDatabase(`rows${1 - this.#slot}`);
-  }
-
-  readCheckpoint(): Uint8Array | null {
-    return this.#meta.get("checkpoint") ?? null;
+    try {
+      this.#meta = openDatabase("meta");
+      const meta = createReader(this.#meta, {}, onDamage);
+      this.checkpoint = meta.get("checkpoint") ?? null;
+      this.#slot = meta.get("slot")?.[0] ?? 0;
+      this.#rows = openDatabase(`rows${this.#slot}`);
+      this.#spare = openDatabase(`rows${1 - this.#slot}`);
+    } catch (error) {
+      void this.#root.close();
+      throw error;
+    }
   }
 
   /** Returns a reader of the latest commit. It is valid until the next {@link replace}. */
   createReader(): EngineReader {
-    return createReader(this.#rows, {});
+    return createReader(this.#rows, {}, this.#onDamage);
   }
 
   snapshot(): EngineSnapshot {
@@ -59,10 +70,11 @@ export class RowFile {
     const assertOpen = (): void => {
       if (!this.#snapshots.has(release)) throw new Error("The LMDB snapshot was released.");
     };
-    return {
-      ...createReader(this.#rows, { transaction }, assertOpen),
-      release,
+    const generation = this.#generation;
+    const onDamage = (): void => {
+      if (generation === this.#generation && this.#snapshots.has(release)) this.#onDamage();
     };
+    return { ...createReader(this.#rows, { transaction }, onDamage, assertOpen), release };
   }
 
   /** Writes rows and a checkpoint in one durable transaction. Null deletes a row. */
@@ -71,8 +83,8 @@ export class RowFile {
       // If a write throws, LMDB still commits the earlier ones. They must match no checkpoint.
       void this.#meta.remove("checkpoint");
       for (const [key, value] of writes)
-        void (value === null ? this.#rows.remove(key) : this.#rows.put(key, value));
-      void this.#meta.put("checkpoint", checkpoint);
+        void (value === null ? this.#rows.remove(key) : put(this.#rows, key, value));
+      void put(this.#meta, "checkpoint", checkpoint);
     });
   }
 
@@ -85,14 +97,15 @@ export class RowFile {
     onSwitched: () => void,
   ): Promise<void> {
     const spare = this.#spare;
+    this.#generation++;
     await this.#transact(() => void spare.clearAsync());
     for await (const group of groupRows(batches))
       await this.#transact(() => {
-        for (const [key, value] of group) void spare.put(key, value);
+        for (const [key, value] of group) void put(spare, key, value);
       });
     await this.#transact(() => {
       void this.#meta.remove("checkpoint");
-      void this.#meta.put("slot", Uint8Array.of(1 - this.#slot));
+      void put(this.#meta, "slot", Uint8Array.of(1 - this.#slot));
     });
     this.#slot = 1 - this.#slot;
     this.#spare = this.#rows;
@@ -119,6 +132,9 @@ export class RowFile {
   }
 }
 
+const put = (rows: Rows, key: string, value: Uint8Array): Promise<boolean> =>
+  rows.put(key, encodeRow(key, value));
+
 /** The size of one transaction of a restore, which blocks the event loop while it is queued. */
 const maxGroupRows = 2_048;
 const maxGroupBytes = 8 * 1024 * 1024;
@@ -141,29 +157,57 @@ async function* groupRows(
 function createReader(
   rows: Rows,
   options: { transaction?: Transaction },
+  onDamage: () => void,
   assertOpen: () => void = () => undefined,
 ): EngineReader {
+  /**
+   * A damaged key misleads a search, which then misses rows without any error. The search has not
+   * been misled if it ends between two intact keys that lie on either side of `key`.
+   */
+  const validateSearch = (key: string, reverse: boolean): void => {
+    for (const row of rows.getRange({ ...options, start: key, reverse })) {
+      validateKey(row.key, row.value);
+      if (row.key === key) continue;
+      if (row.key < key !== reverse) throw new Error("the keys are out of order");
+      return;
+    }
+  };
+  const read = (key: string, isMissChecked: boolean): Uint8Array | undefined => {
+    try {
+      assertOpen();
+      const stored = rows.get(key, options);
+      if (stored !== undefined) return decodeRow(key, stored);
+      if (isMissChecked) for (const reverse of [false, true]) validateSearch(key, reverse);
+      return undefined;
+    } catch (error) {
+      onDamage();
+      throw error;
+    }
+  };
   return {
-    get(key) {
-      assertOpen();
-      const value = rows.get(key, options);
-      return value === undefined ? undefined : toPlainBytes(value);
-    },
+    get: (key) => read(key, true),
+    peek: (key) => read(key, false),
     *range(from, to, reverse) {
-      assertOpen();
-      if (from >= to) return;
-      for (const { key, value } of rows.getRange({
-        ...options,
-        start: reverse ? to : from,
-        reverse,
-      })) {
-        if (reverse ? key < from : key >= to) return;
-        if (key < to) yield [key, toPlainBytes(value)];
+      try {
         assertOpen();
+        if (from >= to) return;
+        const start = reverse ? to : from;
+        if (start !== "") validateSearch(start, !reverse);
+        let last = start;
+        for (const { key, value } of rows.getRange({ ...options, start, reverse })) {
+          if (reverse ? key > last : key < last) throw new Error("the keys are out of order");
+          last = key;
+          if (key >= from && key < to) yield [key, decodeRow(key, value)];
+          else {
+            validateKey(key, value);
+            if (key !== start) return;
+          }
+          assertOpen();
+        }
+      } catch (error) {
+        onDamage();
+        throw error;
       }
     },
   };
 }
-
-const toPlainBytes = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array =>
-  new Uint8Array(buffer, byteOffset, length);

@@ -1,0 +1,181 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { defineStore, type Engine, startNode, table } from "@octopii/store";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { lmdbEngine } from "../src/index.js";
+
+const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+function copy(original: string): string {
+  const directory = mkdtempSync(join(root, "copy."));
+  cpSync(original, directory, { recursive: true });
+  return directory;
+}
+
+function edit(directory: string, change: (bytes: Buffer) => Uint8Array): void {
+  const path = join(directory, "data.mdb");
+  writeFileSync(path, change(readFileSync(path)));
+}
+
+/** Flips a bit in every occurrence of `text`, since old pages hold copies. */
+const flip =
+  (text: string, offset = 0, mask = 1) =>
+  (bytes: Buffer): Buffer => {
+    expect(bytes.includes(text)).toBe(true);
+    for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1))
+      bytes[at + offset] = (bytes[at + offset] as number) ^ mask;
+    return bytes;
+  };
+
+describe("the engine", () => {
+  const original = join(root, "engine");
+  const keys = Array.from({ length: 400 }, (_, i) => `key ${String(i).padStart(3, "0")}`);
+  const open = async (directory: string) => {
+    const engine = lmdbEngine();
+    return { engine, checkpoint: await engine.persistence?.open(directory) };
+  };
+  beforeAll(async () => {
+    const { engine } = await open(original);
+    for (const key of keys) engine.put(key, Buffer.from(`value ${key.slice(4)}`));
+    await engine.persistence?.persist(Uint8Array.of(7));
+    await engine.close();
+  });
+
+  /** Returns how many reads threw. The others must be correct. */
+  function countErrors(engine: Engine): number {
+    const list = (from: string, to: string, reverse: boolean) =>
+      [...engine.range(from, to, reverse)].map(([key]) => key).join();
+    let errors = 0;
+    for (const [i, key] of keys.entries()) {
+      const end = keys[i + 3] ?? "z";
+      const expected = keys.slice(i, i + 3);
+      for (const [read, result] of [
+        [() => Buffer.from(engine.get(key) ?? []).toString(), `value ${key.slice(4)}`],
+        [() => list(key, end, false), expected.join()],
+        [() => list(key, end, true), expected.toReversed().join()],
+      ] as const) {
+        let actual: string;
+        try {
+          actual = read();
+        } catch {
+          errors++;
+          continue;
+        }
+        if (actual !== result) expect(actual).toBe(result);
+      }
+    }
+    return errors;
+  }
+
+  it("throws instead of returning a damaged value, or omitting a row with a damaged key", async () => {
+    const flips = [flip("value 200", 2)];
+    for (const key of keys.filter((_, i) => i % 57 === 0))
+      flips.push(flip(key, 4, 4), flip(key, 4, 0x10), flip(key, 6));
+    for (const change of flips) {
+      const directory = copy(original);
+      edit(directory, change);
+      const { engine } = await open(directory);
+      expect(countErrors(engine)).toBeGreaterThan(0);
+      await engine.close();
+    }
+  }, 60_000);
+
+  it("discards a database in which the last run found damage", async () => {
+    const directory = copy(original);
+    edit(directory, flip("value 200"));
+    const { engine } = await open(directory);
+    expect(() => engine.get("key 200")).toThrow("checksum");
+    await engine.close();
+    expect(await engine.persistence?.open(directory)).toBeNull();
+    expect(countRows(engine)).toBe(0);
+    await engine.close();
+  });
+
+  it("discards a database after three runs in a row that did not close it", async () => {
+    const counts: number[] = [];
+    let directory = copy(original);
+    for (const isClosed of [false, false, true, false, false, false, false, false]) {
+      const { engine } = await open(directory);
+      counts.push(countRows(engine));
+      // A copy of the open files is what a crash leaves.
+      if (!isClosed) directory = copy(directory);
+      await engine.close();
+    }
+    expect(counts).toEqual([400, 400, 400, 400, 400, 400, 0, 0]);
+  });
+});
+
+const countRows = (engine: Engine): number => [...engine.range("", "z", false)].length;
+
+describe("a node", { timeout: 120_000 }, () => {
+  const store = defineStore({
+    name: "notes",
+    tables: { notes: table<string>() },
+    commands: { put: ({ db }, key: string) => db.notes.set(key, `text of ${key}`) },
+    queries: { get: ({ db }, key: string) => db.notes.get(key) },
+  });
+  const original = join(root, "node");
+  async function start(directory: string) {
+    const errors: string[] = [];
+    const ignore = () => undefined;
+    const error = (_fields: object, message: string) => void errors.push(message);
+    const node = await startNode(
+      store,
+      {
+        id: 1,
+        cluster: "development",
+        directory,
+        members: [{ id: 1, address: "127.0.0.1:7001" }],
+        listenAddress: "127.0.0.1:0",
+        transport: "tcp",
+        dev: true,
+        tickMs: 10,
+        requestTimeoutMs: 60_000,
+        engine: lmdbEngine(),
+      },
+      { logger: { trace: ignore, debug: ignore, info: ignore, warn: ignore, error } },
+    );
+    return { node, errors };
+  }
+  beforeAll(async () => {
+    const { node } = await start(original);
+    await node.commands.put("first");
+    await node.cluster.snapshot();
+    await node.commands.put("second");
+    await node.close();
+  }, 120_000);
+
+  const discarded = "Discarded the LMDB database; rebuilding it from the snapshot and the log";
+  const rebuilding = "The stored rows are damaged; rebuilding them";
+  it.each<[string, (bytes: Buffer) => Uint8Array, string]>([
+    ["is truncated", (bytes) => bytes.subarray(0, bytes.length >> 1), discarded],
+    ["is empty", () => new Uint8Array(0), discarded],
+    ["has zeroed meta pages", (bytes) => bytes.fill(0, 0, 8192), discarded],
+    ["has garbage in a meta page", (bytes) => bytes.fill(0xa5, 40, 160), discarded],
+    ["has a damaged key of the checkpoint", flip("checkpoint"), discarded],
+    [
+      "has a damaged name of a database",
+      (bytes) => flip("rows0")(flip("rows1")(bytes)),
+      rebuilding,
+    ],
+    ["has a damaged head", flip("$head", 1), rebuilding],
+    ["has a flipped bit in a value", flip("text of first"), "Alarm raised"],
+  ])("rebuilds a data.mdb that %s", async (_, change, message) => {
+    const directory = copy(original);
+    edit(join(directory, "state"), change);
+    for (const expected of [[message], []]) {
+      const { node, errors } = await start(directory);
+      try {
+        expect(await node.queries.get("first")).toBe("text of first");
+        expect(await node.queries.get("second")).toBe("text of second");
+        await node.commands.put("third");
+        expect(node.cluster.status().alarms).toEqual([]);
+        expect(errors).toEqual(expected);
+      } finally {
+        await node.close();
+      }
+    }
+  });
+});
