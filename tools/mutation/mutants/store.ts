@@ -140,6 +140,45 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store",
   },
   {
+    name: "treat a damaged row as missing",
+    file: "packages/store/src/machine/checked-rows.ts",
+    patches: [
+      {
+        find: "if (this.isOpen) this.#report(describeReadError(error));",
+        replace: "if (this.isOpen) return undefined as never;",
+      },
+    ],
+    tests: ["damaged-rows"],
+    profile: "store-rows",
+  },
+  {
+    name: "publish a snapshot whose rows do not match their sum",
+    file: "packages/store/src/machine/checked-rows.ts",
+    patches: [{ find: "unreadSum !== 0", replace: "false" }],
+    tests: ["damaged-rows"],
+    profile: "store-rows",
+  },
+  {
+    name: "ignore the sum at the end of a scrub",
+    file: "packages/store/src/machine/checked-rows.ts",
+    patches: [{ find: "this.#scrubbedSum !== this.#sum", replace: "false" }],
+    tests: ["damaged-rows"],
+  },
+  {
+    name: "halt at an entry that hits a damaged row",
+    file: "packages/core/src/replication/replicated-state-machine.ts",
+    patches: [
+      { find: "if (signal.aborted) return { damage", replace: "if (false) return { damage" },
+    ],
+    profile: "store-rows",
+  },
+  {
+    name: "end a repair without replaying the log",
+    file: "packages/core/src/replication/replicated-state-machine.ts",
+    patches: [{ find: "applied !== getEnd(); )", replace: "applied < 0; )" }],
+    profile: "store-rows",
+  },
+  {
     name: "hand a lock over without a new fencing token",
     file: "packages/coordination/src/module/locks.ts",
     patches: [{ find: "token: revision });", replace: "token: claim.token });" }],

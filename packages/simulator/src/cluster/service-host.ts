@@ -7,6 +7,7 @@ import type {
   Replicated,
   StateMachine,
 } from "@octopii/core";
+import type { SeededRandom } from "@octopii/testing";
 import type { Calls } from "./calls.js";
 
 /** A node or client of a service that has its own API in place of `propose` and `query`. */
@@ -20,6 +21,8 @@ export interface Endpoint {
 export interface HostedNode extends Endpoint {
   /** The core node, which faults, admin requests and oracles use. */
   readonly cluster: Node;
+  /** Damages the rows of a store. `flip` returns whether it did. */
+  readonly rowRot?: { flip(random: SeededRandom): boolean; heal(): void };
   start(): Promise<void>;
 }
 

@@ -12,6 +12,7 @@ import {
 import type { FileSystem } from "@octopii/interfaces";
 import type { Index, Message } from "@octopii/raft";
 import type { IncomingOffer } from "@octopii/shipping-lane";
+import { isStoreError } from "@octopii/store";
 import type { DiskOptions, SeededRandom, SimulatedProcess, World } from "@octopii/testing";
 import { withApply } from "../service/guarded-machine.js";
 import type { HostedNode, NodeSource } from "./service-host.js";
@@ -330,10 +331,15 @@ export class SimulatedMember {
    */
   #observeApply(machine: StateMachine): StateMachine {
     return withApply(machine, (command, context) => {
+      let isDiscarded = false;
       try {
         return machine.apply(command, context);
+      } catch (error) {
+        // The entry hit a damaged row, so the node discards what it wrote.
+        isDiscarded = isStoreError(error, "OCTOPII_UNAVAILABLE");
+        throw error;
       } finally {
-        this.#observer.applied(this.id, command, context.index);
+        if (!isDiscarded) this.#observer.applied(this.id, command, context.index);
       }
     });
   }

@@ -152,3 +152,14 @@ function reconfigure(
     then?.();
   });
 }
+
+/** Damaged rows. The node repairs them from its own log, so any number of nodes may have them. */
+export const storeFaults: Readonly<Record<"rowRot", FaultAction>> = {
+  rowRot: (context, { member, random }) => {
+    const service = member.isStarted ? member.service : null;
+    const rot = service !== null && "rowRot" in service ? service.rowRot : undefined;
+    if (rot?.flip(random) !== true) return false;
+    context.undo(60_000, () => rot.heal());
+    return true;
+  },
+};

@@ -6,7 +6,7 @@ import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { FaultKind } from "../plan/kinds.js";
 import { getHealthyDiskConfig, isKept } from "../plan/plan.js";
 import { BadDiskChecks } from "./bad-disk-checks.js";
-import { dataLossFaults, diskFaults } from "./disk-faults.js";
+import { dataLossFaults, diskFaults, storeFaults } from "./disk-faults.js";
 import type { FaultAction, FaultContext, Trigger, TriggerHandler } from "./fault.js";
 import { FaultAtlas } from "./fault-atlas.js";
 import { networkFaults } from "./network-faults.js";
@@ -21,6 +21,7 @@ const catalogue: Readonly<Record<FaultKind, FaultAction>> = {
   ...networkFaults,
   ...clockFaults,
   ...diskFaults,
+  ...storeFaults,
   ...dataLossFaults,
   ...repairableFaults,
   ...operatorFaults,

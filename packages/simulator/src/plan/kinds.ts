@@ -66,7 +66,11 @@ export const operatorFaults = ["staleBackup", "swappedDisks", "duplicateNode"] a
 /** Sequences of precisely timed faults. */
 export const targetedFaults = ["lostResponse", "splitAtJoint", "leaseRace", "staleTail"] as const;
 
+/** Faults that only the nodes of a store have. They are not among {@link faultKinds}. */
+export const storeFaults = ["rowRot"] as const;
+
 export type FaultKind =
+  | (typeof storeFaults)[number]
   | (typeof processFaults)[number]
   | (typeof networkFaults)[number]
   | (typeof clockFaults)[number]
@@ -76,7 +80,7 @@ export type FaultKind =
   | (typeof operatorFaults)[number]
   | (typeof targetedFaults)[number];
 
-/** Every kind of fault. */
+/** Every kind of fault that any node can have. */
 export const faultKinds: readonly FaultKind[] = [
   ...processFaults,
   ...networkFaults,

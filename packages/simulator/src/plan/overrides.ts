@@ -5,6 +5,7 @@ import {
   faultKinds,
   filterCompatibleChanges,
   isMembershipChange,
+  storeFaults,
 } from "./kinds.js";
 import { type ClusterPlan, type KeptSteps, noBackgroundFaults, type PlanTuning } from "./plan.js";
 
@@ -203,7 +204,8 @@ function validateValues(given: Partial<ClusterPlan>): OptionValidator {
     Object.fromEntries(Object.entries(rules).filter(([name]) => name in values)),
   );
   for (const kind of listed(given.faults))
-    if (!faultKinds.includes(kind)) validator.add("faults", `has the unknown kind ${kind}`);
+    if (![...faultKinds, ...storeFaults].includes(kind))
+      validator.add("faults", `has the unknown kind ${kind}`);
   for (const kind of listed(given.changes))
     if (!changeKinds.includes(kind)) validator.add("changes", `has the unknown kind ${kind}`);
   for (const [name, kept] of Object.entries(given.keep ?? {}))

@@ -7,6 +7,7 @@ import {
   nonMembershipChanges,
   operatorFaults,
   repairableFaults,
+  storeFaults,
   targetedFaults,
 } from "./kinds.js";
 import { type ClusterPlan, noBackgroundFaults, type PlanTuning } from "./plan.js";
@@ -185,6 +186,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
     name: "store",
     summary: "the store under all faults: commands, timers, outbox, feeds",
     service: "bank",
+    faults: [...faultKinds, ...storeFaults],
     operations: [60, 200],
   },
   "store-locks": {
@@ -192,6 +194,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
     name: "store-locks",
     summary: "locks and leases of @octopii/coordination under all faults",
     service: "locks",
+    faults: [...faultKinds, ...storeFaults],
     operations: [40, 100],
   },
   "store-clocks": {
@@ -232,6 +235,17 @@ export const profiles: Readonly<Record<string, Profile>> = {
       changes: ["transfer", "campaign"],
       meanMsBetweenChanges: 300,
     },
+  },
+  "store-rows": {
+    ...everything,
+    name: "store-rows",
+    summary: "flipped bits in rows, during restarts and snapshot transfers",
+    service: "bank",
+    sizes: [1, 3, 3, 3, 5],
+    changes: nonMembershipChanges,
+    operations: [60, 150],
+    tuning: { snapshotThreshold: 10, trailingEntries: 0 },
+    fixed: { faults: ["rowRot", "isolate", "kill"], meanMsBetweenFaults: 100 },
   },
   "no-faults": {
     ...everything,

@@ -51,6 +51,11 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
     updateLedger(ledger, id, event);
     if (event.type === "restored")
       withDigest(id, (state) => digests.restored(id, event.snapshot.index, state));
+    if (event.type === "alarm" && event.alarm.type === "stateDamaged" && !event.isActive) {
+      marks.sometimes("damaged rows repaired");
+      // The repair may have started from another member's snapshot. Later digests check its result.
+      ledger.restored(id, fleet().find(id)?.node?.status().appliedIndex ?? 0);
+    }
     if (service.comparesSnapshots) compareSnapshot(snapshots, fleet(), id, event);
     if (event.type === "applied" && event.entries.some((entry) => ledger.isRepetition(entry)))
       marks.sometimes("commands resent");

@@ -45,6 +45,7 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
   return {
     ...wrapMethods(machine, (_name, call) => call()),
     persistence: machine.persistence,
+    integrity: machine.integrity,
     apply,
   } as StateMachine;
 }

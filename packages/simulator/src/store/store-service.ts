@@ -12,6 +12,7 @@ import {
   type Store,
   type StoreDefinition,
   type StoreErrorCode,
+  type StoreNode,
   type StoreNodeDependencies,
   type StoreNodeOptions,
   type TypesOf,
@@ -21,6 +22,7 @@ import type { Endpoint, ServiceHost } from "../cluster/service-host.js";
 import { getStack, OracleViolation } from "../oracles/violation.js";
 import type { SimulatedService, Workload } from "../service/service.js";
 import { type Commits, persistentEngine } from "./persistent-engine.js";
+import { RowRot } from "./row-rot.js";
 import { StoreReplica } from "./store-replica.js";
 
 /** The tables of one replica. */
@@ -79,7 +81,7 @@ interface Replica<D extends StoreDefinition> {
   readonly definition: D;
   readonly rows: StoreReplica;
   readonly db: TablesOf<D>;
-  readonly node: () => Store<D>;
+  readonly node: () => StoreNode<D>;
 }
 
 /** Creates the service that runs a store's own nodes and clients. Use it for one run only. */
@@ -118,8 +120,12 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
       return find(machine).definition !== scenario.definition;
     },
     checkFinalState: (machine) => scenario.checkFinalState?.(find(machine).db),
-    findUnfinished: (machine) =>
-      scenario.findUnfinished?.(find(machine).db, find(machine).node()) ?? null,
+    findUnfinished: (machine) => {
+      const { db, node } = find(machine);
+      const { alarms } = node().cluster.status();
+      if (alarms.some(({ type }) => type === "stateDamaged")) return "a repair of damaged rows";
+      return scenario.findUnfinished?.(db, node()) ?? null;
+    },
   };
 }
 
@@ -134,6 +140,7 @@ function createHost<D extends StoreDefinition>(
       const files = dependencies.fileSystem as FileSystem;
       const engine =
         Number(options.id) % 2 === 1 ? persistentEngine(files, commits) : memoryEngine();
+      const rowRot = new RowRot(engine);
       const wrapStateMachine = (machine: StateMachine): StateMachine => {
         const db = readTables(definition, engine);
         replicas.set(machine, { definition, rows: new StoreReplica(engine), db, node: () => node });
@@ -142,7 +149,7 @@ function createHost<D extends StoreDefinition>(
       const parts = scenario.createNodeParts?.(endProcess);
       const node = createStoreNode(
         parts?.definition ?? definition,
-        { ...options, engine, tasks: parts?.tasks ?? {} },
+        { ...options, engine: rowRot.engine, tasks: parts?.tasks ?? {} },
         // A timeout in real time would make runs depend on the machine's speed.
         {
           ...dependencies,
@@ -154,7 +161,7 @@ function createHost<D extends StoreDefinition>(
         await node.start();
         scenario.onOpen?.(node, dependencies as ProcessTime);
       };
-      return { ...createEndpoint(node, definition), cluster: node.cluster, start };
+      return { ...createEndpoint(node, definition), cluster: node.cluster, rowRot, start };
     },
     connect: (options, dependencies) => {
       const client = connect<StoreDefinition>(options, dependencies) as Store<D>;

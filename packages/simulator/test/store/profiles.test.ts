@@ -17,6 +17,7 @@ it.each([
   ["store-crashes", ["exit contained", "effect abort reached its bound"]],
   ["store-leaders", ["timer fired", "effect retried"]],
   ["store-clocks", ["lock granted", "cron job ran"]],
+  ["store-rows", ["damaged rows repaired"]],
   ["store-locks", ["lock granted", "coordinator got a lock", "cron job ran"]],
 ])("passes the checks of the profile %s", { timeout: 240_000 }, async (profile, marks) => {
   // Any change to the protocol changes what a given seed reaches.
