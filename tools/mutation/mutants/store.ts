@@ -126,7 +126,7 @@ export const storeMutants: readonly Mutant[] = [
         replace: "downtimeMs - context.now + checkpointAt",
       },
     ],
-    profile: "store-clocks",
+    tests: ["lease-time"],
   },
   {
     name: "run a command on older code than its caller's",

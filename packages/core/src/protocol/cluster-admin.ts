@@ -69,8 +69,8 @@ export interface ClusterAdmin {
   skipEntry(index: number, options?: CallOptions): Promise<void>;
   /**
    * Sets a store's time back to the clocks of a majority of the voters, which clears the alarm
-   * `timeAhead`. Correct the clocks first. It is the only way in which that time decreases. Rejected
-   * if the cluster does not run a store.
+   * `timeAhead`. Correct the clocks first. Nothing else makes that time decrease. Rejected if the
+   * cluster does not run a store.
    */
   resetTime(options?: CallOptions): Promise<void>;
   /**

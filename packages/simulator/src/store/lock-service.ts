@@ -51,8 +51,8 @@ interface Attempt {
 }
 
 /**
- * Creates the service of the profiles `store-locks` and `store-clocks`: a cron job, and clients that
- * compete for a few locks.
+ * Creates the service of the profiles `store-locks` and `store-clocks`: a cron job, and clients
+ * that compete for a few locks.
  */
 export function lockService(): SimulatedService<Attempt, number> {
   /** The tokens that replicas have stored, and those that clients have received. */

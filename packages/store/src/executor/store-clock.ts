@@ -47,8 +47,8 @@ export class StoreClock {
   }
 
   /**
-   * Returns by how much the store time is ahead of the cluster time. Unlike {@link now}, it does not
-   * adopt the cluster time, so a wrong time that no call has seen leaves no trace.
+   * Returns by how much the store time is ahead of the cluster time. Unlike {@link now}, it does
+   * not adopt the cluster time, so a wrong time that no call has seen leaves no trace.
    */
   measureLead(): number {
     try {
