@@ -20,7 +20,7 @@ export function beginAttempt(tx: Transaction, work: string, code = ""): number {
 
 /**
  * Resets the count. Call it in the transaction that runs the work.
- * @param staysSuspect - Set it if the work failed under the guard, so that its next run has one too.
+ * @param staysSuspect - Set it if the work failed under the guard, to guard its next run too.
  */
 export function endAttempt(tx: Transaction, work: string, staysSuspect = false): void {
   const previous = getAttempts(tx).get(work);

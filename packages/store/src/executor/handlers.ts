@@ -1,4 +1,3 @@
-import { promiseHooks } from "node:v8";
 import { describeCause, runDetached, sanitizeText } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
@@ -12,6 +11,7 @@ import {
   StoreRejection,
 } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
+import { onPromiseCreated } from "./adapters/on-promise-created.js";
 import { findDroppedField } from "./find-dropped-field.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
@@ -179,7 +179,7 @@ export class Handlers {
   /** Fails a handler that starts asynchronous work, whose writes would be lost. */
   #forbidPromises(subject: string, handler: object, run: () => unknown): unknown {
     const promises: Promise<unknown>[] = [];
-    const stop = promiseHooks.onInit((promise) => void promises.push(promise));
+    const stop = onPromiseCreated((promise) => void promises.push(promise));
     try {
       const result = run();
       if (promises.length === 0 || isThenable(result)) return result;

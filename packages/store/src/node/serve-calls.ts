@@ -118,9 +118,9 @@ export function serveCalls(
     parts.metrics.measure(submit((tx) => runBatch(tx, batch, run, clock), getLane(batch)));
   const processId = parts.random.uint32();
   const runGuarded: RunCommand = (...call) => handlers.guard(() => runCommand(...call));
-  const executeSuspect = async (batch: Batch) => {
+  const executeSuspect = async (batch: BatchRequest) => {
     const isClaimed = await submit((tx) => claimBatch(tx, batch, processId, clock), getLane(batch));
-    return execute(batch, isClaimed ? runGuarded : refuseCommand);
+    return refuseBatch(parts, batch) ?? execute(batch, isClaimed ? runGuarded : refuseCommand);
   };
   const local: LocalStore = {
     name,
