@@ -50,7 +50,11 @@ describe.each(["leader", "follower", "client"])("a %s with a backlog", (kind) =>
   it.each(Object.entries(floods))(
     "keeps, releases and expires locks on time: %s",
     async (_name, { count, input, isOneBatchEach }) => {
-      const { run, world, leader, follower, connect } = await startCluster(app);
+      // A resumed process runs its events in random order, so one can miss several turns in a row.
+      // With a short election timeout, that would depose the leader and extend the leases.
+      const cluster = await startCluster(app, undefined, { tickMs: 100 });
+      const { run, world, leader, follower, connect } = cluster;
+      const { term } = leader().cluster.status();
       const node = kind === "leader" ? leader() : follower();
       const client = connect("a");
       const store = kind === "client" ? (client.store as unknown as Store<typeof app>) : node;
@@ -79,6 +83,7 @@ describe.each(["leader", "follower", "client"])("a %s with a backlog", (kind) =>
       kept.assertHeld();
       await run(kept.release());
       expect((await run(released)) - startedAt).toBeLessThan(3_200);
+      expect(leader().cluster.status().term).toBe(term);
       expect(done).toBeGreaterThan(10);
       if (kind !== "leader" || !("padding" in input)) expect(done).toBeLessThan(count);
     },

@@ -9,7 +9,7 @@ const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
 export async function startCluster<D extends StoreDefinition>(
   definition: D,
   startWallTime = Date.UTC(2030, 0, 1),
-  limits: { maxDataBytes?: number } = {},
+  limits: { maxDataBytes?: number; tickMs?: number } = {},
 ) {
   await prepareWalrus();
   const world = createSimulation({ seed: 1, startWallTime, transport: { idleTimeoutMs: 1_000 } });
