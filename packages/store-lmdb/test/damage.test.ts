@@ -82,6 +82,22 @@ describe("the engine", () => {
     }
   }, 60_000);
 
+  it.each(["key 000", "key 200", "key 399"])(
+    "throws instead of ending a range early at a page of empty keys: %s",
+    async (key) => {
+      const directory = copy(original);
+      edit(directory, (bytes) => {
+        const pageBytes = bytes.readUInt32LE(48);
+        const page = bytes.lastIndexOf(key) - (bytes.lastIndexOf(key) % pageBytes);
+        // Keep the header and the offsets of the rows.
+        return bytes.fill(0, page + 24 + bytes.readUInt16LE(page + 20), page + pageBytes);
+      });
+      const { engine } = await open(directory);
+      expect(countErrors(engine)).toBeGreaterThan(0);
+      await engine.close();
+    },
+  );
+
   it("discards a database in which the last run found damage", async () => {
     const directory = copy(original);
     edit(directory, flip("value 200"));

@@ -165,12 +165,7 @@ function createReader(
    * been misled if it ends between two intact keys that lie on either side of `key`.
    */
   const validateSearch = (key: string, reverse: boolean): void => {
-    for (const row of rows.getRange({ ...options, start: key, reverse })) {
-      validateKey(row.key, row.value);
-      if (row.key === key) continue;
-      if (row.key < key !== reverse) throw new Error("the keys are out of order");
-      return;
-    }
+    for (const row of scan(rows, options, key, reverse)) if (row.key !== key) return;
   };
   const read = (key: string, isMissChecked: boolean): Uint8Array | undefined => {
     try {
@@ -193,15 +188,9 @@ function createReader(
         if (from >= to) return;
         const start = reverse ? to : from;
         if (start !== "") validateSearch(start, !reverse);
-        let last = start;
-        for (const { key, value } of rows.getRange({ ...options, start, reverse })) {
-          if (reverse ? key > last : key < last) throw new Error("the keys are out of order");
-          last = key;
+        for (const { key, value } of scan(rows, options, start, reverse)) {
           if (key >= from && key < to) yield [key, decodeRow(key, value)];
-          else {
-            validateKey(key, value);
-            if (key !== start) return;
-          }
+          else if (key !== start) return;
           assertOpen();
         }
       } catch (error) {
@@ -210,4 +199,31 @@ function createReader(
       }
     },
   };
+}
+
+/** Yields the stored rows from `start` on. Throws if a key is damaged, or if the rows end early. */
+function* scan(
+  rows: Rows,
+  options: { transaction?: Transaction },
+  start: string,
+  reverse: boolean,
+): Generator<{ key: string; value: Uint8Array }, void, void> {
+  const precedes = (a: string, b: string): boolean => (reverse ? a > b : a < b);
+  let last: string | undefined;
+  for (const row of rows.getRange({ ...options, start, reverse })) {
+    validateKey(row.key, row.value);
+    if (precedes(row.key, last ?? start)) throw new Error("the keys are out of order");
+    last = row.key;
+    yield row;
+  }
+  // The library also ends a range at a damaged page that looks like an empty key.
+  // An undefined start selects the very first or last row, whereas the default start is a search.
+  for (const edge of rows.getRange({ ...options, start: undefined as never, reverse: !reverse })) {
+    validateKey(edge.key, edge.value);
+    if (last === undefined ? precedes(edge.key, start) : edge.key === last) return;
+    throw new Error("a range ends before the last row");
+  }
+  // The count is that of the latest commit. The store checks a snapshot against its sum instead.
+  if (options.transaction === undefined && Object(rows.getStats()).entryCount > 0)
+    throw new Error("the last row cannot be read");
 }
