@@ -26,6 +26,7 @@ export const slowTests: readonly string[] = [
   "packages/cli/test/integration/piped-output",
   "packages/cli/test/integration/sim",
   "packages/cli/test/integration/supervised",
+  "packages/coordination/test/overload",
   "packages/core/test/network/certificate-matrix",
   "packages/core/test/network/dual-conformance",
   "packages/core/test/network/liveness",
