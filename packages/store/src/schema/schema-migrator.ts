@@ -337,7 +337,8 @@ export class SchemaMigrator {
       "Transferring leadership to another release",
     );
     try {
-      await cluster.transferLeadership(id, { timeoutMs: transferTimeoutMs, signal });
+      // A successful transfer aborts `signal`, so passing it would audit the transfer as failed.
+      await cluster.transferLeadership(id, { timeoutMs: transferTimeoutMs });
     } catch (error) {
       if (!signal.aborted)
         logger.warn({ error, target: id }, "Leadership transfer failed; retrying");

@@ -18,7 +18,9 @@ const ids = [1, 2, 3];
 const waitOptions = { timeout: 60_000 };
 
 async function receive(child: ChildProcess): Promise<unknown> {
-  const [message] = await Promise.race([once(child, "message"), once(child, "exit")]);
+  const done = new AbortController();
+  const events = ["message", "exit"].map((event) => once(child, event, { signal: done.signal }));
+  const [message] = await Promise.race(events).finally(() => done.abort());
   if (child.exitCode !== null) throw new Error('A node exited. Run "pnpm build --js" first.');
   return message;
 }
