@@ -66,7 +66,7 @@ function guardQueries(run: RunQuery, { handlers, clock }: Parts): RunQuery {
   };
 }
 
-/** Responds to a batch of commands that must not run on this node's code. Otherwise returns null. */
+/** Responds to a batch of commands that this node's code must not run, or returns null. */
 function refuseBatch(parts: Parts, batch: BatchRequest): Promise<BatchResponse> | null {
   const { executor, reads, leadership, admission, clock } = parts;
   const { release = {} } = batch;

@@ -108,7 +108,9 @@ export class Gateway {
     return fromReply(
       await cluster.runOnLeader(method, request, runHere, {
         ...options,
-        idempotent: true,
+        // A caller repeats a query that had no response only once, and a deploy may move the
+        // leadership twice in a row. A query therefore waits for the old leader's response.
+        idempotent: request.consistency === undefined,
         reserved: request.isReserved === true,
       }),
     );
