@@ -66,7 +66,6 @@ export const slowTests: readonly string[] = [
   "packages/store-lmdb/test/kill",
   "packages/store/test/crashes/",
   "packages/store/test/remote/graceful-close",
-  "packages/store/test/schema/real-processes",
   "packages/system/test/directory-lock",
   "packages/testing/test/world/determinism",
   "packages/transport-quic/test/abuse",

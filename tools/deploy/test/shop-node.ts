@@ -3,9 +3,9 @@
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { createHttpHandler } from "../../../http/src/index.js";
-import { memoryEngine, startNode } from "../../src/index.js";
-import { type ShopName, shops } from "./shop.js";
+import { createHttpHandler } from "../../../packages/http/src/index.js";
+import { memoryEngine, startNode } from "../../../packages/store/src/index.js";
+import { type ShopName, shops } from "../../../packages/store/test/schema/shop.js";
 
 export interface ShopReport {
   readonly isReady: boolean;

@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
 import {
   createAuthority,
   issueClientCertificate,
   issueNodeCertificate,
-} from "@octopii/certificates";
-import { expect, it, onTestFinished, vi } from "vitest";
-import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
-import { connect } from "../../src/index.js";
-import type { ShopName, shops } from "./shop.js";
+} from "../../../packages/certificates/src/index.js";
+import { connect } from "../../../packages/store/src/index.js";
+import type { ShopName, shops } from "../../../packages/store/test/schema/shop.js";
+import { reservePorts } from "../../suite/reserve-ports.js";
 import type { ShopReport } from "./shop-node.js";
 
 const ids = [1, 2, 3];
