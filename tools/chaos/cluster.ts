@@ -17,10 +17,11 @@ import {
   type NodeStatus,
 } from "../../packages/core/src/index.js";
 import { describeError } from "./history.js";
+import type { NodeConfig } from "./node.js";
 
 const cluster = "chaos";
 const size = 5;
-const cli = join(import.meta.dirname, "../../packages/cli/dist/main.js");
+const program = [process.execPath, "--import", "tsx", join(import.meta.dirname, "node.ts")];
 /** The mount option of a healthy disk. A tmpfs uses memory only for what it stores. */
 export const diskSize = "size=16g";
 
@@ -32,14 +33,21 @@ export class ChaosNode extends Member {
   readonly host: Host;
   readonly home: string;
   readonly data: string;
+  config: NodeConfig = { options: {}, usesLmdb: false, version: 1, clockErrorMs: 0 };
 
   constructor(host: Host, port: number, home: string) {
-    const command = [process.execPath, cli, "node", "--config", join(home, "config.json")];
+    const command = [...program, join(home, "config.json")];
     super(`${host.ip}:${port}`, [...host.commandPrefix, ...command], join(home, "log.txt"));
     this.host = host;
     this.home = home;
     this.data = join(home, "data");
     mkdirSync(this.data, { recursive: true });
+  }
+
+  /** Changes the configuration that the process reads. */
+  update(changes: Partial<NodeConfig>): void {
+    this.config = { ...this.config, ...changes };
+    writeFileSync(join(this.home, "config.json"), JSON.stringify(this.config));
   }
 
   /** Kills the process and empties its data directory. */
@@ -102,26 +110,25 @@ export async function startCluster(directory: string, isIsolated: boolean): Prom
 }
 
 async function configure(
-  { id, home }: ChaosNode,
+  node: ChaosNode,
   nodes: readonly ChaosNode[],
   authority: IssuedCertificate,
 ): Promise<void> {
+  const { id, home, data } = node;
   const name = `node-${id}`;
   const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
   writeCertificates(home, authority, issued);
-  const config = {
+  const options = {
     cluster,
     id,
-    members: nodes.map((node) => ({ id: node.id, address: node.address })),
+    members: nodes.map((member) => ({ id: member.id, address: member.address })),
     ...(id > size && { join: true }),
-    directory: "data",
-    certificate: "tls.crt",
-    privateKey: "tls.key",
-    authorities: "ca.crt",
+    directory: data,
+    certificates: home,
     // Small segments make faults coincide with rotation and compaction.
     tuning: { logSegmentBytes: 64 * 1024 },
   };
-  writeFileSync(join(home, "config.json"), JSON.stringify(config));
+  node.update({ options, usesLmdb: id % 2 === 1 });
 }
 
 /** Returns the leader if every node is a working voter that follows it, and otherwise why not. */

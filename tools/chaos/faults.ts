@@ -37,6 +37,8 @@ export const faults: readonly Fault[] = [
   { name: "full-disk", changes: "mounts", run: fillDisk },
   { name: "corrupt", run: corrupt },
   { name: "wipe", run: wipe },
+  { name: "clock", run: stepClocks },
+  { name: "deploy", run: deploy },
 ];
 
 const pickMinority = ({ targets, random }: FaultContext) => targets.slice(0, random.between(1, 2));
@@ -175,13 +177,15 @@ async function corrupt(context: FaultContext): Promise<void> {
         .filter((name) => statSync(join(node.data, name)).isFile())
         .filter((name) => statSync(join(node.data, name)).size > 0 && !/lock/i.test(name));
     const groups = [listFiles("log"), listFiles("log"), listFiles("snapshots"), ["node.json"]];
+    if (node.config.usesLmdb) groups.push(listFiles("state"), listFiles("state"));
     const file = random.pick(random.pick(groups.filter((names) => names.length > 0)));
     const bytes = readFileSync(join(node.data, file));
-    // Damage to the last records looks like a torn write, which is documented as undetectable.
     const usedBytes = bytes.findLastIndex((byte) => byte !== 0) + 1;
-    const offset = random.below(Math.max(1, usedBytes >> 1));
+    // The end of a log segment is the hardest to distinguish from a torn write.
+    const rangeBytes = random.pick([usedBytes, Math.min(usedBytes, 100)]);
+    const offset = Math.max(0, usedBytes - 1 - random.below(Math.max(1, rangeBytes)));
     report(`corrupt ${file} at ${offset}`, [node]);
-    bytes.writeUInt8(bytes.readUInt8(offset) ^ 0xff, offset);
+    bytes.writeUInt8(bytes.readUInt8(offset) ^ (1 << random.below(8)), offset);
     writeFileSync(join(node.data, file), bytes);
     node.isDamaged = true;
     node.start();
@@ -193,4 +197,32 @@ async function wipe(context: FaultContext): Promise<void> {
   context.report("wipe", victims);
   await Promise.all(victims.map((node) => node.wipe()));
   for (const node of victims) node.start();
+}
+
+async function stepClocks(context: FaultContext): Promise<void> {
+  const { random, durationMs, report } = context;
+  const victims = pickMinority(context);
+  const days = random.pick([-400, -1, 1, 30]);
+  report(`clock wrong by ${days} days`, victims);
+  for (const clockErrorMs of [days * 86_400_000, 0]) {
+    for (const node of victims) {
+      node.update({ clockErrorMs });
+      node.signal("SIGUSR2");
+    }
+    if (clockErrorMs !== 0) await sleep(durationMs);
+  }
+}
+
+/** Restarts the nodes one at a time with the next version, which has a migration. */
+async function deploy({ cluster, targets, report }: FaultContext): Promise<void> {
+  const version = targets[0].config.version + 1;
+  report(`deploy version ${version}`, targets);
+  for (const node of targets) {
+    await node.stop("SIGTERM");
+    node.update({ version });
+    node.start();
+    await retry(`start node ${node.id}`, async () => {
+      await cluster.admin.status(node.address, { timeoutMs: 2_000 });
+    });
+  }
 }

@@ -32,7 +32,7 @@ const random = createRandom(seed);
 const cluster = await startCluster(directory, isolationProblem === null);
 const workload = new Workload(cluster, history, random.fork("workload"), hasStaleReads);
 const nemesis = new Nemesis(cluster, workload, history);
-const { counts, locks, watches } = workload;
+const { counts, locks, watches, application } = workload;
 try {
   await waitFor(history, () => findHealthyLeader(cluster));
   workload.start();
@@ -59,6 +59,7 @@ console.log(`Faults: ${faultCounts.join(", ")}
 Registers: ${counts.read} reads, ${counts.write} writes, ${counts.cas} compare-and-swaps, ${counts.fail} failed, ${counts.info} unknown
 Locks: ${locks.grants} grants
 Watches: ${watches.deliveries} changes delivered
+Cron: ${application.runs} runs
 Slowest recovery: ${(nemesis.slowestRecoveryMs / 1_000).toFixed(1)} s
 History: ${historyFile}`);
 const run = `${(history.elapsedMs / 60_000).toFixed(1)} minutes with seed ${seed}`;

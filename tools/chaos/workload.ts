@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type Coordinator,
-  type coordinationStore,
   createCoordinator,
   type KeyValue,
   type KeyValueEntry,
@@ -12,6 +11,8 @@ import type {
 } from "../../packages/simulator/src/linearizability/models/register.js";
 import { connect } from "../../packages/store/src/index.js";
 import type { SeededRandom } from "../../packages/testing/src/random/seeded-random.js";
+import type { Application } from "./application.js";
+import { ApplicationChecker } from "./application-checker.js";
 import type { ChaosCluster } from "./cluster.js";
 import { describeError, type Recorder } from "./history.js";
 import { LockChecker } from "./lock-checker.js";
@@ -32,6 +33,7 @@ export class Workload {
   readonly counts = { read: 0, write: 0, cas: 0, fail: 0, info: 0 };
   readonly locks: LockChecker;
   readonly watches: WatchChecker;
+  readonly application: ApplicationChecker;
   readonly #recorder: Recorder;
   readonly #random: SeededRandom;
   readonly #consistency: "stale" | "linearizable";
@@ -54,31 +56,35 @@ export class Workload {
   ) {
     const all = nodes.map(({ address }) => address);
     this.#stores = [...all.map((address) => [address]), all, all].map((addresses) =>
-      connect<typeof coordinationStore>({ addresses, certificates, requestTimeoutMs: timeoutMs }),
+      connect<Application>({ addresses, certificates, requestTimeoutMs: timeoutMs }),
     );
     this.#clients = this.#stores.map((store) => createCoordinator(store));
     this.#recorder = recorder;
     this.#random = random;
     this.#consistency = hasStaleReads ? "stale" : "linearizable";
     this.#register = new RegisterChecker(`${prefix}0`, recorder);
+    this.application = new ApplicationChecker(recorder);
     this.locks = new LockChecker(recorder);
     this.watches = new WatchChecker(this.#clients.length, recorder);
   }
 
   start(): void {
     this.#watchers = Promise.all(this.#clients.map(({ kv }, id) => this.#watch(id, kv)));
-    this.#callers = Promise.all(
-      this.#clients.flatMap((client, id) => [this.#call(id, client.kv), this.#lock(id, client)]),
-    );
+    this.#callers = Promise.all([
+      ...this.#clients.flatMap((client, id) => [this.#call(id, client.kv), this.#lock(id, client)]),
+      this.#checkApplication(),
+    ]);
   }
 
   /** Returns a function that names a kind of client without progress since now, or returns null. */
   trackProgress(): () => string | null {
     const before = { ...this.counts, grants: this.locks.grants, revision: this.watches.revision };
+    const second = Date.now() / 1_000;
     return () => {
       if (this.counts.write === before.write) return "no write succeeded";
       if (this.counts.read === before.read) return "no read succeeded";
       if (this.locks.grants === before.grants) return "no lock was granted";
+      if (this.application.lastRun < second) return "the cron job is behind";
       if (this.watches.deliveredRevision > before.revision) return null;
       return `a watcher is stuck at revision ${this.watches.deliveredRevision}`;
     };
@@ -161,6 +167,22 @@ export class Workload {
     } catch (error) {
       this.watches.settled(value, hasFailed(error) ? "not written" : "unknown");
       throw error;
+    }
+  }
+
+  async #checkApplication(): Promise<void> {
+    const { application } = this;
+    while (!this.#calling.signal.aborted) {
+      const { commands, queries } = this.#random.pick(this.#stores);
+      try {
+        const calledAt = Date.now();
+        application.checkTime(await commands.now(), calledAt, Date.now());
+        application.checkRuns(await queries.runs(application.lastRun));
+        application.checkMigrated(await queries.migrated());
+      } catch (error) {
+        this.#recorder.record({ kind: "application", error: describeError(error) });
+      }
+      await sleep(periodMs);
     }
   }
 

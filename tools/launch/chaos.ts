@@ -11,9 +11,10 @@ import { repositoryRoot } from "../shared/root.js";
 const { values } = parseCommandLine(
   `Usage: pnpm chaos [--minutes M] [--seed X] [--stale-reads] [--directory DIR]
 
-Runs five "octopii node" processes with concurrent clients under faults. Checks
-linearizability, lock exclusion, watch completeness and recovery. Partitions,
-packet loss and full disks need Linux and root, and are skipped otherwise.
+Runs five node processes with concurrent clients under faults. Checks
+linearizability, locks, watches, store time, cron, migrations and recovery.
+Partitions, packet loss and full disks need Linux and root, and are skipped
+otherwise.
 
   --minutes M       how long to inject faults; each occurs at least once
                     (default: 1)

@@ -1,4 +1,5 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { ApplicationChecker } from "../application-checker.js";
 import { LockChecker } from "../lock-checker.js";
 import { waitFor } from "../nemesis.js";
 import { type Completion, RegisterChecker } from "../register-checker.js";
@@ -86,4 +87,20 @@ it("fails a cluster that makes no progress", async () => {
     return "no write succeeded";
   };
   await expect(waitFor(history, attempt)).rejects.toThrow("progress: no write succeeded");
+});
+
+it.each<[string, (checker: ApplicationChecker) => void]>([
+  ["store time", (checker) => checker.checkTime(86_400_000, 0, 5)],
+  ["cron", (checker) => checker.checkRuns([{ key: 1, value: 2 }])],
+  ["migration", (checker) => checker.checkMigrated({ version: 2, rows: [{ key: 0, value: 2 }] })],
+])("reports a violation of %s", (property, violate) => {
+  const fail = vi.fn();
+  violate(new ApplicationChecker({ record: vi.fn(), fail }));
+  expect(fail).toHaveBeenCalledWith(expect.stringMatching(`^${property}: `));
+});
+
+it("does not count a cron run after a gap, so that a lost run stops progress", () => {
+  const checker = new ApplicationChecker({ record: vi.fn(), fail: vi.fn() });
+  checker.checkRuns([5, 6, 8].map((key) => ({ key, value: 1 })));
+  expect(checker.lastRun).toBe(6);
 });

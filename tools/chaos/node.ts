@@ -1,0 +1,32 @@
+/** One node of a chaos run. The argument is the path of its configuration. */
+import { readFileSync } from "node:fs";
+import { createLineLogger } from "../../packages/cli/src/log.js";
+import { formatLogLine } from "../../packages/common/src/index.js";
+import { type StartOptions, startNode } from "../../packages/store/src/index.js";
+import { lmdbEngine } from "../../packages/store-lmdb/src/index.js";
+import { defineApplication } from "./application.js";
+
+export interface NodeConfig {
+  readonly options: StartOptions;
+  readonly usesLmdb: boolean;
+  readonly version: number;
+  /** The error of the wall clock. The node reads it again on SIGUSR2. */
+  readonly clockErrorMs: number;
+}
+
+const readConfig = () => JSON.parse(readFileSync(process.argv[2] ?? "", "utf8")) as NodeConfig;
+let config = readConfig();
+process.on("SIGUSR2", () => (config = readConfig()));
+
+const node = await startNode(
+  defineApplication(config.version),
+  { ...config.options, ...(config.usesLmdb && { engine: lmdbEngine() }) },
+  {
+    logger: createLineLogger((line) => process.stderr.write(line), "info", formatLogLine),
+    clock: { now: () => performance.now(), wallTime: () => Date.now() + config.clockErrorMs },
+    onEvent(event) {
+      if (event.type === "stopped") process.exit(1);
+    },
+  },
+);
+process.once("SIGTERM", () => void node.close().finally(() => process.exit(0)));
