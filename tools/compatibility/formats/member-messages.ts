@@ -18,7 +18,7 @@ import { adminMethod } from "../../../packages/core/src/protocol/admin-request.j
 import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
 import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
 import { diskLowMethod } from "../../../packages/core/src/server/disk/disk-monitor.js";
-import { handoverMethod } from "../../../packages/core/src/server/lifecycle/handover.js";
+import { handoverMethod } from "../../../packages/core/src/server/handover.js";
 import { memberReportMethod } from "../../../packages/core/src/server/monitoring/exchange-reports.js";
 import {
   encodeForwarded,

@@ -36,7 +36,7 @@ import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
 import { NodeBackups } from "./backup/node-backups.js";
 import { startJoining } from "./bootstrap/start-joining.js";
-import { Handover, serveHandover } from "./lifecycle/handover.js";
+import { Handover, serveHandover } from "./handover.js";
 import { openNode } from "./lifecycle/start.js";
 import { CommitTimer } from "./monitoring/commit-timer.js";
 import { instrumentNode } from "./monitoring/instrument-node.js";

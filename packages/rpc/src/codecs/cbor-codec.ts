@@ -119,8 +119,8 @@ export function decodeCbor(
  * Creates a CBOR (RFC 8949) codec that is safe on untrusted input. It supports numbers, strings,
  * booleans, null, undefined, arrays, plain objects, bigints up to 8,192 bits, dates, sets,
  * maps, buffers and typed arrays. `encode` throws a `TypeError` for anything else, such as a class
- * instance. Like JSON, it sends only an object's own enumerable string keys and an array's elements,
- * and sends negative zero as zero.
+ * instance. Like JSON, it sends only an object's own enumerable string keys and an array's
+ * elements, and sends negative zero as zero.
  *
  * Integers above 2^32 are encoded as 64-bit floats, which are exact up to 2^53. 64-bit integers
  * from other encoders are decoded as bigints.

@@ -1,5 +1,5 @@
 // cbor-x encodes almost any value, but it changes many of them without an error. This pass runs
-// first. It copies the data of a value to a form that cbor-x preserves, and rejects everything else.
+// first. It copies the data of a value to a form that cbor-x preserves, and rejects the rest.
 import { types } from "node:util";
 import { maxBigIntegerBytes } from "./cbor-validator.js";
 
@@ -34,7 +34,7 @@ export class Utf16String {
   }
 }
 
-/** An object that is encoded as a list of keys and values, because a CBOR map would change a key. */
+/** An object encoded as a list of keys and values, because a CBOR map would change a key. */
 export class ObjectEntries {
   readonly items: unknown[] = [];
 }

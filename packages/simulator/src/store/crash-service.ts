@@ -7,7 +7,7 @@ import { createStoreService } from "./store-service.js";
 const tasks = { maxAttempts: 3, retryDelayMs: 20 };
 
 /** How many processes one piece of work may end. The guard stops an `exit`, but not an `abort`. */
-const maxDeaths = {
+const maxDeaths: Readonly<Record<Kind, number>> = {
   "command exit": 1,
   "command abort": 2,
   "query exit": 1,
@@ -17,7 +17,7 @@ const maxDeaths = {
   "effect abort": tasks.maxAttempts,
 };
 
-type Kind = keyof typeof maxDeaths;
+type Kind = `${"command" | "query"} ${"exit" | "abort"}` | "timer abort" | "effect abort";
 const kinds = Object.keys(maxDeaths) as Kind[];
 
 /** Work without a `kind` is harmless. */

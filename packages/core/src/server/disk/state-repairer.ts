@@ -5,7 +5,7 @@ import { toRpcError } from "../../protocol/error-mapping.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import { DivergenceDetector } from "../../replication/divergence/divergence-detector.js";
 import { CoreError } from "../../types/errors.js";
-import { Handover } from "../lifecycle/handover.js";
+import { Handover } from "../handover.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { isDamage } from "./open-storage.js";
 

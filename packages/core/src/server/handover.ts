@@ -1,7 +1,7 @@
 import { settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
-import type { NodeContext, RunningNode } from "../node-context.js";
+import type { NodeContext, RunningNode } from "./node-context.js";
 
 /** Returns whether the receiving member can take over from a closing leader. */
 export const handoverMethod: Method<void, boolean> = defineMethod("octopii.handover", {
