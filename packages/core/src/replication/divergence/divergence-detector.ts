@@ -17,7 +17,7 @@ export interface ReplicaHashes {
 
 /** The message that each member periodically sends to the others. */
 export interface HashReport extends ReplicaHashes {
-  /** The sender differs from some member, and a majority of the voters agrees with the sender. */
+  /** The sender differs from the receiver, and a majority of the voters agrees with the sender. */
   readonly hasMajority: boolean;
 }
 
@@ -54,9 +54,13 @@ export class DivergenceDetector {
     this.#alarms = alarms;
   }
 
-  /** See {@link HashReport.hasMajority}. */
-  get hasMajority(): boolean {
-    return this.#hasMajority;
+  /**
+   * Returns {@link HashReport.hasMajority} for a report to `member`. A majority against another
+   * member says nothing about a later difference, in which this replica may be the wrong one.
+   */
+  outvotes(member: NodeId): boolean {
+    const peer = this.#peers.get(member);
+    return this.#hasMajority && peer !== undefined && listDifferences(peer).length > 0;
   }
 
   /** The members that differ from this replica and have reported that a majority agrees. */

@@ -60,10 +60,12 @@ export function exchangeReports(
     const { configuration } = raft.status();
     detector.updateAlarm(configuration);
     const own = stateMachine.getHashes();
-    const hashes = own && { ...own, hasMajority: detector.hasMajority };
     timekeeper.runRound();
-    for (const member of listMembers(configuration))
-      if (member !== id) send(member, timekeeper.createReport(member), hashes);
+    for (const member of listMembers(configuration)) {
+      if (member === id) continue;
+      const hashes = own && { ...own, hasMajority: detector.outvotes(member) };
+      send(member, timekeeper.createReport(member), hashes);
+    }
   };
   scheduler.setTimer(roundMs, runRound);
   const isStateConfirmed = (index: number): boolean => {
