@@ -141,6 +141,33 @@ describe("a row that the engine cannot read", () => {
     expect(alarms).toEqual(repaired);
   });
 
+  it("is repaired while entries arrive faster than the engine commits", async () => {
+    const engines = [createEngine(), createEngine(), createEngine()] as const;
+    let commit = async (): Promise<void> => undefined;
+    const persistence = {
+      open: async () => null,
+      persist: () => commit(),
+      close: async () => undefined,
+    };
+    const { run, world, leader, follower } = await startCluster(store, (id) => ({
+      engine: { ...(engines[id - 1]?.engine as Engine), persistence },
+    }));
+    const node = follower();
+    const { scheduler } = world.process(`n${node.cluster.id}`);
+    commit = () => new Promise((resolve) => scheduler.setTimer(50, resolve));
+    await run(leader().commands.put(["a", 1]));
+    await run(node.queries.get("a"));
+    engines[node.cluster.id - 1]?.faults.damaged.add(keyOfA);
+    let value: number | undefined;
+    const read = node.queries.get("a").then((result) => (value = result));
+    for (let i = 0; i < 200 && value === undefined; i++) {
+      await run(leader().commands.put(["b", i]));
+      await world.runFor(5);
+    }
+    expect(value).toBe(1);
+    await run(read);
+  });
+
   it("is repaired only five times if the damage returns", async () => {
     const { run, world, pick, leader } = await start();
     const { node, faults } = pick("follower");

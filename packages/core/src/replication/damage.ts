@@ -15,7 +15,8 @@ export class Damage {
   readonly #observer: DamageObserver;
   #description: string | null = null;
   #controller = new AbortController();
-  #running: Promise<unknown> | null = null;
+  #running: Promise<void> | null = null;
+  #pause: Promise<void> | null = null;
 
   constructor(observer: DamageObserver) {
     this.#observer = observer;
@@ -29,6 +30,16 @@ export class Damage {
   /** Aborts when the state that is being built has become useless. */
   get signal(): AbortSignal {
     return this.#controller.signal;
+  }
+
+  /** Resolves when Raft may pass entries again; null if it may now. */
+  get pause(): Promise<void> | null {
+    return this.#pause;
+  }
+
+  /** Holds back Raft's entries until the running repair ends, so that it can catch up with them. */
+  pauseEntries(): void {
+    this.#pause = this.#running;
   }
 
   report(description: string): void {
@@ -59,6 +70,7 @@ export class Damage {
     const result = this.#running?.then(replace) ?? replace();
     const release = (): void => {
       if (this.#running === running) this.#running = null;
+      if (this.#pause === running) this.#pause = null;
     };
     const running: Promise<void> = result.then(release, release);
     this.#running = running;

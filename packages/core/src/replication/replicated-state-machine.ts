@@ -214,7 +214,7 @@ export class ReplicatedStateMachine {
     results: ApplyResult[],
   ): ApplyResult[] | Promise<ApplyResult[]> {
     for (let i = from; i < commands.length; i++) {
-      const room = this.#backPressure();
+      const room = this.damage.pause ?? this.#backPressure();
       if (room !== null) return room.then(() => this.#apply(commands, i, results));
       const entry = commands[i] as Entry;
       const envelope = decodeEnvelope(entry.data);
@@ -339,6 +339,8 @@ export class ReplicatedStateMachine {
         const end = getEnd();
         if (applied >= 0 && (await this.#replay(applied + 1, end, signal))) {
           applied = end;
+          // A replay waits for the disk, so under steady load it would never reach a moving end.
+          this.damage.pauseEntries();
           continue;
         }
         // If the log was compacted during the replay, start again from the newer snapshot.
