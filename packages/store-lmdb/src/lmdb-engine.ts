@@ -5,6 +5,7 @@ import { StateFolder } from "./adapters/state-folder.js";
 import { createWriteBuffer, overlay } from "./write-buffer.js";
 
 type Persistence = NonNullable<Engine["persistence"]>;
+type Logger = Parameters<Persistence["open"]>[1];
 
 /**
  * Creates an engine that keeps its rows in LMDB, in the folder `state` of the node's data
@@ -24,6 +25,8 @@ class LmdbEngine implements Engine {
   #folder = new StateFolder("");
   /** Nothing more is written to a damaged file. The next restore or start replaces it. */
   #isDamaged = false;
+  /** All rows have been read. The check ends with a commit, which uses other pages too. */
+  #isChecking = false;
   #file: RowFile | null = null;
   #buffer = createWriteBuffer();
   /** The writes of the running commit. They stay readable here until LMDB can read them. */
@@ -81,10 +84,7 @@ class LmdbEngine implements Engine {
     this.#folder.recordClosed();
   }
 
-  async #open(
-    directory: string,
-    logger: Parameters<Persistence["open"]>[1],
-  ): Promise<Uint8Array | null> {
+  async #open(directory: string, logger: Logger): Promise<Uint8Array | null> {
     if (this.#file !== null) {
       const message = `This engine is already open in ${this.#folder.path}. Call lmdbEngine() once for each node.`;
       throw new StoreError("OCTOPII_INTERNAL", message);
@@ -94,8 +94,9 @@ class LmdbEngine implements Engine {
     try {
       let damage = this.#folder.findDamage();
       try {
-        if (damage === null) return this.#openFile().checkpoint;
+        if (damage === null) return await this.#openAndCheck(logger);
       } catch (error) {
+        await this.close();
         if (!this.#isDamaged && !isDamage(error)) throw error;
         damage = getErrorMessage(error);
       }
@@ -110,8 +111,20 @@ class LmdbEngine implements Engine {
     }
   }
 
+  async #openAndCheck(logger: Logger): Promise<Uint8Array | null> {
+    const isCheckDue = this.#folder.isCheckDue();
+    const file = this.#openFile();
+    if (isCheckDue) {
+      logger?.info({ directory: this.#folder.path }, "Checking the LMDB database after crashes");
+      await file.checkRows();
+      this.#isChecking = true;
+    }
+    return file.checkpoint;
+  }
+
   #openFile(): RowFile {
     this.#isDamaged = false;
+    this.#isChecking = false;
     this.#folder.recordOpening();
     this.#file = new RowFile(this.#folder.path, () => this.#recordDamage());
     return this.#file;
@@ -134,6 +147,10 @@ class LmdbEngine implements Engine {
     });
     this.#committing = createWriteBuffer();
     this.#reader = null;
+    // An empty checkpoint precedes a restore, which may be what crashes.
+    if (!this.#isChecking || checkpoint.length === 0) return;
+    this.#isChecking = false;
+    this.#folder.recordCheckPassed();
   }
 
   #dropBuffers(): void {

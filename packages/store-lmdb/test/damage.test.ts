@@ -109,17 +109,37 @@ describe("the engine", () => {
     await engine.close();
   });
 
-  it("discards a database after three runs in a row that did not close it", async () => {
+  /** Returns the number of rows that each run finds. */
+  async function runInTurn(
+    source: string,
+    ends: readonly ("close" | "crash" | "commit and crash")[],
+  ): Promise<number[]> {
     const counts: number[] = [];
-    let directory = copy(original);
-    for (const isClosed of [false, false, true, false, false, false, false, false]) {
+    let directory = copy(source);
+    for (const end of ends) {
       const { engine } = await open(directory);
-      counts.push(countRows(engine));
+      counts.push([...engine.range("key 000", "key 010", false)].length);
+      if (end === "commit and crash") await engine.persistence?.persist(Uint8Array.of(8));
       // A copy of the open files is what a crash leaves.
-      if (!isClosed) directory = copy(directory);
+      if (end !== "close") directory = copy(directory);
       await engine.close();
     }
-    expect(counts).toEqual([400, 400, 400, 400, 400, 400, 0, 0]);
+    return counts;
+  }
+
+  it("keeps an intact database, however often its process is killed", async () => {
+    expect(await runInTurn(original, Array(9).fill("commit and crash"))).toEqual(Array(9).fill(10));
+  });
+
+  it("reads all rows after three runs in a row that did not close the database", async () => {
+    const damaged = copy(original);
+    edit(damaged, flip("value 399"));
+    expect(await runInTurn(damaged, Array(4).fill("commit and crash"))).toEqual([10, 10, 10, 0]);
+  });
+
+  it("discards a database whose check does not reach a commit twice", async () => {
+    const counts = await runInTurn(original, ["crash", "close", ...Array(7).fill("crash")]);
+    expect(counts).toEqual([10, 10, 10, 10, 10, 10, 10, 0, 0]);
   });
 });
 

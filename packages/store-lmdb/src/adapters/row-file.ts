@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import type { EngineReader, EngineSnapshot } from "@octopii/store";
 import { type Database, open, type RootDatabase, type Transaction } from "lmdb";
 import { decodeRow, encodeRow, validateKey } from "../stored-row.js";
@@ -58,6 +59,20 @@ export class RowFile {
   /** Returns a reader of the latest commit. It is valid until the next {@link replace}. */
   createReader(): EngineReader {
     return createReader(this.#rows, {}, this.#onDamage);
+  }
+
+  /** @throws if a row is damaged. A damaged page may end the process instead. */
+  async checkRows(): Promise<void> {
+    let rows = 0;
+    let bytes = 0;
+    // Keys are byte strings, so all of them sort before this end.
+    const end = "\u0100";
+    for (const [, value] of this.createReader().range("", end, false)) {
+      bytes += value.length;
+      if (++rows < maxGroupRows && bytes < maxGroupBytes) continue;
+      rows = bytes = 0;
+      await setImmediate();
+    }
   }
 
   snapshot(): EngineSnapshot {

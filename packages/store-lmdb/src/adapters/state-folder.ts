@@ -11,8 +11,10 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 
-/** After this many runs in a row that did not close the database, it is discarded. */
-const maxUnclosedRuns = 3;
+/** After this many runs in a row that did not close the database, a start reads all its rows. */
+const runsBeforeCheck = 3;
+/** After this many such starts in a row that committed nothing, the database is discarded. */
+const maxFailedChecks = 2;
 
 // The layout of LMDB's two meta pages on a 64-bit machine.
 const meta = { magicAt: 24, pageBytesAt: 48, lastPageAt: 144, bytes: 160, magic: 0xbeefc0de };
@@ -22,11 +24,12 @@ const isLayoutKnown = process.arch === "x64" || process.arch === "arm64";
  * The files of an LMDB database. LMDB trusts them, so damage can end the process with SIGBUS or
  * SIGSEGV, at the start or at any later read. The meta pages are therefore checked first, and the
  * runs that did not close the database are counted, which ends a crash loop from any other page.
+ * Most such runs were merely killed, so the count first leads to a check, not to a rebuild.
  */
 export class StateFolder {
   readonly path: string;
   readonly #dataPath: string;
-  /** Has one byte for each run since the database was last closed. */
+  /** Has one byte for each run since the database was last closed, or passed a check. */
   readonly #runsPath: string;
   /** Exists from the moment that a run finds damage. */
   readonly #damagedPath: string;
@@ -42,11 +45,21 @@ export class StateFolder {
   findDamage(): string | null {
     if (!existsSync(this.#dataPath)) return null;
     if (existsSync(this.#damagedPath)) return "the last run found damage";
-    if (getSize(this.#runsPath) >= maxUnclosedRuns)
-      return `the last ${maxUnclosedRuns} runs ended without closing it, as they do if damage crashes LMDB`;
+    if (getSize(this.#runsPath) >= runsBeforeCheck + maxFailedChecks)
+      return `the last ${maxFailedChecks} runs ended while they checked it, as they do if damage crashes LMDB`;
     const usedBytes = this.#readUsedBytes();
     if (usedBytes === null) return "a meta page of data.mdb is missing or invalid";
     return getSize(this.#dataPath) < usedBytes ? "data.mdb is truncated" : null;
+  }
+
+  /** Whether damage may have ended the last runs. Call it before {@link recordOpening}. */
+  isCheckDue(): boolean {
+    return getSize(this.#runsPath) >= runsBeforeCheck;
+  }
+
+  /** Call it when this run has read all rows and committed a write. */
+  recordCheckPassed(): void {
+    truncateSync(this.#runsPath, 1);
   }
 
   /** Call it before LMDB reads the files. The count need not survive a power loss. */
