@@ -164,7 +164,11 @@ function createHost<D extends StoreDefinition>(
       return { ...createEndpoint(node, definition), cluster: node.cluster, rowRot, start };
     },
     connect: (options, dependencies) => {
-      const client = connect<StoreDefinition>(options, dependencies) as Store<D>;
+      // A client outlives the deploys of a run.
+      const client = connect<StoreDefinition>(
+        { ...options, version: "any" },
+        dependencies,
+      ) as Store<D>;
       scenario.onOpen?.(client, dependencies as ProcessTime);
       return createEndpoint(client);
     },

@@ -39,6 +39,7 @@ import {
   inputLimitMethod,
   queryMethod,
 } from "../rpc/protocol.js";
+import type { CallerRelease } from "../schema/release.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
 import { Caller } from "./caller.js";
 import { isSmall, takeFitting } from "./input-limit.js";
@@ -57,9 +58,10 @@ export interface ConnectOptions extends ClientOptions, CertificateOptions {
   /**
    * The definition's `version` that this client was written for. Its calls wait for the migration
    * to that version, and fail with `SCHEMA_MISMATCH` after a later one. The type of a definition
-   * above version 1 requires it. Default: the version of the first response.
+   * above version 1 requires it. `any` turns the check off, for a client that uses only a module
+   * that the migrations leave alone. Default: 1, as in `defineStore`.
    */
-  readonly version?: number;
+  readonly version?: number | "any";
   /** Calls wait until the leader's definition has at least this `release`. Default: 0. */
   readonly release?: number;
   /** The client's certificate, its private key and the authorities that it trusts. */
@@ -85,7 +87,7 @@ const optionRules: Rules<ConnectOptions> = {
   connectTimeoutMs: between(1, maxTimerMs),
   maxEntryBytes: integer(1),
   name: text("the name of a store", /^[\w.-]{1,64}$/),
-  version: integer(1),
+  version: rule('a positive integer or "any"', (one) => one === "any" || integer(1).accepts(one)),
   release: integer(0),
   certificates: aPath,
   dev: boolean,
@@ -104,8 +106,8 @@ export function connect<D extends ModuleDefinition>(
   options: ConnectOptions &
     (D extends { readonly version: infer V }
       ? 1 extends V
-        ? { version?: V }
-        : { version: V }
+        ? { version?: V | "any" }
+        : { version: V | "any" }
       : unknown),
   dependencies?: Partial<ClientDependencies>,
 ): Store<D>;
@@ -123,7 +125,8 @@ export function connect<D extends ModuleDefinition>(
   const opening = openClient(options, { ...system, ...pickGiven(dependencies) });
   // Each call reports a failure to load the certificates.
   opening.catch(() => undefined);
-  const release = { version: options.version, number: options.release };
+  const { version = 1 } = options;
+  const release = { version: version === "any" ? undefined : version, number: options.release };
   const caller = new Caller(createSender(opening, options.name, release, clock), options, system);
   const feed = createRemoteFeed(opening, options, system, release);
   const close = (): Promise<void> => {
@@ -179,11 +182,10 @@ async function openClient(
   }
 }
 
-/** @param release - The first response sets its `version`, if it has none. */
 function createSender(
   opening: Promise<Client>,
   store: string | undefined,
-  release: { version: number | undefined },
+  release: CallerRelease,
   clock: Clock,
 ) {
   let nodeLimit: number | null = null;
@@ -199,9 +201,7 @@ function createSender(
       const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false };
       const method = request.consistency === undefined ? commandMethod : queryMethod;
       const sent = { ...request, calls, store, release };
-      const response = fromReply(await client.call(method, sent, limits));
-      release.version ??= response.version;
-      return response;
+      return fromReply(await client.call(method, sent, limits));
     } catch (error) {
       // The next node may have another limit.
       nodeLimit = null;

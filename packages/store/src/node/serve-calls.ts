@@ -88,7 +88,7 @@ function refuseBatch(parts: Parts, batch: BatchRequest): Promise<BatchResponse> 
 
 /** Serves the calls of clients and other members, and returns the caller for this node's own. */
 export function serveCalls(
-  { name, version }: StoreDefinition,
+  { name }: StoreDefinition,
   options: CallerOptions,
   parts: Parts,
 ): Caller {
@@ -124,7 +124,6 @@ export function serveCalls(
   };
   const local: LocalStore = {
     name,
-    version,
     cluster,
     maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
     isExecuting: () => leadership.isExecuting,

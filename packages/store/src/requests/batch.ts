@@ -35,8 +35,6 @@ export interface BatchResponse {
    * Null if the store keeps no records for the batch's time, and therefore did not run it now.
    */
   readonly results: readonly Result[] | null;
-  /** The schema version of the code that responded. Only a reply over RPC has it. */
-  readonly version?: number;
 }
 
 export const maxBatchCalls = 256;

@@ -28,7 +28,6 @@ export type RunQuery = (name: string, input: unknown) => unknown;
 /** The operations that a node runs locally. */
 export interface LocalStore {
   readonly name: string;
-  readonly version: number;
   readonly cluster: Node;
   readonly maxEntryBytes: number;
   /** Whether this node leads and is ready for commands. */
@@ -58,10 +57,7 @@ export class Gateway {
     for (const method of [commandMethod, queryMethod])
       router.handle(method, (request, context) =>
         // An error that names the cause must reach the client before its own deadline.
-        this.send(request, 0.9 * context.remainingMs(), context).then(
-          (response) => ({ version: local.version, ...response }),
-          toErrorReply,
-        ),
+        this.send(request, 0.9 * context.remainingMs(), context).catch(toErrorReply),
       );
     router.handle(inputLimitMethod, () => local.maxEntryBytes);
   }

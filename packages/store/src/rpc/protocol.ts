@@ -111,15 +111,14 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
 
 function encodeReply(reply: BatchReply): Uint8Array {
   if (reply instanceof Uint8Array) return encodeMessage(reply, []);
-  return encodeMessage([reply.time, reply.version], reply.results ?? []);
+  return encodeMessage(reply.time, reply.results ?? []);
 }
 
 function decodeReply(message: Uint8Array): BatchReply {
   const [header, results] = decodeMessage(message, maxBatchCalls);
   if (header instanceof Uint8Array) return header;
-  const [time, version] = Array.isArray(header) ? header : [];
-  if (typeof time !== "number") throw new TypeError("The response is malformed.");
-  return { time, version, results: results.length === 0 ? null : results };
+  if (typeof header !== "number") throw new TypeError("The response is malformed.");
+  return { time: header, results: results.length === 0 ? null : results };
 }
 
 const isText = (value: unknown, maxChars: number): boolean =>

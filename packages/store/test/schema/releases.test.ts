@@ -74,8 +74,9 @@ describe("an input schema", () => {
     [item, { a: 1, b: undefined }],
     [item.loose(), extra],
     [item.transform(({ a }) => ({ renamed: a })), { a: 1 }],
+    [z.preprocess((value) => structuredClone(value), item), { a: 1, unknown: extra }],
     [z.unknown().transform((wrapped) => ({ wrapped })), { nested: extra }],
-  ])("may rename, wrap or pass on fields (%#)", (schema, input) => {
+  ])("may rename, wrap, pass on or deliberately strip fields (%#)", (schema, input) => {
     expect(validate("Command", schema, input)).toEqual(schema.parse(input));
   });
 });
@@ -166,7 +167,8 @@ describe("a client", () => {
   it("gets no rows of another version from a query or a watch, nor does a node", async () => {
     const { world, run, settle, node, restart, connect } = await startShop(shops.field);
     const unversioned = connect();
-    await run(unversioned.commands.place(euros));
+    const tolerant = connect({ version: "any" });
+    for (const client of [unversioned, tolerant]) await run(client.commands.place(euros));
     const next = (store: Pick<typeof unversioned, "watch">, afterRevision?: number) =>
       store
         .watch("orders", afterRevision === undefined ? {} : { afterRevision })
@@ -183,13 +185,15 @@ describe("a client", () => {
       { amount: 10_000 },
       { code: "OCTOPII_STORE_REVISION_UNAVAILABLE" },
     ]);
-    for (const old of [unversioned, connect({ version: 1 })]) {
+    // The second client is an old one that starts after the migration.
+    for (const old of [unversioned, connect(), connect({ version: 1 })]) {
       expect(await settle(old.queries.get("tea"))).toMatchObject(mismatch);
       expect(await settle(old.commands.place(euros))).toMatchObject(mismatch);
+      expect(await run(next(old))).toMatchObject(mismatch);
     }
     const change = next(upgraded);
     await world.runFor(500);
-    await run(connect().commands.place(euros));
+    await run(tolerant.commands.place(euros));
     expect(await run(change)).toMatchObject({ value: { value: { amount: 10_000 } } });
   });
 
