@@ -47,6 +47,21 @@ it("commits each time once across failovers, with one effect id", async () => {
   expect(effects.size).toBe(5);
 });
 
+it("runs a command whose schema has no scheduledAt", async () => {
+  const validate = () => ({ value: { step: 7 } });
+  const input = { "~standard": { version: 1 as const, vendor: "test", validate } };
+  const definition = defineStore({
+    name: "app",
+    tables: { runs: table<number, number>() },
+    commands: { job: { input, run: ({ db, revision }) => db.runs.set(revision, 7) } },
+    queries: { runs: ({ db }) => db.runs.range().entries.map(({ value }) => value) },
+  });
+  const jobs = { job: { schedule: "*/2 * * * * *" } };
+  const { world, run, leader } = await startCluster(withCron(definition, jobs), epoch);
+  await world.runUntil(5_000);
+  expect(await run(leader().queries.runs())).toEqual([7, 7]);
+});
+
 it.each<[CronJob["missed"] & string, number[]]>([
   ["latest", [120]],
   ["all", [30, 60, 90, 120]],

@@ -10,6 +10,7 @@ import {
 import {
   type CommandContext,
   defineModule,
+  isStoreError,
   type StoreDefinition,
   StoreError,
   type TableDefinition,
@@ -196,7 +197,13 @@ function tick(context: Context, job: Job | undefined): void {
   const run: CronRun = { scheduledAt };
   // At the quota, one run starts. If it cannot commit, the next tick waits with it.
   const timer = { key: `${getTimerKey(name)}/${scheduledAt}`, at: scheduledAt, reserved: true };
-  if (row.done === undefined || !includes(row.done, scheduledAt))
-    context.schedule(timer, name, run);
+  try {
+    if (row.done === undefined || !includes(row.done, scheduledAt))
+      context.schedule(timer, name, run);
+  } catch (error) {
+    if (!isStoreError(error, "OCTOPII_STORE_INVALID_INPUT")) throw error;
+    // A schema rejects the fields that it does not know, and a job need not know its time.
+    context.schedule(timer, name, {});
+  }
   setNext(context, job, addMissed(row, [due, scheduledAt]), schedule.getNext(scheduledAt));
 }
