@@ -56,7 +56,12 @@ export class Workload {
   ) {
     const all = nodes.map(({ address }) => address);
     this.#stores = [...all.map((address) => [address]), all, all].map((addresses) =>
-      connect<Application>({ addresses, certificates, requestTimeoutMs: timeoutMs }),
+      connect<Application>({
+        addresses,
+        certificates,
+        version: "any",
+        requestTimeoutMs: timeoutMs,
+      }),
     );
     this.#clients = this.#stores.map((store) => createCoordinator(store));
     this.#recorder = recorder;

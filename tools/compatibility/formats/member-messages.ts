@@ -169,6 +169,8 @@ export const memberMessages: Format = defineSamples({
       store: "ledger",
       release,
       consistency: "lease",
+      isReserved: false,
+      isSuspect: false,
     },
     queryMethod.request,
   ),
