@@ -83,6 +83,22 @@ describe.each([30 * dayMs, -30 * dayMs])("with a step of %d ms", (stepMs) => {
     get(1).clock.receive(2, get(2).clock.createReport(1));
     expect(getError(1)).toBe(0);
   });
+
+  it("continues a voter's estimate that was not current at its restart", () => {
+    const { get, runRounds, getError } = createMembers(3);
+    runRounds(2);
+    runRounds(5, [2]);
+    // In a node, the round of each second expires the old readings.
+    get(2).clock.setGroup({ voters: [1, 2, 3], leaderId: 1 });
+    get(1).errors.wallMs = stepMs;
+    get(1).clock = get(1).create();
+    get(1).clock.receive(2, get(2).clock.createReport(1));
+    for (const id of [1, 2]) get(id).clock.setGroup({ voters: [1, 2, 3], leaderId: 0 });
+    runRounds(1, [1, 2]);
+    for (const id of [1, 2]) get(id).clock.setGroup({ voters: [1, 2, 3], leaderId: 1 });
+    runRounds(2, [1, 2]);
+    expect([1, 2].map(getError)).toEqual([0, 0]);
+  });
 });
 
 it("takes the earlier of two clocks that disagree at a start, until a third reports", () => {

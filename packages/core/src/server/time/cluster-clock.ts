@@ -45,6 +45,8 @@ export class ClusterClock {
   #group: ClockGroup = { voters: [], leaderId: 0 };
   /** The estimate minus the monotonic time. Null until there is an estimate. */
   #offset: number | null = null;
+  /** Whether the estimate continues another member's, or the clocks have agreed on it. */
+  #isConfirmed = false;
   /** The range of offsets that the readings allow. */
   #earliest = -Infinity;
   #latest = Infinity;
@@ -122,10 +124,11 @@ export class ClusterClock {
     this.#readings.set(sender, { ...report, receivedAt, maxDelayMs });
     // Where the clocks leave a choice, continue the leader's estimate, or any voter's at a start.
     const { voters, leaderId } = this.#group;
-    const isFollowed = sender === leaderId || (this.#offset === null && voters.includes(sender));
+    const isFollowed = sender === leaderId || (!this.#isConfirmed && voters.includes(sender));
     if (isFollowed && clusterTime !== null) {
       const offset = clusterTime - receivedAt;
       this.#offset = clamp(this.#offset ?? offset, offset, offset + maxDelayMs);
+      this.#isConfirmed = true;
     }
     this.#update(true);
   }
@@ -171,6 +174,7 @@ export class ClusterClock {
     // Without an estimate, take the earliest time: late timers do no lasting damage.
     const offset = clamp(this.#offset ?? -Infinity, this.#earliest, this.#latest);
     if (offset > -Infinity) this.#offset = offset;
+    if (this.#latest - this.#earliest <= toleranceMs) this.#isConfirmed = true;
   }
 }
 
