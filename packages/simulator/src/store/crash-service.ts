@@ -12,8 +12,9 @@ const maxDeaths: Readonly<Record<Kind, number>> = {
   "command abort": 2,
   "query exit": 1,
   "query abort": 2,
-  // The first attempt has no claim, and each of three leaders may make it before it is replaced.
-  "timer abort": tasks.maxAttempts + 3,
+  // Ten attempts have a claim. The first has none, and each of three leaders may make it before it
+  // is replaced.
+  "timer abort": 10 + 3,
   "effect abort": tasks.maxAttempts,
 };
 

@@ -5,6 +5,7 @@ import { isStoreError, StoreError } from "../definition/errors.js";
 import type { ReadonlyTable } from "../definition/table.js";
 import type { TaskOptions } from "../definition/tasks.js";
 import type { Write } from "../encoding/rows.js";
+import { maxInterruptions } from "../executor/attempts.js";
 import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
@@ -81,7 +82,7 @@ interface QueueState {
  *
  * A task may end the process, so its attempt is claimed: committed before it starts. A timer skips
  * that entry unless it has failed or is older than this leader. The claims that a new leader finds
- * were interrupted. It repeats them one at a time, and only a second interruption is a failure.
+ * were interrupted. It repeats them one at a time, unless {@link isLikelyCause} holds.
  */
 export class TaskRunner {
   readonly #dependencies: TaskDependencies;
@@ -141,12 +142,12 @@ export class TaskRunner {
   async #recover(): Promise<void> {
     const { reads } = this.#dependencies;
     const rows = reads.readIfIntact((view) => readStarted(view.table(tasksTable))) ?? [];
-    const failures = rows.filter(({ value }) => value.isSuspect);
+    const failures = rows.filter(({ value }) => isLikelyCause(value));
     for (const { key, value } of failures)
       this.#track(
         this.#settle({ key, value }, (tx) => this.#fail(tx, key, value, createInterruptedError())),
       );
-    const others = rows.filter(({ value }) => !value.isSuspect);
+    const others = rows.filter(({ value }) => !isLikelyCause(value));
     for (const row of others) if (getKind(row.value) === "timer") await this.#runClaimed(row);
     for (const row of others.filter(({ value }) => getKind(value) === "effect")) {
       // Another effect's crash must not turn this one into a dead letter.
@@ -374,6 +375,14 @@ export class TaskRunner {
 }
 
 const isTaskWrite = ({ key }: Write): boolean => key.startsWith(tasksTable);
+
+/**
+ * Whether an interrupted attempt counts as a failure. The guard stops most faults of a timer, so
+ * its interruptions usually have another cause. Backoff would let later timers overtake it, and a
+ * dead letter would keep a lease alive forever.
+ */
+const isLikelyCause = (task: Task): boolean =>
+  task.isSuspect === true && (getKind(task) === "effect" || task.attempts >= maxInterruptions);
 
 /** Returns the task as it is after one more attempt that ends normally. */
 const countAttempt = ({ isSuspect, ...task }: Task): Task => ({

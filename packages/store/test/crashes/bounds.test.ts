@@ -6,7 +6,7 @@ type Death = "exit" | "abort";
 
 async function start(tasks: TaskOptions = {}) {
   const seen = { attempts: [] as number[], finished: [] as number[], spentAtNote: 0 };
-  const faults: { onElected?: Death } = {};
+  const faults: { onElected?: Death; crashes: number } = { crashes: 0 };
   const define = (host: Host) =>
     defineStore({
       name: "crashes",
@@ -17,6 +17,10 @@ async function start(tasks: TaskOptions = {}) {
         note({ db }, key: string) {
           seen.spentAtNote = cluster.state.spentMs;
           db.notes.set(key, true);
+        },
+        append({ db }, key: string) {
+          if (faults.crashes-- > 0) host.abort();
+          db.notes.set(`${db.notes.range().entries.length} ${key}`, true);
         },
         slow: () => host.spend(10),
         later({ schedule }, timers: [command: string, input: unknown, afterMs: number][]) {
@@ -77,10 +81,26 @@ it("does not count an effect's attempt that close() aborts", async () => {
   expect(seen.attempts).toEqual([1, 1, 1, 1]);
 });
 
+it.each([1, 10])(
+  "fires interrupted timers in order, and counts no failure (maxAttempts %i)",
+  async (maxAttempts) => {
+    const { world, run, commands, queries, faults } = await start({ maxAttempts });
+    faults.crashes = 3;
+    await run(
+      commands.later([
+        ["append", "a", 50],
+        ["append", "b", 100],
+      ]),
+    );
+    await world.runFor(5_000);
+    expect([await run(queries.notes()), await run(queries.dead())]).toEqual([["0 a", "1 b"], []]);
+  },
+);
+
 describe.each([
-  { how: "exit", calls: 1, timers: 1, elections: 1 },
-  { how: "abort", calls: 2, timers: 4, elections: 10 },
-] as const)("a handler that calls $how()", ({ how, calls, timers, elections }) => {
+  { how: "exit", calls: 1, timers: 1, attempts: 3, elections: 1 },
+  { how: "abort", calls: 2, timers: 11, attempts: 10, elections: 10 },
+] as const)("a handler that calls $how()", ({ how, calls, timers, attempts, elections }) => {
   const code = how === "exit" ? "OCTOPII_STORE_HANDLER_FAILED" : "OCTOPII_UNAVAILABLE";
 
   it.each(["commands", "queries"] as const)(
@@ -104,7 +124,7 @@ describe.each([
       ]),
     );
     await world.runFor(10_000);
-    expect(await run(queries.dead())).toMatchObject([{ name: "die", attempts: 3 }]);
+    expect(await run(queries.dead())).toMatchObject([{ name: "die", attempts }]);
     expect([await run(queries.notes()), state.deaths]).toEqual([["a", "b"], timers]);
   });
 
