@@ -67,6 +67,53 @@ describe("a wrong clock", () => {
   });
 });
 
+describe("a clock that ran fast while its node was cut off", () => {
+  async function startFast() {
+    const cluster = await start();
+    const { world, run } = cluster;
+    const node = cluster.follower();
+    const name = `n${node.cluster.id}`;
+    const query = () => node.queries.now(undefined, { consistency: "stale" });
+    world.process(name).setClockRate(300_000);
+    world.network.isolate(name);
+    await world.runFor(20_000);
+    await run(query());
+    world.network.heal();
+    await world.runFor(2_000);
+    return { ...cluster, node, query };
+  }
+
+  it("does not move the store's time when that node leads", async () => {
+    const { world, run, leader, node, getError } = await startFast();
+    await run(leader().cluster.transferLeadership(node.cluster.id));
+    await world.runUntil(() => node.isExecuting);
+    expect(await getError(node.commands.now())).toBeLessThan(500);
+  });
+
+  it("loses its lead, although it still runs fast", async () => {
+    const { world, query, getError } = await startFast();
+    const errorMs = await getError(query());
+    await world.runFor(20_000);
+    expect(await getError(query())).toBeLessThan(errorMs - 1_000);
+  });
+});
+
+it("waits for slow reports of the clocks before it runs a command after a pause", async () => {
+  const { world, run, leader } = await startCluster(definition, () => ({ tickMs: 200 }));
+  const { commands } = leader();
+  await world.runFor(1_500);
+  for (const id of ids) world.process(`n${id}`).suspend();
+  await world.runFor(60_000);
+  for (const from of ids)
+    for (const to of ids) if (from !== to) world.network.clog(`n${from}`, `n${to}`);
+  for (const id of ids) world.process(`n${id}`).resume();
+  const sentAt = world.clock().wallTime();
+  const call = commands.now();
+  await world.runFor(400);
+  world.network.heal();
+  expect(await run(call)).toBeGreaterThanOrEqual(sentAt - 500);
+});
+
 it("runs a command at the current time after the leader's machine was suspended", async () => {
   const { world, leader, getError } = await start();
   const { commands } = leader();

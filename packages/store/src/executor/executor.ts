@@ -111,6 +111,7 @@ export class Executor implements Submitter {
   start(term: number): void {
     this.#abandon(0, "unknown", "the leader changed");
     this.#toleratedDataBytes = null;
+    this.#dependencies.storeClock.dropLocalLead();
     // Entry IDs must never repeat. A term has one leader, and the random part covers terms that
     // repeat after a forced recovery.
     this.#idPrefix = `${term.toString(36)}-${toHex(this.#dependencies.random.bytes(8))}-`;

@@ -7,7 +7,7 @@ import { type Transaction, timeOffsetKey } from "./transaction.js";
 const maxStandstillMs = 1_000;
 /** The speed of log time beyond that lead. Stopping it would suspend every timer. */
 const slewRate = 0.9;
-/** The clock is read once a second. A longer gap may be a jump of the monotonic clock. */
+/** The clock is read once a second. A longer step may be a jump of a clock. */
 const maxSlewStepMs = 2_000;
 
 /**
@@ -22,6 +22,8 @@ export class StoreClock {
   /** The latest log time that this node has used, and the monotonic time of its last update. */
   #time = 0;
   #updatedAt = 0;
+  /** The target up to which `#time` has been slewed. */
+  #slewedTo = 0;
   /** The last cluster time that was known. */
   #clusterTime: number | null = null;
   /** The sum of all resets, as of `#head`. */
@@ -60,6 +62,14 @@ export class StoreClock {
     }
   }
 
+  /**
+   * Forgets a lead that only this node's queries have seen, so that a new leader does not commit
+   * it. A node that is cut off follows its own monotonic clock, which may be fast.
+   */
+  dropLocalLead(): void {
+    if (this.measureLead() > maxStandstillMs) this.#time = this.#machine.head.time;
+  }
+
   /** Sets the store time back to the cluster time. */
   reset(tx: Transaction): void {
     const offsetMs = Math.floor(tx.now - (this.#getClusterTime() ?? tx.now));
@@ -80,10 +90,20 @@ export class StoreClock {
     const now = this.#clock.now();
     this.#clusterTime = this.#getClusterTime() ?? this.#clusterTime;
     const target = this.#clusterTime === null ? null : this.#clusterTime + this.#offsetMs;
-    if (target !== null && this.#time - target > maxStandstillMs)
-      this.#time += Math.min(now - this.#updatedAt, maxSlewStepMs) * slewRate;
+    if (target !== null) this.#slew(target, now - this.#updatedAt);
     this.#time = Math.max(this.#time, head.time);
     this.#updatedAt = now;
     return target;
+  }
+
+  /** Follows the progress of the cluster time. On a fast local clock, the lead would grow. */
+  #slew(target: number, elapsedMs: number): void {
+    const progressMs = target - this.#slewedTo;
+    const hasSteppedBack = progressMs < -maxStandstillMs;
+    // The cluster time makes up for a small correction before it counts as progress again.
+    if (progressMs <= 0 && !hasSteppedBack) return;
+    this.#slewedTo = target;
+    if (this.#time - target > maxStandstillMs)
+      this.#time += Math.min(hasSteppedBack ? elapsedMs : progressMs, maxSlewStepMs) * slewRate;
   }
 }

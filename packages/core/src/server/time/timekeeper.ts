@@ -57,7 +57,10 @@ export class Timekeeper {
       this.#hasWaited = false;
       void this.#requestReports();
     }
-    return this.#request !== null && !this.#hasWaited ? null : time;
+    if (this.#hasWaited) return time;
+    // A leader keeps waiting, because a lease that it renews at an outdated time expires early.
+    const isLeader = this.#group.raft.leaderId === this.#context.config.id;
+    return this.#request !== null || (isLeader && !this.#clock.isCurrent) ? null : time;
   }
 
   /**
