@@ -1,6 +1,7 @@
 import { isRejection } from "@octopii/core";
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
+import { Overlay } from "../src/executor/overlay.js";
 import type { Transaction } from "../src/executor/transaction.js";
 import { decodeEntry } from "../src/machine/entry.js";
 import { createManualLog } from "./support/manual-log.js";
@@ -55,6 +56,29 @@ describe("Executor", () => {
     expect(reject).not.toHaveBeenCalled();
     log.apply();
     expect([reject.mock.calls, readCount(log)]).toEqual([[[1]], undefined]);
+  });
+
+  it("keeps earlier writes in the overlay when a write is terminated halfway", async () => {
+    const log = createManualLog();
+    const { add } = Overlay.prototype;
+    const tear = (tx: Transaction): void => {
+      const spy = vi.spyOn(Overlay.prototype, "add");
+      spy.mockImplementationOnce(function (this: Overlay, write) {
+        add.call(this, write);
+        throw new Error("terminated");
+      });
+      expect(() => tx.attempt(() => increment(tx))).toThrow("terminated");
+      spy.mockRestore();
+    };
+    const results = Promise.allSettled(
+      [increment, tear, increment].map((work) => log.executor.submit<unknown>(work)),
+    );
+    await log.drain();
+    expect(await results).toMatchObject([
+      { value: 1 },
+      { reason: { code: "OCTOPII_UNAVAILABLE", outcome: "failed" } },
+      { value: 2 },
+    ]);
   });
 
   it("applies each command once, however two leaders' entries are ordered", async () => {

@@ -252,6 +252,15 @@ export class Executor implements Submitter {
       job.result = error;
       job.hasThrown = true;
     }
+    if (tx.isTorn) {
+      tx.rollBack(0);
+      this.#rebuildOverlay();
+      job.result = new StoreError(
+        "OCTOPII_UNAVAILABLE",
+        "The leader paused during a write. Retry.",
+      );
+      job.hasThrown = true;
+    }
     tx.close();
     return tx;
   }
@@ -306,11 +315,15 @@ export class Executor implements Submitter {
   /** Forgets the entries from `index` on, which build on each other, and returns their jobs. */
   #drop(index: number): Job[] {
     const jobs = this.#inFlight.splice(index).flatMap((entry) => entry.jobs);
+    this.#rebuildOverlay();
+    this.#schedule();
+    return jobs;
+  }
+
+  #rebuildOverlay(): void {
     this.#overlay.clear();
     for (const { transactions } of this.#inFlight)
       for (const { writes } of transactions) for (const write of writes) this.#overlay.add(write);
-    this.#schedule();
-    return jobs;
   }
 
   /** Puts jobs that are known to have had no effect at the front of their lanes. */

@@ -143,6 +143,8 @@ export class OverlayTransaction extends ReadView implements Transaction {
   readonly writes: Write[] = [];
   /** The encoded size of the writes. */
   bytes = 0;
+  /** Whether a timeout terminated a write halfway, which leaves the undo log incomplete. */
+  isTorn = false;
   /** For each write, the one that it hides in the overlay. */
   readonly #hidden: (Write | undefined)[] = [];
   /** The number of writes at the end of each revision. */
@@ -182,11 +184,14 @@ export class OverlayTransaction extends ReadView implements Transaction {
         `The transaction writes at least ${bytes} bytes, but a log entry holds ${this.#maxBytes}. Write less in one command, or raise maxEntryBytes on every node.`,
       );
     }
+    const growthBytes = this.#getNoSpaceReason && measureGrowth(this.#overlay, write);
+    const wasTorn = this.isTorn;
+    this.isTorn = true;
     this.bytes = bytes;
-    if (this.#getNoSpaceReason !== null)
-      this.#growth.push(this.growthBytes + measureGrowth(this.#overlay, write));
+    if (growthBytes !== null) this.#growth.push(this.growthBytes + growthBytes);
     this.writes.push(write);
     this.#hidden.push(this.#overlay.add(write));
+    this.isTorn = wasTorn;
   }
 
   attempt<T>(work: () => T): T {

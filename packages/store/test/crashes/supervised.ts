@@ -78,7 +78,11 @@ export async function startSupervised<D extends StoreDefinition>(
   await run(Promise.all(members.map(({ id }) => spawn(id))));
   await world.runUntil(() => nodes.some((node) => node.isExecuting));
   const client = connect<D>(
-    { addresses: members.map(({ address }) => address), requestTimeoutMs: 60_000 } as never,
+    {
+      addresses: members.map(({ address }) => address),
+      requestTimeoutMs: 60_000,
+      version: "any",
+    } as never,
     getSystem(world.process("client", { identity: asClient() })),
   );
   const restart = async (id: number): Promise<void> => {

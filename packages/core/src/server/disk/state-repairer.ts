@@ -10,7 +10,7 @@ import type { NodeContext, RunningNode } from "../node-context.js";
 import { isDamage } from "./open-storage.js";
 
 /** Takes a snapshot at or after an index. Streams its metadata, then its bytes. */
-export const stateMethod: StreamMethod<Index, SnapshotMetadata | Uint8Array> = defineStream(
+const stateMethod: StreamMethod<Index, SnapshotMetadata | Uint8Array> = defineStream(
   "octopii.state",
   { request: cborCodec<Index>(), response: cborCodec<SnapshotMetadata | Uint8Array>() },
 );
