@@ -79,9 +79,12 @@ function findSegmentRanges(
 async function appendAndCrash(world: World, member: SimulatedMember): Promise<void> {
   const process = startReaderProcess(world, member);
   const fileSystem = process.mount(member.process.disk);
-  const { scheduler, random } = process;
+  const { clock, scheduler, random } = process;
   try {
-    const walrus = await openWalrus({ directory: logDirectory }, { fileSystem, scheduler, random });
+    const walrus = await openWalrus(
+      { directory: logDirectory },
+      { fileSystem, clock, scheduler, random },
+    );
     await walrus.append("probe", new Uint8Array([1]));
   } catch (error) {
     if (!isWalrusError(error)) throw error;

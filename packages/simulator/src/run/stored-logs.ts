@@ -63,8 +63,11 @@ export function startReaderProcess(world: World, member: SimulatedMember): Simul
 
 async function readLog(process: SimulatedProcess, member: SimulatedMember): Promise<StoredLog> {
   const fileSystem = process.mount(member.process.disk);
-  const { scheduler, random } = process;
-  const walrus = await openWalrus({ directory: logDirectory }, { fileSystem, scheduler, random });
+  const { clock, scheduler, random } = process;
+  const walrus = await openWalrus(
+    { directory: logDirectory },
+    { fileSystem, clock, scheduler, random },
+  );
   const storage = createWalrusLogStorage(walrus);
   const { hardState, compactedIndex, lastIndex } = await storage.load(group);
   const entries: Entry[] = [];

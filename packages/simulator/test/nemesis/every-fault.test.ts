@@ -22,6 +22,7 @@ const { tuning } = createPlan({ seed: 1 });
 /** Extra conditions that some faults need in order to take effect. */
 const conditions: Partial<Record<FaultKind, Partial<ClusterPlan>>> = {
   suspend: { tuning: {} },
+  wrongClock: { repairs: false },
   majorityRing: { nodes: 5 },
   splitAtJoint: { changes: ["replace"], spares: 3, learners: 0, meanMsBetweenChanges: 100 },
   // An isolated node falls behind the compacted log and receives a snapshot.
