@@ -61,9 +61,10 @@ export class Admission {
    */
   checkWatch(caller: CallerRelease, table: string, revision: number): void {
     const stored = readSchema(this.#engine);
-    if (stored === undefined) return;
-    const { version = stored.version } = caller;
-    const obsolete = findObsoleteError(stored, caller.version);
+    const { version } = caller;
+    // A caller that accepts any version also accepts the changes of a migration.
+    if (stored === undefined || version === undefined) return;
+    const obsolete = findObsoleteError(stored, version);
     if (obsolete !== null) throw obsolete;
     if (version > stored.version || stored.cursor !== undefined) {
       const message = `The watch is waiting for the migration of schema version ${stored.version}.`;

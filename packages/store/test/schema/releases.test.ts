@@ -175,6 +175,7 @@ describe("a client", () => {
         .next()
         .catch((error: unknown) => error);
     const oldWatches = Promise.all([next(node(3)), next(unversioned)]);
+    const tolerantWatch = next(tolerant);
     const upgraded = connect({ version: 2 });
     const early = Promise.all([upgraded.queries.get("tea"), next(upgraded, 0)]);
     await world.runFor(1_000);
@@ -185,6 +186,7 @@ describe("a client", () => {
       { amount: 10_000 },
       { code: "OCTOPII_STORE_REVISION_UNAVAILABLE" },
     ]);
+    expect(await run(tolerantWatch)).toMatchObject({ value: { value: { amount: 10_000 } } });
     // The second client is an old one that starts after the migration.
     for (const old of [unversioned, connect(), connect({ version: 1 })]) {
       expect(await settle(old.queries.get("tea"))).toMatchObject(mismatch);
