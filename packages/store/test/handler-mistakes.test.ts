@@ -85,7 +85,7 @@ it("fails a command that writes in an async callback, and keeps the process", as
     commands: {
       fill({ db }, items: string[]) {
         db.lines.set("count", items.length);
-        items.map(async (item) => db.lines.set(item, await Promise.resolve(1)));
+        void items.map(async (item) => db.lines.set(item, await Promise.resolve(1)));
       },
     },
     queries: { lines: ({ db }) => db.lines.range().entries },

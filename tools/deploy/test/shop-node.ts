@@ -51,7 +51,7 @@ async function work(worker: number): Promise<void> {
 }
 
 const load = Promise.all([1, 2].map(work));
-process.on("message", async (message) => {
+async function respond(message: unknown): Promise<void> {
   if (message === "stop") {
     isStopping = true;
     await load;
@@ -60,6 +60,7 @@ process.on("message", async (message) => {
   const hash = createHash("sha256");
   for (const [key, value] of engine.range("", "\xff", false)) hash.update(key).update(value);
   process.send?.({ isReady, hash: hash.digest("hex"), placed, problems: [...problems] });
-});
+}
+process.on("message", (message) => void respond(message));
 process.on("disconnect", () => void node.close().then(() => process.exit()));
 process.send?.("started");

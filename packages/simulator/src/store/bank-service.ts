@@ -36,6 +36,18 @@ interface Write {
 /** Build 1 adds only a table, without raising `version`. Build 2 has a migration. */
 const lastBuild = 2;
 
+const tables = {
+  registers: table<string>(),
+  accounts: table<Account, number>(),
+  /** The effect ID of each committed write. */
+  writes: table<string, number>(),
+  /** The due time of each pending timer. */
+  timers: table<number, number>(),
+  journal: table<number>(),
+  /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
+  violations: table<string>(),
+};
+
 /**
  * Each write also transfers money, schedules a timer, enqueues an effect and feeds the watchers, so
  * that a fault at any commit tests all of them.
@@ -51,15 +63,7 @@ const defineBank = (
     // Clients and their watches outlive the deploy.
     minCallerVersion: 1,
     tables: {
-      registers: table<string>(),
-      accounts: table<Account, number>(),
-      /** The effect ID of each committed write. */
-      writes: table<string, number>(),
-      /** The due time of each pending timer. */
-      timers: table<number, number>(),
-      journal: table<number>(),
-      /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
-      violations: table<string>(),
+      ...tables,
       ...((build > 0 ? { unused: table() } : {}) as object),
     },
     migrations: version === 1 ? {} : { 2: migrate },

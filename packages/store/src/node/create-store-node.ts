@@ -137,25 +137,9 @@ function createParts(
   const reads = new Reads(machine, cluster, storeClock);
   const release = getRelease(definition);
   const admission = new Admission(release, machine.rows);
-  const taskHost = {
-    definition,
-    admission,
-    machine,
-    executor,
-    handlers,
-    reads,
-    clock,
-    scheduler,
-    random,
-    logger,
-  };
-  const feed = createLocalFeed(
-    definition,
-    machine,
-    cluster,
-    { clock, scheduler, admission },
-    options.requestTimeoutMs,
-  );
+  const system = { clock, scheduler, random, logger };
+  const taskHost = { ...system, definition, admission, machine, executor, handlers, reads };
+  const feed = createLocalFeed(definition, machine, cluster, taskHost, options.requestTimeoutMs);
   const schema: SchemaMigrator = new SchemaMigrator(
     { ...taskHost, release, cluster, engine: machine.rows },
     router,

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { validate } from "../../src/executor/handlers.js";
 import {
@@ -200,10 +200,9 @@ describe("a client", () => {
   });
 
   it("must state a version above 1 to compile", () => {
-    const options = { addresses: ["n1:7000"], dev: true };
-    // @ts-expect-error The version is missing.
-    const create = () => connect<typeof shops.cents>(options);
-    expect(create).toBeTypeOf("function");
+    type Options = Parameters<typeof connect<typeof shops.cents>>[0];
+    expectTypeOf<{ addresses: string[]; version: 2 }>().toExtend<Options>();
+    expectTypeOf<{ addresses: string[] }>().not.toExtend<Options>();
   });
 });
 
