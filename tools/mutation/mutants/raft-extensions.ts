@@ -9,12 +9,12 @@ export const raftExtensionsMutants: readonly Mutant[] = [
     tests: ["node/quiescence"],
   },
   {
-    name: "count members as active from before quiescence",
-    file: "packages/raft/src/core/quiescence.ts",
+    name: "count responses from before a membership change was requested",
+    file: "packages/raft/src/core/membership.ts",
     patches: [
       {
-        find: "progress.isActivityStale = progress.id !== raft.id",
-        replace: "progress.isActivityStale = false",
+        find: "(probe?.round ?? Infinity)",
+        replace: "0",
       },
     ],
     tests: ["node/quiescence"],

@@ -142,7 +142,7 @@ export const raftMembershipMutants: readonly Mutant[] = [
   {
     name: "accept a change that leaves no active quorum",
     file: "packages/raft/src/core/membership.ts",
-    patches: [{ find: "if (!request.mustKeepQuorum ||", replace: "if (request !== undefined ||" }],
+    patches: [{ find: "if (!request.mustKeepQuorum)", replace: "if (request !== undefined)" }],
     tests: ["core", "node"],
   },
   {

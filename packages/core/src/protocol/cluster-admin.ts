@@ -7,7 +7,8 @@ import type { AdminRequest } from "./admin-request.js";
  * leader, waiting for an election if necessary. Each resolves once the change is in effect.
  *
  * All throw {@link CoreError}:
- * - `CHANGE_REJECTED`: the change is invalid or not possible now. Nothing was changed.
+ * - `CHANGE_REJECTED`: the change is invalid or not possible now, for example because no quorum of
+ *   the resulting voters has responded since the request. Nothing was changed.
  * - `PERMISSION_DENIED`: the caller is neither a member nor a client with the `admin` role.
  * - `UNAVAILABLE` or `TIMEOUT`: if `outcome` is `unknown`, check {@link NodeStatus.members}.
  */

@@ -11,6 +11,7 @@ export type { TraceSink } from "../trace.js";
 export type {
   Applied,
   ApplyRange,
+  ChangeProbe,
   ChangeRequest,
   ChangeResult,
   FetchedEntries,

@@ -28,14 +28,24 @@ export interface Applied {
   readonly configurations: readonly Entry[];
 }
 
+/** The heartbeat round that shows which voters are alive after a change was requested. */
+export interface ChangeProbe {
+  readonly round: number;
+  /** The leader's tick at which it rejects the change if too few voters have responded. */
+  readonly deadlineTick: number;
+}
+
 /** A request to change the membership. */
 export interface ChangeRequest {
   readonly change: ConfigurationChange;
   /**
-   * Reject the change unless a quorum of the resulting voters is active and storing entries.
-   * Otherwise the group could commit nothing, not even a change back.
+   * Reject the change unless a quorum of the resulting voters is storing entries and responds to
+   * a heartbeat sent after the request. Otherwise the group could commit nothing, not even a change
+   * back.
    */
   readonly mustKeepQuorum: boolean;
+  /** The `probe` of this request's previous result. */
+  readonly probe?: ChangeProbe | undefined;
   /** `addLearner` on a voter only delivers the context. By default it demotes the voter. */
   readonly mustKeepVotes?: boolean;
   /** Reject the change if it names a non-member, for example after a concurrent removal. */
@@ -173,15 +183,15 @@ export interface ProposalResult {
 }
 
 /**
- * Why a change was not proposed. `changePending`: an earlier change is not applied yet. `waking`:
- * just after an election or quiescence it is unknown which voters are active; retry after a tick.
+ * Why a change was not proposed. `changePending`: an earlier change is not applied yet. `probing`:
+ * too few voters have responded yet; repeat the request in later steps with the result's `probe`.
  * For the last three see {@link ChangeRequest}.
  */
 export type ChangeRejection =
   | ProposalRejection
   | ConfigChangeErrorCode
   | "changePending"
-  | "waking"
+  | "probing"
   | "wouldLoseQuorum"
   | "notMember"
   | "alreadyVoter";
@@ -192,8 +202,13 @@ export type ChangeRejection =
  */
 export type ChangeResult =
   | { readonly accepted: true; readonly index: Index; readonly term: Term }
-  /** `reason` is a sentence without a full stop. */
-  | { readonly accepted: false; readonly rejection: ChangeRejection; readonly reason: string };
+  | {
+      readonly accepted: false;
+      readonly rejection: ChangeRejection;
+      /** A sentence without a full stop. */
+      readonly reason: string;
+      readonly probe?: ChangeProbe;
+    };
 
 /** Committed entries for the state machine, in `[from, to]`. */
 export interface ApplyRange {

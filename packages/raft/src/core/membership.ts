@@ -13,7 +13,7 @@ import {
 } from "../configuration/index.js";
 import { majorityVoteResult } from "../quorum.js";
 import type { Entry, Index } from "../types.js";
-import type { ChangeRejection, ChangeRequest } from "./input-output.js";
+import type { ChangeProbe, ChangeRejection, ChangeRequest } from "./input-output.js";
 import type { RaftState } from "./raft-state.js";
 import { confirmReads } from "./read-index.js";
 import { advanceCommit, appendOwn } from "./replication.js";
@@ -81,20 +81,30 @@ export function findChangeRejection(
   );
   if (!outcome.accepted)
     return { rejection: outcome.rejection.code, reason: outcome.rejection.message };
-  const { voters } = outcome.membership.configuration;
+  if (!request.mustKeepQuorum) return null;
+  return findQuorumRejection(raft, outcome.membership.configuration.voters, request.probe);
+}
+
+/** Earlier responses can only speed up a rejection, because their sender may have crashed since. */
+function findQuorumRejection(
+  raft: RaftState,
+  voters: readonly NodeId[],
+  probe: ChangeProbe | undefined,
+): { rejection: ChangeRejection; reason: string } | null {
   const isEnough = (counts: (id: NodeId) => boolean): boolean =>
     majorityVoteResult(voters, counts) === "won";
-  if (
-    !request.mustKeepQuorum ||
-    isEnough((id) => isActive(raft, id) && raft.getProgress(id)?.isActivityStale !== true)
-  )
-    return null;
-  if (isEnough((id) => isActive(raft, id) || raft.getProgress(id)?.isActivityUnknown === true))
-    return {
-      rejection: "waking",
-      reason: "Too few voters have responded since the election or the end of quiescence",
-    };
-  const inactive = voters.filter((id) => !isActive(raft, id));
+  const hasResponded = (id: NodeId): boolean =>
+    id === raft.id ||
+    (isActive(raft, id) &&
+      (raft.getProgress(id)?.confirmedReadRound ?? 0) >= (probe?.round ?? Infinity));
+  if (isEnough(hasResponded)) return null;
+  const isOverdue = probe !== undefined && raft.tickCount >= probe.deadlineTick;
+  const mayRespond = (id: NodeId): boolean =>
+    isActive(raft, id) || raft.getProgress(id)?.isActivityUnknown === true;
+  const counts = isOverdue ? hasResponded : mayRespond;
+  if (isEnough(counts))
+    return { rejection: "probing", reason: "Too few voters have responded since the request" };
+  const inactive = voters.filter((id) => !counts(id));
   const reason = `Voters ${voters.join(", ")} would have no quorum, because nodes ${inactive.join(", ")} have not responded recently or are not storing entries`;
   return { rejection: "wouldLoseQuorum", reason };
 }

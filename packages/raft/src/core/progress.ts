@@ -26,8 +26,6 @@ export class Progress {
    * respond.
    */
   recentlyActive = false;
-  /** Its activity was last observed before the group became quiescent. */
-  isActivityStale = false;
   /** This leader was elected too recently to know whether the follower is active. */
   isActivityUnknown = false;
   /** It was in contact since the last quorum check. */
@@ -134,7 +132,6 @@ export class Progress {
 
   /** Records a response from the follower. */
   recordResponse(): void {
-    this.isActivityStale = false;
     this.recentlyActive = true;
     this.#hadContact = true;
   }

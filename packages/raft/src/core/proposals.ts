@@ -2,6 +2,7 @@ import { describeConfiguration, encodeConfigurationChange } from "../configurati
 import type { ProposalRejection } from "../messages.js";
 import { entryMemoryBytes } from "../types.js";
 import type {
+  ChangeProbe,
   ChangeRejection,
   ChangeRequest,
   ChangeResult,
@@ -9,6 +10,7 @@ import type {
 } from "./input-output.js";
 import { findChangeRejection, resolveChange } from "./membership.js";
 import type { RaftState } from "./raft-state.js";
+import { sendRound } from "./read-index.js";
 import { appendOwn } from "./replication.js";
 import { broadcastEntries } from "./send.js";
 
@@ -76,6 +78,8 @@ export function proposeChange(raft: RaftState, wanted: ChangeRequest): ChangeRes
   const invalid = raft.config.validateChanges
     ? (pendingChange(raft) ?? findChangeRejection(raft, request))
     : null;
+  if (invalid?.rejection === "probing")
+    return { accepted: false, ...invalid, probe: wanted.probe ?? beginProbe(raft) };
   if (invalid !== null) {
     raft.trace({ type: "changeRejected", change, ...invalid });
     return { accepted: false, ...invalid };
@@ -86,6 +90,12 @@ export function proposeChange(raft: RaftState, wanted: ChangeRequest): ChangeRes
   raft.trace({ type: "changeProposed", index, change });
   broadcastEntries(raft);
   return { accepted: true, index, term: raft.currentTerm };
+}
+
+/** Later heartbeats repeat the round, so a lost one delays the change by one interval. */
+function beginProbe(raft: RaftState): ChangeProbe {
+  sendRound(raft);
+  return { round: raft.reads.round, deadlineTick: raft.tickCount + raft.config.electionTicks };
 }
 
 const rejectionReasons: Readonly<Record<ProposalRejection, string>> = {

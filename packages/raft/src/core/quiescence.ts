@@ -123,9 +123,7 @@ function wake(raft: RaftState): void {
   setQuiescent(raft, false);
   // This step's ticks elapsed during quiescence, so they must not count.
   raft.electionElapsedTicks = -raft.ticksToCount;
-  if (raft.role !== "leader") return;
-  for (const progress of raft.progress) progress.isActivityStale = progress.id !== raft.id;
-  sendPeriodicHeartbeat(raft);
+  if (raft.role === "leader") sendPeriodicHeartbeat(raft);
 }
 
 function setQuiescent(raft: RaftState, isQuiescent: boolean): void {

@@ -58,7 +58,11 @@ export function releaseEarlyReads(raft: RaftState): void {
 
 /** Ends a step by starting one heartbeat round for all of its reads. */
 export function confirmReadsOfStep(raft: RaftState): void {
-  if (!raft.reads.needsRound) return;
+  if (raft.reads.needsRound) sendRound(raft);
+}
+
+/** Sends heartbeats whose responses can be distinguished from those to earlier ones. */
+export function sendRound(raft: RaftState): void {
   beginRound(raft);
   broadcastHeartbeat(raft);
 }

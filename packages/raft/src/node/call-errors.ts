@@ -139,6 +139,11 @@ const timeouts = {
     message:
       "Timed out waiting for an earlier membership change to be applied. Nothing was changed; retry.",
   },
+  probe: {
+    outcome: "failed",
+    message:
+      "Timed out waiting for a quorum of the resulting voters to respond. Nothing was changed; check the members and retry.",
+  },
   commit: {
     outcome: "unknown",
     message:

@@ -120,7 +120,7 @@ export const proposalRejections: Values<ProposalRejection | "busy"> = {
 export const changeRejections: Values<ChangeRejection> = {
   ...coreRejections,
   changePending: true,
-  waking: true,
+  probing: true,
   wouldLoseQuorum: true,
   alreadyVoter: true,
   notMember: true,

@@ -89,6 +89,9 @@ export class TestCluster {
   /** Proposes a membership change on a replica and runs the cluster until it is idle. */
   change(id: number, change: ConfigurationChange, mustKeepQuorum = false): ChangeResult {
     this.run(id, { change: { change, mustKeepQuorum } });
+    const first = this.at(id).changed;
+    if (first?.accepted === false && first.probe !== undefined)
+      this.run(id, { change: { change, mustKeepQuorum, probe: first.probe } });
     const { changed } = this.at(id);
     if (changed === null) throw new Error(`replica ${id} returned no result for the change`);
     return changed;

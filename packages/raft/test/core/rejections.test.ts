@@ -169,8 +169,14 @@ describe("membership change rejections", () => {
     replica: TestReplica,
     requested: ReturnType<typeof change>,
     mustKeepQuorum = false,
+    responders = [2],
   ): TestReplica["changed"] {
     replica.step({ change: { change: requested, mustKeepQuorum } });
+    const probe = replica.changed?.accepted === false ? replica.changed.probe : undefined;
+    if (probe === undefined) return replica.changed;
+    for (const from of responders)
+      replica.receive({ ...heartbeatResponse({ ...route, from }), readRound: probe.round });
+    replica.step({ change: { change: requested, mustKeepQuorum, probe } });
     return replica.changed;
   }
 
@@ -268,7 +274,19 @@ describe("membership change rejections", () => {
         rejection: "wouldLoseQuorum",
       });
       replica.receive(heartbeatResponse({ ...route, from: 4 }));
-      expect(tryChange(replica, change("v4"), true)).toMatchObject({ accepted: true });
+      expect(tryChange(replica, change("v4"), true, [2, 4])).toMatchObject({ accepted: true });
+    });
+
+    it("does not count a delayed response to a heartbeat from before the request", () => {
+      const replica = createDegradedLeader();
+      const request = { change: change("r3"), mustKeepQuorum: true };
+      replica.step({ change: request });
+      const probe = replica.changed?.accepted === false ? replica.changed.probe : undefined;
+      replica.receive(heartbeatResponse(route));
+      replica.step({ change: { ...request, probe } });
+      expect(replica.changed).toMatchObject({ rejection: "probing" });
+      replica.step({ ticks: 10, change: { ...request, probe } });
+      expect(replica.changed).toMatchObject({ rejection: "wouldLoseQuorum" });
     });
 
     it("counts voters as active immediately after a quorum check", () => {

@@ -27,11 +27,12 @@ describe("a membership change", () => {
   // The operator shuts down the removed node when the call resolves. The leader may fail at that
   // moment, while it is the only node that knows of the commit.
   it("resolves only when a quorum of voters knows that it is committed", async () => {
-    const { node, advance, acknowledge } = await openLeadingNode();
+    const { node, advance, acknowledge, respondToProbe } = await openLeadingNode();
     let configuration: unknown = null;
     const removed = node.removeMember(1).then((result) => {
       configuration = result;
     });
+    await respondToProbe();
     await advance(2);
     acknowledge(2);
     await advance(2);
@@ -46,8 +47,9 @@ describe("a membership change", () => {
   });
 
   it("has an unknown outcome if leadership is lost before that", async () => {
-    const { node, advance, receive, acknowledge } = await openLeadingNode();
+    const { node, advance, receive, acknowledge, respondToProbe } = await openLeadingNode();
     const removed = node.removeMember(1).catch((error: unknown) => error);
+    await respondToProbe();
     await advance(2);
     acknowledge(2);
     await advance(2);
@@ -74,8 +76,9 @@ describe("a membership change", () => {
   });
 
   it("carries the new context of an existing voter", async () => {
-    const { node, storage, advance, acknowledge } = await openLeadingNode();
+    const { node, storage, advance, acknowledge, respondToProbe } = await openLeadingNode();
     const done = node.addVoter(2, { context: new TextEncoder().encode("elsewhere:1") });
+    await respondToProbe();
     await advance(2);
     acknowledge(2);
     await advance(2);
@@ -87,9 +90,10 @@ describe("a membership change", () => {
 
 describe("a call's deadline", () => {
   it("covers all steps of a change", async () => {
-    const { node, advance, acknowledge } = await openLeadingNode();
+    const { node, advance, acknowledge, respondToProbe } = await openLeadingNode();
     const failed = node.addVoter(3, { timeoutMs: 100 }).catch((error: unknown) => error);
-    await advance(90);
+    await respondToProbe();
+    await advance(88);
     acknowledge(2);
     await advance(2);
     expect(node.status().configuration.learners).toEqual([3]);

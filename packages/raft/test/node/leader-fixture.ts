@@ -102,6 +102,8 @@ export interface LeadingNode {
   receive(message: Message): void;
   /** Delivers an acknowledgement from node 2 of all entries up to `index`. */
   acknowledge(index: number): void;
+  /** Delivers node 2's response to the heartbeat that precedes the first membership change. */
+  respondToProbe(): Promise<void>;
 }
 
 /**
@@ -157,6 +159,10 @@ export async function openLeadingNode(
       hintIndex: 0,
       hintTerm: 0,
     });
+  const respondToProbe = async (): Promise<void> => {
+    await advance(2);
+    receive({ type: "HeartbeatResponse", group: 0, from: 2, to: 1, term: 1, readRound: 1 });
+  };
   node.campaign();
   await advance(2);
   receive({ type: "RequestVoteResponse", group: 0, from: 2, to: 1, term: 1, granted: true });
@@ -164,5 +170,5 @@ export async function openLeadingNode(
   acknowledge(1);
   await advance(2);
   expect(node.status()).toMatchObject({ role: "leader", appliedIndex: 1 });
-  return { node, storage, advance, receive, acknowledge };
+  return { node, storage, advance, receive, acknowledge, respondToProbe };
 }

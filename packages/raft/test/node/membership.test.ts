@@ -290,7 +290,7 @@ describe("changeMembership", () => {
     const group = await Group.open({ options: { checkQuorum: false } });
     const leader = await group.elect(1);
     group.hub.isolate(1);
-    const first = catchError(leader.node.addLearner(4));
+    const first = catchError(leader.node.addLearner(4, { force: true }));
     const second = catchError(leader.node.addLearner(5, { timeoutMs: 100 }));
     const third = catchError(leader.node.addLearner(6, { timeoutMs: 10_000 }));
     expect(await group.waitFor(second)).toMatchObject({
@@ -388,7 +388,7 @@ describe("changeMembership", () => {
     const group = await Group.open({ options: { checkQuorum: false } });
     const leader = await group.elect(1);
     group.hub.isolate(1);
-    const lost = catchError(leader.node.addLearner(4));
+    const lost = catchError(leader.node.addLearner(4, { force: true }));
     await group.until(() => group.member(2).isLeader || group.member(3).isLeader);
     group.hub.heal();
     expect(await group.waitFor(lost, 100)).toMatchObject({
@@ -402,7 +402,7 @@ describe("changeMembership", () => {
     const group = await Group.open({ options: { checkQuorum: false, trailingEntries: 0 } });
     const leader = await group.elect(1);
     group.hub.isolate(1);
-    const lost = catchError(leader.node.addLearner(4));
+    const lost = catchError(leader.node.addLearner(4, { force: true }));
     await group.until(() => group.member(2).isLeader || group.member(3).isLeader);
     const next = group.member(2).isLeader ? group.member(2) : group.member(3);
     await group.write(next, 5);

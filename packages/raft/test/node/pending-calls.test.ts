@@ -43,7 +43,7 @@ const calls: Readonly<Record<string, Call>> = {
     start: ({ node }, options) =>
       node.changeMembership(
         { transition: "explicit", changes: [{ type: "addLearner", nodeId: 9 }] },
-        { ...options },
+        { ...options, force: true },
       ),
     started: "unknown",
     queued: "failed",
@@ -51,14 +51,14 @@ const calls: Readonly<Record<string, Call>> = {
   },
   addLearner: {
     on: "leader",
-    start: ({ node }, options) => node.addLearner(9, options),
+    start: ({ node }, options) => node.addLearner(9, { ...options, force: true }),
     started: "unknown",
     queued: "failed",
     stage: "committed",
   },
   "addVoter, while the learner is added": {
     on: "leader",
-    start: ({ node }, options) => node.addVoter(9, options),
+    start: ({ node }, options) => node.addVoter(9, { ...options, force: true }),
     started: "unknown",
     queued: "failed",
     stage: "committed",

@@ -173,6 +173,9 @@ export class SimulatedReplica {
     this.#reads = [];
     const before = this.status;
     const output = this.#stepCore(core, input);
+    const probe = output.changed?.accepted === false ? output.changed.probe : undefined;
+    if (probe !== undefined && input.change !== undefined)
+      inbox.change = { ...input.change, probe };
     this.#write(output);
     this.status = core.status();
     this.#checkStep(before, this.status);

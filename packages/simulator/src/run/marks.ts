@@ -38,7 +38,6 @@ const situations: readonly string[] = [
   ...prefixed<EventOfType<"changeRejected">["rejection"]>("changes rejected: ", [
     "changePending",
     "noVotersLeft",
-    "waking",
     "wouldLoseQuorum",
   ]),
   "core converged",

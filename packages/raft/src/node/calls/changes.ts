@@ -60,10 +60,8 @@ export class Changes {
   #queued: Change[] = [];
   #submitted: Change | null = null;
   #appended: AppendedChange[] = [];
-  /** An earlier change is not applied yet, so no other can be proposed. */
+  /** The next change waits for an earlier one to be applied, or for the voters to respond. */
   #isBlocked = false;
-  /** Blocked only until the next tick, while waiting for voters to respond. */
-  #isWaking = false;
 
   enqueue(request: ChangeRequest, waiter: Waiter<Configuration>): void {
     this.#queued.push({ request, waiter });
@@ -76,6 +74,11 @@ export class Changes {
   /** Whether a change can be submitted now. */
   get hasNext(): boolean {
     return this.#queued.length > 0 && !this.#isBlocked;
+  }
+
+  /** Whether the next change waits for responses, which any turn may bring. */
+  get isProbing(): boolean {
+    return this.#queued[0]?.request.probe !== undefined;
   }
 
   /** Allows another attempt after entries were applied or the leader changed. */
@@ -104,12 +107,11 @@ export class Changes {
       });
       return;
     }
-    const { rejection, reason } = result;
-    if (rejection === "changePending" || rejection === "waking") {
+    const { rejection, reason, probe } = result;
+    if (rejection === "changePending" || rejection === "probing") {
       // Retry later.
       this.#isBlocked = true;
-      this.#isWaking = rejection === "waking";
-      this.#queued.unshift(change);
+      this.#queued.unshift({ ...change, request: { ...change.request, probe } });
       return;
     }
     const code = leadershipRejections.includes(rejection)
@@ -183,14 +185,14 @@ export class Changes {
   }
 
   expire(now: number): void {
-    if (this.#isWaking) this.unblock();
+    if (this.isProbing) this.unblock();
     this.#reject(
       ({ waiter }) => waiter.settled || waiter.deadline <= now,
       () => timeoutError("commit"),
     );
-    const missed = this.#isBlocked ? "changeTurn" : "turn";
-    for (const { waiter } of this.#queued)
-      if (waiter.deadline <= now) waiter.reject(timeoutError(missed));
+    const missed = this.#isBlocked || this.isProbing ? "changeTurn" : "turn";
+    for (const { waiter, request } of this.#queued)
+      if (waiter.deadline <= now) waiter.reject(timeoutError(request.probe ? "probe" : missed));
     this.#queued = this.#queued.filter(({ waiter }) => !waiter.settled);
   }
 

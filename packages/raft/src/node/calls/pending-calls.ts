@@ -73,7 +73,7 @@ export class PendingCalls<Result> {
    * @param now - in ticks.
    */
   takeInput(inbox: Inbox, now: number | undefined): RaftInput {
-    if (this.changes.hasNext) inbox.change = this.changes.submit();
+    if (this.changes.hasNext || this.changes.isProbing) inbox.change = this.changes.submit();
     return inbox.take(
       now,
       this.proposals.submit(),
@@ -101,7 +101,7 @@ export class PendingCalls<Result> {
     this.#dependencies.trace({ type: "proposalsDropped", rejection, count: 1, term });
   }
 
-  /** Whether this node has applied its own removal, after which no leader will contact it. */
+  /** Whether this node knows of its own removal, after which no leader will contact it. */
   get #isRemoved(): boolean {
     const core = this.#core;
     return this.#wasMember && !core.isKnownMember(this.#dependencies.id) && core.hasAppliedChanges;
