@@ -45,6 +45,8 @@ export interface RunningNode {
   readonly snapshots: FileSnapshotStorage;
   readonly bootstrapper: Bootstrapper;
   readonly diskMonitor: DiskMonitor;
+  /** Whether a member reports a removal of this node that is missing from its log. */
+  readonly removal: { readonly isRemoved: boolean };
   readonly timekeeper: Timekeeper;
   /** Whether a majority of the voters has confirmed this node's state at an applied index. */
   isStateConfirmed(index: number): boolean;

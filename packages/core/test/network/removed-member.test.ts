@@ -40,3 +40,27 @@ it("informs a running node of its removal, and reaches it when it is added again
   await cluster.write(1);
   await cluster.expectAllWrites(removed);
 });
+
+it.each(["voter", "learner"])(
+  "informs a %s that was partitioned during its removal",
+  async (role) => {
+    const { cluster, world, leader, removed, follower } = await start();
+    const node = cluster.node(removed);
+    if (role === "learner") await world.runUntilSettled(leader.demote(removed));
+    world.network.partition([`n${removed}`], [`n${leader.id}`, `n${follower}`]);
+    await world.runUntilSettled(leader.remove(removed));
+    await world.runFor(5_000);
+    expect(node.membership()).toHaveLength(3);
+    world.network.heal();
+    await world.runFor(8_000);
+    expect(node.membership().map(({ id }) => id)).not.toContain(removed);
+    expect(cluster.logs.filter((line) => line.includes("this node was removed"))).toHaveLength(1);
+    for (const call of [() => node.propose(Uint8Array.of(1)), () => node.query(Uint8Array.of(1))])
+      await expect(world.runUntilSettled(call())).rejects.toMatchObject({
+        code: "OCTOPII_NOT_MEMBER",
+      });
+    await world.runUntilSettled(leader.addVoter(removed, `n${removed}:7000`));
+    await cluster.expectAllWrites(removed);
+    expect(node.membership()).toHaveLength(3);
+  },
+);

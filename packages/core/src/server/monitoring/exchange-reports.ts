@@ -5,6 +5,7 @@ import type { HashReport } from "../../replication/divergence/divergence-detecto
 import type { StateRepairer } from "../disk/state-repairer.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { Timekeeper, type TimeReport } from "../time/timekeeper.js";
+import { RemovalDetector } from "./removal-detector.js";
 
 const roundMs = 1_000;
 
@@ -28,7 +29,7 @@ export function exchangeReports(
   context: NodeContext,
   { rpc, memberCalls, group }: Pick<RunningNode, "rpc" | "memberCalls" | "group">,
   repairer: StateRepairer,
-): Pick<RunningNode, "isStateConfirmed" | "timekeeper"> {
+): Pick<RunningNode, "isStateConfirmed" | "timekeeper" | "removal"> {
   const { config, dependencies } = context;
   const { id, cluster } = config;
   const { scheduler } = dependencies;
@@ -37,6 +38,7 @@ export function exchangeReports(
   const send = (member: NodeId, time: TimeReport, hashes: HashReport | null = null): void =>
     void memberCalls.notify(member, memberReportMethod, { time, hashes }, {});
   const timekeeper = new Timekeeper(context, group, send);
+  const removal = new RemovalDetector(context, { memberCalls, group });
   rpc.router.onOneWay(memberReportMethod, ({ time, hashes }, { peer }) => {
     const { configuration } = raft.status();
     const from = listMembers(configuration).find((member) => member === peer.nodeId);
@@ -51,6 +53,7 @@ export function exchangeReports(
     if (raft.stoppedBy !== null) return;
     scheduler.setTimer(roundMs, runRound);
     repairer.runRound();
+    removal.runRound(roundMs);
     const failure = stateMachine.sampleDigest();
     if (failure === null) alarms.clear("digestFailed");
     else if (!alarms.list().some(({ type }) => type === "digestFailed")) {
@@ -76,5 +79,5 @@ export function exchangeReports(
     const { configuration } = raft.status();
     return detector.isConfirmed(configuration, Math.min(index, lastCommandIndex), hasDigest);
   };
-  return { isStateConfirmed, timekeeper };
+  return { isStateConfirmed, timekeeper, removal };
 }

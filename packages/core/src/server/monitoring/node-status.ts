@@ -42,11 +42,13 @@ export function getStatus(
 }
 
 function toMemberStatuses(
-  { configuration, progress }: RaftStatus,
-  { group, links }: RunningNode,
+  { id: ownId, leaderId, configuration, progress }: RaftStatus,
+  { group, links, removal }: RunningNode,
 ): MemberStatus[] {
   const { voters, learners } = configuration;
-  return listMembers(configuration).map((id): MemberStatus => {
+  const isRemoved = removal.isRemoved && leaderId === 0;
+  const members = listMembers(configuration).filter((id) => id !== ownId || !isRemoved);
+  return members.map((id): MemberStatus => {
     const membership = voters.includes(id)
       ? "voter"
       : learners.includes(id)

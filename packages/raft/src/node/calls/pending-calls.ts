@@ -39,6 +39,8 @@ export class PendingCalls<Result> {
   #leaderWaits: Waiter<NodeId>[] = [];
   /** Whether this node has been a member at any time since startup. */
   #wasMember = false;
+  /** See `RaftNode.setRemoved`. */
+  isRemovalReported = false;
 
   constructor(dependencies: PendingCallsDependencies, config: RaftNodeConfig, firstReadId: number) {
     const electionTimeoutMs = config.electionTicks * config.tickMs;
@@ -104,6 +106,7 @@ export class PendingCalls<Result> {
   /** Whether this node knows of its own removal, after which no leader will contact it. */
   get #isRemoved(): boolean {
     const core = this.#core;
+    if (this.isRemovalReported && core.leaderId === 0) return true;
     return this.#wasMember && !core.isKnownMember(this.#dependencies.id) && core.hasAppliedChanges;
   }
 
