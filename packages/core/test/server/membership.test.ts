@@ -3,12 +3,14 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import {
   bytes,
+  createIdentity,
   createJoiningNode,
   createTestNode,
   members,
   startCluster,
   text,
 } from "../support/cluster.js";
+import { RestartableCluster } from "../support/restartable-cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -95,6 +97,40 @@ describe("membership", () => {
       code: "OCTOPII_CORE_CHANGE_REJECTED",
       outcome: "failed",
     });
+  });
+});
+
+describe("a change just after a crash", () => {
+  it.each(["remove", "demote"] as const)("is rejected and writes continue: %s", async (method) => {
+    const { world, leader } = await startCluster(45, keyValueStore, snapshots);
+    const [dead = 0, healthy = 0] = [1, 2, 3].filter((id) => id !== leader().id);
+    await world.runFor(500);
+    const roles = listRoles(leader());
+    world.process(`n${dead}`).crash();
+    await expect(world.runUntilSettled(leader()[method](healthy))).rejects.toMatchObject({
+      code: "OCTOPII_CORE_CHANGE_REJECTED",
+      outcome: "failed",
+    });
+    expect(listRoles(leader())).toEqual(roles);
+    await world.runUntilSettled(keyValueClient(leader()).put("k", bytes("v")));
+  });
+});
+
+describe("a wiped node", () => {
+  it("does not blame a leader that joined after the bootstrap", async () => {
+    const cluster = new RestartableCluster(1);
+    const { world } = cluster;
+    await cluster.start(1, 2, 3);
+    await cluster.join(4);
+    await world.runUntilSettled((await cluster.leader()).transferLeadership(4));
+    cluster.wipe(3);
+    await cluster.start(3);
+    const peer = createIdentity(4).identity;
+    expect(() => cluster.node(3).checkPermission(peer, "internal")).toThrow("has not caught up");
+    await world.runUntil(() => cluster.node(3).membership().length === 4);
+    await world.runFor(3_000);
+    cluster.node(3).checkPermission(peer, "internal");
+    expect(cluster.logs.filter((line) => /handler failed|members add/.test(line))).toEqual([]);
   });
 });
 

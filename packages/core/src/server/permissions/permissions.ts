@@ -107,6 +107,12 @@ export class Permissions {
     const roles = permittedRoles[operation];
     const isOpenToLearner = targetsSelf || roles.includes("learner");
     const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);
+    // The sender may be the leader, added by an entry that this node has lost or not received yet.
+    if (role === "non-member" && !roles.includes(role) && this.group?.raft.isRecovering)
+      return new CoreError(
+        "OCTOPII_UNAVAILABLE",
+        `This node has not caught up, and does not know yet whether ${peer.name} is a member. Retry shortly.`,
+      );
     if (!roles.includes(role) && !(role === "removed" && this.#mayReturn(peer, operation)))
       return createDeniedError(peer, role, operation, getRemedy(peer, role, operation));
     if (operation === "internal" || operation === "service" || this.#isAuthorized(peer, operation))

@@ -49,13 +49,15 @@ export function createNodeRouter(
 ): RpcRouter {
   const own = createRouter();
   const guarded = new WeakMap<Handler<never, unknown>, Handler<never, unknown>>();
+  const getOperation = (method: string): AnyOperation =>
+    isOwnMethod(method)
+      ? (operations.get(method) ?? "internal")
+      : (serviceOperations.get(method) ?? "service");
   const guard = <Input, Result>(handler: Handler<Input, Result> | undefined, method: string) => {
     if (handler === undefined) return undefined;
     const known = guarded.get(handler);
     if (known !== undefined) return known as Handler<Input, Result>;
-    const operation = isOwnMethod(method)
-      ? (operations.get(method) ?? "internal")
-      : (serviceOperations.get(method) ?? "service");
+    const operation = getOperation(method);
     const isAudited = isAdministrative(operation);
     const wrapped: Handler<Input, Result> = (input, context) => {
       const denial = findCallDenial(permissions, context, operation);
@@ -92,7 +94,8 @@ export function createNodeRouter(
     },
     findOneWay: (method) => {
       const handler = getRouter(method)?.findOneWay(method);
-      if (handler === undefined || !isOwnMethod(method)) return guard(handler, method);
+      if (handler === undefined || getOperation(method) !== "internal")
+        return guard(handler, method);
       // A node that is catching up does not know all members yet, so this is not an error.
       return (message, context) =>
         permissions.findDenial(context.peer, "internal") === null
