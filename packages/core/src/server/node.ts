@@ -95,7 +95,8 @@ export interface Node extends ClusterAdmin {
   snapshot(options?: CallOptions): Promise<number>;
   /**
    * Writes a checksummed backup that contains every write acknowledged before the call. Any member
-   * can take one while it serves requests. It needs a quorum, and disk space for a snapshot.
+   * can take one while it serves requests. It needs disk space for a snapshot, and waits up to
+   * 5 seconds for a majority of the voters to confirm that they have the same state.
    * @throws {CoreError} `BACKUP_FAILED`, `SNAPSHOT_FAILED`, `UNAVAILABLE`, `TIMEOUT`, `HALTED` or
    *   `CLOSED`.
    */

@@ -56,6 +56,25 @@ it("takes no backup from a replica that differs from the majority", async () => 
 });
 
 it.each([
+  ["before its alarm", (id: number) => String(id === 1), "Back up another node"],
+  ["without a majority", String, "no majority of the voters confirmed its state"],
+])("takes no backup from a diverged replica %s", async (_name, getDigest, message) => {
+  const diverging = new RestartableCluster(1, { tickMs: 50 });
+  let hasDiverged = false;
+  diverging.createMachine = (id) => ({
+    ...keyValueStore(),
+    digest: () => (hasDiverged ? getDigest(id) : ""),
+  });
+  const { cluster, world, run } = await start(diverging);
+  await world.runFor(2_000);
+  hasDiverged = true;
+  await cluster.write(1);
+  expect(cluster.node(1).status().alarms).toEqual([]);
+  await expect(run(cluster.node(1).backup("/a.backup"))).rejects.toThrow(message);
+  expect(await run(world.process("n1").fileSystem.readDirectory("/"))).not.toContain("a.backup");
+});
+
+it.each([
   [{ cluster: "\u001b[2J" }, 1, "manifest is invalid"],
   [{ stateMachine: 7 }, 1, "manifest is invalid"],
   [{ createdAt: 1e16 }, 1, "manifest is invalid"],

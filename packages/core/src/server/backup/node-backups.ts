@@ -14,7 +14,7 @@ import type {
   BackupTarget,
 } from "../../types/backup.js";
 import type { CallOptions } from "../../types/call-options.js";
-import { isCoreError } from "../../types/errors.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { expectSpaceForFile, getMissingBytes } from "./backup-space.js";
 import { verifyBackup } from "./restore-backup.js";
@@ -28,6 +28,9 @@ interface NodeBackupsDependencies {
   /** Returns 0 until the node knows its cluster. */
   getClusterId(): number;
 }
+
+/** What requested a backup. */
+type Origin = "local" | "remote" | "schedule";
 
 const maxRetryDelayMs = 60_000;
 /** Members exchange hashes once a second. */
@@ -56,7 +59,9 @@ export class NodeBackups {
 
   write(target: BackupTarget, options: BackupOptions): Promise<BackupInfo> {
     const open = (signal?: AbortSignal): BackupMessages =>
-      typeof target === "string" ? this.#takeForFile(target, signal) : this.#take(signal, false);
+      typeof target === "string"
+        ? this.#takeForFile(target, signal, "local")
+        : this.#take(signal, "local");
     return writeBackup(open, target, options, this.#context.dependencies);
   }
 
@@ -77,22 +82,27 @@ export class NodeBackups {
 
   async *#serve(signal: AbortSignal): BackupMessages {
     try {
-      yield* this.#take(signal, true);
+      yield* this.#take(signal, "remote");
     } catch (error) {
       throw toRpcError(error);
     }
   }
 
-  async *#takeForFile(path: string, signal: AbortSignal | undefined): BackupMessages {
-    for await (const message of this.#take(signal, false)) {
+  async *#takeForFile(
+    path: string,
+    signal: AbortSignal | undefined,
+    origin: Origin,
+  ): BackupMessages {
+    for await (const message of this.#take(signal, origin)) {
       if (!(message instanceof Uint8Array))
         await expectSpaceForFile(this.#context, getParentDirectory(path) ?? ".", message.bytes);
       yield message;
     }
   }
 
-  /** @param isRemote - Fail quickly without a leader, so that the client tries another member. */
-  #take(signal: AbortSignal | undefined, isRemote: boolean): BackupMessages {
+  #take(signal: AbortSignal | undefined, origin: Origin): BackupMessages {
+    // Fail quickly without a leader, so that the client tries another member.
+    const isRemote = origin === "remote";
     const expectRunning = (): RunningNode => this.#deps.expectReady();
     const limits = isRemote
       ? { timeoutMs: 2 * this.#context.config.electionTimeoutMs, retry: false }
@@ -105,7 +115,13 @@ export class NodeBackups {
         await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
         group.stateMachine.expectWorking();
       }, new RetryState(true));
-    return takeBackup({ context: this.#context, catchUp, expectRunning }, signal);
+    const checkState = async (index: number): Promise<void> => {
+      // The schedule confirms the state afterwards, and keeps the older files if that fails.
+      if (origin === "schedule" || (await this.#waitForConfirmation(index, signal))) return;
+      const message = `Node ${this.#context.config.id} takes no backup, because no majority of the voters confirmed its state within ${confirmationTimeoutMs} ms. Check "octopii status" for diverged or halted nodes, then retry. To save this state anyway, use the backup option, or stop the node and copy its data directory.`;
+      throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
+    };
+    return takeBackup({ context: this.#context, catchUp, checkState, expectRunning }, signal);
   }
 
   async #runSchedule(schedule: Required<BackupSchedule>, task: TaskContext): Promise<void> {
@@ -153,7 +169,8 @@ export class NodeBackups {
   async #writeOrPrune(directory: string, path: string, task: TaskContext): Promise<BackupInfo> {
     for (;;) {
       try {
-        return await this.write(path, { signal: task.signal });
+        const open = (signal?: AbortSignal) => this.#takeForFile(path, signal, "schedule");
+        return await writeBackup(open, path, { signal: task.signal }, this.#context.dependencies);
       } catch (error) {
         const missingBytes = getMissingBytes(error);
         if (missingBytes === 0) throw error;
@@ -165,20 +182,27 @@ export class NodeBackups {
   }
 
   /**
-   * Waits until a majority of the voters has confirmed the state at `index`. Until then, the old
-   * backups may be the only good ones: the alarm comes late, and a restart clears it.
+   * Waits until a majority of the voters has confirmed the state at `index`. The absence of an
+   * alarm is not enough: it comes late, and a restart clears it.
    * @returns False after a timeout.
    * @throws {CoreError} `UNAVAILABLE` if a majority has another state.
    */
-  async #confirmState(index: number, task: TaskContext): Promise<boolean> {
-    const { config, dependencies } = this.#context;
-    const { group, isStateConfirmed } = this.#deps.expectReady();
-    for (let waitedMs = 0; waitedMs < confirmationTimeoutMs; waitedMs += config.tickMs) {
+  async #waitForConfirmation(index: number, signal: AbortSignal | undefined): Promise<boolean> {
+    const { config, dependencies, retryTimers } = this.#context;
+    const deadline = dependencies.clock.now() + confirmationTimeoutMs;
+    for (;;) {
+      const { group, isStateConfirmed } = this.#deps.expectReady();
       group.expectMajorityState();
       if (isStateConfirmed(index)) return true;
-      await task.sleep(config.tickMs);
+      if (dependencies.clock.now() >= deadline) return false;
+      await retryTimers.sleep(config.tickMs, signal);
     }
-    dependencies.logger.warn(
+  }
+
+  /** Whether old backups may be deleted. Without a confirmation they may be the only good ones. */
+  async #confirmState(index: number, task: TaskContext): Promise<boolean> {
+    if (await this.#waitForConfirmation(index, task.signal)) return true;
+    this.#context.dependencies.logger.warn(
       { index },
       "Keeping old backups, because no majority of the voters has confirmed this node's state",
     );

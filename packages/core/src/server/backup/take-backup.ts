@@ -12,6 +12,8 @@ interface BackupDependencies {
   readonly context: NodeContext;
   /** Resolves when the node has applied every write that was acknowledged before the call. */
   catchUp(): Promise<unknown>;
+  /** Rejects if the state at `index` must not be backed up. */
+  checkState(index: number): Promise<void>;
   /** @throws {CoreError} `CLOSED`. */
   expectRunning(): RunningNode;
 }
@@ -50,12 +52,15 @@ export async function* takeBackup(deps: BackupDependencies, signal?: AbortSignal
         chunks: snapshots.read(0, metadata.index),
       });
       for await (const chunk of chunks) {
+        // The file is open now, so a newer snapshot cannot remove it during the wait.
+        if (!hasStarted) await deps.checkState(metadata.index);
         deps.expectRunning();
         if (!hasStarted) yield info;
         hasStarted = true;
         yield chunk;
       }
     } catch (error) {
+      signal?.throwIfAborted();
       const isReplaced = getErrorCode(error) === "OCTOPII_CORE_SNAPSHOT_MISSING";
       if (isReplaced && !hasStarted && attempt < maxAttempts) continue;
       const cause = toCallerError(error);
