@@ -119,10 +119,36 @@ describe("octopii members with a lost response", () => {
     expect(replaceMember).not.toHaveBeenCalled();
   });
 
+  it.each([
+    ["add 4 h:4", "addLearner", { id: 4, membership: "learner", address: "h:4" }],
+    ["promote 3", "promote", { id: 3, membership: "voter" }],
+    ["demote 3", "demote", { id: 3, membership: "learner" }],
+    ["move 3 h:4", "updateAddress", { id: 3, membership: "voter", address: "h:4" }],
+  ] as const)("finds out that a change was applied: %s", async (line, method, member) => {
+    const client = connect(readClientConfig(node.config));
+    await client.close();
+    const prototype: Client = Object.getPrototypeOf(client);
+    const createStatus = (one: object, commitIndex: number) =>
+      ({ id: 1, leaderId: 1, members: [one], lastIndex: 9, commitIndex }) as unknown as NodeStatus;
+    const before = { id: 3, membership: method === "promote" ? "learner" : "voter" };
+    const status = vi
+      .spyOn(prototype, "status")
+      .mockResolvedValueOnce(createStatus(before, 9))
+      .mockResolvedValueOnce(createStatus(before, 9))
+      .mockResolvedValueOnce(createStatus(member, 8))
+      .mockResolvedValue(createStatus(member, 9));
+    const send = vi.spyOn(prototype, method).mockRejectedValue(lost);
+    expect(await members(...line.split(" "))).toMatchObject({ code: 0, stderr: "" });
+    expect(send).toHaveBeenCalledOnce();
+    expect(status).toHaveBeenCalledTimes(4);
+  });
+
   it("does not repeat a demotion", async () => {
     const { demote } = await stubClients();
     demote.mockRejectedValueOnce(lost);
-    expect((await members("demote", "3")).stderr).toMatch(/It is unknown whether node 3/);
+    expect((await members("demote", "3", "--timeout", "1")).stderr).toMatch(
+      /It is unknown whether node 3/,
+    );
     expect(demote).toHaveBeenCalledOnce();
   });
 });

@@ -1,4 +1,11 @@
-import { type Client, CoreError, isCoreError, type NodeStatus } from "@octopii/core";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type Client,
+  CoreError,
+  isCoreError,
+  type MemberStatus,
+  type NodeStatus,
+} from "@octopii/core";
 import type { Command } from "commander";
 import { parseNodeAddress, parseNodeId } from "../argument-parsers.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
@@ -27,10 +34,10 @@ interface MembershipChange {
   readonly findProblem: (status: NodeStatus) => string | null;
   readonly apply: (client: Client, options: { readonly timeoutMs: number }) => Promise<void>;
   /**
-   * Completes the change after an unknown outcome. Only removals have it, because a delayed first
-   * attempt of another change could undo the operator's next command.
+   * Completes the change after an unknown outcome. Only removals are sent again, because a delayed
+   * first attempt of another change could undo the operator's next command.
    */
-  readonly resume?: (call: ClusterCall, options: { readonly timeoutMs: number }) => Promise<void>;
+  readonly resume: (call: ClusterCall, options: { readonly timeoutMs: number }) => Promise<void>;
   readonly waitsForCatchUp?: true;
 }
 
@@ -44,6 +51,28 @@ const requireMember =
 const isVoter = ({ members }: NodeStatus, id: number): boolean =>
   members.some((member) => member.id === id && member.membership === "voter");
 
+const pollIntervalMs = 100;
+
+/** Returns a `resume` that sends no change, but waits until the leader shows the lost one. */
+const awaitMember =
+  (id: number, isChanged: (member: MemberStatus) => boolean): MembershipChange["resume"] =>
+  async ({ client, config }, { timeoutMs }) => {
+    // A longer timeout is meant for catching up, which the lost connection has cancelled.
+    const deadline = performance.now() + Math.min(timeoutMs, defaultTimeoutMs) - pollIntervalMs;
+    let barrierIndex: number | undefined;
+    do {
+      const status = await fetchLeaderStatus(client, config, deadline - performance.now());
+      const member = status.members.find((one) => one.id === id);
+      if (status.id === status.leaderId && member !== undefined && isChanged(member)) {
+        // A demoted node is needed until a quorum has stored the entry that follows the change.
+        barrierIndex ??= status.lastIndex;
+        if (status.commitIndex >= barrierIndex) return;
+      }
+      await sleep(pollIntervalMs);
+    } while (performance.now() < deadline);
+    throw new Error("No leader has confirmed the change.");
+  };
+
 const add = (id: number, address: string): MembershipChange => ({
   what: `node ${id} was added at ${address}`,
   // Adding an existing voter would only change its address, so the ID is probably a typo.
@@ -52,12 +81,14 @@ const add = (id: number, address: string): MembershipChange => ({
       ? `Node ${id} is already a voter. Use "move" to change its address, or "demote" to make it a learner.`
       : null,
   apply: (client, options) => client.addLearner(id, address, options),
+  resume: awaitMember(id, (member) => member.address === address),
 });
 
 const promote = (id: number): MembershipChange => ({
   what: `node ${id} was promoted to voter`,
   findProblem: requireMember(id),
   apply: (client, options) => client.promote(id, options),
+  resume: awaitMember(id, ({ membership }) => membership === "voter"),
   waitsForCatchUp: true,
 });
 
@@ -65,6 +96,7 @@ const demote = (id: number): MembershipChange => ({
   what: `node ${id} was demoted to learner`,
   findProblem: requireMember(id),
   apply: (client, options) => client.demote(id, options),
+  resume: awaitMember(id, ({ membership }) => membership === "learner"),
 });
 
 const replace = (oldId: number, id: number, address: string): MembershipChange => ({
@@ -98,6 +130,7 @@ const move = (id: number, address: string): MembershipChange => ({
   what: `node ${id} was moved to ${address}`,
   findProblem: requireMember(id),
   apply: (client, options) => client.updateAddress(id, address, options),
+  resume: awaitMember(id, (member) => member.address === address),
 });
 
 export function addMembersCommand(program: Command, { io }: CommandContext): void {
@@ -148,7 +181,7 @@ async function applyChange(
   await runChange((limit) => apply(client, { timeoutMs: limit }), {
     what,
     check: "octopii members",
-    resume: resume && ((limit) => resume(call, { timeoutMs: limit })),
+    resume: (limit) => resume(call, { timeoutMs: limit }),
     waitsForCatchUp,
     timeoutMs,
   });
