@@ -250,8 +250,8 @@ export class RaftNode<Result> {
 
   /**
    * Records whether another member reports that this node was removed, which a node that missed the
-   * change cannot learn from its log. While it has no leader, its calls then fail with `NOT_MEMBER`.
-   * Voting and replication are not affected.
+   * change cannot learn from its log. While it has no leader, its calls then fail with
+   * `NOT_MEMBER`. Voting and replication are not affected.
    */
   setRemoved(isRemoved: boolean): void {
     this.#context.calls.isRemovalReported = isRemoved === true;
