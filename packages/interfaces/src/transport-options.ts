@@ -25,8 +25,8 @@ export interface TlsTransportOptions {
   readonly handshakeTimeoutMs?: number;
   /**
    * How long a connection may receive nothing before it is closed. Keep-alives are sent at a third
-   * of this interval. Detection can take up to a third longer on TCP, and two thirds longer on
-   * QUIC, where a keep-alive can restart the timer (RFC 9000 §10.1). Default: 10,000.
+   * of this interval on TCP, and after half of it on QUIC. Detection can take up to a third longer
+   * on TCP. Default: 10,000.
    */
   readonly idleTimeoutMs?: number;
   /**

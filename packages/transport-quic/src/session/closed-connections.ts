@@ -24,11 +24,11 @@ export class ClosedConnections {
   readonly #keepMs: number;
 
   /**
-   * @param idleTimeoutMs - entries must outlast the peer's next keep-alive, which comes within a
-   *   third of this time.
+   * @param idleTimeoutMs - entries must outlast the peer's next keep-alive, which comes within
+   *   60 % of this time.
    */
   constructor(idleTimeoutMs: number) {
-    this.#keepMs = Math.max(minKeepMs, idleTimeoutMs / 2);
+    this.#keepMs = Math.max(minKeepMs, idleTimeoutMs * 0.75);
   }
 
   add(key: number, connection: ClosedConnection, now: number): void {

@@ -15,16 +15,19 @@ const shortCloseTimeoutMs = 1_000;
 const ackDelayMs = 10;
 
 /**
- * The deadlines of one connection: the engine's timer, acknowledgement, handshake, keep-alive and
- * close.
+ * The deadlines of one connection: the engine's timer, acknowledgement, handshake, keep-alive,
+ * idle timeout and close.
  */
 export class ConnectionTimers {
   readonly #clock: Clock;
   readonly #timer: EarliestTimer;
   readonly #keepAliveMs: number;
+  readonly #idleTimeoutMs: number;
   readonly #handshakeDeadline: number;
-  #keepAliveAt: number;
-  #hasActivity = true;
+  #lastActivityAt: number;
+  /** Whether a datagram has arrived since `#lastActivityAt` was updated. */
+  #hasActivity = false;
+  #hasSentKeepAlive = false;
   /** When the delayed acknowledgement is due. Infinity if there is none. */
   #ackAt = Number.POSITIVE_INFINITY;
   /** The deadline for sending CONNECTION_CLOSE. Null until the connection starts closing. */
@@ -39,8 +42,10 @@ export class ConnectionTimers {
     this.#clock = clock;
     this.#timer = new EarliestTimer(clock, scheduler, onTimer);
     const now = clock.now();
-    this.#keepAliveMs = config.idleTimeoutMs / 3;
-    this.#keepAliveAt = now + this.#keepAliveMs;
+    // The dialer's keep-alive comes first, so that only one side of an idle connection sends any.
+    this.#keepAliveMs = config.idleTimeoutMs * (accepted ? 0.6 : 0.5);
+    this.#idleTimeoutMs = config.idleTimeoutMs;
+    this.#lastActivityAt = now;
     // A dial has its own timeout, which includes the handshake.
     this.#handshakeDeadline = accepted ? now + config.handshakeTimeoutMs : Number.POSITIVE_INFINITY;
   }
@@ -55,10 +60,11 @@ export class ConnectionTimers {
    * @param engineTimeoutMs - the engine's timeout, which it rounds down to whole milliseconds.
    */
   set(engineTimeoutMs: number | null, isHandshaking: boolean): void {
+    const now = this.#clock.now();
     const engineAt =
-      engineTimeoutMs === null ? Number.POSITIVE_INFINITY : this.#clock.now() + engineTimeoutMs + 1;
-    const own =
-      this.#closeDeadline ?? (isHandshaking ? this.#handshakeDeadline : this.#keepAliveAt);
+      engineTimeoutMs === null ? Number.POSITIVE_INFINITY : now + engineTimeoutMs + 1;
+    const silenceAt = this.#getSilenceDeadline(now);
+    const own = this.#closeDeadline ?? (isHandshaking ? this.#handshakeDeadline : silenceAt);
     this.#timer.setBy(Math.min(engineAt, own, this.#ackAt));
   }
 
@@ -81,14 +87,29 @@ export class ConnectionTimers {
     return this.#clock.now() >= this.#handshakeDeadline;
   }
 
-  /** Returns true if a keep-alive interval has passed without activity, and starts the next one. */
-  takeKeepAlive(): boolean {
+  /**
+   * Returns what the peer's silence now requires. The engine's idle timeout is not enough, because
+   * sending a keep-alive restarts it (RFC 9000 §10.1).
+   */
+  checkSilence(): "keepAlive" | "timeout" | null {
     const now = this.#clock.now();
-    if (this.#closeDeadline !== null || now < this.#keepAliveAt) return false;
-    const wasIdle = !this.#hasActivity;
-    this.#hasActivity = false;
-    this.#keepAliveAt = now + this.#keepAliveMs;
-    return wasIdle;
+    if (this.#closeDeadline !== null || now < this.#getSilenceDeadline(now)) return null;
+    if (this.#hasSentKeepAlive) return "timeout";
+    this.#hasSentKeepAlive = true;
+    // If this process was paused, the peer still gets its full time to respond.
+    this.#lastActivityAt = now - this.#keepAliveMs;
+    return "keepAlive";
+  }
+
+  #getSilenceDeadline(now: number): number {
+    if (this.#hasActivity) {
+      this.#lastActivityAt = now;
+      this.#hasActivity = false;
+      this.#hasSentKeepAlive = false;
+    }
+    return (
+      this.#lastActivityAt + (this.#hasSentKeepAlive ? this.#idleTimeoutMs : this.#keepAliveMs)
+    );
   }
 
   /** Starts the close timeout. Returns false if it is already running. */

@@ -301,9 +301,14 @@ export class QuicConnection
     if (this.state === "closed") return;
     this.#mustSend ||= this.#engine.timeout() === 0;
     this.#engine.onTimeout();
+    const silence = this.isHandshaking ? null : this.#timers.checkSilence();
     if (this.isHandshaking && this.#timers.isHandshakeExpired)
       this.closeWith(closes.handshakeTimeout);
-    else if (this.#timers.takeKeepAlive()) this.#engine.keepAlive();
+    else if (silence === "keepAlive") this.#engine.keepAlive();
+    else if (silence === "timeout" && this.isOpen) {
+      this.#emitClosed(closes.idleTimeout);
+      this.#release(closes.idleTimeout, null);
+    }
     this.wake();
   }
 }

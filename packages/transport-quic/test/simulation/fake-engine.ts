@@ -65,7 +65,7 @@ class FakeConnection implements EngineConnection {
   #bytesSent = 0;
   #bytesReceived = 0;
   #sentAt = 0;
-  #lastReceivedAt: number;
+  #idleSince: number;
   #closing: EngineError | null = null;
   #closeSent = false;
   #peerError: EngineError | null = null;
@@ -83,7 +83,7 @@ class FakeConnection implements EngineConnection {
     this.#accepted = accepted;
     this.#ownId = ownId.slice();
     this.#peerId = peerId.slice();
-    this.#lastReceivedAt = clock.now();
+    this.#idleSince = clock.now();
     this.#waiting.push({
       type: "handshake",
       certificate: new Uint8Array(new X509Certificate(settings.certificate).raw),
@@ -101,7 +101,7 @@ class FakeConnection implements EngineConnection {
       }
       this.#peerId = header.sourceId.slice();
     }
-    this.#lastReceivedAt = this.#clock.now();
+    this.#idleSince = this.#clock.now();
     this.#bytesReceived += datagram.length;
     const { sequence, acknowledged, frame } = readBody(datagram);
     while (this.#first < acknowledged && this.#waiting.shift() !== undefined) {
@@ -174,14 +174,14 @@ class FakeConnection implements EngineConnection {
 
   timeout(): number | null {
     if (this.isClosed()) return null;
-    const idle = this.#lastReceivedAt + this.#settings.idleTimeoutMs;
+    const idle = this.#idleSince + this.#settings.idleTimeoutMs;
     const repeat = this.#sent > 0 ? this.#sentAt + repeatAfterMs : Number.POSITIVE_INFINITY;
     return Math.max(0, Math.ceil(Math.min(idle, repeat) - this.#clock.now()));
   }
 
   onTimeout(): void {
     const now = this.#clock.now();
-    if (now >= this.#lastReceivedAt + this.#settings.idleTimeoutMs) this.#timedOut = true;
+    if (now >= this.#idleSince + this.#settings.idleTimeoutMs) this.#timedOut = true;
     if (this.#sent > 0 && now >= this.#sentAt + repeatAfterMs) this.#sent = 0;
   }
 
@@ -269,6 +269,8 @@ class FakeConnection implements EngineConnection {
   }
 
   keepAlive(): void {
+    // Like the real engine, it restarts the idle timer (RFC 9000 §10.1).
+    this.#idleSince = this.#clock.now();
     this.#waiting.push({ type: "ping" });
   }
 
