@@ -15,6 +15,7 @@ export const slowTests: readonly string[] = [
   "examples/simulator/test/",
   "packages/cli/test/integration/backup",
   "packages/cli/test/integration/bad-input",
+  "packages/cli/test/integration/blocked-output",
   "packages/cli/test/integration/dashboard",
   "packages/cli/test/integration/dev",
   "packages/cli/test/integration/hung-disk",

@@ -1,4 +1,5 @@
 import { CliError } from "./errors.js";
+import { limitBlockedOutput } from "./output.js";
 
 /**
  * Signals within this interval count as one stop request, because a terminal, npm and a supervisor
@@ -6,10 +7,14 @@ import { CliError } from "./errors.js";
  */
 export const signalDebounceMs = 500;
 
+/** How long an interrupted command may take to stop, for example if its disk hangs. */
+const stopTimeoutMs = 5_000;
+
 /** Aborts its signal on SIGINT or SIGTERM. A second signal exits the process immediately. */
 export class Interruption {
   readonly #controller = new AbortController();
   readonly #message: string;
+  #killTimer: NodeJS.Timeout | undefined;
 
   /** @param message - The message of the abort reason. */
   constructor(message: string) {
@@ -23,12 +28,15 @@ export class Interruption {
   }
 
   release(): void {
+    clearTimeout(this.#killTimer);
     process.off("SIGINT", this.#onSignal);
     process.off("SIGTERM", this.#onSignal);
   }
 
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     if (this.signal.aborted) killProcess(signal);
+    this.#killTimer = setTimeout(killProcess, stopTimeoutMs, signal).unref();
+    limitBlockedOutput();
     this.#controller.abort(new CliError("OCTOPII_CLI_FAILED", this.#message));
   };
 }

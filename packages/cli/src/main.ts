@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { createReadStream, fstatSync } from "node:fs";
-import { openStdout } from "./output.js";
+import { openStdout, superviseOutput } from "./output.js";
 import { run } from "./program.js";
 
 /** `process.stdin` is empty, without an error, if it is a block device or a directory. */
@@ -12,9 +12,7 @@ function openStdin(): NodeJS.ReadStream {
 }
 
 const { stderr, env } = process;
-process.exitCode = await run(process.argv.slice(2), {
-  stdin: openStdin(),
-  stdout: openStdout(),
-  stderr,
-  env,
+const io = { stdin: openStdin(), stdout: openStdout(), stderr, env };
+await superviseOutput(io, async () => {
+  process.exitCode = await run(process.argv.slice(2), io);
 });

@@ -1,8 +1,14 @@
 import { once } from "node:events";
 import { fstatSync, writeFileSync } from "node:fs";
 import { Writable } from "node:stream";
+import type { Io } from "./command.js";
 
 const stdoutDescriptor = 1;
+/** How long blocked output may delay the exit after a signal. For stderr, it always applies. */
+const exitGraceMs = 1_000;
+
+let maxBlockedMs = Number.POSITIVE_INFINITY;
+let onLimit: () => void = () => undefined;
 
 /**
  * Returns the process's stdout. If it is a file, returns a stream that reports short writes (for
@@ -59,4 +65,62 @@ export function watchOutput(output: NodeJS.WriteStream): () => Error | null {
     const error = first ?? output.errored;
     return error === null || isBrokenPipe(error) || output.isTTY === true ? null : error;
   };
+}
+
+/**
+ * Limits how long data may wait for the reader of stdout. Without a limit, a pager or a slow
+ * consumer may take any time. A command that handles a stop signal must call this.
+ */
+export function limitBlockedOutput(limitMs: number = exitGraceMs): void {
+  maxBlockedMs = Math.min(maxBlockedMs, limitMs);
+  onLimit();
+}
+
+/**
+ * Runs a command, and ends the process if blocked output keeps it alive for too long. Node.js waits
+ * for pending writes forever.
+ */
+export async function superviseOutput(
+  { stdout, stderr }: Pick<Io, "stdout" | "stderr">,
+  command: () => Promise<void>,
+): Promise<void> {
+  for (const output of [stdout, stderr]) setNonBlocking(output);
+  let blockedAt: number | null = null;
+  const check = (): void => {
+    if (blockedAt === null && stdout.writable && stdout.writableLength > 0) {
+      blockedAt = performance.now();
+      // An empty write completes when everything before it has.
+      stdout.write("", () => {
+        blockedAt = null;
+      });
+    } else if (blockedAt !== null && performance.now() - blockedAt >= maxBlockedMs) {
+      stderr.write(
+        `octopii: The output is incomplete, because stdout was blocked for ${maxBlockedMs / 1_000} s. Check the program that reads it.\n`,
+      );
+      process.exit(1);
+    }
+  };
+  onLimit = () => {
+    onLimit = () => undefined;
+    setInterval(check, 100).unref();
+  };
+  await command();
+  setInterval(() => {
+    if (stdout.writableLength === 0 && stderr.writableLength > 0) process.exit();
+  }, exitGraceMs).unref();
+}
+
+/**
+ * Keeps a blocked write from stopping the event loop, including its signal handlers. Node.js writes
+ * to a terminal synchronously, and any process that shares a pipe can make it blocking again. There
+ * is no public API for this.
+ */
+export function setNonBlocking(output: NodeJS.WriteStream): void {
+  if (process.platform === "win32") return;
+  const { fd, _handle: handle } = output as {
+    fd?: number;
+    _handle?: { fd: number; setBlocking?(isBlocking: boolean): void };
+  };
+  // Unless libuv could reopen the terminal, the mode is shared with other processes.
+  if (!output.isTTY || handle?.fd !== fd) handle?.setBlocking?.(false);
 }

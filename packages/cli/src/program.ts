@@ -21,7 +21,7 @@ import { addStatusCommand } from "./commands/status.js";
 import { addTransferCommand } from "./commands/transfer.js";
 import { addWalCommand } from "./commands/wal.js";
 import { describeError, getExitCode, oneLine } from "./errors.js";
-import { watchOutput } from "./output.js";
+import { limitBlockedOutput, watchOutput } from "./output.js";
 
 /** In the order in which the help lists them. */
 const commands = [
@@ -114,7 +114,11 @@ function createProgram(context: CommandContext): Command {
       // Subcommands accept the options of their group (such as `kv`), but not `--version`.
       visibleGlobalOptions: ({ parent }) => (parent?.parent ? [...parent.options] : []),
     })
-    .hook("preAction", (_program, command) => rejectOptionsAsValues(command));
+    .hook("preAction", (_program, command) => {
+      rejectOptionsAsValues(command);
+      const { timeout } = command.optsWithGlobals<{ timeout?: number }>();
+      if (timeout !== undefined) limitBlockedOutput(timeout * 1_000);
+    });
   for (const addCommand of commands) addCommand(program, context);
   return program;
 }

@@ -2,4 +2,4 @@ export { blockingFileSystem, nodeFileSystem } from "./file-system.js";
 export { systemRandom } from "./random.js";
 export { systemHostName, systemResolveHost } from "./resolve-host.js";
 export { systemClock, systemScheduler } from "./scheduler.js";
-export { printToStderr } from "./stderr.js";
+export { admitLogLine, printToStderr } from "./stderr.js";

@@ -9,6 +9,7 @@ import { Shell } from "../dev/shell.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
 import { signalDebounceMs } from "../interruption.js";
+import { limitBlockedOutput } from "../output.js";
 import { toStatusJson } from "../status-json.js";
 
 const help = `
@@ -118,6 +119,7 @@ async function runDev(
     await cluster?.close();
     view?.update();
     view?.close();
+    if (stopper.signal.aborted) limitBlockedOutput();
     stopper.release();
     io.stdout.off("error", stopper.request);
     io.stdin.pause();

@@ -2,8 +2,10 @@ import { formatLogLine } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import { isCoreError } from "@octopii/core";
 import { createHttpHandler, type HttpServer, serveHttp } from "@octopii/http";
+import type { Logger } from "@octopii/interfaces";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import { createStoreNode } from "@octopii/store";
+import { admitLogLine } from "@octopii/system";
 import { type Command, Option } from "commander";
 import { parseHttpAddress } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
@@ -13,10 +15,12 @@ import { describeError } from "../errors.js";
 import { killProcess, signalDebounceMs } from "../interruption.js";
 import { logInboxEvent, openInbox } from "../lane/inbox.js";
 import { createLineLogger, jsonLine, type LogLevel, logLevels } from "../log.js";
+import { setNonBlocking } from "../output.js";
 
 const help = `
 The node runs until SIGTERM or Ctrl-C. It then transfers leadership and finishes
-its requests. After "closeTimeoutMs" (8,000), the process kills itself.
+its requests. After "closeTimeoutMs" (8,000), the process kills itself. SIGHUP
+is ignored.
 
 The configuration requires "cluster", "id", "directory", "members" (a list of
 { "id", "address" }), and "certificates": a directory with ca.crt, tls.crt and
@@ -96,11 +100,7 @@ async function runNode(
 ): Promise<number> {
   const isJson = json ?? readBoolean(io, "OCTOPII_LOG_JSON");
   const options = readNodeConfig(configPath);
-  const logger = createLineLogger(
-    (line) => io.stderr.write(line),
-    level,
-    isJson ? jsonLine : formatLogLine,
-  );
+  const logger = createNodeLogger(io, level, isJson);
   const onOffer: OfferHandler =
     inbox === undefined
       ? (offer) => offer.reject("this node has no inbox; start it with --inbox DIR.")
@@ -145,6 +145,18 @@ async function runNode(
   }
 }
 
+/** Creates a logger that drops lines instead of waiting for the reader of stderr. */
+function createNodeLogger({ stderr }: Io, level: LogLevel, isJson: boolean): Logger {
+  const onResume = (lines: number): void =>
+    logger.error({ lines }, "Log lines dropped: stderr was blocked");
+  const write = (line: string): void => {
+    setNonBlocking(stderr);
+    if (admitLogLine(stderr, onResume)) stderr.write(line);
+  };
+  const logger = createLineLogger(write, level, isJson ? jsonLine : formatLogLine);
+  return logger;
+}
+
 /** Commander would set a flag whenever its variable exists, even with the value `false`. */
 function readBoolean(io: Io, variable: string): boolean {
   const text = io.env[variable]?.trim() || "false";
@@ -184,8 +196,8 @@ class ShutdownListener {
   #isStopping = false;
   #requestedAt: number | null = null;
   /**
-   * A terminal sends SIGINT and SIGHUP to both `octopii dev` and its nodes. A supervised node
-   * ignores them and waits for the supervisor's SIGTERM.
+   * A terminal sends SIGINT to both `octopii dev` and its nodes. A supervised node ignores it and
+   * waits for the supervisor's SIGTERM.
    */
   readonly #supervised: boolean = process.env[supervisedVariable] === "1";
 
@@ -195,7 +207,7 @@ class ShutdownListener {
     });
     process.on("SIGTERM", this.#onSignal);
     process.on("SIGINT", this.#onInterrupt);
-    process.on("SIGHUP", this.#onInterrupt);
+    process.on("SIGHUP", this.#onHangup);
     process.on("disconnect", this.#onDisconnect);
   }
 
@@ -211,7 +223,7 @@ class ShutdownListener {
   release(): void {
     process.off("SIGTERM", this.#onSignal);
     process.off("SIGINT", this.#onInterrupt);
-    process.off("SIGHUP", this.#onInterrupt);
+    process.off("SIGHUP", this.#onHangup);
     process.off("disconnect", this.#onDisconnect);
     if (process.connected) process.disconnect();
   }
@@ -227,6 +239,9 @@ class ShutdownListener {
   readonly #onInterrupt = (signal: NodeJS.Signals): void => {
     if (!this.#supervised) this.#onSignal(signal);
   };
+
+  /** Log rotation and renewal hooks send SIGHUP, but the node has nothing to reopen. */
+  readonly #onHangup = (): void => undefined;
 
   readonly #onDisconnect = (): void => this.end({ by: "request" });
 }

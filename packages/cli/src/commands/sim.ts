@@ -2,8 +2,10 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
+import { admitLogLine } from "@octopii/system";
 import type { Command } from "commander";
 import type { CommandContext, Io } from "../command.js";
+import { limitBlockedOutput } from "../output.js";
 
 const require = createRequire(import.meta.url);
 
@@ -49,11 +51,13 @@ async function runProgram(
     env: { ...env, OCTOPII_COMMAND: "octopii sim" },
   });
   child.stdout.pipe(stdout, { end: false });
-  child.stderr.pipe(stderr, { end: false });
+  child.stderr.on("data", (chunk: Buffer) => admitLogLine(stderr) && stderr.write(chunk));
   // A failed write pauses the source, which would block the child once its buffer is full.
   stdout.once("error", () => child.stdout.resume());
-  stderr.once("error", () => child.stderr.resume());
-  const forward = (signal: NodeJS.Signals): boolean => child.kill(signal);
+  const forward = (signal: NodeJS.Signals): void => {
+    limitBlockedOutput();
+    child.kill(signal);
+  };
   for (const signal of forwardedSignals) process.on(signal, forward);
   try {
     return await new Promise((resolve, reject) => {

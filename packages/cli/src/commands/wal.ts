@@ -16,7 +16,7 @@ import type { Command } from "commander";
 import { parsePath } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
-import { isBrokenPipe } from "../output.js";
+import { isBrokenPipe, limitBlockedOutput } from "../output.js";
 
 const help = `
 Examples:
@@ -199,7 +199,10 @@ async function tail({ directory, json, io }: Call): Promise<number> {
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const output = new AbortController();
   const { signal } = output;
-  const stop = (): void => output.abort(null);
+  const stop = (): void => {
+    limitBlockedOutput();
+    output.abort(null);
+  };
   const fail = (error: unknown): void => output.abort(error);
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);

@@ -1,4 +1,5 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
+import { admitLogLine } from "@octopii/system";
 import type { Io } from "../command.js";
 import { formatSize } from "../dev/text.js";
 
@@ -27,6 +28,7 @@ export class ProgressLine {
     const isTerminal = this.#stderr.isTTY === true;
     if (now - this.#printedAt < (isTerminal ? terminalIntervalMs : lineIntervalMs)) return;
     this.#printedAt = now;
+    if (this.#stderr.writableNeedDrain) return;
     const size = formatSize(transferredBytes);
     const percent = totalBytes ? Math.floor((100 * transferredBytes) / totalBytes) : 100;
     const line =
@@ -47,6 +49,7 @@ export class ProgressLine {
 
   /** Replaces the progress line with a permanent one. */
   printLine(line: string): void {
+    if (!admitLogLine(this.#stderr)) return;
     this.#stderr.write(`${this.#isOnLine ? "\r\x1b[K" : ""}${line}\n`);
     this.#isOnLine = false;
   }

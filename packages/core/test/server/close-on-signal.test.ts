@@ -16,7 +16,7 @@ function run(body: string) {
   return spawnSync(process.execPath, args, {
     encoding: "utf8",
     timeout: 50_000,
-    killSignal: "SIGHUP",
+    killSignal: "SIGUSR2",
   });
 }
 
@@ -43,6 +43,14 @@ describe("closeOnSignal", { timeout: 60_000 }, () => {
   it("ignores a duplicate signal", () => {
     const result = terminate(`process.kill(process.pid, "SIGTERM"); ${closeSlowly}`);
     expect(result).toMatchObject({ status: 0, stdout: "closed\n" });
+  });
+
+  it("keeps running after SIGHUP", () => {
+    const result = run(`
+      closeOnSignal({ close: () => console.log("closed") });
+      process.kill(process.pid, "SIGHUP");
+      setTimeout(() => { console.log("running"); process.kill(process.pid, "SIGTERM"); }, 100);`);
+    expect(result).toMatchObject({ status: 0, stdout: "running\nclosed\n" });
   });
 
   it("waits for every target, even if another has closed or failed", () => {

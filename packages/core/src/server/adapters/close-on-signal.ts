@@ -1,4 +1,5 @@
 import { checkArgument, describeCause, withMethods } from "@octopii/common";
+import { printToStderr } from "@octopii/system";
 import type { NodeEvents } from "../monitoring/node-event-emitter.js";
 
 interface Target {
@@ -7,7 +8,7 @@ interface Target {
   readonly cluster?: { readonly events: NodeEvents };
 }
 
-const signals = ["SIGTERM", "SIGINT"] as const;
+const signals = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 /** A terminal, npm and a supervisor may each send a signal for one stop request. */
 const signalDebounceMs = 500;
 
@@ -20,7 +21,7 @@ let exitCode = 0;
 /**
  * Closes a node on SIGTERM or SIGINT, and then ends the process with exit code 0. If the node stops
  * after a fatal error, it does the same with exit code 1, so that a supervisor restarts the
- * process. The targets of all calls close concurrently.
+ * process. The targets of all calls close concurrently. SIGHUP no longer ends the process.
  *
  * If closing fails, it prints the error and kills the process. A signal more than 500 ms after the
  * first ends the process at once.
@@ -33,7 +34,7 @@ export function closeOnSignal(target: Target): () => void {
   const events = target.cluster?.events ?? target.events;
   const registration = { target };
   const onStopped = ({ error }: { readonly error: unknown }): void => {
-    process.stderr.write(`Exiting because a node stopped: ${describeCause(error)}\n`);
+    printToStderr(`Exiting because a node stopped: ${describeCause(error)}`);
     exitCode = 1;
     void closeAndExit();
   };
@@ -48,6 +49,8 @@ export function closeOnSignal(target: Target): () => void {
 }
 
 function onSignal(signal: NodeJS.Signals): void {
+  // Log rotation and renewal hooks send it, and systemd does not restart a process that it ended.
+  if (signal === "SIGHUP") return;
   const now = performance.now();
   signalledAt ??= now;
   if (now - signalledAt > signalDebounceMs) killProcess(signal);
@@ -62,7 +65,7 @@ async function closeAndExit(): Promise<void> {
     try {
       await target.close();
     } catch (error) {
-      process.stderr.write(`Shutdown failed: ${describeCause(error)}\n`);
+      printToStderr(`Shutdown failed: ${describeCause(error)}`);
       hasFailed = true;
     }
   };

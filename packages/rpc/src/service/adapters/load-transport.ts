@@ -1,6 +1,7 @@
 /** The only file of this package that uses other components, all of which are optional peers. */
 import { describeCause, noopLogger } from "@octopii/common";
 import type { Logger, Transport } from "@octopii/interfaces";
+import { admitLogLine } from "@octopii/system";
 import { RpcError } from "../../errors.js";
 
 /** Selects and secures the transport of `serve()` and `connect()`. */
@@ -29,7 +30,9 @@ export interface TransportOptions {
 /** Prints errors. The caller of a failed handler gets no details, so they must appear here. */
 export const errorLogger: Logger = {
   ...noopLogger,
-  error: (fields, message) => console.error(message, fields),
+  error: (fields, message) => {
+    if (admitLogLine()) console.error(message, fields);
+  },
 };
 
 /** Returns the transport that the options describe. */
