@@ -41,6 +41,7 @@ export {
   type MethodCodecs,
   type OneWayMethod,
   type StreamMethod,
+  type StreamMethodOptions,
 } from "./method.js";
 export { type RpcOptions, rpcDefaults } from "./options.js";
 export {

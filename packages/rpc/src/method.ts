@@ -2,6 +2,7 @@ import {
   anObject,
   anything,
   aString,
+  boolean,
   checkArgument,
   checkOptions,
   withMethods,
@@ -21,6 +22,7 @@ export interface Method<Request, Response> {
 /** A streaming method's name and the codecs of its messages. See {@link defineStream}. */
 export interface StreamMethod<Request, Response> extends Method<Request, Response> {
   readonly streaming: true;
+  readonly cancelOnClose: boolean;
 }
 
 /** A one-way method's name and codec. See {@link defineOneWay}. */
@@ -62,20 +64,30 @@ export function defineMethod<Request, Response>(
   return Object.freeze({ name, request: codecs.request, response: codecs.response });
 }
 
+/** The options of {@link defineStream}. */
+export interface StreamMethodOptions<Request, Response> extends MethodCodecs<Request, Response> {
+  /**
+   * Makes `close()` of either side end the stream at once with `UNAVAILABLE`, instead of waiting for
+   * it. Set it for a stream that does not end by itself, such as a subscription. Default: false.
+   */
+  readonly cancelOnClose?: boolean;
+}
+
 /**
  * Defines a method whose caller and handler each send any number of messages.
  * @throws {RangeError} as {@link defineMethod} does.
  */
 export function defineStream<Request, Response>(
   name: string,
-  codecs: MethodCodecs<Request, Response>,
+  codecs: StreamMethodOptions<Request, Response>,
 ): StreamMethod<Request, Response> {
-  checkDefinition("defineStream()", name, codecs);
+  checkDefinition("defineStream()", name, codecs, { cancelOnClose: boolean });
   return Object.freeze({
     name,
     request: codecs.request,
     response: codecs.response,
     streaming: true,
+    cancelOnClose: codecs.cancelOnClose ?? false,
   });
 }
 
@@ -83,10 +95,11 @@ function checkDefinition<Request, Response>(
   caller: string,
   name: string,
   codecs: MethodCodecs<Request, Response>,
+  rules: Readonly<Record<string, Rule>> = {},
 ): void {
   checkArgument(caller, "name", name, aString);
   checkArgument(caller, "codecs", codecs, anObject);
-  checkOptions(caller, codecs, { request: anything, response: anything }, "codecs");
+  checkOptions(caller, codecs, { request: anything, response: anything, ...rules }, "codecs");
   checkArgument(caller, "codecs.request", codecs.request, aCodec);
   checkArgument(caller, "codecs.response", codecs.response, aCodec);
   checkMethodName(name);

@@ -81,8 +81,9 @@ export interface Rpc {
   client(connection: Connection): RpcClient;
   stats(): RpcStats;
   /**
-   * Rejects new requests, ends streaming calls, waits for other handlers, then closes all clients.
-   * Work that is unfinished at the timeout is aborted. Does not close connections. Idempotent.
+   * Rejects new requests, ends `cancelOnClose` streams, waits for other calls and streams, then
+   * closes all clients. Work that is unfinished at the timeout is aborted. Does not close
+   * connections. Idempotent.
    */
   close(options?: RpcCloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -1,10 +1,11 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, it } from "vitest";
-import { defineMethod, RpcError, textCodec } from "../src/index.js";
+import { defineMethod, defineStream, RpcError, textCodec } from "../src/index.js";
 import { bytesMethod } from "./support/bytes-method.js";
 import { bytes, createHarness, type Harness } from "./support/harness.js";
 import { blobs, chat, createSource, read } from "./support/streaming.js";
 
+const feed = defineStream("feed", { request: textCodec, response: textCodec, cancelOnClose: true });
 const rest = { pendingCalls: 0, runningHandlers: 0, memoryBytes: 0, queuedBytes: 0 };
 
 function expectAtRest({ server, caller }: Harness): void {
@@ -149,8 +150,8 @@ describe("cancellation", () => {
       { status: "DEADLINE_EXCEEDED", outcome: "unknown" },
     ],
     ["a lost connection", ({ near }) => near.close(0, ""), unavailable],
-    ["closing the client", ({ client }) => client.close(), unavailable],
-    ["closing the server", ({ server }) => server.close(), unavailable],
+    ["closing the client", ({ client }) => client.close({ timeoutMs: 0 }), unavailable],
+    ["closing the server", ({ server }) => server.close({ timeoutMs: 0 }), unavailable],
   ])("ends both sides after %s", async (_name, stop, expected) => {
     const { harness, seen, requests } = start();
     const controller = new AbortController();
@@ -211,15 +212,57 @@ describe("cancellation", () => {
 
   it("does not wait in close() for an idle handler that ignores its signal", async () => {
     const { server, client, time } = createHarness();
-    server.router.handleStream(chat, async function* () {
+    server.router.handleStream(feed, async function* () {
       yield await new Promise<string>(() => undefined);
     });
-    const reading = read(client.stream(chat, []));
+    const reading = read(client.stream(feed, []));
     await time.settle();
     const closed = server.close();
     await time.settle();
     await closed;
     expect(reading.end).toMatchObject(unavailable);
+  });
+});
+
+describe.each(["server", "client"] as const)("closing the %s", (side) => {
+  /** Opens a stream whose handler responds after `finish()`, and begins to close. */
+  async function closeDuring(method: typeof chat) {
+    const harness = createHarness();
+    let finish = (): void => undefined;
+    harness.server.router.handleStream(method, async function* () {
+      await new Promise<void>((resolve) => {
+        finish = resolve;
+      });
+      yield "last";
+    });
+    const reading = read(harness.client.stream(method, []));
+    await harness.time.settle();
+    const closed = harness[side].close({ timeoutMs: 300 });
+    await harness.time.settle();
+    return { time: harness.time, reading, closed, finish };
+  }
+
+  it("lets a running stream finish", async () => {
+    const { time, reading, closed, finish } = await closeDuring(chat);
+    await time.advance(299);
+    finish();
+    await time.settle();
+    await closed;
+    expect(reading).toEqual({ messages: ["last"], end: "done" });
+  });
+
+  it("ends an unfinished stream at the timeout", async () => {
+    const { time, reading, closed } = await closeDuring(chat);
+    await time.advance(300);
+    await time.settle();
+    await closed;
+    expect(reading.end).toMatchObject({ status: "UNAVAILABLE", outcome: "unknown" });
+  });
+
+  it("does not wait for a cancelOnClose stream", async () => {
+    const { reading, closed } = await closeDuring(feed);
+    await closed;
+    expect(reading.end).toMatchObject({ status: "UNAVAILABLE" });
   });
 });
 

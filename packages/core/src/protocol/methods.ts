@@ -80,6 +80,7 @@ export const backupMethod: StreamMethod<void, BackupInfo | Uint8Array> = defineS
   {
     request: voidCodec,
     response: cborCodec<BackupInfo | Uint8Array>(),
+    cancelOnClose: true,
   },
 );
 

@@ -72,8 +72,8 @@ export interface Channel extends CallTarget<ChannelCallOptions> {
   /** The counters of all connections. Each attempt counts as a call. */
   stats(): RpcStats;
   /**
-   * Rejects new calls and calls that are waiting to connect or retry, cancels streams, waits for
-   * the calls already sent, then closes the transport. Idempotent.
+   * Rejects new calls and calls that are waiting to connect or retry, cancels `cancelOnClose`
+   * streams, waits for the other calls already sent, then closes the transport. Idempotent.
    */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -90,10 +90,10 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     this.#owner.onProgress();
   }
 
-  /** Cancels the streaming calls, which might never end by themselves. */
+  /** Cancels the streaming calls that `close()` does not wait for. */
   cancelStreams(): void {
     for (const call of [...this.#pending.values()])
-      if (call.duplex !== null)
+      if (call.cancelOnClose)
         this.cancel(call, "UNAVAILABLE", `The client was closed during "${call.method}".`);
   }
 

@@ -126,7 +126,7 @@ export interface RpcClient extends CallTarget {
    * largest frame again. Must not throw.
    */
   onDrain: (() => void) | null;
-  /** Rejects new calls, cancels streaming calls and waits for unary ones. Idempotent. */
+  /** Rejects new calls, cancels `cancelOnClose` streams and waits for the rest. Idempotent. */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }

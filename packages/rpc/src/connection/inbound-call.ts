@@ -57,6 +57,8 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
   isAborted = false;
   /** The messages of a streaming call. Null for other calls. */
   duplex: Duplex | null = null;
+  /** Whether `close()` ends the call instead of waiting for it. */
+  cancelOnClose = false;
   #controller: AbortController | null = null;
   #abortReason: RpcError | null = null;
 

@@ -49,6 +49,7 @@ export function runStreamHandler(
     route.method.request,
   );
   call.duplex = duplex;
+  call.cancelOnClose = route.method.cancelOnClose;
   call.run(async (_payload, context) => {
     try {
       await duplex.sender.run(route.handler(duplex.receiver, context));

@@ -38,6 +38,8 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
   heapIndex = -1;
   /** The messages of a streaming call. Null for a unary call. */
   duplex: Duplex | null = null;
+  /** Whether `close()` ends the call instead of waiting for it. */
+  cancelOnClose = false;
 
   readonly method: string;
   readonly timeoutMs: number;

@@ -64,6 +64,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
     this.#cancel = cancel;
     this.#duplex = duplex;
     call.duplex = duplex as Duplex;
+    call.cancelOnClose = method.cancelOnClose;
     call.response.then(
       () => duplex.receiver.end(),
       (error: unknown) => duplex.receiver.end({ error }),

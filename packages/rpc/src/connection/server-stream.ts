@@ -171,7 +171,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
 
   onPeerEnded(): void {
     this.#peerEnded = true;
-    this.failStreams("The caller closed its stream.");
+    this.failCalls((call) => call.duplex !== null, "The caller closed its stream.");
     this.#endIfDone();
   }
 
@@ -239,10 +239,10 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     call.abort(error);
   }
 
-  /** Ends the streaming calls, which might never end by themselves, with `UNAVAILABLE`. */
-  failStreams(message: string): void {
+  /** Ends the selected calls with `UNAVAILABLE`. */
+  failCalls(isSelected: (call: InboundCall) => boolean, message: string): void {
     for (const call of this.#requests.values())
-      if (call.duplex !== null) this.fail(call, new RpcError("UNAVAILABLE", message));
+      if (isSelected(call)) this.fail(call, new RpcError("UNAVAILABLE", message));
   }
 
   /**

@@ -77,10 +77,13 @@ export class RpcServer implements ServerStreamOwner {
     }
   }
 
-  /** Rejects new requests, ends streaming calls and waits for other handlers until `deadline`. */
+  /** Rejects new requests, ends `cancelOnClose` streams and waits for the rest until `deadline`. */
   close(deadline: number, waitForPeers: boolean): Promise<void> {
     for (const stream of this.#streams)
-      stream.failStreams("The server is closing. Retry later or on another node.");
+      stream.failCalls(
+        (call) => call.cancelOnClose,
+        "The server is closing. Retry later or on another node.",
+      );
     if (this.#drain === null) this.#isAwaitingPeers = waitForPeers;
     this.#drain ??= new Drain(
       this.endpoint,

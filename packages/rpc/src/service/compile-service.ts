@@ -12,6 +12,7 @@ export interface CompiledMethod {
   readonly name: string;
   readonly kind: MethodKind;
   readonly idempotent: boolean;
+  readonly cancelOnClose: boolean;
   readonly codecs: { readonly request: Codec<unknown>; readonly response: Codec<unknown> };
   readonly validateRequest: Validator | null;
   readonly validateResponse: Validator | null;
@@ -29,7 +30,8 @@ const selectCodec = (type: MessageType | undefined): Codec<unknown> =>
 /** @param call - The public function, for error messages. */
 export function compileService(call: string, service: Service): CompiledMethod[] {
   checkArgument(call, "service", service, aService);
-  return Object.entries(service.methods).map(([key, { kind, request, response, idempotent }]) => {
+  return Object.entries(service.methods).map(([key, method]) => {
+    const { kind, request, response, idempotent = false, cancelOnClose = false } = method;
     const name = `${service.name}.${key}`;
     // The handler of a request stream may have acted on earlier messages.
     const outcome = kind === "unary" || kind === "serverStream" ? "failed" : "unknown";
@@ -37,7 +39,8 @@ export function compileService(call: string, service: Service): CompiledMethod[]
       key,
       name,
       kind,
-      idempotent: idempotent ?? false,
+      idempotent,
+      cancelOnClose,
       codecs: { request: selectCodec(request), response: selectCodec(response) },
       validateRequest: isSchema(request)
         ? createValidator(request, `The request for "${name}"`, "INVALID_ARGUMENT", outcome)

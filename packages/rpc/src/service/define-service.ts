@@ -29,6 +29,11 @@ export interface MethodOptions<Request = MessageType, Response = MessageType> {
   readonly response?: Response;
   /** Lets the client retry a call that may have run already. Default: false. */
   readonly idempotent?: boolean;
+  /**
+   * For streams only. Makes `close()` of either side end the stream at once with `UNAVAILABLE`,
+   * instead of waiting for it. Set it for a stream that does not end by itself. Default: false.
+   */
+  readonly cancelOnClose?: boolean;
 }
 
 /** One method of a {@link Service}. */
@@ -75,7 +80,9 @@ const aServiceMethod = rule(
 function createMethodFactory<Kind extends MethodKind>(kind: Kind): MethodFactory<Kind> {
   return ((options: MethodOptions = {}) => {
     const rules = { request: aMessageType, response: aMessageType, idempotent: boolean };
-    checkOptions(`${kind}()`, options, rules);
+    const cancelOnClose =
+      kind === "unary" ? rule("omitted for a unary method", () => false) : boolean;
+    checkOptions(`${kind}()`, options, { ...rules, cancelOnClose });
     return Object.freeze({ ...options, kind });
   }) as MethodFactory<Kind>;
 }

@@ -75,7 +75,7 @@ function registerMethod(
   handler: Handler,
   chain: InterceptorChain,
 ): void {
-  const { name, kind, codecs } = method;
+  const { name, kind, codecs, cancelOnClose } = method;
   const validated = withValidation(method, handler);
   const respond: Handler = (request, context) =>
     chain.active
@@ -84,16 +84,19 @@ function registerMethod(
   if (kind === "unary") {
     router.handle(defineMethod(name, codecs), respond);
   } else if (kind === "clientStream") {
-    router.handleStream(defineStream(name, codecs), async function* (requests, context) {
-      yield respond(requests, context);
-    });
+    router.handleStream(
+      defineStream(name, { ...codecs, cancelOnClose }),
+      async function* (requests, context) {
+        yield respond(requests, context);
+      },
+    );
   } else {
     const open: Handler<Messages, Messages> =
       kind === "bidiStream"
         ? (validated as Handler<Messages, Messages>)
         : (requests, context) =>
             deferStream(async () => validated(await readRequest(name, requests), context));
-    router.handleStream(defineStream(name, codecs), (requests, context) =>
+    router.handleStream(defineStream(name, { ...codecs, cancelOnClose }), (requests, context) =>
       chain.active
         ? chain.stream(describeCall(method, context), () => open(requests, context))
         : open(requests, context),

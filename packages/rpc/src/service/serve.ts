@@ -26,8 +26,8 @@ export interface ServiceServer {
   readonly router: RpcRouter;
   stats(): RpcStats;
   /**
-   * Stops listening, waits until running calls have their responses, then closes the transport.
-   * Idempotent.
+   * Stops listening, waits until running calls and streams have their responses, then closes the
+   * transport. Streams with `cancelOnClose` end at once. Idempotent.
    */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -79,7 +79,7 @@ function intercept(
 }
 
 function createCaller(target: CallTarget, method: CompiledMethod): Caller<unknown> {
-  const { name, kind, codecs, validateResponse } = method;
+  const { name, kind, codecs, cancelOnClose, validateResponse } = method;
   // Only a channel retries, so a connection-level client has no `idempotent` option.
   const defaults =
     method.idempotent && !("connection" in target) ? { idempotent: true } : undefined;
@@ -92,7 +92,7 @@ function createCaller(target: CallTarget, method: CompiledMethod): Caller<unknow
       return validateResponse === null ? response : response.then(validateResponse);
     };
   }
-  const stream = defineStream(name, codecs);
+  const stream = defineStream(name, { ...codecs, cancelOnClose });
   const open: Caller<Messages> = (request, options) => {
     const requests = kind === "serverStream" ? [request] : (request as Messages);
     const responses = target.stream(stream, requests, complete(options));

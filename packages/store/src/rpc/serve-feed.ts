@@ -15,6 +15,7 @@ export const watchMethod: StreamMethod<WatchRequest, FeedMessage | Uint8Array> =
   {
     request: cborCodec({ check: checkRequest }),
     response: cborCodec<FeedMessage | Uint8Array>(),
+    cancelOnClose: true,
   },
 );
 

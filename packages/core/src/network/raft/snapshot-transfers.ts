@@ -30,7 +30,7 @@ export const snapshotProtocol = "octopii/raft-snapshot/1";
  */
 export const installSnapshotMethod: StreamMethod<Uint8Array, void> = defineStream(
   "octopii.install-snapshot",
-  { request: bytesCodec, response: voidCodec },
+  { request: bytesCodec, response: voidCodec, cancelOnClose: true },
 );
 
 const maxChunkBytes = 64 * 1024;

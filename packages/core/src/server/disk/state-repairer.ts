@@ -12,7 +12,11 @@ import { isDamage } from "./open-storage.js";
 /** Takes a snapshot at or after an index. Streams its metadata, then its bytes. */
 const stateMethod: StreamMethod<Index, SnapshotMetadata | Uint8Array> = defineStream(
   "octopii.state",
-  { request: cborCodec<Index>(), response: cborCodec<SnapshotMetadata | Uint8Array>() },
+  {
+    request: cborCodec<Index>(),
+    response: cborCodec<SnapshotMetadata | Uint8Array>(),
+    cancelOnClose: true,
+  },
 );
 
 /** More attempts within `attemptWindowMs` mean that the cause is still there. */
