@@ -67,8 +67,8 @@ export function defineMethod<Request, Response>(
 /** The options of {@link defineStream}. */
 export interface StreamMethodOptions<Request, Response> extends MethodCodecs<Request, Response> {
   /**
-   * Makes `close()` of either side end the stream at once with `UNAVAILABLE`, instead of waiting for
-   * it. Set it for a stream that does not end by itself, such as a subscription. Default: false.
+   * Makes `close()` of either side end the stream at once with `UNAVAILABLE`, instead of waiting
+   * for it. Set it for an endless stream, such as a subscription. Default: false.
    */
   readonly cancelOnClose?: boolean;
 }

@@ -31,8 +31,8 @@ export function admitLogLine(
 }
 
 /**
- * Writes the time and a line to stderr, unless {@link admitLogLine} refuses it. Ignores EPIPE, which
- * would otherwise end the process.
+ * Writes the time and a line to stderr, unless {@link admitLogLine} refuses it. Ignores EPIPE,
+ * which would otherwise end the process.
  */
 export function printToStderr(line: string): void {
   stderr ??= new Console(process.stderr);
