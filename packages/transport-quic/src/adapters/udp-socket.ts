@@ -126,7 +126,9 @@ function open(options: UdpSocketOptions): Promise<UdpSocket> {
         remotePort,
       );
     });
-    socket.bind({ address: host, port }, () => {
+    // Workers of node:cluster would otherwise share one socket, even on port 0, and receive each
+    // other's datagrams.
+    socket.bind({ address: host, port, exclusive: true }, () => {
       socket.removeAllListeners("error");
       // After binding, an error affects a single datagram, which counts as lost.
       socket.on("error", () => undefined);

@@ -105,7 +105,9 @@ export class NodeTlsSockets implements TlsSockets {
     const server = createServer({ noDelay: true });
     return new Promise((resolve, reject) => {
       server.once("error", reject);
-      server.listen({ host: listen.host, port: listen.port, backlog }, () => {
+      const { host, port } = listen;
+      // Workers of node:cluster may share a fixed port, but port 0 must select a free one.
+      server.listen({ host, port, backlog, exclusive: port === 0 }, () => {
         server.removeListener("error", reject);
         // An error such as EMFILE loses one connection. The listener keeps running.
         server.on("error", () => undefined);
