@@ -75,8 +75,12 @@ export interface ResolvedHost {
 /**
  * Resolves a host name or IP address to at least one address, in order of preference. Rejects with
  * the system error, such as `ENOTFOUND`.
+ * @param signal - Aborts when the result is no longer needed. The function may ignore it.
  */
-export type ResolveHost = (host: string) => Promise<readonly [ResolvedHost, ...ResolvedHost[]]>;
+export type ResolveHost = (
+  host: string,
+  signal?: AbortSignal,
+) => Promise<readonly [ResolvedHost, ...ResolvedHost[]]>;
 
 /** The dependencies that the QUIC and TCP transports share. Tests and simulations replace them. */
 export interface TransportDependencies {

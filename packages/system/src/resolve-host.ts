@@ -2,6 +2,12 @@ import { lookup } from "node:dns";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import type { ResolvedHost } from "@octopii/interfaces";
+import { isDnsFailing, usesOnlyDns } from "./is-dns-failing.js";
+
+type Records = readonly [ResolvedHost, ...ResolvedHost[]];
+
+/** Resolves when the queued lookups of names that DNS fails on have ended. */
+let slowLookups: Promise<unknown> = Promise.resolve();
 
 /**
  * Normalizes an IPv6 address to the form that sockets report.
@@ -23,13 +29,30 @@ function resolveIpv6(address: string): ResolvedHost {
   return { host: bytes.join("."), family: 4 };
 }
 
-/** Resolves a host with the system's name resolver, which also reads the hosts file. */
-export function systemResolveHost(
-  host: string,
-): Promise<readonly [ResolvedHost, ...ResolvedHost[]]> {
+/**
+ * Resolves a host with the system's name resolver, which also reads the hosts file. Fails without
+ * calling it if it would only wait for DNS to time out; see {@link isDnsFailing}.
+ */
+export async function systemResolveHost(host: string, signal?: AbortSignal): Promise<Records> {
   const family = isIP(host);
-  if (family === 4) return Promise.resolve([{ host, family }]);
-  if (family === 6) return Promise.resolve([resolveIpv6(host)]);
+  if (family === 4) return [{ host, family }];
+  if (family === 6) return [resolveIpv6(host)];
+  if (process.platform !== "linux" || !(await isDnsFailing(host, signal))) return lookUp(host);
+  signal?.throwIfAborted();
+  if (await usesOnlyDns()) {
+    const message = `EAI_AGAIN: the DNS query for ${host} timed out or failed on the name server`;
+    throw Object.assign(new Error(message), { code: "EAI_AGAIN" });
+  }
+  // Another source, such as mDNS, may know the name. One lookup at a time leaves a thread free.
+  const result = slowLookups.then(() => {
+    signal?.throwIfAborted();
+    return lookUp(host);
+  });
+  slowLookups = result.catch(() => undefined);
+  return result;
+}
+
+function lookUp(host: string): Promise<Records> {
   return new Promise((settle, reject) => {
     lookup(host, { all: true }, (error, found) => {
       const [first, ...others] = (found ?? []).map(

@@ -6,6 +6,7 @@ import type {
   TlsCredentials,
   TransportDependencies,
 } from "@octopii/interfaces";
+import { systemResolveHost } from "@octopii/system";
 import {
   createQuicTransport,
   loadNativeEngine,
@@ -57,10 +58,13 @@ export function createTransport(
   if (transport === "tcp") return createTcpTransport(all, dependencies);
   const quicOptions = omitForeign(all, quicTransportDefaults, tcpTransportDefaults);
   const tcpOptions = omitForeign(all, tcpTransportDefaults, quicTransportDefaults);
+  // Each package bundles its own default resolver, with its own limit on slow lookups.
+  const { clock, scheduler, random, logger, resolveHost = systemResolveHost } = dependencies;
+  const shared = { clock, scheduler, random, logger, resolveHost } as TransportDependencies;
   return new DualTransport({
     ...dependencies,
-    quic: createQuicTransport(quicOptions, dependencies),
-    tcp: createTcpTransport(tcpOptions, dependencies),
+    quic: createQuicTransport(quicOptions, shared),
+    tcp: createTcpTransport(tcpOptions, shared),
     loadEngine: loadNativeEngine,
   });
 }

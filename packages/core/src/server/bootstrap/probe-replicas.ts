@@ -32,8 +32,9 @@ export async function probeReplicas(
   name: string,
 ): Promise<ProbeResult[]> {
   const service = parseAddress(name, { minPort: 1 }) ?? { host: name, port: 0 };
-  // A lookup cannot be cancelled, and must not delay `close()`.
-  const records = await orAborted(deps.context.dependencies.resolveHost(service.host), deps.signal);
+  // A resolver may ignore the signal, and must not delay `close()`.
+  const lookup = deps.context.dependencies.resolveHost(service.host, deps.signal);
+  const records = await orAborted(lookup, deps.signal);
   return Promise.all(
     records.map(async (record) => {
       const address = formatAddress(record.host, service.port);
