@@ -112,6 +112,12 @@ export interface Transport {
    */
   connect(address: string, options?: ConnectOptions): Promise<Connection>;
   /**
+   * Returns an `ip:port` for each address record of the host in `address`, or rejects if the lookup
+   * fails. Clients use it to fail over between the servers behind one name. Without it, each name
+   * counts as one server.
+   */
+  resolve?(address: string): Promise<readonly string[]>;
+  /**
    * Closes all listeners and connections and releases all handles. Repeated calls return the same
    * promise.
    */

@@ -37,8 +37,11 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
   readonly context: TransportContext<Config>;
   readonly #dials = new Set<Dial<C>>();
   readonly #resolveHost: ResolveHost;
-  /** A system lookup cannot be canceled, so retries share it instead of queueing behind it. */
-  readonly #lookups = new Map<string, ReturnType<ResolveHost>>();
+  /** Retries share a pending lookup instead of queueing behind it. */
+  readonly #lookups = new Map<
+    string,
+    { result: ReturnType<ResolveHost>; abort: AbortController }
+  >();
   #closing: Promise<void> | null = null;
 
   constructor(
@@ -80,6 +83,11 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     return dial.result;
   }
 
+  async resolve(address: string): Promise<readonly string[]> {
+    const { host, port } = parseSocketAddress(address, 1);
+    return (await this.#resolve(host)).map((one) => formatAddress(one.host, port));
+  }
+
   async #dial(dial: Dial<C>): Promise<void> {
     checkArgument("connect()", "address", dial.address, aString);
     const { host, port } = parseSocketAddress(dial.address, 1);
@@ -107,7 +115,10 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     await this.prepare();
     const rank = (one: ResolvedHost): number => Number(isLoopback(one.host));
     let failure: unknown;
-    for (const local of [...(await this.#resolve(host))].sort((a, b) => rank(a) - rank(b))) {
+    const locals = [...(await this.#resolve(host))].sort((a, b) => rank(a) - rank(b));
+    // `[::]` means all interfaces, also on a machine without IPv6.
+    if (host === "::") locals.push({ host: "0.0.0.0", family: 4 });
+    for (const local of locals) {
       this.checkOpen();
       try {
         return await open(local, port);
@@ -120,11 +131,16 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
   }
 
   async #resolve(host: string): ReturnType<ResolveHost> {
+    this.checkOpen();
     try {
-      const lookup = this.#lookups.get(host) ?? this.#resolveHost(host);
-      this.#lookups.set(host, lookup);
-      return await lookup;
+      const pending = this.#lookups.get(host);
+      if (pending !== undefined) return await pending.result;
+      const abort = new AbortController();
+      const result = this.#resolveHost(host, abort.signal);
+      this.#lookups.set(host, { result, abort });
+      return await result;
     } catch (cause) {
+      this.checkOpen();
       const message = `Cannot resolve the host name '${host}': ${describeCause(cause)}. Check its spelling and the DNS configuration.`;
       throw new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message, {
         cause,
@@ -142,6 +158,7 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
 
   #close(): Promise<void> {
     for (const dial of this.#dials) dial.fail(this.createClosedError());
+    for (const { abort } of this.#lookups.values()) abort.abort();
     return this.closeSockets();
   }
 

@@ -63,7 +63,8 @@ const aTransport = withMethods("a transport", "connect", "close");
 export interface ClientOptions {
   /**
    * The addresses of some or all members. The client dials no others. It starts with a random one
-   * and switches to the leader if the leader's address is listed exactly as in the membership.
+   * and switches to the leader if the leader's address is listed exactly as in the membership. A
+   * name with several DNS records counts as several members, and the client finds their leader.
    */
   readonly addresses: readonly string[];
   /** The default deadline of a call, including retries. Default: 10,000. */

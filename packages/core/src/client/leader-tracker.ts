@@ -54,7 +54,10 @@ export class LeaderTracker {
   readonly #channel: Channel;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  readonly #members: readonly Member[];
+  readonly #configured: readonly string[];
+  /** The channel's addresses from which {@link #known} was built. */
+  #addresses: readonly string[] = [];
+  #known: readonly Member[] = [];
   /** The member that last reported the leader of the newest term. */
   #reporter: Member | null = null;
   #term = 0;
@@ -66,8 +69,17 @@ export class LeaderTracker {
     this.#channel = channel;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
-    const unique = [...new Set(addresses)];
-    this.#members = unique.length > 1 ? unique.map((address) => new Member(address)) : [];
+    this.#configured = addresses;
+  }
+
+  get #members(): readonly Member[] {
+    const { addresses } = this.#channel;
+    if (addresses !== this.#addresses && addresses.length > 1)
+      this.#known = addresses.map(
+        (address) => this.#known.find((one) => one.address === address) ?? new Member(address),
+      );
+    this.#addresses = addresses;
+    return addresses.length > 1 ? this.#known : [];
   }
 
   /** A call succeeded at `address`. */
@@ -148,6 +160,7 @@ export class LeaderTracker {
   }
 
   #learn(member: Member, view: LeaderView): void {
+    if (!this.#members.includes(member)) return;
     const now = this.#clock.now();
     const isCurrent =
       view.term >= this.#term || now - (this.#reporter?.viewedAt ?? never) >= memoryMs;
@@ -161,11 +174,20 @@ export class LeaderTracker {
       const leader = view.leaderId === view.id ? member : this.#find(view.leaderAddress);
       // Move only to a leader that has responded itself: this client may be unable to reach it.
       if (leader === member) this.#channel.preferredAddress = member.address;
-      else if (leader !== undefined && leader.address !== this.#channel.preferredAddress)
-        void this.#ping(leader);
+      else if (leader === undefined) this.#pingRecords(view.leaderId);
+      else if (leader.address !== this.#channel.preferredAddress) void this.#ping(leader);
     }
     for (const other of this.#members)
       if (now - other.slowAt <= 2 * tickMs) this.#abandonIfLost(other);
+  }
+
+  /** Looks for the leader among the records of a name, which the membership does not list. */
+  #pingRecords(leaderId: number): void {
+    for (const member of this.#members) {
+      if (this.#configured.includes(member.address)) continue;
+      const isDue = this.#clock.now() - member.pingedAt >= quietMs;
+      if (isDue && (member.view?.id ?? leaderId) === leaderId) void this.#ping(member);
+    }
   }
 
   #isReplaced({ ledTerm }: Member): boolean {
@@ -189,7 +211,7 @@ export class LeaderTracker {
   #abandonIfLost(member: Member): void {
     const reporter = this.#reporter;
     if (reporter === null || reporter === member || !this.#isLost(member, reporter)) return;
-    if (this.#channel.preferredAddress === member.address)
+    if (this.#channel.preferredAddress === member.address && this.#members.includes(reporter))
       this.#channel.preferredAddress = reporter.address;
     // A request that blocks a member's event loop must not bring down one member after another.
     const now = this.#clock.now();

@@ -1,3 +1,5 @@
+import { Socket } from "node:dgram";
+import { Server } from "node:net";
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
 import type { ResolvedHost, ResolveHost } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
@@ -66,6 +68,28 @@ describe.skipIf(!hasLoopbackRange).each([
     const transport = create(resolveTo("127.0.1.1", "0.0.0.0"));
     const { address } = await transport.listen({ address: "db:0", onConnection });
     expect(address).toMatch(/^0\.0\.0\.0:/);
+  });
+
+  it("listens on 0.0.0.0 in place of [::] on a machine without IPv6", async () => {
+    const fail = (): never => {
+      throw Object.assign(new Error("EAFNOSUPPORT"), { code: "EAFNOSUPPORT" });
+    };
+    const spy =
+      name === "TCP" ? vi.spyOn(Server.prototype, "listen") : vi.spyOn(Socket.prototype, "bind");
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementationOnce(fail);
+    const { address } = await create().listen({ address: "[::]:0", onConnection });
+    expect(address).toMatch(/^0\.0\.0\.0:/);
+  });
+
+  it("returns the records of a name, and aborts a pending lookup on close", async () => {
+    const records = await create(resolveTo("10.0.0.1", "fd00::1")).resolve?.("db:1");
+    expect(records).toEqual(["10.0.0.1:1", "[fd00::1]:1"]);
+    const resolveHost = vi.fn<ResolveHost>(() => new Promise(() => undefined));
+    const transport = create(resolveHost);
+    void transport.resolve?.("db:1");
+    await transport.close();
+    expect(resolveHost.mock.calls[0]?.[1]?.aborted).toBe(true);
   });
 
   it("names the IP address that did not respond", async () => {

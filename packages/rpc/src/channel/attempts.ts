@@ -94,7 +94,7 @@ export class Attempts {
     sentAt: number,
     canResend = true,
   ): Promise<void> {
-    const { pool, addresses } = this.channel;
+    const { pool } = this.channel;
     const { address, idempotent, retry } = this.options;
     const failure = await this.#classify(error, link, sentAt);
     const reported = failure.error ?? error;
@@ -102,14 +102,14 @@ export class Attempts {
     if (this.isRequestError || address !== undefined) throw reported;
     pool.failOverFrom(link.address);
     this.#refusals = failure.kind === "refused" ? this.#refusals + 1 : 0;
-    if (failure.kind === "server" || this.#refusals >= addresses.length) throw reported;
+    if (failure.kind === "server" || this.#refusals >= pool.addresses.length) throw reported;
     const mayHaveRun = (reported as CodedError | null)?.outcome !== "failed";
     if (!canResend || (mayHaveRun && !idempotent)) throw error;
     // A server that refuses every call is skipped like one that cannot be dialed.
     if (retry === false && failure.kind !== "refused") throw reported;
     this.#mayHaveRun ||= mayHaveRun;
     // Only a server that this call has already tried needs time to recover.
-    if (this.#failovers++ < addresses.length - 1 && this.getRemainingMs() > minBackoffMs)
+    if (this.#failovers++ < pool.addresses.length - 1 && this.getRemainingMs() > minBackoffMs)
       this.#previous = reported;
     else if (!link.isAbandoned) await this.#backOff(reported);
   }

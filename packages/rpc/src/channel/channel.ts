@@ -74,9 +74,7 @@ export function createChannel(options: ChannelOptions, dependencies: ChannelDepe
 class FailoverChannel implements Channel {
   readonly #state: ChannelState;
   readonly #closing = new AbortController();
-  readonly #listed = rule("one of addresses", (value) =>
-    this.#state.addresses.includes(value as string),
-  );
+  readonly #listed = rule("one of addresses", (value) => this.addresses.includes(value as string));
   #closed: Promise<void> | null = null;
 
   constructor(
@@ -105,6 +103,10 @@ class FailoverChannel implements Channel {
       watched: new DeadlineQueue(clock, scheduler),
       closing: this.#closing.signal,
     };
+  }
+
+  get addresses(): readonly string[] {
+    return this.#state.pool.addresses;
   }
 
   get preferredAddress(): string {

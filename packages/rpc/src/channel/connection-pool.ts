@@ -3,6 +3,7 @@ import type { Clock, ConnectionClose, Random, Scheduler, Transport } from "@octo
 import type { ConnectionClient } from "../connection/client.js";
 import type { Rpc } from "../rpc.js";
 import { happyEyeballs } from "./happy-eyeballs.js";
+import { ServerList } from "./server-list.js";
 import { unreachableError } from "./unreachable-error.js";
 
 /**
@@ -57,6 +58,7 @@ interface Backoff {
 export class ConnectionPool {
   preferred: string;
   readonly #settings: PoolSettings;
+  readonly #servers: ServerList;
   readonly #links = new Map<string, Link>();
   readonly #dials = new Map<string, Promise<Link>>();
   readonly #backoffs = new Map<string, Backoff>();
@@ -69,6 +71,7 @@ export class ConnectionPool {
   constructor(settings: PoolSettings) {
     this.#settings = settings;
     const { addresses, random } = settings;
+    this.#servers = new ServerList(addresses, settings, (address) => this.#release(address));
     // A random start spreads clients with the same list across the servers.
     this.preferred = addresses[random.uint32() % addresses.length] as string;
   }
@@ -76,6 +79,11 @@ export class ConnectionPool {
   /** Returns the open connection to `pinned`, or else to the preferred address. */
   find(pinned: string | undefined): Link | undefined {
     return this.#links.get(pinned ?? this.preferred);
+  }
+
+  /** The configured addresses, and the records of each name that has several. */
+  get addresses(): readonly string[] {
+    return this.#servers.addresses;
   }
 
   get links(): Iterable<Link> {
@@ -115,8 +123,10 @@ export class ConnectionPool {
 
   /** Prefers a later address, unless another call has already moved on from `address`. */
   failOverFrom(address: string, steps = 1): void {
-    const { addresses, clock } = this.#settings;
+    const { addresses } = this;
+    const { clock } = this.#settings;
     if (this.preferred !== address) return;
+    this.#servers.refresh(address);
     const at = (addresses.indexOf(address) + steps) % addresses.length;
     const order = [...addresses.slice(at), ...addresses.slice(0, at)];
     const isUsable = (one: string): boolean =>
@@ -133,7 +143,8 @@ export class ConnectionPool {
 
   /** Connects to `pinned`, or else to the first reachable address from the preferred one on. */
   connect(pinned: string | undefined, timeoutMs: number): StartOperation<Link> {
-    const { addresses, scheduler } = this.#settings;
+    const { addresses } = this;
+    const { scheduler } = this.#settings;
     const first = this.preferred;
     const at = addresses.indexOf(first);
     const order =
@@ -166,6 +177,7 @@ export class ConnectionPool {
 
   async #dial(address: string): Promise<Link> {
     const { transport, rpc, connectTimeoutMs } = this.#settings;
+    this.#servers.refresh(address);
     try {
       const connection = await transport.connect(address, { timeoutMs: connectTimeoutMs });
       const link: Link = {
@@ -196,9 +208,17 @@ export class ConnectionPool {
     }
   }
 
+  /** Forgets an address, unless it is in use. Returns whether it did. */
+  #release(address: string): boolean {
+    if (address === this.preferred || this.#links.has(address)) return false;
+    this.#backoffs.delete(address);
+    this.#skippedUntil.delete(address);
+    return true;
+  }
+
   #backOff(address: string, replay: Backoff["replay"]): void {
-    const { addresses, clock } = this.#settings;
-    if (!addresses.includes(address)) return;
+    const { clock } = this.#settings;
+    if (!this.addresses.includes(address)) return;
     const failures = (this.#backoffs.get(address)?.failures ?? 0) + 1;
     const until = clock.now() + this.getBackoffMs(failures);
     this.#backoffs.set(address, { replay, failures, until });

@@ -6,7 +6,10 @@ import type { ChannelPolicy } from "./policy.js";
 
 /** Options of `createChannel`. */
 export interface ChannelOptions extends RpcOptions {
-  /** The `host:port` of each equivalent server. The channel starts with a random one. */
+  /**
+   * The `host:port` of each equivalent server. The channel starts with a random one. A name with
+   * several IPv4 or several IPv6 addresses counts as several servers.
+   */
   readonly addresses: readonly string[];
   /**
    * The timeout for dialing one server; the next one is dialed in parallel after 250 ms. When a
@@ -56,6 +59,11 @@ export interface ChannelCallOptions extends CallOptions {
  * limited to `defaultTimeoutMs`.
  */
 export interface Channel extends CallTarget<ChannelCallOptions> {
+  /**
+   * The configured addresses, each followed by its DNS records if it names several servers. A dial
+   * or a failover refreshes the records and replaces the array.
+   */
+  readonly addresses: readonly string[];
   /**
    * The address that the next call tries first. Assign one of `addresses` to move later calls
    * there, and the calls that are waiting to connect or retry.

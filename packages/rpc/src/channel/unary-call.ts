@@ -91,7 +91,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
 
   #send(link: Link, now: number, timeoutMs: number): Promise<Uint8Array> {
     const { signal, metadata, address } = this.options;
-    if (address === undefined && this.channel.addresses.length > 1) {
+    if (address === undefined && this.channel.pool.addresses.length > 1) {
       this.#link = link;
       this.#bytesReceived = null;
       this.#watch(now);
@@ -130,8 +130,9 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   }
 
   #getProbe(link: Link, now: number): string | undefined {
-    const { connectTimeoutMs, addresses, policy } = this.channel;
-    if (now - (link.usedAt ?? now) < connectTimeoutMs || addresses.length === 1) return undefined;
+    const { connectTimeoutMs, pool, policy } = this.channel;
+    if (now - (link.usedAt ?? now) < connectTimeoutMs || pool.addresses.length === 1)
+      return undefined;
     return this.options.address === undefined ? policy.getProbe?.(this.method) : undefined;
   }
 

@@ -87,6 +87,10 @@ export class DualTransport implements RotatingTransport {
     return this.#dialer.connect(address, options);
   }
 
+  async resolve(address: string): Promise<readonly string[]> {
+    return this.tcp.resolve?.(address) ?? [address];
+  }
+
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     const copy = { ...credentials };
     await this.tcp.replaceCredentials(copy);

@@ -107,6 +107,7 @@ export function createNodeClient(
       onDialed?.(peer);
       return connection;
     },
+    resolve: async (target) => transport.resolve?.(target) ?? [target],
     listen: transport.listen.bind(transport),
     close: () => Promise.resolve(),
   };
