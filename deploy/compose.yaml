@@ -15,8 +15,8 @@ x-node: &node
     OCTOPII_CLUSTER: shop
     OCTOPII_DISCOVERY_NAME: octopii:7001
     OCTOPII_DISCOVERY_SIZE: "3"
-    OCTOPII_LISTEN_ADDRESS: 0.0.0.0:7001
-    OCTOPII_HTTP: 0.0.0.0:7700
+    OCTOPII_LISTEN_ADDRESS: "[::]:7001"
+    OCTOPII_HTTP: "[::]:7700"
     OCTOPII_DIRECTORY: /var/lib/octopii/data
     OCTOPII_CERTIFICATES: /etc/octopii/certificates
   healthcheck:

@@ -71,8 +71,9 @@ spec:
               value: octopii.$(POD_NAMESPACE).svc.cluster.local:7001
             # Keep this equal to the number of replicas. Changing it restarts the pods one by one.
             - { name: OCTOPII_DISCOVERY_SIZE, value: "3" }
-            - { name: OCTOPII_LISTEN_ADDRESS, value: "0.0.0.0:7001" }
-            - { name: OCTOPII_HTTP, value: "0.0.0.0:7700" }
+            # [::] accepts IPv4 and IPv6, and also works on a machine without IPv6.
+            - { name: OCTOPII_LISTEN_ADDRESS, value: "[::]:7001" }
+            - { name: OCTOPII_HTTP, value: "[::]:7700" }
             # A subdirectory, because the root of a volume may contain lost+found.
             - { name: OCTOPII_DIRECTORY, value: /var/lib/octopii/data }
             - { name: OCTOPII_CERTIFICATES, value: /etc/octopii/certificates }

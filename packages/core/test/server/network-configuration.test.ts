@@ -28,10 +28,10 @@ describe("a node whose own name resolves to loopback", () => {
   const local = { n2: "127.0.0.2", n3: "127.0.0.3" };
 
   it.each<[string, string, Record<string, string>, Partial<NodeOptions>]>([
-    ["0.0.0.0:7000", "the others are remote", remote, {}],
-    ["0.0.0.0:7000", "one other is remote", { ...local, n3: remote.n3 }, {}],
-    ["0.0.0.0:7000", "the others do not resolve yet", {}, {}],
-    ["0.0.0.0:7000", "it is alone", {}, alone("n1:7000")],
+    ["[::]:7000", "the others are remote", remote, {}],
+    ["[::]:7000", "one other is remote", { ...local, n3: remote.n3 }, {}],
+    ["[::]:7000", "the others do not resolve yet", {}, {}],
+    ["[::]:7000", "it is alone", {}, alone("n1:7000")],
     ["[::]:7000", "another has only IPv6", { ...remote, n3: "fd00::3" }, {}],
     ["n1:7000", "the others are local", local, {}],
     ["n1:7000", "its seed is local", local, { ...alone("n1:7000"), join: "n2:7000" }],

@@ -48,7 +48,10 @@ export async function serveHttp(
   });
   limitConnections(server);
   try {
-    await once(server.listen(port, host), "listening");
+    // Node.js's default host is `::`, or `0.0.0.0` on a machine without IPv6. Workers of
+    // node:cluster must not share the port, or a probe could reach the wrong node.
+    const options = { port, exclusive: true, ...(host !== "::" && { host }) };
+    await once(server.listen(options), "listening");
   } catch (cause) {
     const message = `Cannot serve HTTP on ${formatAddress(host, port)}: ${describeCause(cause)}. Choose another address.`;
     throw new HttpError("OCTOPII_HTTP_LISTEN_FAILED", message, { cause });

@@ -34,8 +34,7 @@ export async function listen(
   // The whole cluster runs on this machine.
   if (others.length > 0 && remotes.length === 0) return listener;
   await listener.close();
-  const hasIpv6 = remotes.some((hosts) => hosts.every(({ family }) => family === 6));
-  const wildcard = formatAddress(hasIpv6 ? "::" : "0.0.0.0", bound.port);
+  const wildcard = formatAddress("::", bound.port);
   logger.warn(
     { address, resolved: bound.host, listenAddress: wildcard },
     "This node's host name resolves to a loopback address, so it listens on all interfaces. Set listenAddress to choose one",
