@@ -28,6 +28,10 @@ export class Peers {
   readonly #rpc: Pick<Rpc, "acceptStream">;
   readonly #dependencies: LinkDependencies;
   readonly #backoff: BackoffOptions;
+  readonly #configured: readonly Member[];
+  /** The links whose other address is being dialed. */
+  readonly #probes = new Map<PeerLink, AbortController>();
+  #members: readonly Member[] = [];
   #network: TransportPeerNetwork | null = null;
   #self: LocalNode | null = null;
   #redialTimer: Timer | null = null;
@@ -44,7 +48,7 @@ export class Peers {
   isRemoved: (id: NodeId) => boolean = () => false;
 
   constructor(
-    own: { readonly cluster: string; readonly id: NodeId },
+    own: { readonly cluster: string; readonly id: NodeId; readonly members?: readonly Member[] },
     rpc: Pick<Rpc, "acceptStream">,
     dependencies: LinkDependencies,
     backoff: BackoffOptions,
@@ -52,6 +56,7 @@ export class Peers {
     this.#id = own.id;
     this.#incarnation = dependencies.random.uint32();
     this.#cluster = own.cluster;
+    this.#configured = own.members ?? [];
     this.#rpc = rpc;
     this.#dependencies = dependencies;
     this.#backoff = backoff;
@@ -77,10 +82,12 @@ export class Peers {
     for (const { id, address } of members) {
       if (id === this.#id) continue;
       const link = this.#linkTo(id, self);
-      link.moveTo(address);
+      // A member that was found at its configured address stays there until its record changes.
+      if (link.address === null || address !== findAddress(this.#members, id)) link.moveTo(address);
       // Dial now: the first message may be a vote request, which is not retransmitted.
       if (!this.isRemoved(id)) link.dial();
     }
+    this.#members = members;
     for (const [id, link] of this.#links) {
       if (members.some((member) => member.id === id)) continue;
       link.moveTo(null);
@@ -125,6 +132,7 @@ export class Peers {
   close(): void {
     this.#isClosed = true;
     this.#redialTimer?.cancel();
+    for (const probe of this.#probes.values()) probe.abort();
     for (const link of this.#links.values()) link.close();
   }
 
@@ -186,9 +194,38 @@ export class Peers {
     this.#redialTimer ??= this.#dependencies.scheduler.setTimer(this.#backoff.maxMs, () => {
       this.#redialTimer = null;
       const links = this.#listDisconnected();
-      for (const link of links) link.dial();
+      for (const link of links) {
+        link.dial();
+        void this.#probeOtherAddress(link);
+      }
       if (links.length > 0) this.#scheduleRedial();
     });
+  }
+
+  /**
+   * Moves a link between the member's recorded and configured address, if the member is found at
+   * the other one. Either may be outdated, and correcting the record needs a quorum.
+   */
+  async #probeOtherAddress(link: PeerLink): Promise<void> {
+    const { peerId, address } = link;
+    const recorded = findAddress(this.#members, peerId);
+    const other = address === recorded ? findAddress(this.#configured, peerId) : recorded;
+    if (other === undefined || other === address || this.#probes.has(link)) return;
+    const { transport, logger } = this.#dependencies;
+    const probe = new AbortController();
+    this.#probes.set(link, probe);
+    const connection = await transport.connect(other, { signal: probe.signal }).catch(() => null);
+    this.#probes.delete(link);
+    connection?.close(0, "address checked");
+    if (connection?.peer.nodeId !== peerId || this.#isForeign(connection)) return;
+    if (this.#isClosed || !link.isDisconnected || link.address !== address) return;
+    if (other !== recorded)
+      logger.warn(
+        { peer: peerId, recorded, configured: other },
+        'Peer is at its configured address, not its recorded one. Record it with "octopii members move"',
+      );
+    link.moveTo(other);
+    link.dial();
   }
 
   #listDisconnected(): PeerLink[] {
@@ -218,6 +255,9 @@ const createYield = (incarnation: number): Handshake => ({
   firstStorageId: 0,
   bootstrapStorageId: 0,
 });
+
+const findAddress = (members: readonly Member[], id: NodeId): string | undefined =>
+  members.find((member) => member.id === id)?.address;
 
 function rejectStream(stream: Stream, code: number): void {
   stream.reset(code);

@@ -277,7 +277,7 @@ function openPeers(
     acceptStream: (stream, connection) =>
       lane.acceptStream(stream, connection) || rpc.acceptStream(stream, connection),
   };
-  const peers = new Peers({ cluster, id }, served, linkDependencies, {
+  const peers = new Peers({ cluster, id, members: config.members }, served, linkDependencies, {
     minMs: reconnectMinMs,
     maxMs: reconnectMaxMs,
   });
