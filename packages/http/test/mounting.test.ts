@@ -145,6 +145,12 @@ describe("serveHttp", () => {
     expect((await slow).status).toBe(200);
   }, 60_000);
 
+  it("accepts IPv4 on [::]", async () => {
+    const server = await serveHttp(ok, "[::]:0");
+    const response = fetch(`http://127.0.0.1:${new URL(server.url).port}/`);
+    expect((await response.finally(() => server.close())).status).toBe(200);
+  });
+
   it("rejects an address that is invalid or in use", async () => {
     await expect(serveHttp(ok, "http://localhost")).rejects.toThrow(/PORT or HOST:PORT/);
     await expect(serveHttp(ok, new URL(await listen(ok)).port)).rejects.toMatchObject({
