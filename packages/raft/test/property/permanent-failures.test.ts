@@ -20,6 +20,7 @@ function isChanging(
   const isLater = (entry: Entry): boolean => entry.kind === "configuration" && entry.index > index;
   return (
     oracle.latest.index > index ||
+    replicas.some(({ inbox }) => inbox.change !== undefined) ||
     packets.some(
       ({ message }) => message.type === "AppendEntries" && message.entries.some(isLater),
     ) ||
