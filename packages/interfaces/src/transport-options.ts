@@ -26,7 +26,8 @@ export interface TlsTransportOptions {
   /**
    * How long a connection may receive nothing before it is closed. Keep-alives are sent at a third
    * of this interval on TCP, and after half of it on QUIC. Detection can take up to a third longer
-   * on TCP. Default: 10,000.
+   * on TCP. A peer whose certificate expires or loses its authority is also disconnected within
+   * this time. Default: 10,000.
    */
   readonly idleTimeoutMs?: number;
   /**

@@ -127,9 +127,10 @@ export interface Transport {
 /** A {@link Transport} whose credentials can be replaced while it runs. */
 export interface RotatingTransport extends Transport {
   /**
-   * Rotates the TLS credentials for new incoming and outgoing connections. Open connections keep
-   * the old ones. Rejects without changing anything if the credentials are not valid PEM or the key
-   * does not match the certificate.
+   * Rotates the TLS credentials for new incoming and outgoing connections. An open connection keeps
+   * the old certificate, and ends if the new authorities do not trust its peer. Rejects without
+   * changing anything if the credentials are not valid PEM or the key does not match the
+   * certificate.
    */
   replaceCredentials(credentials: TlsCredentials): Promise<void>;
 }

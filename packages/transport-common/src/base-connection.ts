@@ -14,6 +14,7 @@ import type {
 import { findPeerProblem } from "./certificate-policy.js";
 import { transportCodes, truncateReason, validateApplicationCode } from "./close.js";
 import type { TransportContext } from "./context.js";
+import type { TrustStore } from "./trust-store.js";
 
 /** The operations that a connection calls on the listener or socket that owns it. */
 export interface ConnectionOwner<Config extends TlsTransportConfig> {
@@ -46,6 +47,9 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
   protected pendingClose: ConnectionClose | null = null;
   protected resolveClosed: (close: ConnectionClose) => void = () => undefined;
   readonly #rejections: RejectionLog;
+  #peerChain: readonly Uint8Array[] = [];
+  /** The last successful verification of the peer, and the wall time until which it holds. */
+  #verified: { readonly trust: TrustStore; readonly until: number } | null = null;
 
   constructor(owner: ConnectionOwner<Config>, accepted: boolean, remoteAddress: string) {
     this.context = owner.context;
@@ -128,13 +132,36 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
       this.state = "confirming";
       return true;
     }
-    this.logRejection(result.reason);
+    this.#reject(result.reason);
+    return false;
+  }
+
+  /**
+   * Closes an open connection if the peer's certificate has expired or has lost its authority.
+   * Subclasses call this from their keep-alive timer, so it also follows a step of the wall clock.
+   */
+  protected enforceTrust(): void {
+    const problem = this.state === "open" ? this.#findTrustProblem() : null;
+    if (problem !== null) this.#reject(problem);
+  }
+
+  #findTrustProblem(): string | null {
+    const { trust, clock } = this.context;
+    const now = clock.wallTime();
+    if (this.#verified?.trust === trust && now <= this.#verified.until) return null;
+    const result = trust.verify(this.#peerChain, now);
+    if (typeof result === "string") return result;
+    this.#verified = { trust, until: result };
+    return null;
+  }
+
+  #reject(reason: string): void {
+    this.logRejection(reason);
     this.closeWith({
       by: "local",
       code: transportCodes.identityRejected,
-      reason: truncateReason(result.reason),
+      reason: truncateReason(reason),
     });
-    return false;
   }
 
   /** Logs the rejection of an incoming peer. A dialer gets the reason as an error instead. */
@@ -147,7 +174,12 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
       const { identify, serverName } = this.context.config;
       const chain = this.getPeerChain();
       const reason = findPeerProblem(chain, this.accepted ? null : serverName);
-      return reason === null ? identify(chain) : { accepted: false, reason };
+      if (reason !== null) return { accepted: false, reason };
+      this.#peerChain = chain;
+      const result = identify(chain);
+      // The handshake may have begun before a rotation.
+      const problem = result.accepted ? this.#findTrustProblem() : null;
+      return problem === null ? result : { accepted: false, reason: problem };
     } catch (error) {
       this.context.logger.error(
         { remote: this.remoteAddress, error },

@@ -31,6 +31,7 @@ import type { BaseConnection } from "./base-connection.js";
 import type { TransportContext } from "./context.js";
 import { validateCredentials } from "./credentials.js";
 import { Dial } from "./dial.js";
+import { TrustStore } from "./trust-store.js";
 
 /** Implements `connect()` and `close()` for both transports. Subclasses manage the sockets. */
 export abstract class BaseTransport<Config extends TlsTransportConfig, C extends BaseConnection> {
@@ -55,6 +56,7 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
       scheduler: dependencies.scheduler ?? systemScheduler,
       random: dependencies.random ?? systemRandom,
       logger: dependencies.logger ?? noopLogger,
+      trust: new TrustStore(settings.config.credentials.authorities),
     };
   }
 
@@ -193,7 +195,7 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     credentials: TlsCredentials,
     create: (normalized: TlsCredentials) => T,
   ): T {
-    const normalized = validateCredentials(credentials);
+    const normalized = validateCredentials(credentials, this.context.clock.wallTime());
     try {
       return create(normalized);
     } catch (cause) {
@@ -202,6 +204,11 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
       const message = `The TLS library rejected the credentials (${describeCause(cause)}). Issue them with @octopii/certificates.`;
       throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message, { cause });
     }
+  }
+
+  /** Makes every connection verify its peer against these authorities at its next keep-alive. */
+  protected replaceTrust({ authorities }: TlsCredentials): void {
+    this.context.trust = new TrustStore(authorities);
   }
 
   protected createClosedError(): Error {

@@ -1,4 +1,5 @@
 import type { Clock, Logger, Random, Scheduler, TlsTransportConfig } from "@octopii/interfaces";
+import type { TrustStore } from "./trust-store.js";
 
 /** The configuration and dependencies of one transport, shared by all of its connections. */
 export interface TransportContext<Config extends TlsTransportConfig = TlsTransportConfig> {
@@ -9,4 +10,5 @@ export interface TransportContext<Config extends TlsTransportConfig = TlsTranspo
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
+  trust: TrustStore;
 }

@@ -8,6 +8,7 @@ import {
   isSelfSigned,
   quoteSubject,
 } from "./certificate-policy.js";
+import { getExpiry } from "./trust-store.js";
 
 /**
  * Checks that the credentials parse, that the key matches the certificate, and that peers can
@@ -16,7 +17,7 @@ import {
  * @returns the credentials as strict PEM, which both TLS libraries read in the same way.
  * @throws `INVALID_CONFIGURATION`.
  */
-export function validateCredentials(credentials: TlsCredentials): TlsCredentials {
+export function validateCredentials(credentials: TlsCredentials, wallTime: number): TlsCredentials {
   const invalid = (problem: string, options?: { cause: unknown }): Error =>
     new TransportError(
       "OCTOPII_TRANSPORT_INVALID_CONFIGURATION",
@@ -51,11 +52,23 @@ export function validateCredentials(credentials: TlsCredentials): TlsCredentials
   if (chainProblem !== null) throw invalid(`certificate is not accepted: ${chainProblem}`);
   const trustProblem = findTrustProblem(authorities);
   if (trustProblem !== null) throw invalid(`authorities is not accepted: ${trustProblem}`);
+  // Node.js reports only part of a peer's chain if an issuer precedes the certificate that it signed.
+  const path = findIssuers(own, sortIssuers(rest, wallTime));
   return {
-    certificate: chain.join(""),
+    certificate: [...new Set([...path, ...rest])].join(""),
     privateKey: key.export({ type: "pkcs8", format: "pem" }).toString(),
-    authorities: authorities.join(""),
+    authorities: sortIssuers(authorities, wallTime).join(""),
   };
+}
+
+/**
+ * The QUIC engine uses the first issuer that matches, whatever its dates. A renewed CA certificate
+ * must therefore precede the one that it replaces, unless it is not valid yet.
+ */
+function sortIssuers(issuers: readonly X509Certificate[], wallTime: number): X509Certificate[] {
+  const rank = (one: X509Certificate): number =>
+    Date.parse(one.validFrom) > wallTime ? 0 : getExpiry(one);
+  return [...issuers].sort((a, b) => rank(b) - rank(a));
 }
 
 type Certificates = readonly [X509Certificate, ...X509Certificate[]];

@@ -113,7 +113,7 @@ class QuicTransport
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     this.checkOpen();
     const copy = { ...credentials };
-    validateCredentials(copy);
+    validateCredentials(copy, this.context.clock.wallTime());
     // Calls are serialized so that the last call wins, not the one whose engine loads last.
     const replaced = this.#replacing.then(() => this.#replace(copy));
     this.#replacing = replaced.catch(noop);
@@ -129,6 +129,7 @@ class QuicTransport
       this.#engine = Promise.resolve(engine);
     }
     this.#credentials = credentials;
+    this.replaceTrust(credentials);
   }
 
   protected async closeSockets(): Promise<void> {

@@ -126,6 +126,7 @@ class TcpTransport
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     this.checkOpen();
     this.#tlsContext = this.#createTlsContext(credentials);
+    this.replaceTrust(credentials);
   }
 
   protected async closeSockets(): Promise<void> {

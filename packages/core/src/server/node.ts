@@ -167,7 +167,7 @@ export interface Node extends ClusterAdmin {
   readonly shippingLane: NodeLane;
   /**
    * Rotates the TLS credentials without a restart. New connections, dialed or accepted, use them;
-   * open connections are unaffected.
+   * an open connection ends when its certificate expires or loses its authority.
    * @throws {CoreError} `CONFIGURATION_INVALID` if they are not valid for this node, or if a
    *   transport was passed in (rotate them on that transport instead).
    */

@@ -301,6 +301,7 @@ export class QuicConnection
     if (this.state === "closed") return;
     this.#mustSend ||= this.#engine.timeout() === 0;
     this.#engine.onTimeout();
+    this.enforceTrust();
     const silence = this.isHandshaking ? null : this.#timers.checkSilence();
     if (this.isHandshaking && this.#timers.isHandshakeExpired)
       this.closeWith(closes.handshakeTimeout);

@@ -8,6 +8,8 @@ export interface KeepAliveOwner {
   push(frame: Uint8Array): void;
   /** Nothing was received for `idleTimeoutMs`. */
   onTimeout(): void;
+  /** Called after each interval. May stop the keep-alives. */
+  onInterval(): void;
 }
 
 /** The weight of a new sample in the smoothed round-trip time (RFC 6298). */
@@ -75,6 +77,7 @@ export class KeepAlive {
       this.#hasActivity = false;
       if (now - this.#lastActivityAt >= config.idleTimeoutMs) this.#owner.onTimeout();
       else this.#ping();
+      this.#owner.onInterval();
     });
   }
 }

@@ -73,6 +73,7 @@ export class TcpConnection
     this.#keepAlive = new KeepAlive(owner.context, {
       push: (frame) => this.#push(frame),
       onTimeout: () => this.closeWith(closes.idleTimeout),
+      onInterval: () => this.enforceTrust(),
     });
     const parts = { table, sender, streams: this.#streams, keepAlive: this.#keepAlive };
     this.#receiver = new FrameReceiver(this, parts, config);
