@@ -215,7 +215,9 @@ groups:
             https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiisnapshotsfailing
 
       - alert: OctopiiCertificateExpiring
-        expr: octopii_certificate_expiration_timestamp_seconds - time() < 14 * 86400
+        expr: |
+          octopii_certificate_expiration_timestamp_seconds - time()
+          < clamp_max(octopii_certificate_lifetime_seconds / 5, 14 * 86400)
         labels:
           severity: warning
         annotations:

@@ -66,6 +66,7 @@ export const slowTests: readonly string[] = [
   "packages/simulator/test/viewer/browser",
   "packages/store-lmdb/test/kill",
   "packages/store/test/crashes/",
+  "packages/store/test/remote/certificate-renewal",
   "packages/store/test/remote/graceful-close",
   "packages/system/test/directory-lock",
   "packages/testing/test/world/determinism",

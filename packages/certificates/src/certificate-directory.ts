@@ -8,6 +8,7 @@ import {
   describeCause,
   integer,
   optional,
+  type Rules,
   withMethods,
 } from "@octopii/common";
 import type { FileSystem, NodeId, TlsCredentials } from "@octopii/interfaces";
@@ -25,7 +26,7 @@ export interface ReadCertificatesOptions {
   readonly fileSystem?: FileSystem;
 }
 
-const optionRules = {
+export const optionRules: Rules<ReadCertificatesOptions> = {
   nodeId: integer(1),
   fileSystem: withMethods("a file system", "open", "readDirectory"),
 };

@@ -33,4 +33,9 @@ export type {
   ClientCertificateOptions,
   NodeCertificateOptions,
 } from "./options.js";
+export {
+  type ReloadOptions,
+  watchCertificates,
+  withCertificateReload,
+} from "./reload-certificates.js";
 export { checkValidity, type ValidityOptions, type ValidityReport } from "./validity.js";

@@ -26,12 +26,16 @@ export interface ValidityOptions {
   readonly clock?: Clock;
 }
 
-const dayMs = 24 * 60 * 60 * 1000;
+const hourMs = 60 * 60 * 1000;
+const dayMs = 24 * hourMs;
 /** Long enough for a weekly check to notice. */
-const warnBeforeDays = 30;
+const maxWarningMs = 30 * dayMs;
+/** Less than the last third, at whose start issuers such as cert-manager renew. */
+const warningShare = 1 / 4;
 
 /**
- * Reports whether a certificate is currently valid and whether it expires within 30 days.
+ * Reports whether a certificate is currently valid. It is `expiring` in the last quarter of its
+ * lifetime, but for at most 30 days.
  *
  * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if `certificate` cannot be parsed.
  */
@@ -56,8 +60,11 @@ export function checkValidity(
   if (now < info.notBeforeMs)
     return report("notYetValid", "is not valid yet; check this machine's clock");
   if (remainingMs < 0) return report("expired", "has expired; issue a new one");
-  const days = Math.floor(remainingMs / dayMs);
-  return remainingMs <= warnBeforeDays * dayMs
-    ? report("expiring", `expires in ${days} days; issue a new one`)
-    : report("valid", `is valid for ${days} days`);
+  const left =
+    remainingMs < dayMs
+      ? `${Math.floor(remainingMs / hourMs)} hours`
+      : `${Math.floor(remainingMs / dayMs)} days`;
+  return remainingMs <= Math.min(maxWarningMs, (info.notAfterMs - info.notBeforeMs) * warningShare)
+    ? report("expiring", `expires in ${left}; issue a new one`)
+    : report("valid", `is valid for ${left}`);
 }

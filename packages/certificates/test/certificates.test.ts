@@ -220,6 +220,13 @@ describe("certificates", () => {
     expect(() => checkValidity("not a certificate")).toThrow(/not a PEM/);
   });
 
+  it("reports a short-lived certificate as expiring only in the last quarter of its life", () => {
+    const info = { ...readCertificate(node.certificate), notBeforeMs: 0, notAfterMs: 8 * dayMs };
+    const at = (days: number) => checkValidity(info, { clock: clockAt(days * dayMs) });
+    expect([0, 5.9, 6].map((days) => at(days).state)).toEqual(["valid", "valid", "expiring"]);
+    expect(at(7.5).message).toContain("expires in 12 hours");
+  });
+
   it("round-trips subject URIs and rejects malformed ones", () => {
     const name = fc.stringMatching(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/);
     const cluster = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/);

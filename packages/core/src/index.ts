@@ -10,6 +10,7 @@ export {
   issueClientCertificate,
   issueNodeCertificate,
   readCertificateDirectory,
+  withCertificateReload,
 } from "@octopii/certificates";
 export type { Logger, Metrics, Outcome, TlsCredentials, Transport } from "@octopii/interfaces";
 export {

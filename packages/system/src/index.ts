@@ -1,5 +1,5 @@
 export { blockingFileSystem, nodeFileSystem } from "./file-system.js";
 export { systemRandom } from "./random.js";
 export { systemHostName, systemResolveHost } from "./resolve-host.js";
-export { systemClock, systemScheduler } from "./scheduler.js";
+export { backgroundScheduler, systemClock, systemScheduler } from "./scheduler.js";
 export { admitLogLine, printToStderr } from "./stderr.js";

@@ -17,6 +17,15 @@ export const systemScheduler: Scheduler = {
   },
 };
 
+/** Like {@link systemScheduler}, but its timers do not keep the process alive. */
+export const backgroundScheduler: Scheduler = {
+  ...systemScheduler,
+  setTimer: (delayMs, callback) => {
+    const handle = setTimeout(callback, Math.min(delayMs, maxDelayMs)).unref();
+    return { cancel: () => clearTimeout(handle) };
+  },
+};
+
 /** The monotonic and wall clocks of the process. */
 export const systemClock: Clock = {
   now: () => performance.now(),

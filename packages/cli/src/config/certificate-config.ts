@@ -35,10 +35,16 @@ export function findCertificateFiles(file: ConfigFile): CertificateFiles {
   return mapFields(() => "");
 }
 
-/** Reads the credentials that a configuration names, and records any problems. */
-export function readCredentials(file: ConfigFile): TlsCredentials {
-  const paths = findCertificateFiles(file);
-  return mapFields((name) => file.fileText(name, paths[name]));
+/** Reads the credentials that a configuration names, with their paths, and records any problems. */
+export function readCredentials(file: ConfigFile): {
+  readonly certificates: CertificateFiles;
+  readonly credentials: TlsCredentials;
+} {
+  const certificates = findCertificateFiles(file);
+  return {
+    certificates,
+    credentials: mapFields((name) => file.fileText(name, certificates[name])),
+  };
 }
 
 /** Returns a node's `certificates` option, and records any problems. */

@@ -1,4 +1,8 @@
-import { identifyForCluster } from "@octopii/certificates";
+import {
+  type CertificateFiles,
+  identifyForCluster,
+  withCertificateReload,
+} from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
 import {
   type Client,
@@ -23,6 +27,8 @@ export interface ClientConfig extends TransportConfig {
   readonly cluster: string;
   readonly addresses: readonly string[];
   readonly credentials: TlsCredentials;
+  /** The files of `credentials`, to reload them from. */
+  readonly certificates?: CertificateFiles;
   /**
    * How long to wait for one member before trying the next. Default: the client's default, which
    * allows for packet loss.
@@ -84,9 +90,9 @@ export function readClientConfig(path: string): ClientConfig {
       `connectTimeoutMs must be a positive integer, but it is ${formatValue(connectTimeoutMs)}`,
     );
   }
-  const credentials = readCredentials(file);
+  const identity = readCredentials(file);
   file.check();
-  return { cluster, addresses, credentials, connectTimeoutMs, ...transport } as ClientConfig;
+  return { cluster, addresses, ...identity, connectTimeoutMs, ...transport } as ClientConfig;
 }
 
 /** Opens a client's configuration. The user did not name the default file, so errors explain it. */
@@ -115,7 +121,7 @@ export function connectStore(config: ClientConfig): CoordinationClient {
 }
 
 function toClientArguments(config: ClientConfig): [ClientOptions, ClientDependencies] {
-  const { cluster, addresses, credentials, connectTimeoutMs } = config;
+  const { cluster, addresses, certificates, credentials, connectTimeoutMs } = config;
   const transport = createConfiguredTransport(config, {
     credentials,
     identify: identifyForCluster({ cluster }),
@@ -123,6 +129,10 @@ function toClientArguments(config: ClientConfig): [ClientOptions, ClientDependen
   });
   return [
     { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) },
-    { transport },
+    {
+      transport: certificates
+        ? withCertificateReload(transport, { certificates, credentials })
+        : transport,
+    },
   ];
 }

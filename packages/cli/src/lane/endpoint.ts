@@ -1,4 +1,4 @@
-import { identifyForCluster, readCertificate } from "@octopii/certificates";
+import { identifyForCluster, readCertificate, withCertificateReload } from "@octopii/certificates";
 import { getErrorMessage, hasTransportCode } from "@octopii/common";
 import type { Connection, Listener, Transport } from "@octopii/interfaces";
 import { readCredentials } from "../config/certificate-config.js";
@@ -21,7 +21,7 @@ export function openTransport(
   const file = openClientConfig(path, [...nodeConfigFields, "addresses", "connectTimeoutMs"]);
   const cluster = readClusterName(file);
   const transport = readTransportConfig(file);
-  const credentials = readCredentials(file);
+  const { certificates, credentials } = readCredentials(file);
   if (
     mustListen &&
     credentials.certificate !== "" &&
@@ -30,10 +30,11 @@ export function openTransport(
     file.problems.push('certificate must be a node certificate (see "octopii certs issue --node")');
   }
   file.check();
-  return createConfiguredTransport(transport, {
+  const created = createConfiguredTransport(transport, {
     credentials,
     identify: identifyForCluster({ cluster }),
   });
+  return withCertificateReload(created, { certificates, credentials });
 }
 
 /**

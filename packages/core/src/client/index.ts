@@ -6,7 +6,7 @@
  * @packageDocumentation
  */
 
-export { readCertificateDirectory } from "@octopii/certificates";
+export { readCertificateDirectory, withCertificateReload } from "@octopii/certificates";
 export {
   type KeyValueClient,
   keyValueClient,

@@ -91,6 +91,7 @@ export const descriptions: Readonly<Record<string, string>> = {
     "When the last successful scheduled backup began, or 0.",
   octopii_backup_interval_seconds: "The interval of scheduled backups.",
   octopii_certificate_expiration_timestamp_seconds: "When the certificate expires.",
+  octopii_certificate_lifetime_seconds: "The length of the certificate's validity period.",
   octopii_event_loop_delay_seconds: "How late a periodic timer of this process runs.",
 };
 

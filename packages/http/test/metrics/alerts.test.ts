@@ -35,6 +35,7 @@ const healthy: Series = {
   'event_loop_delay_seconds_bucket{le="0.25"}': "0+1200x60",
   event_loop_delay_seconds_count: "0+1200x60",
   'certificate_expiration_timestamp_seconds{kind="node"}': 15 * 86_400,
+  'certificate_lifetime_seconds{kind="node"}': 365 * 86_400,
   backup_last_success_timestamp_seconds: "0+60x60",
   backup_interval_seconds: 600,
   store_dead_letters: 0,
@@ -66,6 +67,19 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
   [{ event_loop_delay_seconds_count: "0+1203x60" }, "EventLoopBlocked"],
   [{ 'raft_snapshots_total{phase="failed"}': "0x55 1x5" }, "SnapshotsFailing"],
   [{ 'certificate_expiration_timestamp_seconds{kind="node"}': 86_400 }, "CertificateExpiring"],
+  [
+    {
+      'certificate_expiration_timestamp_seconds{kind="node"}': 3 * 86_400,
+      'certificate_lifetime_seconds{kind="node"}': 7 * 86_400,
+    },
+  ],
+  [
+    {
+      'certificate_expiration_timestamp_seconds{kind="node"}': 86_400,
+      'certificate_lifetime_seconds{kind="node"}': 7 * 86_400,
+    },
+    "CertificateExpiring",
+  ],
   [{ backup_last_success_timestamp_seconds: 0 }, "BackupOverdue"],
   [{ store_dead_letters: 1 }, "DeadLetters"],
 ];

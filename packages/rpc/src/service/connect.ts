@@ -37,10 +37,15 @@ export async function connect<Definition extends Service>(
   checkEndpointOptions("connect()", options, { addresses: arrayOf(aString) });
   const { addresses, interceptors = [], logger = errorLogger, limits } = options;
   checkArgument("connect()", "options.addresses", addresses, arrayOf(aString));
-  // An unused transport holds no handles, so it needs no cleanup if the next lines throw.
   const transport = await loadTransport(options);
-  const channel = createChannel({ ...limits, addresses }, { transport, logger });
-  const close = (closeOptions?: CloseOptions) => channel.close(closeOptions);
-  const client = createServiceClient(channel, service, { interceptors });
-  return { ...client, close, [Symbol.asyncDispose]: close };
+  try {
+    const channel = createChannel({ ...limits, addresses }, { transport, logger });
+    const close = (closeOptions?: CloseOptions) => channel.close(closeOptions);
+    const client = createServiceClient(channel, service, { interceptors });
+    return { ...client, close, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    // Stops reloading the certificates.
+    if (transport !== options.transport) await transport.close();
+    throw error;
+  }
 }

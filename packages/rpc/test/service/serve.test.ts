@@ -63,6 +63,32 @@ describe.each(["tcp", "quic"] as const)("serve and connect on %s", (transport) =
     expect(response === "ada".repeat(500_000)).toBe(true);
   });
 
+  it("reloads the files of the server and of the client", async () => {
+    const cluster = "shop";
+    const [serverFiles, clientFiles] = [createDirectory(), createDirectory()];
+    const issueUnderNewAuthority = async (name: string): Promise<void> => {
+      const ca = await createAuthority({ cluster });
+      for (const certificates of [serverFiles, clientFiles]) {
+        const own = await issueNodeCertificate(ca, { cluster, nodeId: 1, name });
+        writeFileSync(join(certificates, "ca.crt"), ca.certificate);
+        writeFileSync(join(certificates, "tls.crt"), own.certificate);
+        writeFileSync(join(certificates, "tls.key"), own.privateKey);
+      }
+    };
+    await issueUnderNewAuthority("old");
+    const server = await serve(
+      service,
+      { whoami: (_, { peer }) => peer.name },
+      { address, transport, certificates: serverFiles },
+    );
+    closeLater(server);
+    const options = { addresses: [server.address], transport, certificates: clientFiles };
+    const client = closeLater(await connect(service, options));
+    expect(await client.whoami()).toBe("old");
+    await issueUnderNewAuthority("new");
+    await vi.waitFor(async () => expect(await client.whoami()).toBe("new"), { timeout: 25_000 });
+  });
+
   it("trusts only the development certificates of the same directory", async () => {
     const options = { transport, dev: true, certificates: createDirectory() };
     const server = closeLater(await serve(service, handlers, { ...options, address }));

@@ -1,3 +1,4 @@
+import { withCertificateReload } from "@octopii/certificates";
 import {
   anObject,
   aPath,
@@ -25,7 +26,7 @@ import {
   createTransport,
   type TransportName,
 } from "@octopii/core/client";
-import type { Clock, TlsCredentials } from "@octopii/interfaces";
+import type { Clock, TlsCredentials, Transport } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError, toStoreError } from "../definition/errors.js";
@@ -155,31 +156,26 @@ async function openClient(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies>,
 ): Promise<Client> {
-  const {
-    name,
-    version,
-    release,
-    certificates,
-    dev,
-    credentials,
-    transport: kind = "auto",
-    ...rest
-  } = options;
+  const { name, version, release, certificates, dev, credentials, transport: _, ...rest } = options;
   try {
-    const transport =
-      dependencies.transport ??
-      createTransport(
-        {
-          transport: kind,
-          credentials: (credentials ?? (await loadCredentials(options))) as TlsCredentials,
-        },
-        { ...(dependencies.logger && { logger: dependencies.logger }) },
-      );
+    const transport = dependencies.transport ?? (await openTransport(options, dependencies));
     return createClient(rest, { ...dependencies, transport });
   } catch (cause) {
     const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
     throw new StoreError("OCTOPII_IDENTITY_REJECTED", message, { cause });
   }
+}
+
+async function openTransport(
+  options: ConnectOptions,
+  { logger }: Partial<ClientDependencies>,
+): Promise<Transport> {
+  const { certificates, transport: kind = "auto" } = options;
+  const credentials = (options.credentials ?? (await loadCredentials(options))) as TlsCredentials;
+  const logging = { ...(logger && { logger }) };
+  const transport = createTransport({ transport: kind, credentials }, logging);
+  if (options.credentials || options.dev || certificates === undefined) return transport;
+  return withCertificateReload(transport, { certificates, credentials, ...logging });
 }
 
 function createSender(

@@ -1,4 +1,4 @@
-import { identifyForCluster, readCertificate } from "@octopii/certificates";
+import { identifyForCluster, readCertificate, watchCertificates } from "@octopii/certificates";
 import type {
   Random,
   ResolveHost,
@@ -8,11 +8,7 @@ import type {
 } from "@octopii/interfaces";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
-import {
-  reloadCertificates,
-  type WatchDependencies,
-  watchExpiry,
-} from "../certificates/certificate-files.js";
+import { type WatchDependencies, watchExpiry } from "../certificates/certificate-files.js";
 import { findCredentialProblems, getAuthorityFingerprints } from "../certificates/credentials.js";
 import { reservedConnections } from "./connection-limit.js";
 import { createTransport } from "./create-transport.js";
@@ -33,7 +29,8 @@ export class ManagedTransport {
   credentials: TlsCredentials;
   readonly #config: NodeConfig;
   readonly #dependencies: Dependencies;
-  readonly #closing = new AbortController();
+  readonly #fileWatch: Timer | null = null;
+  #isClosed = false;
   #expiryWatch: Timer;
 
   /** @throws {CoreError} `CONFIGURATION_INVALID` */
@@ -48,8 +45,17 @@ export class ManagedTransport {
     this.serialNumber = readCertificate(credentials.certificate).serialNumber;
     this.#expiryWatch = watchExpiry(credentials.certificate, dependencies);
     const replace = (next: TlsCredentials): Promise<void> => this.replaceCredentials(next);
-    if (config.certificates !== null)
-      void reloadCertificates(config, dependencies, replace, this.#closing.signal);
+    const { certificates, id: nodeId } = config;
+    const { fileSystem, scheduler, logger } = dependencies;
+    if (certificates !== null)
+      this.#fileWatch = watchCertificates(replace, {
+        certificates,
+        credentials,
+        nodeId,
+        fileSystem,
+        scheduler,
+        logger,
+      });
   }
 
   /**
@@ -63,14 +69,15 @@ export class ManagedTransport {
     this.credentials = credentials;
     this.serialNumber = readCertificate(credentials.certificate).serialNumber;
     // A closed node must not write to its data directory.
-    if (this.#closing.signal.aborted) return;
+    if (this.#isClosed) return;
     this.#expiryWatch.cancel();
     this.#expiryWatch = watchExpiry(credentials.certificate, this.#dependencies);
     await this.onRotated?.(authorities);
   }
 
   close(): Promise<void> {
-    this.#closing.abort();
+    this.#isClosed = true;
+    this.#fileWatch?.cancel();
     this.#expiryWatch.cancel();
     return this.transport.close();
   }

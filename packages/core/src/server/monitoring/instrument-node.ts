@@ -135,9 +135,13 @@ function* sampleCertificates(credentials: TlsCredentials): Generator<MetricSampl
   const issuers = parseAuthorities(credentials.authorities).filter((authority) =>
     chain.some((link) => link.checkIssued(authority) && link.verify(authority.publicKey)),
   );
-  const toSeconds = ({ raw }: { raw: Uint8Array }): number =>
-    readCertificate(raw).notAfterMs / 1000;
-  const name = "octopii_certificate_expiration_timestamp_seconds";
-  if (chain.length > 0) yield [name, Math.min(...chain.map(toSeconds)), { kind: "node" }];
-  if (issuers.length > 0) yield [name, Math.max(...issuers.map(toSeconds)), { kind: "authority" }];
+  const byExpiry = (certificates: readonly { raw: Uint8Array }[]) =>
+    certificates.map(({ raw }) => readCertificate(raw)).sort((a, b) => a.notAfterMs - b.notAfterMs);
+  const kinds = { node: byExpiry(chain)[0], authority: byExpiry(issuers).at(-1) };
+  for (const [kind, info] of Object.entries(kinds)) {
+    if (info === undefined) continue;
+    const { notBeforeMs, notAfterMs } = info;
+    yield ["octopii_certificate_expiration_timestamp_seconds", notAfterMs / 1000, { kind }];
+    yield ["octopii_certificate_lifetime_seconds", (notAfterMs - notBeforeMs) / 1000, { kind }];
+  }
 }

@@ -8,7 +8,8 @@ import { RpcError } from "../../errors.js";
 export interface TransportOptions {
   /**
    * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
-   * one identity. Required unless `dev` is true or `transport` is an object.
+   * one identity. Renewed files are loaded within seconds. Required unless `dev` is true or
+   * `transport` is an object.
    */
   readonly certificates?: string;
   /**
@@ -53,7 +54,9 @@ export async function loadTransport(options: TransportOptions): Promise<Transpor
   const { cluster } = files.readCertificate(credentials.certificate);
   const identify =
     cluster === null ? files.identifyByName() : files.identifyForCluster({ cluster });
-  return create({ credentials, identify, ...(serverName && { serverName }) }, { logger });
+  const created = create({ credentials, identify, ...(serverName && { serverName }) }, { logger });
+  if (dev || certificates === undefined) return created;
+  return files.withCertificateReload(created, { certificates, credentials, logger });
 }
 
 function rejectMissing(name: string): (cause: unknown) => never {

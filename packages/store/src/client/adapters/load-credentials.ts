@@ -5,7 +5,7 @@ import type { TlsCredentials } from "@octopii/interfaces";
 export interface CertificateOptions {
   /**
    * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
-   * one identity.
+   * one identity. Renewed files are loaded within seconds.
    */
   readonly certificates?: string;
   /**

@@ -1,0 +1,123 @@
+import {
+  aFunction,
+  anObject,
+  anything,
+  checkArgument,
+  checkOptions,
+  getErrorMessage,
+  noopLogger,
+  sleep,
+  withMethods,
+} from "@octopii/common";
+import type {
+  Logger,
+  RotatingTransport,
+  Scheduler,
+  Timer,
+  TlsCredentials,
+} from "@octopii/interfaces";
+import { backgroundScheduler } from "@octopii/system";
+import {
+  type CertificateFiles,
+  optionRules,
+  type ReadCertificatesOptions,
+  readCertificateDirectory,
+  readCertificateFiles,
+} from "./certificate-directory.js";
+
+/** Options of {@link watchCertificates} and {@link withCertificateReload}. */
+export interface ReloadOptions extends ReadCertificatesOptions {
+  /** A directory for {@link readCertificateDirectory}, or the paths of the three files. */
+  readonly certificates: string | CertificateFiles;
+  /** The credentials in use, which were read from those files. */
+  readonly credentials: TlsCredentials;
+  /** Default: the system's timers, which here do not keep the process alive. */
+  readonly scheduler?: Scheduler;
+  /** Receives each reload, and each cause of a failure once. Default: discards all messages. */
+  readonly logger?: Logger;
+}
+
+/** Polling, unlike a file watch, follows the symbolic link that the kubelet swaps. */
+const reloadIntervalMs = 2_000;
+
+const reloadRules = {
+  ...optionRules,
+  certificates: anything,
+  credentials: anObject,
+  scheduler: withMethods("a scheduler", "setTimer"),
+  logger: withMethods("a logger", "info", "warn"),
+};
+
+/**
+ * Reads certificate files every two seconds until it is cancelled, and calls `replace` when they
+ * have changed. A failure is retried, because only one file of a pair may have been replaced so far.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if an option is invalid.
+ */
+export function watchCertificates(
+  replace: (credentials: TlsCredentials) => Promise<void>,
+  options: ReloadOptions,
+): Timer {
+  checkArgument("watchCertificates()", "replace", replace, aFunction);
+  checkOptions("watchCertificates()", options, reloadRules);
+  checkArgument("watchCertificates()", "options.credentials", options?.credentials, anObject);
+  const stop = new AbortController();
+  void poll(replace, options, stop.signal);
+  return { cancel: () => stop.abort() };
+}
+
+/**
+ * Returns a transport that loads renewed certificate files until it is closed. Use it in place of
+ * `transport`. Invalid files leave the old credentials in use.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if an option is invalid.
+ */
+export function withCertificateReload(
+  transport: RotatingTransport,
+  options: ReloadOptions,
+): RotatingTransport {
+  const aTransport = withMethods("a rotating transport", "replaceCredentials");
+  checkArgument("withCertificateReload()", "transport", transport, aTransport);
+  const replaceCredentials = transport.replaceCredentials.bind(transport);
+  const watch = watchCertificates(replaceCredentials, options);
+  return {
+    listen: transport.listen.bind(transport),
+    connect: transport.connect.bind(transport),
+    replaceCredentials,
+    close: () => {
+      watch.cancel();
+      return transport.close();
+    },
+  };
+}
+
+async function poll(
+  replace: (credentials: TlsCredentials) => Promise<void>,
+  options: ReloadOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { certificates, credentials, scheduler, logger = noopLogger, ...readOptions } = options;
+  let current = credentials;
+  let lastError: string | null = null;
+  for (;;) {
+    await sleep(scheduler ?? backgroundScheduler, reloadIntervalMs, signal);
+    if (signal.aborted) return;
+    try {
+      const next = await (typeof certificates === "string"
+        ? readCertificateDirectory(certificates, readOptions)
+        : readCertificateFiles(certificates, readOptions));
+      if (!signal.aborted && JSON.stringify(next) !== JSON.stringify(current)) {
+        await replace(next);
+        current = next;
+        logger.info({ certificates }, "Loaded new certificate");
+      }
+      lastError = null;
+    } catch (cause) {
+      const error = getErrorMessage(cause);
+      if (error !== lastError && !signal.aborted)
+        logger.warn(
+          { certificates, error },
+          "Failed to load new certificate; keeping the old one and retrying",
+        );
+      lastError = error;
+    }
+  }
+}
