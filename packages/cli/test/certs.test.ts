@@ -1,13 +1,18 @@
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 
 const directory = temporaryDirectory();
 const authority = join(directory, "authority");
 const certs = (...args: string[]) => octopii("certs", ...args);
+
+function skipDays(days: number): void {
+  vi.setSystemTime(Date.now() + days * 86_400_000);
+  onTestFinished(() => void vi.useRealTimers());
+}
 
 describe("octopii certs", () => {
   it("creates an authority, issues certificates and rotates them in place", async () => {
@@ -39,6 +44,10 @@ describe("octopii certs", () => {
     const after = readCertificate(readFileSync(path, "utf8"));
     expect(after).toMatchObject({ kind: "node", cluster: "reef", nodeId: 3, name: "node-3" });
     expect(after.serialNumber).not.toBe(before.serialNumber);
+    await certs("rotate", "--config", config, "--authority", authority);
+    const again = readCertificate(readFileSync(path, "utf8"));
+    expect(again.serialNumber).not.toBe(after.serialNumber);
+    expect(again.notAfterMs - again.notBeforeMs).toBe(after.notAfterMs - after.notBeforeMs);
     const shown = await certs("show", path, join(directory, "laptop.pem"));
     expect(shown.code).toBe(0);
     expect(shown.stdout).toContain("node 3 (node-3) of cluster reef");
@@ -115,6 +124,8 @@ describe("octopii certs", () => {
       certificate: join(directory, "short.pem"),
       privateKey: join(directory, "short.key"),
     });
+    expect(await certs("show", join(directory, "short.pem"))).toMatchObject({ code: 0 });
+    skipDays(6);
     const { code, stdout } = await certs("show", "--json", join(directory, "short.pem"));
     expect(code).toBe(1);
     expect(JSON.parse(stdout)).toMatchObject([
@@ -130,6 +141,7 @@ describe("octopii certs", () => {
         .map((path) => readFileSync(path, "utf8"))
         .join(""),
     );
+    skipDays(6);
     const { code, stdout } = await certs("show", both);
     expect(code).toBe(1);
     expect(stdout).toMatch(

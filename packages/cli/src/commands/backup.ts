@@ -6,6 +6,7 @@ import { formatSize } from "../dev/text.js";
 import { Interruption } from "../interruption.js";
 import { ProgressLine } from "../lane/progress.js";
 import { fetchLeaderStatus } from "../leader-status.js";
+import { giveToDirectoryOwner } from "../ownership.js";
 
 const help = `
 The backup contains every write that was acknowledged before the command began.
@@ -57,6 +58,7 @@ async function takeBackup(file: string, call: ClusterCall): Promise<void> {
       onProgress: (done) => progress.update(isStdout ? "stdout" : file, done),
     });
     progress.clear();
+    if (!isStdout) giveToDirectoryOwner(file);
     const text = `Wrote a ${describeBackup(info)} to ${isStdout ? "stdout" : file}.`;
     (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify(info) : text}\n`);
   } finally {

@@ -18,9 +18,10 @@ import { findCertificateFiles } from "../config/certificate-config.js";
 import { ConfigFile } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
 import { writePair } from "../dev/certificates.js";
-import { readIfExists, writeFileAtomic } from "../dev/files.js";
+import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../dev/files.js";
 import type { KeyPairPaths } from "../dev/layout.js";
 import { CliError } from "../errors.js";
+import { giveToDirectoryOwner } from "../ownership.js";
 import { addRevokeCommands } from "./revoke.js";
 
 const help = `
@@ -31,10 +32,15 @@ Examples:
   octopii certs issue --client ada --role admin
 
 Anyone who has authority.key can join the cluster, so keep it off the nodes.
-Only rotate overwrites files.
+Only rotate overwrites files, and keeps their owner and mode. When root runs a
+command, new files except authority.key belong to the owner of their directory.
 
 Exit codes: 0 success; 1 (show) a certificate has expired, is not yet valid, or
-expires within 30 days, or (revoke) the change failed; 2 invalid input.`;
+is in the last quarter of its lifetime (at most 30 days), or (revoke) the change
+failed; 2 invalid input.`;
+
+const dayMs = 24 * 60 * 60 * 1000;
+const maxDays = 36_500;
 
 /** The options shared by the subcommands that write a certificate. */
 interface IssueOptions {
@@ -51,11 +57,15 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     .enablePositionalOptions(false)
     .option("--json", "print the result as JSON")
     .addHelpText("after", help);
-  const addSubcommand = (name: string, defaultDays: number): Command =>
+  const addSubcommand = (name: string, defaultDays: number | string): Command =>
     certs
       .command(name)
       .option("--authority <dir>", "directory of the certificate authority", "authority")
-      .option("--days <n>", `days of validity (default: ${defaultDays})`, integerParser(1, 36_500));
+      .option(
+        "--days <n>",
+        `days of validity (default: ${defaultDays})`,
+        integerParser(1, maxDays),
+      );
   addSubcommand("init", 3650)
     .description("Create a cluster's certificate authority: authority.pem and authority.key")
     .requiredOption("--cluster <name>", "name of the cluster")
@@ -80,7 +90,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     .action((options: { nodes?: number }, command: Command) =>
       (options.nodes === undefined ? issue : issueForNodes)(command.optsWithGlobals(), io),
     );
-  addSubcommand("rotate", 365)
+  addSubcommand("rotate", "as many as before")
     .description("Replace a certificate in place; a running node loads it within seconds")
     .requiredOption("--config <file>", "node or client configuration that names the certificate")
     .action((_options, command: Command) => rotate(command.optsWithGlobals(), io));
@@ -100,7 +110,8 @@ async function init(options: IssueOptions & { readonly cluster: string }, io: Io
   const authority = await withUsageErrors(() =>
     createAuthority({ cluster, ...toValidity(options) }),
   );
-  writeNew(paths, authority);
+  // No service needs this key, so it stays with the caller.
+  writeNew(paths, authority, [paths.certificate]);
   printPaths(options, io, paths);
 }
 
@@ -145,7 +156,9 @@ async function issueForNodes(
     printPaths(options, io, paths);
   }
   const copy = join(out, "authority.pem");
-  if (!existsSync(copy)) writeFileAtomic(copy, authority.certificate, 0o644);
+  if (existsSync(copy)) return;
+  writeFileAtomic(copy, authority.certificate, 0o644);
+  giveToDirectoryOwner(copy);
 }
 
 async function rotate(options: IssueOptions & { readonly config: string }, io: Io): Promise<void> {
@@ -168,7 +181,13 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
       `${paths.certificate} is not a node or client certificate.`,
     );
   }
-  const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, options);
+  const oldDays = Math.round((old.notAfterMs - old.notBeforeMs) / dayMs);
+  const { days = Math.min(maxDays, Math.max(1, oldDays)) } = options;
+  const issued = await issueCertificate(
+    authority,
+    { cluster, name, nodeId, role },
+    { ...options, days },
+  );
   writePair(paths, issued);
   printPaths(options, io, paths, describe(paths.certificate, readCertificate(issued.certificate)));
 }
@@ -289,10 +308,19 @@ function rejectExisting(paths: readonly string[]): void {
   );
 }
 
-/** Writes a key pair, with a clear error if the user named a file instead of a directory. */
-function writeNew(paths: KeyPairPaths, issued: IssuedCertificate): void {
+/**
+ * Writes a key pair, with a clear error if the user named a file instead of a directory.
+ * @param handedOver - The files that root gives to the owner of the directory.
+ */
+function writeNew(
+  paths: KeyPairPaths,
+  issued: IssuedCertificate,
+  handedOver: readonly string[] = Object.values(paths),
+): void {
   try {
+    makePrivateDirectory(dirname(paths.certificate), giveToDirectoryOwner);
     writePair(paths, issued);
+    for (const path of handedOver) giveToDirectoryOwner(path);
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
     if (!["EEXIST", "ENOTDIR"].includes(code)) throw error;

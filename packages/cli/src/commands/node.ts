@@ -16,6 +16,7 @@ import { killProcess, signalDebounceMs } from "../interruption.js";
 import { logInboxEvent, openInbox } from "../lane/inbox.js";
 import { createLineLogger, jsonLine, type LogLevel, logLevels } from "../log.js";
 import { setNonBlocking } from "../output.js";
+import { validateDirectoryOwner } from "../ownership.js";
 
 const help = `
 The node runs until SIGTERM or Ctrl-C. It then transfers leadership and finishes
@@ -100,6 +101,7 @@ async function runNode(
 ): Promise<number> {
   const isJson = json ?? readBoolean(io, "OCTOPII_LOG_JSON");
   const options = readNodeConfig(configPath);
+  validateDirectoryOwner(options.directory, { mayCreate: true });
   const logger = createNodeLogger(io, level, isJson);
   const onOffer: OfferHandler =
     inbox === undefined

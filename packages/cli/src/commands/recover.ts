@@ -2,6 +2,7 @@ import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
 import { type Command, Option } from "commander";
 import type { CommandContext } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
+import { validateDirectoryOwner } from "../ownership.js";
 
 const help = `
 Use this command only when a majority of the voters have permanently lost their
@@ -36,6 +37,7 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
     .addHelpText("after", help)
     .action(async (options: { config?: string; yes?: true; json?: true }) => {
       const node = readNodeConfig(options.config);
+      validateDirectoryOwner(node.directory);
       const { cluster, discovery } = node;
       const recovered = options.yes === true;
       const { nodeId: id, ...log } = await (recovered ? recoverCluster(node) : inspectNode(node));

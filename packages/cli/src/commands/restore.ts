@@ -2,6 +2,7 @@ import { restoreBackup } from "@octopii/core";
 import { type Command, Option } from "commander";
 import type { CommandContext } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
+import { validateDirectoryOwner } from "../ownership.js";
 import { describeBackup } from "./backup.js";
 
 const help = `
@@ -32,6 +33,7 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
     .addHelpText("after", help)
     .action(async (file: string, options: { config?: string; json?: true }) => {
       const node = readNodeConfig(options.config);
+      validateDirectoryOwner(node.directory);
       const info = await restoreBackup(file, node);
       const text = `Restored the ${describeBackup(info)} into ${node.directory}. Restore the other initial members from the same file, then start all of them.`;
       io.stdout.write(`${options.json ? JSON.stringify(info) : text}\n`);

@@ -17,6 +17,7 @@ import { parsePath } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
 import { isBrokenPipe, limitBlockedOutput } from "../output.js";
+import { validateDirectoryOwner } from "../ownership.js";
 
 const help = `
 Examples:
@@ -174,6 +175,7 @@ async function verify({ directory, json, io }: Call): Promise<number> {
 }
 
 async function repair({ directory, json, io }: Call): Promise<number> {
+  validateDirectoryOwner(directory);
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const report = await repairWalrus(directory, { onProgress: createProgressPrinter(io) });
   if (json) {

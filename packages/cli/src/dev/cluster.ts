@@ -24,6 +24,7 @@ import {
 } from "../config/client-config.js";
 import type { CoordinationClient } from "../coordination-client.js";
 import { CliError, oneLine } from "../errors.js";
+import { validateDirectoryOwner } from "../ownership.js";
 import { makePrivateDirectory } from "./files.js";
 import { createLayout } from "./layout.js";
 import { NodeProcess } from "./node-process.js";
@@ -165,6 +166,7 @@ function getOwnExecutable(): string {
 
 /** Locks the directory, so that only one supervisor uses it. */
 async function lockDirectory(directory: string): Promise<FileLock> {
+  validateDirectoryOwner(directory, { mayCreate: true });
   try {
     makePrivateDirectory(directory);
     const lock = await nodeFileSystem.lock(directory);

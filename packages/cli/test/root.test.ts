@@ -1,0 +1,78 @@
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii } from "./support/in-process.js";
+
+const service = 54_321;
+const root = temporaryDirectory();
+
+/** Creates a service's directory, in which root then issues the certificates of one node. */
+async function setUp(name: string) {
+  const at = (path: string): string => join(root, name, path);
+  mkdirSync(at("."));
+  chownSync(at("."), service, service);
+  const certs = async (...args: string[]): Promise<void> =>
+    expect(await octopii("certs", ...args, "--authority", at("ca"))).toMatchObject({ code: 0 });
+  await certs("init", "--cluster", "reef");
+  await certs("issue", "--nodes", "1", "--out", at("etc/tls"));
+  const members = [{ id: 1, address: "127.0.0.1:1" }];
+  const node = { cluster: "reef", id: 1, members, directory: "data", certificates: "etc/tls" };
+  const config = at("node.json");
+  writeFileSync(config, JSON.stringify(node));
+  const getAccess = (path: string): string => {
+    const { uid, gid, mode } = statSync(at(path));
+    return `${uid}:${gid} ${(mode & 0o777).toString(8)}`;
+  };
+  return { at, certs, config, getAccess };
+}
+
+describe.skipIf(process.geteuid?.() !== 0)("a command that root runs", () => {
+  it("gives new certificates to the owner of their directory, but not the authority's key", async () => {
+    const { getAccess } = await setUp("issue");
+    for (const path of ["etc", "etc/tls", "etc/tls/authority.pem", "ca/authority.pem"])
+      expect(getAccess(path)).toMatch(/^54321:54321 /);
+    expect(getAccess("etc/tls/node-1.key")).toBe("54321:54321 600");
+    expect(getAccess("ca/authority.key")).toBe("0:0 600");
+  });
+
+  it("keeps the owner and mode of rotated files, and follows no planted link", async () => {
+    const { at, certs, config, getAccess } = await setUp("rotate");
+    chownSync(at("etc/tls/node-1.key"), 0, service);
+    chmodSync(at("etc/tls/node-1.key"), 0o640);
+    writeFileSync(at("victim"), "intact");
+    symlinkSync(at("victim"), at("etc/tls/node-1.key.new"));
+    await certs("rotate", "--config", config);
+    expect(getAccess("etc/tls/node-1.key")).toBe("0:54321 640");
+    expect(getAccess("etc/tls/node-1.pem")).toMatch(/^54321:54321 /);
+    expect(readFileSync(at("victim"), "utf8")).toBe("intact");
+  });
+
+  it("refuses to write into another user's data directory", async () => {
+    const { at, config } = await setUp("data");
+    const expectRefusal = async (...args: string[]): Promise<void> =>
+      expect(await octopii(...args)).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining("sudo -u '#54321'"),
+      });
+    await expectRefusal("restore", at("backup"), "--config", config);
+    mkdirSync(at("data"));
+    chownSync(at("data"), service, service);
+    await expectRefusal("restore", at("backup"), "--config", config);
+    await expectRefusal("recover", "--config", config);
+    await expectRefusal("recover", "--config", config, "--yes");
+    await expectRefusal("node", "--config", config);
+    await expectRefusal("wal", "repair", at("data"));
+    await expectRefusal("dev", "--directory", at("data"));
+    expect(readdirSync(at("data"))).toEqual([]);
+  });
+});
