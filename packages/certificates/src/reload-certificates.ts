@@ -50,7 +50,7 @@ const reloadRules = {
 
 /**
  * Reads certificate files every two seconds until it is cancelled, and calls `replace` when they
- * have changed. A failure is retried, because only one file of a pair may have been replaced so far.
+ * have changed. A failure is retried, because a pair of files may be only half replaced.
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if an option is invalid.
  */
 export function watchCertificates(

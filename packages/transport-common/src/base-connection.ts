@@ -132,6 +132,7 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
       this.state = "confirming";
       return true;
     }
+    this.logRejection(result.reason);
     this.#reject(result.reason);
     return false;
   }
@@ -142,7 +143,11 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
    */
   protected enforceTrust(): void {
     const problem = this.state === "open" ? this.#findTrustProblem() : null;
-    if (problem !== null) this.#reject(problem);
+    if (problem === null) return;
+    // This also follows an ordinary renewal. A peer that has not renewed is logged when it redials.
+    const fields = { remote: this.remoteAddress, peer: this.peer.name, reason: problem };
+    this.context.logger.info(fields, "Closed the connection of an outdated certificate");
+    this.#reject(problem);
   }
 
   #findTrustProblem(): string | null {
@@ -156,7 +161,6 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
   }
 
   #reject(reason: string): void {
-    this.logRejection(reason);
     this.closeWith({
       by: "local",
       code: transportCodes.identityRejected,

@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { findPemCertificates, findPemPrivateKey, TransportError } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
+import { getExpiry, getStart } from "./adapters/validity.js";
 import {
   findAlgorithmProblem,
   findChainProblem,
@@ -8,7 +9,6 @@ import {
   isSelfSigned,
   quoteSubject,
 } from "./certificate-policy.js";
-import { getExpiry } from "./trust-store.js";
 
 /**
  * Checks that the credentials parse, that the key matches the certificate, and that peers can
@@ -52,7 +52,7 @@ export function validateCredentials(credentials: TlsCredentials, wallTime: numbe
   if (chainProblem !== null) throw invalid(`certificate is not accepted: ${chainProblem}`);
   const trustProblem = findTrustProblem(authorities);
   if (trustProblem !== null) throw invalid(`authorities is not accepted: ${trustProblem}`);
-  // Node.js reports only part of a peer's chain if an issuer precedes the certificate that it signed.
+  // Node.js reports only part of a peer's chain unless each issuer follows what it signed.
   const path = findIssuers(own, sortIssuers(rest, wallTime));
   return {
     certificate: [...new Set([...path, ...rest])].join(""),
@@ -66,8 +66,7 @@ export function validateCredentials(credentials: TlsCredentials, wallTime: numbe
  * must therefore precede the one that it replaces, unless it is not valid yet.
  */
 function sortIssuers(issuers: readonly X509Certificate[], wallTime: number): X509Certificate[] {
-  const rank = (one: X509Certificate): number =>
-    Date.parse(one.validFrom) > wallTime ? 0 : getExpiry(one);
+  const rank = (one: X509Certificate): number => (getStart(one) > wallTime ? 0 : getExpiry(one));
   return [...issuers].sort((a, b) => rank(b) - rank(a));
 }
 

@@ -1,9 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
+import { getExpiry } from "./adapters/validity.js";
 import { isSelfSigned } from "./certificate-policy.js";
-
-/** Returns the last instant at which `certificate` is valid, in milliseconds since the epoch. */
-export const getExpiry = (certificate: X509Certificate): number => Date.parse(certificate.validTo);
 
 /**
  * The authorities that a transport trusts. TLS verifies a peer only during the handshake, so open

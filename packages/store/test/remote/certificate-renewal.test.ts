@@ -112,4 +112,5 @@ it("moves nodes and a client to a new authority without a failed call or an elec
   });
   expect(await client.commands.add()).toBe(calls + 1);
   expect(getTerm()).toBe(term);
+  expect(listLoggers("Closed the connection of an outdated certificate").size).toBeGreaterThan(1);
 });
