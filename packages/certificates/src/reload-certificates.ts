@@ -81,6 +81,7 @@ export function withCertificateReload(
   return {
     listen: transport.listen.bind(transport),
     connect: transport.connect.bind(transport),
+    ...(transport.resolve && { resolve: transport.resolve.bind(transport) }),
     replaceCredentials,
     close: () => {
       watch.cancel();
