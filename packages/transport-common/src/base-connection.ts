@@ -94,10 +94,13 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
 
   /** Closes the connection because the peer violated the protocol. */
   failProtocol(problem: string): void {
-    this.context.logger.warn(
-      { remote: this.remoteAddress, problem },
-      "Peer violated the protocol; connection closed",
-    );
+    // A peer without a certificate must not cause a warning for each connection.
+    if (this.accepted && this.state === "handshake") this.logRejection(problem);
+    else
+      this.context.logger.warn(
+        { remote: this.remoteAddress, problem },
+        "Peer violated the protocol; connection closed",
+      );
     this.closeWith({
       by: "error",
       code: transportCodes.protocolViolation,
@@ -196,12 +199,13 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
 
 /** A rejected peer keeps redialing until its configuration is fixed. */
 const warnIntervalMs = 10 * 60 * 1000;
-/** The peer can influence the reason, so the number of entries must be bounded. */
+/** The peer can influence the reason, so this bounds both memory and warnings per interval. */
 const maxEntries = 64;
 
 /**
  * Logs rejected incoming connections, which no caller would otherwise see. Each pair of host and
- * reason is logged as a warning once every ten minutes, and at debug level in between.
+ * reason is logged as a warning once every ten minutes, and at debug level in between. So are
+ * the pairs beyond {@link maxEntries}.
  */
 export class RejectionLog {
   readonly #clock: Clock;
@@ -217,18 +221,12 @@ export class RejectionLog {
   record(remote: string, reason: string): void {
     const key = `${remote.replace(/:\d+$/, "")} ${reason}`;
     const now = this.#clock.now();
-    const warnedAt = this.#warnedAt.get(key);
-    const shouldWarn = warnedAt === undefined || now - warnedAt >= warnIntervalMs;
-    if (shouldWarn) this.#remember(key, now);
-    this.#logger[shouldWarn ? "warn" : "debug"]({ remote, reason }, "Peer identity rejected");
-  }
-
-  #remember(key: string, now: number): void {
-    this.#warnedAt.delete(key);
-    for (const oldest of this.#warnedAt.keys()) {
-      if (this.#warnedAt.size < maxEntries) break;
+    for (const [oldest, warnedAt] of this.#warnedAt) {
+      if (now - warnedAt < warnIntervalMs) break;
       this.#warnedAt.delete(oldest);
     }
-    this.#warnedAt.set(key, now);
+    const shouldWarn = !this.#warnedAt.has(key) && this.#warnedAt.size < maxEntries;
+    if (shouldWarn) this.#warnedAt.set(key, now);
+    this.#logger[shouldWarn ? "warn" : "debug"]({ remote, reason }, "Peer identity rejected");
   }
 }

@@ -30,11 +30,12 @@ describe("RejectionLog", () => {
     expect(levels).toEqual(["warn", "debug", "debug", "warn", "warn", "warn"]);
   });
 
-  it("bounds the number of remembered entries", () => {
-    const { levels, log } = createFixture();
-    for (let i = 0; i < 1_000; i += 1) log.record("10.0.0.1:1", `reason ${i}`);
+  it("bounds the warnings and the remembered entries, whatever the hosts and reasons", () => {
+    const { time, levels, log } = createFixture();
+    for (let i = 0; i < 1_000; i += 1) log.record(`10.0.0.${i % 250}:1`, `reason ${i}`);
+    expect(levels.filter((level) => level === "warn")).toHaveLength(64);
+    time.now = 11 * 60 * 1000;
     log.record("10.0.0.1:1", "reason 999");
-    log.record("10.0.0.1:1", "reason 0");
     expect(levels.slice(-2)).toEqual(["debug", "warn"]);
   });
 });

@@ -1,6 +1,8 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
+import { noopLogger } from "@octopii/common";
 import type { Connection, Stream } from "@octopii/interfaces";
+import { systemClock } from "@octopii/system";
 import { afterEach, describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import {
@@ -112,6 +114,48 @@ describe("a QUIC listener under attack", () => {
     await Promise.all(dials);
     expect(residentBytes() - before).toBeLessThan(96 * mebibyte);
     await expectService(address, 3);
+  });
+
+  it("ignores a host for the rest of a second in which 100 of its handshakes failed", async () => {
+    let now = 0;
+    let evicted = 0;
+    const debug = (_: object, message: string): void => {
+      if (message.startsWith("Oldest handshake dropped")) evicted += 1;
+    };
+    const server = await nodes.node(
+      1,
+      { maxPendingHandshakes: 1 },
+      { clock: { ...systemClock, now: () => now }, logger: { ...noopLogger, debug } },
+    );
+    const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: echo });
+    const attacker = await nodes.node(10, {}, retryOnly);
+    const dial = (timeoutMs: number) => attacker.connect(address, { timeoutMs }).catch(() => null);
+    while (evicted < 100) await Promise.all(Array.from({ length: 40 }, () => dial(200)));
+    await dial(200);
+    expect(evicted).toBe(100);
+    now = 1_000;
+    await expectService(address);
+  });
+
+  it("warns once about a host whose handshakes keep exceeding the size limit", async () => {
+    const levels: string[] = [];
+    const record = (level: string) => (fields: object) => {
+      if (JSON.stringify(fields).includes("before authenticating")) levels.push(level);
+    };
+    const logger = { ...noopLogger, warn: record("warn"), debug: record("debug") };
+    const server = await nodes.node(1, {}, { logger });
+    const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: echo });
+    const open: typeof nodeUdpSockets.open = async (options) => {
+      const socket = await (retryOnly.sockets ?? nodeUdpSockets).open(options);
+      const send = socket.send.bind(socket);
+      socket.send = (buffer, ...rest) => {
+        for (let i = 0; i < 60; i += 1) send(buffer.slice(), ...rest);
+      };
+      return socket;
+    };
+    const attacker = await nodes.node(10, {}, { sockets: { open } });
+    while (levels.length < 3) await attacker.connect(address, { timeoutMs: 200 }).catch(() => null);
+    expect(levels.slice(0, 3)).toEqual(["warn", "debug", "debug"]);
   });
 
   it("serves legitimate peers during a flood of garbage", async () => {

@@ -59,6 +59,8 @@ export function createTcpTransport(
 /** One listener and the connections that it accepted. */
 interface ListenerState {
   readonly connections: Set<TcpConnection>;
+  /** Those that never opened, oldest first. A rejected peer stays until its socket closes. */
+  readonly pending: Set<TcpConnection>;
   /** Null after the listener is closed. */
   onConnection: ((connection: Connection) => void) | null;
 }
@@ -86,7 +88,11 @@ class TcpTransport
 
   async listen(options: ListenOptions): Promise<Listener> {
     this.checkListenOptions(options);
-    const listener: ListenerState = { connections: new Set(), onConnection: options.onConnection };
+    const listener: ListenerState = {
+      connections: new Set(),
+      pending: new Set(),
+      onConnection: options.onConnection,
+    };
     const server = await this.bind(options.address, ({ host }, port) =>
       this.#register(this.#openServer(host, port, listener)),
     );
@@ -178,6 +184,7 @@ class TcpTransport
     this.#limitHandshakes(listener);
     const connection = new TcpConnection(socket, true, this);
     listener.connections.add(connection);
+    listener.pending.add(connection);
     this.#connections.set(connection, listener);
   }
 
@@ -185,14 +192,14 @@ class TcpTransport
    * At the limit, drops the oldest handshake rather than the new one. A legitimate peer finishes
    * quickly, so stalled handshakes cannot lock it out.
    */
-  #limitHandshakes({ connections }: ListenerState): void {
-    const pending = [...connections].filter(({ isHandshaking }) => isHandshaking);
+  #limitHandshakes({ pending }: ListenerState): void {
     const [oldest] = pending;
-    if (oldest === undefined || pending.length < this.context.config.maxPendingHandshakes) return;
+    if (oldest === undefined || pending.size < this.context.config.maxPendingHandshakes) return;
     this.context.logger.debug(
       { remote: oldest.remoteAddress },
       "Oldest handshake dropped: maxPendingHandshakes reached",
     );
+    pending.delete(oldest);
     oldest.evict();
   }
 
@@ -213,6 +220,7 @@ class TcpTransport
   onOpened(connection: TcpConnection): void {
     const origin = this.#connections.get(connection);
     if (origin instanceof Dial) return origin.onOpened(connection);
+    origin?.pending.delete(connection);
     const onConnection = origin?.onConnection ?? null;
     if (onConnection === null) connection.closeWith(listenerClosed);
     else connection.call(() => onConnection(connection));
@@ -227,7 +235,10 @@ class TcpTransport
     const origin = this.#connections.get(connection);
     this.#connections.delete(connection);
     if (origin instanceof Dial) this.#outgoingCount -= 1;
-    else origin?.connections.delete(connection);
+    else {
+      origin?.connections.delete(connection);
+      origin?.pending.delete(connection);
+    }
     if (this.#connections.size === 0) this.#onIdle?.();
   }
 }

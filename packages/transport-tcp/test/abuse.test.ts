@@ -1,4 +1,6 @@
+import { once } from "node:events";
 import { connect as connectTcp, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import type { Connection, Scheduler, Stream } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
@@ -116,6 +118,22 @@ describe("a TCP listener under attack", () => {
     for (let i = 0; i < 5; i += 1) await expectService(address);
     running = false;
     expect(attempts).toBeGreaterThan(100);
+  });
+
+  it("does not let rejected peers that stay connected use up maxConnections", async () => {
+    // The timer that would close a rejected peer's socket never fires.
+    const { scheduler } = holdTimers(1_000);
+    const { address } = await listening({ maxPendingHandshakes: 2, maxConnections: 5 }, scheduler);
+    for (let i = 0; i < 6; i += 1) {
+      const { host, port } = parseTarget(address);
+      const tcp = connectTcp({ host, port, allowHalfOpen: true }).on("error", () => undefined);
+      const options = { socket: tcp, ALPNProtocols: ["octopii-tcp/1"], rejectUnauthorized: false };
+      const socket = connectTls(options);
+      toClose.push(() => socket.destroy());
+      await once(socket, "data");
+      socket.on("error", () => undefined);
+    }
+    await expectService(address);
   });
 
   it("bounds the memory for single bytes sent to an unread stream", async () => {

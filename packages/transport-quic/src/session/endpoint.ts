@@ -43,6 +43,11 @@ export interface EndpointOwner {
 
 /** Limits stateless resets, which any unauthenticated sender can trigger. */
 const maxResetsPerSecond = 100;
+/**
+ * After this many, a host's new handshakes are ignored for the rest of the second. They would keep
+ * the socket from being read, and it would then drop the packets of open connections too.
+ */
+const maxFailedHandshakesPerSecond = 100;
 
 /**
  * When CONNECTION_CLOSE is retransmitted unprompted. Otherwise an idle peer would miss a lost one
@@ -74,7 +79,9 @@ export class Endpoint implements QuicConnectionOwner {
   #scheduled = false;
   #closing: Promise<void> | null = null;
   #onEmpty: (() => void) | null = null;
-  #resetSecond = 0;
+  /** The second to which the two counts below belong. */
+  #second = 0;
+  readonly #failedHandshakes = new Map<string, number>();
   #resetsSent = 0;
 
   constructor(owner: EndpointOwner, family: 4 | 6) {
@@ -211,7 +218,10 @@ export class Endpoint implements QuicConnectionOwner {
     closeDatagram: Uint8Array | null,
   ): void {
     const { key, host, port } = connection.route;
-    if (connection.accepted && !connection.wasOpen) this.#pendingHandshakes -= 1;
+    if (connection.accepted && !connection.wasOpen) {
+      this.#pendingHandshakes -= 1;
+      this.#failedHandshakes.set(host, this.#countFailedHandshakes(host) + 1);
+    }
     this.#connections.delete(key);
     if (this.#connections.size === 0) this.#onEmpty?.();
     this.#closedConnections.add(
@@ -341,6 +351,7 @@ export class Endpoint implements QuicConnectionOwner {
       this.#respondAsClosed(key, host, port);
       return;
     }
+    if (this.#countFailedHandshakes(host) >= maxFailedHandshakesPerSecond) return;
     if (this.#connections.size - this.#dials.size >= this.context.config.maxConnections) {
       this.context.logger.debug(
         { remote: formatAddress(host, port) },
@@ -403,12 +414,21 @@ export class Endpoint implements QuicConnectionOwner {
     return true;
   }
 
-  #mayReset(): boolean {
+  #expireCounts(): void {
     const second = Math.floor(this.context.clock.now() / 1000);
-    if (second !== this.#resetSecond) {
-      this.#resetSecond = second;
-      this.#resetsSent = 0;
-    }
+    if (second === this.#second) return;
+    this.#second = second;
+    this.#resetsSent = 0;
+    this.#failedHandshakes.clear();
+  }
+
+  #countFailedHandshakes(host: string): number {
+    this.#expireCounts();
+    return this.#failedHandshakes.get(host) ?? 0;
+  }
+
+  #mayReset(): boolean {
+    this.#expireCounts();
     this.#resetsSent += 1;
     return this.#resetsSent <= maxResetsPerSecond;
   }

@@ -126,7 +126,7 @@ export class TcpConnection
     this.#turns.wake();
   }
 
-  /** Drops a connection that is still in its handshake, without sending a close frame. */
+  /** Drops a connection that has not opened, without sending a close frame. */
   evict(): void {
     if (this.isHandshaking)
       this.#destroy({
@@ -134,6 +134,7 @@ export class TcpConnection
         code: transportCodes.idleTimeout,
         reason: "evicted by a newer handshake",
       });
+    else this.#socket.destroy();
   }
 
   override failProtocol(problem: string): void {
