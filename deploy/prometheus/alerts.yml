@@ -153,9 +153,19 @@ groups:
           severity: critical
         annotations:
           summary: >-
-            Node {{ $labels.node }} of {{ $labels.cluster }} is out of disk space.
+            Node {{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes.
           runbook_url: >-
             https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiidisklow
+
+      - alert: OctopiiMemoryLow
+        expr: octopii_alarm_active{type="memoryLow"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The data of node {{ $labels.node }} of {{ $labels.cluster }} is filling its memory.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiimemorylow
 
       - alert: OctopiiSpaceRunningOut
         expr: |

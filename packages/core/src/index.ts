@@ -56,7 +56,11 @@ export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
 export { createNode } from "./server/cluster-node.js";
 export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
 export type { LeaderCallOptions, Node } from "./server/node.js";
-export type { NodeDependencies, ReplicatedTime } from "./server/options/dependencies.js";
+export type {
+  MemoryUsage,
+  NodeDependencies,
+  ReplicatedTime,
+} from "./server/options/dependencies.js";
 export { nodeOptionNames } from "./server/options/resolve-options.js";
 export type { NodeLane } from "./server/rpc/node-lane.js";
 export { createWalrusLogStorage } from "./storage/log/walrus-log-storage.js";

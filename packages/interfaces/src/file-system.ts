@@ -119,7 +119,13 @@ export interface FileSystem {
    * Returns the size of the file system that contains `path`, and the bytes that an unprivileged
    * process can still write to it (statfs). Without this method, a node cannot detect a low disk.
    */
-  getSpace?(path: string): Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
+  getSpace?(path: string): Promise<{
+    readonly totalBytes: number;
+    readonly freeBytes: number;
+    /** Absent or 0 if the file system does not limit the number of files. */
+    readonly totalInodes?: number;
+    readonly freeInodes?: number;
+  }>;
   /** Lists the names in a directory, sorted by UTF-16 code unit. */
   readDirectory(path: string): Promise<string[]>;
   /**

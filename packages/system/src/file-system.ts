@@ -32,8 +32,8 @@ export const nodeFileSystem: FileSystem = {
   stat: (path, options) =>
     options?.mayHang === true ? quota.run(path, () => statPath(path)) : statPath(path),
   getSpace: async (path) => {
-    const { bsize, blocks, bavail } = await statfs(path);
-    return { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
+    const { bsize, blocks, bavail, files: totalInodes, ffree: freeInodes } = await statfs(path);
+    return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, totalInodes, freeInodes };
   },
   readDirectory: async (path) => (await callAsync<string[]>((done) => readdir(path, done))).sort(),
   rename: (from, to) => callAsync((done) => rename(from, to, done)),

@@ -120,6 +120,7 @@ describe("the dashboard in Chromium", () => {
         directoryBytes: 3e9,
         freeBytes: 1e8,
         totalBytes: 4e9,
+        freeInodes: null,
         dataBytes: 1e9,
         maxDataBytes: 2e9,
       },

@@ -31,6 +31,7 @@ export type Alarm =
   | StateDivergedAlarm
   | DigestFailedAlarm
   | SpaceAlarm
+  | MemoryAlarm
   | TimeAlarm;
 
 /** This node's committed log contradicts the leader's. */
@@ -79,11 +80,23 @@ export interface DigestFailedAlarm {
 
 /**
  * Commands that grow the data fail with `NO_SPACE`. `quotaExceeded`: the data has reached
- * `maxDataBytes`. `diskLow`: this node's file system has less than `minFreeBytes` left. Both clear
- * within about a second after the cause has ended. `status().disk` has the figures.
+ * `maxDataBytes`. `diskLow`: this node's file system has less than `minFreeBytes` left, or few
+ * inodes. Both clear within about a second after the cause has ended. `status().disk` has the
+ * figures.
  */
 export interface SpaceAlarm {
   readonly type: "quotaExceeded" | "diskLow";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/**
+ * The data is held in memory, and the process uses over 75% of its heap limit or of its container's
+ * or machine's memory. No command is rejected. Clears after a minute below that. Only a state
+ * machine with `getDataBytes()` and without `persistence` raises it.
+ */
+export interface MemoryAlarm {
+  readonly type: "memoryLow";
   /** The cause and the remedy. */
   readonly message: string;
 }

@@ -157,7 +157,8 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   readonly maxDataBytes?: number;
   /**
    * With less free space on the data directory's file system, the node raises the `diskLow` alarm.
-   * If it is a voter, all nodes then reject commands that grow the data. 0 disables the alarm.
+   * It also does with fewer than 1,000 free inodes, or a tenth of all if that is less. If it is a
+   * voter, all nodes then reject commands that grow the data. 0 disables the alarm.
    * Default: 256 MiB, or a tenth of the file system if that is less.
    */
   readonly minFreeBytes?: number;

@@ -50,6 +50,8 @@ export interface DiskUsage {
   readonly freeBytes: number | null;
   /** The size of that file system. Null if it cannot be measured. */
   readonly totalBytes: number | null;
+  /** The files that can still be created there. Null if there is no such limit. */
+  readonly freeInodes: number | null;
   /** The size that counts towards the quota. Null if the state machine does not report it. */
   readonly dataBytes: number | null;
   /** The quota. Null if there is none. */

@@ -95,6 +95,31 @@ describe("minFreeBytes", () => {
     await put();
   });
 
+  it("treats a lack of inodes like a lack of bytes", async () => {
+    const { world, leader, follower } = await startCluster(8);
+    const low = follower();
+    const kv = keyValueClient(leader());
+    const setInodes = async (totalInodes: number, freeInodes: number): Promise<string[]> => {
+      const space = { totalBytes: 2 ** 40, freeBytes: 2 ** 39, totalInodes, freeInodes };
+      world.process(`n${low.id}`).fileSystem.getSpace = async () => space;
+      await world.runFor(1_100);
+      return getAlarms(low);
+    };
+    await fill(world, leader(), 1);
+    expect(await setInodes(1e6, 999)).toEqual(["diskLow"]);
+    expect(low.status().disk?.freeInodes).toBe(999);
+    await expect(world.runUntilSettled(kv.put("new", value))).rejects.toMatchObject({
+      ...noSpace,
+      message: expect.stringContaining("inodes"),
+    });
+    await world.runUntilSettled(kv.delete("k0"));
+    expect(await setInodes(200, 19)).toEqual(["diskLow"]);
+    expect(await setInodes(200, 20)).toEqual([]);
+    // Btrfs reports no inodes at all.
+    expect(await setInodes(0, 0)).toEqual([]);
+    expect(low.status().disk?.freeInodes).toBeNull();
+  });
+
   it("does not let a learner block writes", async () => {
     const cluster = await startCluster(5);
     const { world, leader } = cluster;
@@ -135,4 +160,32 @@ describe("minFreeBytes", () => {
     await world.runFor(5_000);
     expect(leader().status().snapshotIndex).toBe(index);
   });
+});
+
+describe("memoryLow", () => {
+  it.each(["heap", "resident"] as const)(
+    "warns before the data fills the memory: %s",
+    async (kind) => {
+      const idle = { usedBytes: 0, limitBytes: 10 * mib };
+      const usage = { heap: { ...idle }, resident: { ...idle } };
+      const { world, leader } = await startCluster(9, keyValueStore, {}, () => ({
+        measureMemory: () => usage,
+      }));
+      const use = async (usedBytes: number, ms: number): Promise<string[]> => {
+        usage[kind].usedBytes = usedBytes;
+        await world.runFor(ms);
+        return getAlarms(leader());
+      };
+      // Without data, the application is the cause, and the remedies would not help.
+      expect(await use(8 * mib, 1_100)).toEqual([]);
+      await use(7 * mib, 0);
+      await fill(world, leader(), 3);
+      expect(await use(7 * mib, 1_100)).toEqual([]);
+      expect(await use(8 * mib, 1_100)).toEqual(["memoryLow"]);
+      expect(leader().status().alarms[0]?.message).toMatch(/10 MiB.*LMDB.*maxDataBytes/);
+      await fill(world, leader(), 4);
+      expect(await use(mib, 30_000)).toEqual(["memoryLow"]);
+      expect(await use(mib, 35_000)).toEqual([]);
+    },
+  );
 });

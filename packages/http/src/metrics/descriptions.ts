@@ -84,6 +84,7 @@ export const descriptions: Readonly<Record<string, string>> = {
   octopii_store_dead_letters: "Timers and effects that failed permanently, up to 100.",
   octopii_disk_used_bytes: "The size of the files in the data directory.",
   octopii_disk_free_bytes: "The space left on the data directory's file system.",
+  octopii_disk_free_inodes: "The inodes left on the data directory's file system.",
   octopii_disk_size_bytes: "The size of the data directory's file system.",
   octopii_data_size_bytes: "The size of the data that counts towards the quota.",
   octopii_data_quota_bytes: "The storage quota, maxDataBytes.",

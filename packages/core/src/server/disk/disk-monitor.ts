@@ -6,8 +6,9 @@ import { decodeEnvelope } from "../../protocol/envelope.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
-import type { StateMachine } from "../../types/state-machine.js";
 import type { DiskUsage } from "../../types/status.js";
+import type { ResolvedDependencies } from "../options/dependencies.js";
+import { MemoryMonitor } from "./memory-monitor.js";
 import type { StorageContext } from "./open-storage.js";
 import { SpaceReclaimer } from "./space-reclaimer.js";
 
@@ -15,6 +16,8 @@ const roundMs = 1_000;
 /** A report expires, so that a voter that is down does not block writes. */
 const reportRounds = 5;
 const defaultMinFreeBytes = 256 * 1024 * 1024;
+/** Far more than a node creates in a round. At most a tenth of the file system's inodes. */
+const minFreeInodes = 1_000;
 
 /** Whether the sender's disk is low. Sent every round while it is, and once afterwards. */
 export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
@@ -23,7 +26,8 @@ export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
 );
 
 interface Context extends StorageContext {
-  readonly dependencies: StorageContext["dependencies"] & { readonly stateMachine: StateMachine };
+  readonly dependencies: StorageContext["dependencies"] &
+    Pick<ResolvedDependencies, "stateMachine" | "measureMemory">;
 }
 
 interface Components {
@@ -34,14 +38,15 @@ interface Components {
 }
 
 /**
- * Measures the disk once per round until Raft stops, raises and clears the space alarms, and
- * decides whether the data may grow.
+ * Measures the disk once per round until Raft stops, raises and clears the space and memory alarms,
+ * and decides whether the data may grow.
  */
 export class DiskMonitor {
   usage: DiskUsage | null = null;
   readonly #context: Context;
   readonly #components: Components;
   readonly #reclaimer: SpaceReclaimer;
+  readonly #memory: MemoryMonitor;
   /** The other voters that are low on space, with the rounds until their reports expire. */
   readonly #lowVoters = new Map<NodeId, number>();
   #isLow = false;
@@ -51,6 +56,7 @@ export class DiskMonitor {
     this.#components = components;
     const { rpc, group, wal } = components;
     this.#reclaimer = new SpaceReclaimer(group.raft, wal);
+    this.#memory = new MemoryMonitor(group.alarms);
     rpc.router.onOneWay(diskLowMethod, (isLow, { peer: { nodeId, cluster } }) => {
       if (nodeId === null || (cluster ?? context.config.cluster) !== context.config.cluster) return;
       // Any node certificate can join as a learner, which must not be able to block writes.
@@ -96,7 +102,7 @@ export class DiskMonitor {
 
   async #runRound(): Promise<void> {
     const { raft, alarms } = this.#components.group;
-    const { scheduler, logger } = this.#context.dependencies;
+    const { scheduler, logger, stateMachine, measureMemory } = this.#context.dependencies;
     if (raft.stoppedBy !== null) return;
     for (const [id, rounds] of this.#lowVoters) {
       if (rounds > 1) this.#lowVoters.set(id, rounds - 1);
@@ -104,15 +110,18 @@ export class DiskMonitor {
     }
     try {
       if (this.#checkQuota(0) === null) alarms.clear("quotaExceeded");
-      this.usage = await this.#measure();
-      if (raft.stoppedBy === null) this.#checkFreeSpace(this.usage);
+      if (stateMachine.persistence === undefined && stateMachine.getDataBytes !== undefined)
+        this.#memory.check(stateMachine.getDataBytes(), measureMemory());
+      const { usage, totalInodes } = await this.#measure();
+      this.usage = usage;
+      if (raft.stoppedBy === null) this.#checkFreeSpace(usage, totalInodes);
     } catch (error) {
       logger.debug({ error }, "Failed to measure the disk");
     }
     if (raft.stoppedBy === null) scheduler.setTimer(roundMs, () => void this.#runRound());
   }
 
-  async #measure(): Promise<DiskUsage> {
+  async #measure(): Promise<{ usage: DiskUsage; totalInodes: number }> {
     const { directory, maxDataBytes } = this.#context.config;
     const { fileSystem, stateMachine } = this.#context.dependencies;
     const directoryBytes = await measureDirectory(fileSystem, directory);
@@ -120,18 +129,24 @@ export class DiskMonitor {
     // Some network file systems report a size of 0.
     const { freeBytes = null, totalBytes = null } = space?.totalBytes ? space : {};
     const dataBytes = stateMachine.getDataBytes?.() ?? null;
-    return { directoryBytes, freeBytes, totalBytes, dataBytes, maxDataBytes };
+    const { totalInodes = 0, freeInodes: reported = -1 } = space ?? {};
+    const freeInodes = totalInodes > 0 && reported >= 0 ? reported : null;
+    const usage = { directoryBytes, freeBytes, totalBytes, freeInodes, dataBytes, maxDataBytes };
+    return { usage, totalInodes };
   }
 
-  #checkFreeSpace(usage: DiskUsage): void {
+  #checkFreeSpace(usage: DiskUsage, totalInodes: number): void {
     const { config, dependencies } = this.#context;
     const { group, memberCalls } = this.#components;
     const minFreeBytes = getMinFreeBytes(config, usage.totalBytes ?? 0);
     const wasLow = this.#isLow;
-    this.#isLow = usage.freeBytes !== null && usage.freeBytes < minFreeBytes;
+    const minInodes = config.minFreeBytes === 0 ? 0 : Math.min(minFreeInodes, totalInodes / 10);
+    const lacksBytes = usage.freeBytes !== null && usage.freeBytes < minFreeBytes;
+    this.#isLow = lacksBytes || (usage.freeInodes !== null && usage.freeInodes < minInodes);
     if (this.#isLow) {
       group.alarms.raise({ type: "diskLow", message: describeLowDisk(config.id) });
-      if (dependencies.stateMachine.snapshot !== undefined)
+      // Reclaiming creates files before it removes any.
+      if (lacksBytes && usage.freeInodes !== 0 && dependencies.stateMachine.snapshot !== undefined)
         void this.#reclaimer.run(usage, minFreeBytes);
     } else {
       group.alarms.clear("diskLow");
@@ -148,7 +163,7 @@ export const getMinFreeBytes = (config: Context["config"], totalBytes: number): 
   config.minFreeBytes ?? Math.min(defaultMinFreeBytes, totalBytes / 10);
 
 const describeLowDisk = (id: NodeId): string =>
-  `Node ${id} has less free disk space than minFreeBytes, so writes that grow the data are rejected. Free or add space on that node, or delete data.`;
+  `Node ${id} has less free disk space than minFreeBytes, or too few inodes (see df -i), so writes that grow the data are rejected. Free or add space on that node, or delete data.`;
 
 /** These limits end the walk if the directory contains a symbolic link loop or foreign files. */
 const maxDepth = 4;

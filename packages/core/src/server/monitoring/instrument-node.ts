@@ -16,6 +16,7 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   digestFailed: true,
   quotaExceeded: true,
   diskLow: true,
+  memoryLow: true,
   clockSkew: true,
   timeAhead: true,
 };
@@ -75,6 +76,7 @@ function sampleDisk(disk: DiskUsage): MetricSample[] {
   return Object.entries({
     octopii_disk_used_bytes: disk.directoryBytes,
     octopii_disk_free_bytes: disk.freeBytes,
+    octopii_disk_free_inodes: disk.freeInodes,
     octopii_disk_size_bytes: disk.totalBytes,
     octopii_data_size_bytes: disk.dataBytes,
     octopii_data_quota_bytes: disk.maxDataBytes,

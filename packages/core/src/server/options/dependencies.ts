@@ -25,6 +25,7 @@ import {
   nodeFileSystem,
   printToStderr,
   systemClock,
+  systemMeasureMemory,
   systemRandom,
   systemResolveHost,
   systemScheduler,
@@ -48,6 +49,14 @@ export interface ReplicatedTime {
   reset(): Promise<void>;
 }
 
+/** The memory of the process, with the limits at which it is ended. */
+export interface MemoryUsage {
+  /** The JavaScript heap, without its young generation. */
+  readonly heap: { readonly usedBytes: number; readonly limitBytes: number };
+  /** The resident set, which includes buffers. The limit is the container's or the machine's. */
+  readonly resident: { readonly usedBytes: number; readonly limitBytes: number };
+}
+
 /** The objects and callbacks that a node uses. Only `stateMachine` is required. */
 export interface NodeDependencies {
   readonly stateMachine: StateMachine;
@@ -61,6 +70,8 @@ export interface NodeDependencies {
   readonly random?: Random;
   /** Resolves host names, also in the default transport. Default: the system's name resolver. */
   readonly resolveHost?: ResolveHost;
+  /** Called about once a second, for the alarm `memoryLow`. Default: measures this process. */
+  readonly measureMemory?: () => MemoryUsage;
   /** A pino logger works unchanged. Default: writes warnings and errors to stderr. */
   readonly logger?: Logger;
   /** Called synchronously for every internal event. Must not throw. */
@@ -133,6 +144,7 @@ export interface ResolvedDependencies {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly resolveHost: ResolveHost;
+  readonly measureMemory: () => MemoryUsage;
   readonly logger: Logger;
   readonly onEvent: ((event: NodeEvent) => void) | null;
   readonly onMessage: MessageTap | null;
@@ -168,6 +180,7 @@ export function validateDependencies(dependencies: NodeDependencies, hasQuota: b
     {
       stateMachine: anything,
       resolveHost: aFunction,
+      measureMemory: aFunction,
       services: rule(
         "a router created by createRouter() of @octopii/rpc",
         withMethods("a router", "find").accepts,
@@ -239,6 +252,7 @@ export function resolveDependencies(
     scheduler: tasks.scheduler,
     random: provided.random ?? systemRandom,
     resolveHost: provided.resolveHost ?? systemResolveHost,
+    measureMemory: provided.measureMemory ?? systemMeasureMemory,
     logger,
     onEvent: provided.onEvent ?? null,
     onMessage: provided.onMessage ?? null,
