@@ -1,5 +1,5 @@
 import { getErrorCode } from "@octopii/common";
-import type { Node, NodeStatus } from "@octopii/core";
+import type { Alarm, Node, NodeStatus } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { findProblems, type Problem } from "./problems.js";
 import { createReply, type Reply, type Routes } from "./router.js";
@@ -46,16 +46,34 @@ function toReply(problems: readonly Problem[]): Reply {
 }
 
 /**
- * Lag is measured against the leader's commit index. A follower's own commit index never exceeds
- * its log, so it does not show how much the follower lacks.
+ * The node serves correctly with these alarms, or no better than the others. They tend to affect
+ * all nodes at once, and the deletes that clear some of them must still reach a node.
  */
-/** Leaves out the alarms about time. The node serves correctly, or no better than the others. */
+const toleratedAlarms: ReadonlySet<Alarm["type"]> = new Set([
+  "clockSkew",
+  "timeAhead",
+  "quotaExceeded",
+  "memoryLow",
+] as const);
+
+/** With less space, or without an inode, any write may stop the node. */
+const minUsableBytes = 1024 * 1024;
+
+/** Leaves out the tolerated alarms, and `diskLow` while the disk can still take deletes. */
 function getStatus(node: Node): NodeStatus {
   const status = node.status();
-  const alarms = status.alarms.filter(({ type }) => type !== "clockSkew" && type !== "timeAhead");
+  const { disk } = status;
+  const isFull = disk?.freeInodes === 0 || (disk?.freeBytes ?? minUsableBytes) < minUsableBytes;
+  const alarms = status.alarms.filter(({ type }) =>
+    type === "diskLow" ? isFull : !toleratedAlarms.has(type),
+  );
   return { ...status, alarms };
 }
 
+/**
+ * Lag is measured against the leader's commit index. A follower's own commit index never exceeds
+ * its log, so it does not show how much the follower lacks.
+ */
 async function checkReadiness(node: Node, options: HealthOptions): Promise<Problem[]> {
   const { maxLagMs, clock, scheduler } = options;
   const status = getStatus(node);

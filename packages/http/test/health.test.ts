@@ -82,6 +82,21 @@ describe("/livez and /readyz", () => {
       expect(await get(path)).not.toContain("hunter2");
   });
 
+  it.each([
+    ["quotaExceeded", {}, 200],
+    ["memoryLow", {}, 200],
+    ["diskLow", { freeBytes: 1e7, freeInodes: 5 }, 200],
+    ["diskLow", { freeBytes: 1e3 }, 503],
+    ["diskLow", { freeInodes: 0 }, 503],
+  ] as const)("stay ready while deletes can make room: %s %o", async (type, space, code) => {
+    const [{ node, get, sleep }] = await (await createSimulatedCluster()).start();
+    await sleep(1_100);
+    const status = node.status();
+    const disk = status.disk && { ...status.disk, ...space };
+    vi.spyOn(node, "status").mockReturnValue({ ...status, disk, alarms: [{ type, message: "" }] });
+    expect(await get("/readyz")).toMatch(new RegExp(`^${code} `));
+  });
+
   it("stays ready with an alarm about time", async () => {
     const idle = { apply: () => new Uint8Array(), query: () => new Uint8Array() };
     const { start, run } = await createSimulatedCluster(() => idle);
