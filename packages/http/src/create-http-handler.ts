@@ -11,6 +11,7 @@ import type { Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { Registry, type RegistryContentType } from "prom-client";
+import { batchRequests } from "./batch-requests.js";
 import { type MemberReport, Monitor } from "./dashboard/monitor.js";
 import { createDashboardRoutes } from "./dashboard/page.js";
 import { createHealthRoutes } from "./health.js";
@@ -75,7 +76,7 @@ export function createHttpHandler(
     ...createHealthRoutes(core, { maxLagMs, clock, scheduler }),
     ...createDashboardRoutes(createMonitor(core, clock)),
   };
-  return Object.assign(createRouter(routes, basePath), { close });
+  return Object.assign(createRouter(batchRequests(routes, clock, scheduler), basePath), { close });
 }
 
 /** Creates a monitor that records the node's elections and alarms even while no page is open. */

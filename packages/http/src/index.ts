@@ -1,4 +1,4 @@
-export { type HttpServer, serveHttp } from "./adapters/serve-http.js";
+export { type HttpServer, type ServeHttpOptions, serveHttp } from "./adapters/serve-http.js";
 export {
   createHttpHandler,
   type HttpHandlerDependencies,

@@ -1,6 +1,8 @@
 import { once } from "node:events";
-import { get, type RequestListener } from "node:http";
-import { connect } from "node:net";
+import { Agent, get, type RequestListener, request } from "node:http";
+import { connect, type Socket } from "node:net";
+import { hostname } from "node:os";
+import { text as readText } from "node:stream/consumers";
 import { getRequestListener } from "@hono/node-server";
 import express from "express";
 import { Hono } from "hono";
@@ -79,6 +81,20 @@ describe("createHttpHandler", () => {
     expect((await fetch(`${url}/metrics`)).status).toBe(500);
   });
 
+  it("scrapes at most ten times a second, however many requests arrive", async () => {
+    const { hosts, world, run } = await createSimulatedCluster();
+    const { clock, scheduler } = world.process("monitor");
+    const registry = new Registry();
+    const scrapes = vi.spyOn(registry, "metrics");
+    const handler = createHttpHandler(hosts[0].node, { registry }, { clock, scheduler });
+    onTestFinished(() => handler.close());
+    const scrape = () => handler.fetch(new Request("http://localhost/metrics"));
+    const start = world.now();
+    for (let i = 0; i < 3; i++) await run(Promise.all(Array.from({ length: 50 }, scrape)));
+    expect(scrapes).toHaveBeenCalledTimes(3);
+    expect(world.now() - start).toBeGreaterThanOrEqual(200);
+  });
+
   it("stops its timer and removes the node's metrics when it is closed", async () => {
     const node = await createNode();
     const registry = new Registry();
@@ -109,18 +125,74 @@ describe("serveHttp", () => {
     ["localhost:7700", 200],
     ["127.0.0.1", 200],
     ["[::1]:7700", 200],
+    [hostname(), 200],
+    ["DB.example:7700", 200],
+    ["attacker.db.example", 403],
     ["attacker.example:7700", 403],
     ["localhost.attacker.example", 403],
     ["127.0.0.1.attacker.example", 403],
-  ])("responds to Host %s with %i on loopback", async (host, expected) => {
-    const url = await listen(ok);
-    const status = await new Promise((resolve, reject) =>
-      get(url, { headers: { host } }, (reply) => resolve(reply.resume().statusCode)).on(
-        "error",
-        reject,
-      ),
+  ])("responds to Host %s with %i on every listen address", async (host, expected) => {
+    for (const address of [0, "0.0.0.0:0"]) {
+      const server = await serveHttp(ok, address, { allowedHosts: ["db.Example"] });
+      onTestFinished(() => server.close());
+      const url = server.url.replace("0.0.0.0", "127.0.0.1");
+      const status = await new Promise((resolve, reject) =>
+        get(url, { headers: { host } }, (reply) => resolve(reply.resume().statusCode)).on(
+          "error",
+          reject,
+        ),
+      );
+      expect(status).toBe(expected);
+    }
+  });
+
+  const send = (url: string, text: string): Socket => {
+    const socket = connect(Number(new URL(url).port), "127.0.0.1").on("error", () => undefined);
+    socket.resume().write(text);
+    return socket;
+  };
+
+  it("closes a connection that pipelines requests", async () => {
+    const handler = vi.fn();
+    const socket = send(
+      await listen(handler),
+      "GET / HTTP/1.1\r\nHost: [::1]\r\n\r\n".repeat(1_500),
     );
-    expect(status).toBe(expected);
+    await new Promise((resolve) => socket.once("close", resolve));
+    expect(handler).toHaveBeenCalledTimes(1);
+  });
+
+  it("serves consecutive requests with large bodies on one connection", async () => {
+    const ports = new Set<unknown>();
+    const url = await listen((request, response) => {
+      ports.add(request.socket.remotePort);
+      request.pipe(response);
+    });
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    onTestFinished(() => agent.destroy());
+    const body = "x".repeat(300_000);
+    for (let i = 0; i < 3; i++) {
+      const [reply] = await once(request(url, { agent, method: "POST" }).end(body), "response");
+      expect(await readText(reply)).toBe(body);
+    }
+    expect([...ports]).toEqual([expect.any(Number)]);
+  });
+
+  it("parses at most 1 KiB per event loop turn, from all connections together", async () => {
+    let chunks = 0;
+    let most = 0;
+    const url = await listen((request, response) => {
+      request.on("end", () => response.end());
+      request.on("data", () => {
+        if (chunks === 0) setImmediate(() => (chunks = 0));
+        most = Math.max(most, ++chunks);
+      });
+    });
+    const head = "POST / HTTP/1.1\r\nHost: [::1]\r\nTransfer-Encoding: chunked\r\n\r\n";
+    const text = `${head}${"1\r\nx\r\n".repeat(5_000)}0\r\n\r\n`;
+    await Promise.all(Array.from({ length: 8 }, () => once(send(url, text), "data")));
+    // A chunk has 6 bytes, and the counter is reset one turn late.
+    expect(most).toBeLessThanOrEqual(2 * Math.ceil(1_024 / 6));
   });
 
   it("closes an idle connection for a probe, and keeps a request in progress", async () => {
@@ -152,6 +224,7 @@ describe("serveHttp", () => {
   });
 
   it("rejects an address that is invalid or in use", async () => {
+    await expect(serveHttp(ok, 0, { allowedHosts: ["a:1"] })).rejects.toThrow(/without ports/);
     await expect(serveHttp(ok, "http://localhost")).rejects.toThrow(/PORT or HOST:PORT/);
     await expect(serveHttp(ok, new URL(await listen(ok)).port)).rejects.toMatchObject({
       code: "OCTOPII_HTTP_LISTEN_FAILED",

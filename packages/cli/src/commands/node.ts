@@ -1,4 +1,4 @@
-import { formatLogLine } from "@octopii/common";
+import { formatLogLine, parseAddress } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import { isCoreError } from "@octopii/core";
 import { createHttpHandler, type HttpServer, serveHttp } from "@octopii/http";
@@ -38,7 +38,8 @@ OCTOPII_MEMBERS=1=a:7001,2=b:7001,3=c:7001. "tuning" and "leaseReads" have no
 variable.
 
 --http serves /metrics, /livez, /readyz and a dashboard, without authentication.
-A PORT binds to 127.0.0.1. Use 0.0.0.0:PORT to allow other machines.
+A PORT binds to 127.0.0.1. Use 0.0.0.0:PORT to allow other machines. Requests
+must name an IP address, localhost, the node's host or one of --http-hosts.
 
 To join a running cluster, list only the new node in "members" and set "join" to
 the HOST:PORT of any member.
@@ -59,6 +60,7 @@ type StopReason = { readonly by: "request" } | { readonly by: "failure"; readonl
 interface NodeCommandOptions {
   readonly config?: string;
   readonly http?: string;
+  readonly httpHosts?: string;
   readonly inbox?: string;
   readonly logLevel: LogLevel;
   readonly json?: true;
@@ -75,6 +77,11 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
       new Option("--http <address>", "PORT or HOST:PORT for monitoring")
         .env("OCTOPII_HTTP")
         .argParser(parseHttpAddress),
+    )
+    .addOption(
+      new Option("--http-hosts <names>", "other DNS names of --http, separated by commas").env(
+        "OCTOPII_HTTP_HOSTS",
+      ),
     )
     .addOption(
       new Option(
@@ -96,7 +103,7 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
 }
 
 async function runNode(
-  { config: configPath, http, inbox, logLevel: level, json }: NodeCommandOptions,
+  { config: configPath, http, httpHosts, inbox, logLevel: level, json }: NodeCommandOptions,
   io: Io,
 ): Promise<number> {
   const isJson = json ?? readBoolean(io, "OCTOPII_LOG_JSON");
@@ -122,7 +129,8 @@ async function runNode(
   try {
     // Listen first, so that the probes respond while the node loads its log.
     if (http !== undefined && handler !== null) {
-      server = await serveHttp(handler, http);
+      const allowedHosts = listHttpHosts(node.cluster.status().address, httpHosts);
+      server = await serveHttp(handler, http, { allowedHosts });
       logger.info({ url: server.url }, "HTTP server started");
     }
     await startUnlessStopping(node, shutdown);
@@ -157,6 +165,12 @@ function createNodeLogger({ stderr }: Io, level: LogLevel, isJson: boolean): Log
   };
   const logger = createLineLogger(write, level, isJson ? jsonLine : formatLogLine);
   return logger;
+}
+
+/** Returns the names in `--http-hosts`, and the name in the node's address if it has one. */
+function listHttpHosts(address: string | null, names = ""): string[] {
+  const own = parseAddress(address ?? "", { minPort: 0 })?.host ?? "";
+  return [...(own.includes(":") ? [] : [own]), ...names.split(/[\s,]+/)].filter(Boolean);
 }
 
 /** Commander would set a flag whenever its variable exists, even with the value `false`. */

@@ -1,17 +1,29 @@
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { type AddressInfo, isIP, type Socket } from "node:net";
+import { hostname } from "node:os";
+import type { Duplex } from "node:stream";
 import {
   aFunction,
   checkArgument,
+  checkOptions,
   describeCause,
   formatAddress,
   type HostPort,
-  isLoopback,
   parseListenAddress,
   rule,
 } from "@octopii/common";
 import { HttpError } from "../errors.js";
+import { InputPacer } from "./input-pacer.js";
+
+/** Options of {@link serveHttp}. */
+export interface ServeHttpOptions {
+  /**
+   * The DNS names by which clients reach the server, without ports. IP addresses, `localhost`, the
+   * machine's host name and the host of `address` are always allowed. Default: no others.
+   */
+  readonly allowedHosts?: readonly string[];
+}
 
 /** A listening HTTP server. */
 export interface HttpServer {
@@ -24,10 +36,18 @@ export interface HttpServer {
 /** Leaves file descriptors for the node's log and peers. */
 const maxConnections = 256;
 const requestTimeoutMs = 10_000;
+/** Also ends a connection whose client does not read its response. */
+const idleTimeoutMs = 60_000;
+
+const hostNames = rule(
+  "an array of host names without ports",
+  (value) =>
+    Array.isArray(value) && value.every((one) => typeof one === "string" && /^[\w.-]+$/.test(one)),
+);
 
 /**
- * Serves a handler on its own port. On a loopback address, the server rejects a request whose
- * `Host` header is a DNS name other than `localhost`, which prevents DNS rebinding.
+ * Serves a handler on its own port. The server rejects a request whose `Host` header is not
+ * allowed, which prevents DNS rebinding, and closes a connection that pipelines requests.
  * @param address - `PORT` binds to 127.0.0.1. Use `HOST:PORT`, such as `0.0.0.0:7700`, for another
  *   interface. Port 0 selects a free port.
  * @throws {HttpError} `LISTEN_FAILED`.
@@ -35,12 +55,16 @@ const requestTimeoutMs = 10_000;
 export async function serveHttp(
   handler: RequestListener,
   address: number | string,
+  options: ServeHttpOptions = {},
 ): Promise<HttpServer> {
   const parsed = parseListenAddress(String(address));
   const anAddress = rule("PORT or HOST:PORT", () => parsed !== null);
   checkArgument("serveHttp()", "handler", handler, aFunction);
   checkArgument("serveHttp()", "address", address, anAddress);
+  checkOptions("serveHttp()", options, { allowedHosts: hostNames });
   const { host, port } = parsed as HostPort;
+  const names = ["localhost", hostname(), host, ...(options.allowedHosts ?? [])];
+  const allowedHosts = new Set(names.map((name) => name.toLowerCase()));
   const server = createServer({
     requestTimeout: requestTimeoutMs,
     headersTimeout: requestTimeoutMs,
@@ -57,14 +81,16 @@ export async function serveHttp(
     throw new HttpError("OCTOPII_HTTP_LISTEN_FAILED", message, { cause });
   }
   const bound = server.address() as AddressInfo;
-  const isLocalOnly = isLoopback(bound.address.replace(/^::ffff:/, ""));
   // A failed accept(), as with EMFILE, affects one connection and must not end the process.
   server.on("error", () => undefined);
   server.on("request", (request, response) => {
-    if (!isLocalOnly || isSafeHost(request.headers.host ?? "localhost", host))
+    if (request.socket.destroyed) return;
+    if (isSafeHost(request.headers.host ?? "localhost", allowedHosts))
       return handler(request, response);
     response.writeHead(403, { "content-type": "text/plain; charset=utf-8" });
-    response.end("Host header rejected. Use localhost or an IP address.\n");
+    response.end(
+      "Host header rejected. Use an IP address, or add the name to allowedHosts (octopii node: --http-hosts).\n",
+    );
   });
   return {
     url: `http://${formatAddress(bound.address, bound.port)}`,
@@ -77,17 +103,24 @@ export async function serveHttp(
 }
 
 /**
+ * Paces the input, and allows one request at a time on each connection.
+ *
  * At the limit, closes the connection that has been idle longest, or else the oldest.
  * `server.maxConnections` would refuse the new one, so that idle clients could fail the probes.
  */
 function limitConnections(server: Server): void {
-  const open = new Set<Socket>();
-  const idle = new Set<Socket>();
-  const forget = (socket: Socket): void => {
+  const open = new Set<Duplex>();
+  const idle = new Set<Duplex>();
+  const forget = (socket: Duplex): void => {
     open.delete(socket);
     idle.delete(socket);
   };
-  server.on("connection", (socket) => {
+  const pacer = new InputPacer();
+  // The server's own listener attaches the HTTP parser, and accepts any duplex stream.
+  const parsers = server.listeners("connection");
+  server.removeAllListeners("connection").on("connection", (tcp: Socket) => {
+    const socket = pacer.wrap(tcp.setTimeout(idleTimeoutMs, () => tcp.destroy()));
+    for (const attach of parsers) attach.call(server, socket);
     const [oldest] = idle.size > 0 ? idle : open;
     if (oldest !== undefined && open.size >= maxConnections) forget(oldest.destroy());
     open.add(socket);
@@ -95,14 +128,14 @@ function limitConnections(server: Server): void {
     socket.once("close", () => forget(socket));
   });
   server.on("request", ({ socket }, response) => {
-    idle.delete(socket);
+    if (!idle.delete(socket)) socket.destroy();
     response.once("finish", () => open.has(socket) && idle.add(socket));
   });
 }
 
 /** Whether a `Host` header names something that an attacker's DNS server does not control. */
-function isSafeHost(header: string, configuredHost: string): boolean {
+function isSafeHost(header: string, allowedHosts: ReadonlySet<string>): boolean {
   const name = header.toLowerCase().replace(/:\d+$/, "");
   const isAddress = isIP(name.replace(/^\[(.*)\]$/, "$1")) !== 0;
-  return isAddress || name === "localhost" || name === configuredHost.toLowerCase();
+  return isAddress || allowedHosts.has(name);
 }
