@@ -8,10 +8,9 @@ import {
   describeCause,
   integer,
   optional,
-  type Rules,
   withMethods,
 } from "@octopii/common";
-import type { FileSystem, NodeId, TlsCredentials } from "@octopii/interfaces";
+import type { FileSystem, NodeId, Rules, TlsCredentials } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
 import { CertificatesError } from "./errors.js";
 

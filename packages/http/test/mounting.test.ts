@@ -219,8 +219,9 @@ describe("serveHttp", () => {
 
   it("accepts IPv4 on [::]", async () => {
     const server = await serveHttp(ok, "[::]:0");
-    const response = fetch(`http://127.0.0.1:${new URL(server.url).port}/`);
-    expect((await response.finally(() => server.close())).status).toBe(200);
+    onTestFinished(() => server.close());
+    const response = await fetch(`http://127.0.0.1:${new URL(server.url).port}/`);
+    expect(response.status).toBe(200);
   });
 
   it("rejects an address that is invalid or in use", async () => {
