@@ -1,13 +1,42 @@
-import { existsSync, lchownSync, lstatSync, mkdtempSync, rmdirSync, statSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fchownSync,
+  fstatSync,
+  mkdtempSync,
+  openSync,
+  rmdirSync,
+  statSync,
+} from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { CliError } from "./errors.js";
 
 export const isRoot = (): boolean => process.geteuid?.() === 0;
 
-/** If root has created `path` in another user's directory, makes that user its owner. */
-export function giveToDirectoryOwner(path: string): void {
+/** File times are coarse, and a file server has its own clock. */
+const clockSlackMs = 5_000;
+
+/** If root has created the open file at `path` in another user's directory, gives it to that user. */
+export function giveOpenFileToDirectoryOwner(descriptor: number, path: string): void {
   const { uid, gid } = statSync(dirname(path));
-  if (isRoot() && uid !== 0 && lstatSync(path).uid === 0) lchownSync(path, uid, gid);
+  if (isRoot() && uid !== 0 && fstatSync(descriptor).uid === 0) fchownSync(descriptor, uid, gid);
+}
+
+/**
+ * Like {@link giveOpenFileToDirectoryOwner}, for a closed file or a directory. The directory's
+ * owner could have renamed another file of root to `path`, so an older one stays with root.
+ * @param startedAt - A wall time before `path` was written.
+ */
+export function giveToDirectoryOwner(path: string, startedAt: number): void {
+  if (!isRoot()) return;
+  const descriptor = openSync(path, constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    if (fstatSync(descriptor).mtimeMs >= startedAt - clockSlackMs)
+      giveOpenFileToDirectoryOwner(descriptor, path);
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 /**

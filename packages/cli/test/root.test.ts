@@ -1,15 +1,18 @@
 import {
   chmodSync,
   chownSync,
+  lchownSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { writeFileAtomic } from "../src/dev/files.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 
@@ -55,6 +58,29 @@ describe.skipIf(process.geteuid?.() !== 0)("a command that root runs", () => {
     expect(getAccess("etc/tls/node-1.key")).toBe("0:54321 640");
     expect(getAccess("etc/tls/node-1.pem")).toMatch(/^54321:54321 /);
     expect(readFileSync(at("victim"), "utf8")).toBe("intact");
+  });
+
+  it("does not copy the owner and mode of a planted link's target", async () => {
+    const { at, certs, config, getAccess } = await setUp("link");
+    writeFileSync(at("public"), "intact", { mode: 0o644 });
+    rmSync(at("etc/tls/node-1.key"));
+    symlinkSync(at("public"), at("etc/tls/node-1.key"));
+    lchownSync(at("etc/tls/node-1.key"), service, service);
+    await certs("rotate", "--config", config);
+    expect(getAccess("etc/tls/node-1.key")).toBe("54321:54321 600");
+  });
+
+  it("lets a service replace its own key, which has a group that it is not in", async () => {
+    const { at, getAccess } = await setUp("group");
+    chmodSync(root, 0o711);
+    chownSync(at("etc/tls/node-1.key"), service, service + 1);
+    process.seteuid?.(service);
+    try {
+      writeFileAtomic(at("etc/tls/node-1.key"), "key", 0o600);
+    } finally {
+      process.seteuid?.(0);
+    }
+    expect(getAccess("etc/tls/node-1.key")).toMatch(/^54321:\d+ 600$/);
   });
 
   it("refuses to write into another user's data directory", async () => {

@@ -1,4 +1,5 @@
 import { type BackupInfo, verifyBackup } from "@octopii/core";
+import { systemClock } from "@octopii/system";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import { type CommandContext, usageError } from "../command.js";
@@ -50,6 +51,7 @@ async function takeBackup(file: string, call: ClusterCall): Promise<void> {
   if (isStdout && io.stdout.isTTY === true)
     throw usageError("A backup is binary, so redirect stdout or name a file");
   await fetchLeaderStatus(client, config, timeoutMs);
+  const startedAt = systemClock.wallTime();
   const progress = new ProgressLine(io);
   const interruption = new Interruption("The backup was interrupted.");
   try {
@@ -58,7 +60,7 @@ async function takeBackup(file: string, call: ClusterCall): Promise<void> {
       onProgress: (done) => progress.update(isStdout ? "stdout" : file, done),
     });
     progress.clear();
-    if (!isStdout) giveToDirectoryOwner(file);
+    if (!isStdout) giveToDirectoryOwner(file, startedAt);
     const text = `Wrote a ${describeBackup(info)} to ${isStdout ? "stdout" : file}.`;
     (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify(info) : text}\n`);
   } finally {

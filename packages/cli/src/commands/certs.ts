@@ -11,6 +11,7 @@ import {
 } from "@octopii/certificates";
 import { findPemCertificates } from "@octopii/common";
 import type { ClientRole } from "@octopii/interfaces";
+import { systemClock } from "@octopii/system";
 import { type Command, Option } from "commander";
 import { integerParser, parseNodeId } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
@@ -111,7 +112,7 @@ async function init(options: IssueOptions & { readonly cluster: string }, io: Io
     createAuthority({ cluster, ...toValidity(options) }),
   );
   // No service needs this key, so it stays with the caller.
-  writeNew(paths, authority, [paths.certificate]);
+  writeNew(paths, authority, "caller");
   printPaths(options, io, paths);
 }
 
@@ -157,8 +158,7 @@ async function issueForNodes(
   }
   const copy = join(out, "authority.pem");
   if (existsSync(copy)) return;
-  writeFileAtomic(copy, authority.certificate, 0o644);
-  giveToDirectoryOwner(copy);
+  writeFileAtomic(copy, authority.certificate, 0o644, "directory");
 }
 
 async function rotate(options: IssueOptions & { readonly config: string }, io: Io): Promise<void> {
@@ -310,17 +310,20 @@ function rejectExisting(paths: readonly string[]): void {
 
 /**
  * Writes a key pair, with a clear error if the user named a file instead of a directory.
- * @param handedOver - The files that root gives to the owner of the directory.
+ * @param keyOwner - Who gets the key if root runs the command.
  */
 function writeNew(
   paths: KeyPairPaths,
   issued: IssuedCertificate,
-  handedOver: readonly string[] = Object.values(paths),
+  keyOwner: "directory" | "caller" = "directory",
 ): void {
   try {
-    makePrivateDirectory(dirname(paths.certificate), giveToDirectoryOwner);
-    writePair(paths, issued);
-    for (const path of handedOver) giveToDirectoryOwner(path);
+    const startedAt = systemClock.wallTime();
+    makePrivateDirectory(dirname(paths.certificate), (path) =>
+      giveToDirectoryOwner(path, startedAt),
+    );
+    writeFileAtomic(paths.privateKey, issued.privateKey, 0o600, keyOwner);
+    writeFileAtomic(paths.certificate, issued.certificate, 0o644, "directory");
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
     if (!["EEXIST", "ENOTDIR"].includes(code)) throw error;

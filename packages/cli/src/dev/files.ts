@@ -3,41 +3,64 @@ import {
   fchmodSync,
   fchownSync,
   fstatSync,
+  lstatSync,
   mkdirSync,
   openSync,
   readFileSync,
   renameSync,
   rmSync,
+  type Stats,
   statSync,
   writeFileSync,
 } from "node:fs";
 import { dirname } from "node:path";
-import { isRoot } from "../ownership.js";
+import { giveOpenFileToDirectoryOwner, isRoot } from "../ownership.js";
 
 /**
  * Replaces a file atomically, so that a reader sees either the old or the new text. Creates its
- * directory. A replaced file keeps its owner and mode, so that its readers keep their access.
+ * directory.
  * @param mode - The mode of a new file.
+ * @param owner - With `previous`, a replaced file keeps its owner and mode, so that its readers keep
+ *   their access. Otherwise, root gives the file to the owner of its directory, unless this is
+ *   `caller`.
  */
-export function writeFileAtomic(path: string, text: string, mode: number): void {
+export function writeFileAtomic(
+  path: string,
+  text: string,
+  mode: number,
+  owner: "previous" | "directory" | "caller" = "previous",
+): void {
   makePrivateDirectory(dirname(path));
-  const old = statSync(path, { throwIfNoEntry: false });
+  const old = owner === "previous" ? statReplacedFile(path) : undefined;
   const temporary = `${path}.new`;
   // The owner of the directory could have put a symbolic link there.
   rmSync(temporary, { force: true });
   const descriptor = openSync(temporary, "wx", mode);
   try {
-    const own = fstatSync(descriptor);
-    const isForeign = old !== undefined && (old.uid !== own.uid || old.gid !== own.gid);
-    // Only root can give a file away, and a world-readable one works with any owner.
-    if (isForeign && (isRoot() || (old.mode & 0o004) === 0))
-      fchownSync(descriptor, old.uid, old.gid);
-    if (old !== undefined) fchmodSync(descriptor, old.mode & 0o777);
+    if (old !== undefined) copyAccess(descriptor, old);
+    else if (owner !== "caller") giveOpenFileToDirectoryOwner(descriptor, path);
     writeFileSync(descriptor, text);
   } finally {
     closeSync(descriptor);
   }
   renameSync(temporary, path);
+}
+
+/** Ignores a user's link to someone else's file, which would let that user choose owner and mode. */
+function statReplacedFile(path: string): Stats | undefined {
+  const entry = lstatSync(path, { throwIfNoEntry: false });
+  if (entry?.isSymbolicLink() !== true) return entry;
+  const target = statSync(path, { throwIfNoEntry: false });
+  return entry.uid === 0 || entry.uid === target?.uid ? target : undefined;
+}
+
+function copyAccess(descriptor: number, { uid, gid, mode }: Stats): void {
+  const own = fstatSync(descriptor);
+  // Other users may be unable to change the owner, so they try only if a reader depends on it.
+  const losesReader =
+    (mode & 0o004) === 0 && (uid !== own.uid || (gid !== own.gid && (mode & 0o040) !== 0));
+  if (isRoot() ? uid !== own.uid || gid !== own.gid : losesReader) fchownSync(descriptor, uid, gid);
+  fchmodSync(descriptor, mode & 0o777);
 }
 
 /**
