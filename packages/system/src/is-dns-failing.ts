@@ -1,5 +1,6 @@
 import { Resolver } from "node:dns/promises";
 import { readFile } from "node:fs/promises";
+import { hostname } from "node:os";
 
 /** The second try waits twice as long, so a name server has about 6 s to respond. */
 const queryOptions = { timeout: 2_000, tries: 2 };
@@ -18,7 +19,7 @@ export async function isDnsFailing(host: string, signal?: AbortSignal): Promise<
   const name = host.toLowerCase();
   if (/(^|\.)localhost$/.test(name)) return false;
   if ((await readWords("/etc/hosts", /^\s*[\da-f.:]+\S*\s/)).includes(name)) return false;
-  const domains = await readWords("/etc/resolv.conf", /^(search|domain)\s/);
+  const domains = await readSearchDomains();
   const names = name.endsWith(".") ? [name] : [name, ...domains.map((one) => `${name}.${one}`)];
   signal?.throwIfAborted();
   const resolver = new Resolver(queryOptions);
@@ -33,6 +34,13 @@ export async function isDnsFailing(host: string, signal?: AbortSignal): Promise<
     signal?.removeEventListener("abort", cancel);
     cancel();
   }
+}
+
+/** Returns the domains that the system appends to a name, by the rules of resolv.conf(5). */
+async function readSearchDomains(): Promise<string[]> {
+  const listed = await readWords("/etc/resolv.conf", /^(search|domain)\s/);
+  const own = /\.(.+)/.exec(hostname())?.slice(1) ?? [];
+  return process.env.LOCALDOMAIN?.match(/\S+/g) ?? (listed.length > 0 ? listed : own);
 }
 
 /** Whether the system looks for names only in the hosts file and in DNS. */

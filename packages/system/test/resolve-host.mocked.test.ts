@@ -70,6 +70,13 @@ describe.skipIf(process.platform !== "linux")("systemResolveHost", () => {
       expect(await systemResolveHost(host)).toEqual(found);
   });
 
+  it("resolves a name in a search domain of LOCALDOMAIN", async () => {
+    await startNameServer((name) => (name === "db.b.test" ? noError : serverFailure));
+    vi.stubEnv("LOCALDOMAIN", "a.test b.test");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(await systemResolveHost("db")).toEqual(found);
+  });
+
   it("passes a name that DNS does not have to the system", async () => {
     await startNameServer(() => noSuchName);
     expect(await systemResolveHost("db")).toEqual(found);
