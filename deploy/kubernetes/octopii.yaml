@@ -74,6 +74,14 @@ spec:
             # [::] accepts IPv4 and IPv6, and also works on a machine without IPv6.
             - { name: OCTOPII_LISTEN_ADDRESS, value: "[::]:7001" }
             - { name: OCTOPII_HTTP, value: "[::]:7700" }
+            # The names of the service and of this pod. Port 7700 rejects other DNS names.
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: OCTOPII_HTTP_HOSTS
+              value: >-
+                octopii, octopii.$(POD_NAMESPACE).svc,
+                octopii.$(POD_NAMESPACE).svc.cluster.local, $(POD_NAME).octopii,
+                $(POD_NAME).octopii.$(POD_NAMESPACE).svc
             # A subdirectory, because the root of a volume may contain lost+found.
             - { name: OCTOPII_DIRECTORY, value: /var/lib/octopii/data }
             - { name: OCTOPII_CERTIFICATES, value: /etc/octopii/certificates }

@@ -127,6 +127,8 @@ describe("serveHttp", () => {
     ["[::1]:7700", 200],
     [hostname(), 200],
     ["DB.example:7700", 200],
+    ["1.09.0.0", 403],
+    ["127.0.0.1.", 403],
     ["attacker.db.example", 403],
     ["attacker.example:7700", 403],
     ["localhost.attacker.example", 403],
