@@ -17,7 +17,7 @@ export const isRoot = (): boolean => process.geteuid?.() === 0;
 /** File times are coarse, and a file server has its own clock. */
 const clockSlackMs = 5_000;
 
-/** If root has created the open file at `path` in another user's directory, gives it to that user. */
+/** If root has created this open file in another user's directory, gives it to that user. */
 export function giveOpenFileToDirectoryOwner(descriptor: number, path: string): void {
   const { uid, gid } = statSync(dirname(path));
   if (isRoot() && uid !== 0 && fstatSync(descriptor).uid === 0) fchownSync(descriptor, uid, gid);

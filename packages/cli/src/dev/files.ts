@@ -20,9 +20,9 @@ import { giveOpenFileToDirectoryOwner, isRoot } from "../ownership.js";
  * Replaces a file atomically, so that a reader sees either the old or the new text. Creates its
  * directory.
  * @param mode - The mode of a new file.
- * @param owner - With `previous`, a replaced file keeps its owner and mode, so that its readers keep
- *   their access. Otherwise, root gives the file to the owner of its directory, unless this is
- *   `caller`.
+ * @param owner - With `previous`, a replaced file keeps its owner and mode, so that its readers
+ *   keep their access. Otherwise, root gives the file to the owner of its directory, unless this
+ *   is `caller`.
  */
 export function writeFileAtomic(
   path: string,
@@ -46,7 +46,7 @@ export function writeFileAtomic(
   renameSync(temporary, path);
 }
 
-/** Ignores a user's link to someone else's file, which would let that user choose owner and mode. */
+/** Ignores a user's link to someone else's file, with which that user could choose the mode. */
 function statReplacedFile(path: string): Stats | undefined {
   const entry = lstatSync(path, { throwIfNoEntry: false });
   if (entry?.isSymbolicLink() !== true) return entry;
