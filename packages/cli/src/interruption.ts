@@ -7,14 +7,16 @@ import { limitBlockedOutput } from "./output.js";
  */
 export const signalDebounceMs = 500;
 
-/** How long an interrupted command may take to stop, for example if its disk hangs. */
-const stopTimeoutMs = 5_000;
+/**
+ * How long an interrupted command may take to stop, for example if its disk hangs. Longer than the
+ * release of a lock, and shorter than Docker's grace period.
+ */
+const stopTimeoutMs = 8_000;
 
 /** Aborts its signal on SIGINT or SIGTERM. A second signal exits the process immediately. */
 export class Interruption {
   readonly #controller = new AbortController();
   readonly #message: string;
-  #killTimer: NodeJS.Timeout | undefined;
 
   /** @param message - The message of the abort reason. */
   constructor(message: string) {
@@ -27,15 +29,15 @@ export class Interruption {
     return this.#controller.signal;
   }
 
+  /** Stops listening. After a signal, the time limit still applies to the cleanup and the exit. */
   release(): void {
-    clearTimeout(this.#killTimer);
     process.off("SIGINT", this.#onSignal);
     process.off("SIGTERM", this.#onSignal);
   }
 
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     if (this.signal.aborted) killProcess(signal);
-    this.#killTimer = setTimeout(killProcess, stopTimeoutMs, signal).unref();
+    setTimeout(killProcess, stopTimeoutMs, signal).unref();
     limitBlockedOutput();
     this.#controller.abort(new CliError("OCTOPII_CLI_FAILED", this.#message));
   };

@@ -104,7 +104,10 @@ async function acquire(
     io.stderr.write(`octopii: Still waiting for the cluster. Cause: ${getErrorMessage(error)}\n`);
   });
   try {
-    return await coordinator.lock(name, { ttlMs, timeoutMs, signal: interruption.signal });
+    const lock = await coordinator.lock(name, { ttlMs, timeoutMs, signal: interruption.signal });
+    // An interrupted process is about to end, so it must not start the command.
+    interruption.signal.throwIfAborted();
+    return lock;
   } finally {
     probe.abort();
     interruption.release();

@@ -16,7 +16,8 @@ import type { Command } from "commander";
 import { parsePath } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
-import { isBrokenPipe, limitBlockedOutput } from "../output.js";
+import { Interruption } from "../interruption.js";
+import { isBrokenPipe } from "../output.js";
 import { validateDirectoryOwner } from "../ownership.js";
 
 const help = `
@@ -201,13 +202,9 @@ async function tail({ directory, json, io }: Call): Promise<number> {
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const output = new AbortController();
   const { signal } = output;
-  const stop = (): void => {
-    limitBlockedOutput();
-    output.abort(null);
-  };
+  const interruption = new Interruption("Interrupted.");
+  interruption.signal.addEventListener("abort", () => output.abort(null));
   const fail = (error: unknown): void => output.abort(error);
-  process.once("SIGINT", stop);
-  process.once("SIGTERM", stop);
   io.stdout.once("error", fail);
   try {
     await tailWalrus(directory, (record) => void io.stdout.write(formatRecord(record, json)), {
@@ -216,8 +213,7 @@ async function tail({ directory, json, io }: Call): Promise<number> {
     });
     if (signal.reason !== null && !isBrokenPipe(signal.reason)) throw signal.reason;
   } finally {
-    process.removeListener("SIGINT", stop);
-    process.removeListener("SIGTERM", stop);
+    interruption.release();
     io.stdout.removeListener("error", fail);
   }
   return 0;

@@ -1,32 +1,42 @@
 import { execFileSync } from "node:child_process";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
+import { openWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, program, type Run, start } from "../support/program.js";
+import { checkBuild, eventually, program, type Run, start } from "../support/program.js";
 import { createSingleNode } from "../support/single-node.js";
 
 const root = temporaryDirectory();
 
 beforeAll(checkBuild);
 
-/** Starts a node, and then blocks its whole thread pool in system calls, as a hung disk does. */
-async function startAndHang(name: string, closeTimeoutMs: number): Promise<Run> {
-  const node = await createSingleNode(join(root, name));
-  const fifo = join(node.directory, "fifo");
+/** Starts a command whose whole thread pool {@link hang} can block, as a hung disk does. */
+function startHangable(directory: string, args: readonly string[]): Run {
+  const fifo = join(directory, "fifo");
   execFileSync("mkfifo", [fifo]);
   const preload = `import { open } from "node:fs";
     process.on("SIGUSR2", () => {
       for (let i = 0; i < 1024; i++) open(${JSON.stringify(fifo)}, () => {});
       console.error("Disk hung");
     });`;
-  const run = start(["node", "--config", node.configure("node", { closeTimeoutMs })], null, [
+  return start(args, null, [
     process.execPath,
     `--import=data:text/javascript,${encodeURIComponent(preload)}`,
     program,
   ]);
-  await run.seen(/Node started/);
+}
+
+async function hang(run: Run): Promise<void> {
   run.child.kill("SIGUSR2");
   await run.seen(/Disk hung/);
+}
+
+async function startAndHang(name: string, closeTimeoutMs: number): Promise<Run> {
+  const node = await createSingleNode(join(root, name));
+  const config = node.configure("node", { closeTimeoutMs });
+  const run = startHangable(node.directory, ["node", "--config", config]);
+  await run.seen(/Node started/);
+  await hang(run);
   return run;
 }
 
@@ -45,5 +55,27 @@ describe("octopii node with a hung disk", () => {
     const repeat = setInterval(() => child.kill("SIGTERM"), 100);
     onTestFinished(() => clearInterval(repeat));
     expect((await ended).signal).toBe("SIGTERM");
+  });
+});
+
+describe("other commands with a hung disk", { timeout: 60_000 }, () => {
+  it("end a few seconds after one signal", async () => {
+    const { directory, configure } = await createSingleNode(join(root, "receive"));
+    const options = ["--config", configure("receiver", {}), "--directory", join(root, "inbox")];
+    const receive = startHangable(directory, ["receive", "--listen", "127.0.0.1:0", ...options]);
+    const log = join(root, "tail", "log");
+    const wal = await openWalrus({ directory: log });
+    onTestFinished(() => wal.close());
+    const tail = startHangable(dirname(log), ["wal", "tail", log]);
+    await receive.seen(/Listening on/);
+    await eventually(async () => {
+      await wal.append("events", Uint8Array.of(1));
+      return tail.output.stdout.includes("events");
+    }, "the tail prints a record");
+
+    const runs = [receive, tail];
+    await Promise.all(runs.map(hang));
+    for (const { child } of runs) child.kill("SIGTERM");
+    for (const { ended } of runs) expect((await ended).signal).toBe("SIGTERM");
   });
 });
