@@ -54,7 +54,7 @@ export function withStore<Result>(
 }
 
 async function withClient<Connection extends { close(): Promise<void> }, Result>(
-  open: (config: ClientConfig) => Connection,
+  open: (config: ClientConfig, timeoutMs: number | undefined) => Connection,
   command: Command,
   io: Io,
   run: (call: ClusterCall<Connection>) => Promise<Result>,
@@ -62,7 +62,7 @@ async function withClient<Connection extends { close(): Promise<void> }, Result>
   const options = command.optsWithGlobals<{ config: string; timeout?: number; json?: true }>();
   const timeoutMs = options.timeout === undefined ? undefined : options.timeout * 1_000;
   const config = readClientConfig(options.config);
-  const client = open(config);
+  const client = open(config, timeoutMs);
   try {
     return await run({ client, config, timeoutMs, json: options.json === true, io });
   } finally {

@@ -109,9 +109,13 @@ export function readClusterName(file: ConfigFile): string {
   return cluster as string;
 }
 
-/** Creates a client that administers a cluster. The caller must close it. */
-export function connect(config: ClientConfig): Client {
-  return createClient(...toClientArguments(config));
+/**
+ * Creates a client that administers a cluster. The caller must close it.
+ * @param requestTimeoutMs - For calls that take no timeout, such as a backup.
+ */
+export function connect(config: ClientConfig, requestTimeoutMs?: number): Client {
+  const [options, dependencies] = toClientArguments(config);
+  return createClient({ ...options, ...(requestTimeoutMs && { requestTimeoutMs }) }, dependencies);
 }
 
 /** Creates a client for the store of `octopii node`. The caller must close it. */

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { temporaryDirectory } from "../support/directories.js";
 import { octopii } from "../support/in-process.js";
 import { checkBuild, start } from "../support/program.js";
@@ -68,4 +69,33 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
   await startNode(config, /Scheduled backup written/);
   expect((await octopii("kv", "get", "colour", ...options)).stdout).toContain("green");
   expect(readdirSync(path("scheduled"))).toHaveLength(1);
+});
+
+it("waits for a quorum only as long as --timeout", { timeout: 60_000 }, async () => {
+  checkBuild();
+  const node = await createSingleNode(join(directory, "minority"));
+  const path = (name: string): string => join(node.directory, name);
+  const address = `127.0.0.1:${node.port}`;
+  const members = [
+    { id: 1, address },
+    { id: 2, address: `127.0.0.1:${await reservePort()}` },
+  ];
+  const run = start(["node", "--config", node.configure("node", { members })]);
+  await run.seen(/Node started/);
+  writeFileSync(path("client.pem"), node.client.certificate);
+  writeFileSync(path("client.key"), node.client.privateKey);
+  const files = {
+    certificate: "client.pem",
+    privateKey: "client.key",
+    authorities: "authority.pem",
+  };
+  const config = path("client.json");
+  writeFileSync(config, JSON.stringify({ cluster: "lone", addresses: [address], ...files }));
+  const startedAt = performance.now();
+  const { code } = await octopii("backup", path("a.backup"), "--config", config, "--timeout", "1");
+  expect(code).toBe(1);
+  // The default timeout.
+  expect(performance.now() - startedAt).toBeLessThan(10_000);
+  run.child.kill("SIGTERM");
+  await run.ended;
 });
