@@ -5,7 +5,7 @@ import { watchExpiry } from "../../src/network/certificates/certificate-files.js
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-it("warns twice a day about an expiring certificate only, until it is cancelled", async () => {
+it("warns twice a day in the last quarter of a lifetime only, until it is cancelled", async () => {
   const startWallTime = Date.now();
   const time = createManualTime({ startWallTime });
   const warnings: string[] = [];
@@ -28,7 +28,10 @@ it("warns twice a day about an expiring certificate only, until it is cancelled"
     return issued.certificate;
   };
   const dependencies = { clock: time.clock, scheduler: time.scheduler, logger };
-  const watch = watchExpiry(await issue(1), dependencies);
+  const watch = watchExpiry(await issue(41), dependencies);
+  time.advance(30.5 * dayMs);
+  expect(warnings).toHaveLength(0);
+  time.advance(dayMs / 2);
   expect(warnings).toHaveLength(1);
   time.advance(dayMs / 2);
   expect(warnings).toHaveLength(2);
