@@ -115,6 +115,7 @@ export function endAfter(
   chunks: AsyncIterable<Uint8Array>,
   persisted: Promise<void>,
 ): AsyncIterable<Uint8Array> {
+  // A failure surfaces after the last chunk. It must not be an unhandled rejection before that.
   persisted.catch(() => undefined);
   return (async function* (): AsyncGenerator<Uint8Array, void, void> {
     yield* chunks;

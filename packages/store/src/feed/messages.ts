@@ -11,7 +11,7 @@ export interface FeedRequest {
   readonly prefix: string;
   /** Default: the revision that the node has applied. */
   readonly after?: Position | undefined;
-  /** The code of the caller. Default: any. */
+  /** The caller's release. If it is absent, the node checks no release or schema version. */
   readonly release?: CallerRelease | undefined;
 }
 

@@ -17,7 +17,7 @@ import { decodeMessage, encodeMessage } from "./batch-codec.js";
 export interface BatchRequest extends Batch {
   /** The name of the store that the caller expects. */
   readonly store?: string | undefined;
-  /** The code of the caller. Default: any. */
+  /** The caller's release. If it is absent, the node checks no release or schema version. */
   readonly release?: CallerRelease | undefined;
   /** Set if the calls are queries. */
   readonly consistency?: Consistency | undefined;

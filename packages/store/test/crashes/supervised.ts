@@ -19,6 +19,7 @@ export interface Host {
   abort(): void;
   /** Makes the process's clock advance, as slow synchronous code does. */
   spend(ms: number): void;
+  /** Waits in simulated time. */
   sleep(ms: number): Promise<void>;
 }
 
