@@ -8,6 +8,17 @@ import type { NodeContext, RunningNode } from "../node-context.js";
 /** More rounds than an ordinary election takes. */
 const minLeaderlessRounds = 3;
 
+/** A member's status, or its refusal to serve a removed node, which does not say how old it is. */
+type Report = { readonly appliedIndex: number; readonly isListed: boolean } | "refused";
+
+/** Follows the newest status, unless refusals outnumber the statuses that list this node. */
+export function isRemovalLikely(reports: readonly Report[]): boolean {
+  const statuses = reports.filter((report) => report !== "refused");
+  const [newest] = statuses.sort((a, b) => b.appliedIndex - a.appliedIndex);
+  const refusals = reports.length - statuses.length;
+  return newest?.isListed === false || refusals > statuses.filter((one) => one.isListed).length;
+}
+
 /**
  * Finds out whether this node was removed while it was unreachable. No leader sends it that entry,
  * so it polls the members for as long as it has no leader. A member may be stale, so the result
@@ -38,23 +49,24 @@ export class RemovalDetector {
     const { raft } = this.#running.group;
     const { id, configuration } = raft.status();
     const others = listMembers(configuration).filter((member) => member !== id);
-    const reports = await Promise.all(others.map((one) => this.#fetchIsRemoved(one, timeoutMs)));
-    if (raft.leaderId === 0 && reports.some((report) => report !== null))
-      this.#record(reports.includes(true));
+    const answers = await Promise.all(others.map((one) => this.#fetchReport(one, timeoutMs)));
+    const reports = answers.filter((answer) => answer !== null);
+    if (raft.leaderId === 0 && reports.length > 0) this.#record(isRemovalLikely(reports));
   }
 
   /** Returns null if the member does not know, or does not respond. */
-  async #fetchIsRemoved(member: NodeId, timeoutMs: number): Promise<boolean | null> {
+  async #fetchReport(member: NodeId, timeoutMs: number): Promise<Report | null> {
     const { memberCalls, group } = this.#running;
     try {
       // With `discovery`, a removed node may read the status.
       const status = await memberCalls.callNow(member, statusMethod, undefined, { timeoutMs });
       const { id, appliedIndex } = group.raft.status();
       if (appliedIndex === 0 || status.appliedIndex < appliedIndex) return null;
-      return !status.members.some((one) => one.id === id);
+      const isListed = status.members.some((one) => one.id === id);
+      return { appliedIndex: status.appliedIndex, isListed };
     } catch (cause) {
       const error = toCallerError(cause);
-      return isCoreError(error) && error.details.role === "removed" ? true : null;
+      return isCoreError(error) && error.details.role === "removed" ? "refused" : null;
     }
   }
 
