@@ -60,14 +60,36 @@ describe.skipIf(process.geteuid?.() !== 0)("a command that root runs", () => {
     expect(readFileSync(at("victim"), "utf8")).toBe("intact");
   });
 
-  it("does not copy the owner and mode of a planted link's target", async () => {
-    const { at, certs, config, getAccess } = await setUp("link");
+  it("does not rotate a key that is a planted link", async () => {
+    const { at, config } = await setUp("link");
     writeFileSync(at("public"), "intact", { mode: 0o644 });
     rmSync(at("etc/tls/node-1.key"));
     symlinkSync(at("public"), at("etc/tls/node-1.key"));
     lchownSync(at("etc/tls/node-1.key"), service, service);
+    const result = await octopii("certs", "rotate", "--config", config, "--authority", at("ca"));
+    expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining("is a link") });
+    expect(readFileSync(at("etc/tls/node-1.key"), "utf8")).toBe("intact");
+  });
+
+  it("does not sign an identity that the service has planted", async () => {
+    const { at, certs, config } = await setUp("planted");
+    const run = (authority: string, ...args: string[]) =>
+      octopii("certs", ...args, "--authority", at(authority));
+    const plant = (from: string, to: string, flag = "w"): void =>
+      writeFileSync(at(`etc/tls/${to}`), readFileSync(at(from)), { flag });
+    const admin = ["issue", "--client", "ada", "--role", "admin", "--out"];
+    await certs(...admin, at("real"));
+    plant("real/ada.pem", "node-1.pem");
+    expect((await run("ca", "rotate", "--config", config)).stderr).toContain("is not the key of");
+    await run("own", "init", "--cluster", "reef");
+    await run("own", ...admin, at("forged"));
+    plant("forged/ada.pem", "node-1.pem");
+    plant("forged/ada.key", "node-1.key");
+    plant("own/authority.pem", "authority.pem", "a");
+    expect((await run("ca", "rotate", "--config", config)).stderr).toContain("was not signed by");
+    // The same list is a change of authority if root wrote it.
+    chownSync(at("etc/tls/authority.pem"), 0, 0);
     await certs("rotate", "--config", config);
-    expect(getAccess("etc/tls/node-1.key")).toBe("54321:54321 600");
   });
 
   it("lets a service replace its own key, which has a group that it is not in", async () => {

@@ -18,12 +18,12 @@ import { type CommandContext, type Io, usageError } from "../command.js";
 import { findCertificateFiles } from "../config/certificate-config.js";
 import { ConfigFile } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
-import { writePair } from "../dev/certificates.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../dev/files.js";
 import type { KeyPairPaths } from "../dev/layout.js";
 import { CliError } from "../errors.js";
-import { giveToDirectoryOwner } from "../ownership.js";
+import { giveToDirectoryOwner, isRoot } from "../ownership.js";
 import { addRevokeCommands } from "./revoke.js";
+import { validateKeyHolder } from "./rotation-proof.js";
 
 const help = `
 Examples:
@@ -171,7 +171,8 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
   if (paths.certificate !== "" && paths.certificate === paths.privateKey)
     file.problems.push("certificate and privateKey must be separate files to be rotated");
   file.check();
-  const old = readCertificate(readText(paths.certificate));
+  const oldText = readText(paths.certificate);
+  const old = readCertificate(oldText);
   const authority = readAuthority(options);
   assertTrusted(authority, authorities);
   const { cluster, name, nodeId, role } = old;
@@ -181,6 +182,9 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
       `${paths.certificate} is not a node or client certificate.`,
     );
   }
+  const keyOwner = isRoot()
+    ? validateKeyHolder({ ...paths, authorities }, oldText, authority.certificate)
+    : "previous";
   const oldDays = Math.round((old.notAfterMs - old.notBeforeMs) / dayMs);
   const { days = Math.min(maxDays, Math.max(1, oldDays)) } = options;
   const issued = await issueCertificate(
@@ -188,7 +192,8 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
     { cluster, name, nodeId, role },
     { ...options, days },
   );
-  writePair(paths, issued);
+  writeFileAtomic(paths.privateKey, issued.privateKey, 0o600, keyOwner);
+  writeFileAtomic(paths.certificate, issued.certificate, 0o644);
   printPaths(options, io, paths, describe(paths.certificate, readCertificate(issued.certificate)));
 }
 

@@ -89,7 +89,7 @@ function readPair(paths: KeyPairPaths): IssuedCertificate | null {
 }
 
 /** Writes the key first, so that a crash never leaves a certificate without a key. */
-export function writePair(
+function writePair(
   paths: Pick<KeyPairPaths, "certificate" | "privateKey">,
   { certificate, privateKey }: IssuedCertificate,
 ): void {

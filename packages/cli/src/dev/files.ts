@@ -22,16 +22,17 @@ import { giveOpenFileToDirectoryOwner, isRoot } from "../ownership.js";
  * @param mode - The mode of a new file.
  * @param owner - With `previous`, a replaced file keeps its owner and mode, so that its readers
  *   keep their access. Otherwise, root gives the file to the owner of its directory, unless this
- *   is `caller`.
+ *   is `caller`. With `Stats`, the file gets that owner and mode.
  */
 export function writeFileAtomic(
   path: string,
   text: string,
   mode: number,
-  owner: "previous" | "directory" | "caller" = "previous",
+  owner: "previous" | "directory" | "caller" | Stats = "previous",
 ): void {
   makePrivateDirectory(dirname(path));
-  const old = owner === "previous" ? statReplacedFile(path) : undefined;
+  const given = typeof owner === "object" ? owner : undefined;
+  const old = owner === "previous" ? statReplacedFile(path) : given;
   const temporary = `${path}.new`;
   // The owner of the directory could have put a symbolic link there.
   rmSync(temporary, { force: true });
@@ -47,7 +48,7 @@ export function writeFileAtomic(
 }
 
 /** Ignores a user's link to someone else's file, with which that user could choose the mode. */
-function statReplacedFile(path: string): Stats | undefined {
+export function statReplacedFile(path: string): Stats | undefined {
   const entry = lstatSync(path, { throwIfNoEntry: false });
   if (entry?.isSymbolicLink() !== true) return entry;
   const target = statSync(path, { throwIfNoEntry: false });
