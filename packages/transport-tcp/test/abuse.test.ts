@@ -5,7 +5,7 @@ import type { Connection, Scheduler, Stream } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
 import { createTcpTransport, type TcpTransportOptions } from "../src/index.js";
-import { encodeOpen, frameTypes } from "../src/wire/frame.js";
+import { encodeHello, encodeOpen, frameTypes } from "../src/wire/frame.js";
 import { frame, parseTarget, RawPeer } from "./raw-peer.js";
 import {
   type Cluster,
@@ -134,6 +134,35 @@ describe("a TCP listener under attack", () => {
       socket.on("error", () => undefined);
     }
     await expectService(address);
+  });
+
+  it("drops a handshake with a long chain before it verifies the chain", async () => {
+    const { address, accepted } = await listening();
+    const { credentials } = await getNodeOptions(cluster, 9);
+    const withCopies = (count: number) => ({
+      ...credentials,
+      certificate: `${credentials.certificate}\n`.repeat(count),
+    });
+    // The chain is valid, so a listener that verified it would send its hello.
+    const long = await RawPeer.open(address, withCopies(60));
+    await until(() => long.socket.closed || long.frames.length > 0);
+    expect(long.frames).toEqual([]);
+    const short = await RawPeer.handshake(address, withCopies(10));
+    toClose.push(() => short.destroy());
+    await until(() => accepted.length === 1);
+  });
+
+  it("accepts more data than a handshake may have right behind the handshake", async () => {
+    const { address, accepted } = await listening();
+    const { credentials } = await getNodeOptions(cluster, 9);
+    const peer = await RawPeer.open(address, credentials);
+    toClose.push(() => peer.destroy());
+    const limits = { streamWindowBytes: 65_536, connectionWindowBytes: mebibyte, streams: 10 };
+    const hello = encodeHello({ maxFrameBytes: 65_536, ...limits });
+    const data = frame(frameTypes.data, 0, new Array<number>(40_000).fill(7));
+    peer.send(Buffer.concat([hello, encodeOpen(0, "echo"), data]));
+    await until(() => peer.bytesReceived >= 40_000);
+    expect(accepted).toHaveLength(1);
   });
 
   it("bounds the memory for single bytes sent to an unread stream", async () => {

@@ -5,7 +5,6 @@ import {
   createSecureContext,
   createServer as createTlsServer,
   type SecureContext,
-  type TLSSocket,
   type Server as TlsServerSocket,
 } from "node:tls";
 import { formatAddress } from "@octopii/common";
@@ -18,6 +17,7 @@ import type {
   TlsSocket,
   TlsSockets,
 } from "../dependencies.js";
+import { HandshakeQueue, QueuedSocket } from "./handshake-queue.js";
 import { BufferPool, getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 
 /**
@@ -127,8 +127,9 @@ class NodeTlsServer implements TlsServer {
   readonly #server: Server;
   readonly #listen: TlsListen;
   readonly #pool: BufferPool;
-  /** Connections in their TLS handshake, keyed by {@link toSocketKey}. */
-  readonly #pending = new Map<string, NodeTlsSocket>();
+  readonly #handshakes = new HandshakeQueue();
+  /** The connection that each stream passed to TLS belongs to. */
+  readonly #sockets = new WeakMap<QueuedSocket, NodeTlsSocket>();
   #tls: TlsServerSocket;
   #context: NodeTlsContext;
   #closing: Promise<void> | null = null;
@@ -171,12 +172,9 @@ class NodeTlsServer implements TlsServer {
     if (remoteAddress === "") tcp.destroy();
     this.#listen.onSocket(socket);
     if (tcp.destroyed) return;
-    const key = toSocketKey(tcp);
-    this.#pending.set(key, socket);
-    tcp.once("close", () => {
-      if (this.#pending.get(key) === socket) this.#pending.delete(key);
-    });
-    this.#tls.emit("connection", tcp);
+    const queued = new QueuedSocket(tcp, this.#handshakes);
+    this.#sockets.set(queued, socket);
+    this.#tls.emit("connection", queued);
   }
 
   /**
@@ -195,27 +193,20 @@ class NodeTlsServer implements TlsServer {
       SNICallback: (_name, done) => done(null, secure),
       handshakeTimeout: handshakeLimitMs,
     });
-    tls.on("secureConnection", (socket) => this.#take(socket)?.completeHandshake(socket));
+    tls.on("secureConnection", (socket) => {
+      this.#handshakes.current?.open();
+      this.#getCurrent()?.completeHandshake(socket);
+    });
     tls.on("tlsClientError", (error, socket) => {
-      this.#take(socket)?.fail(error);
+      this.#getCurrent()?.fail(error);
       socket.destroy();
     });
     if (logKey !== null) tls.on("keylog", logKey);
     return tls;
   }
 
-  #take(socket: TLSSocket): NodeTlsSocket | undefined {
-    const key = toSocketKey(socket);
-    const pending = this.#pending.get(key);
-    this.#pending.delete(key);
-    return pending;
+  #getCurrent(): NodeTlsSocket | undefined {
+    const { current } = this.#handshakes;
+    return current === null ? undefined : this.#sockets.get(current);
   }
-}
-
-/**
- * Identifies a connection within a listener. The local address is included because a client can use
- * one source port for several of our addresses.
- */
-function toSocketKey(socket: Socket): string {
-  return `${socket.localAddress} ${getRemoteAddress(socket)}`;
 }

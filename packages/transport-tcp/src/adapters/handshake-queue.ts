@@ -1,0 +1,115 @@
+/*
+ * Bounds the time that peers without a trusted certificate can take from the event loop.
+ *
+ * Node.js verifies every signature of a peer's chain, even if the chain is untrusted, and has no
+ * option to limit the chain. A crafted RSA certificate takes about 9 ms. TLS reads a plain socket
+ * in native code, out of our reach, so it is given a JavaScript stream instead.
+ */
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+
+/** The most bytes that a peer may send in its handshake. Ten RSA-4096 certificates fit. */
+const maxHandshakeBytes = 16 * 1024;
+/** After handshakes have run for this long, they pause for as long as they ran. */
+const sliceMs = 10;
+
+/** An accepted connection as TLS sees it. Until `open()`, its input waits for the queue. */
+export class QueuedSocket extends Duplex {
+  readonly tcp: Socket;
+  readonly #enqueue: () => void;
+  #remainingBytes = maxHandshakeBytes;
+  #isOpen = false;
+
+  constructor(tcp: Socket, queue: HandshakeQueue) {
+    super();
+    this.tcp = tcp;
+    this.#enqueue = () => queue.add(this);
+    tcp.on("readable", this.#enqueue);
+    tcp.on("end", () => this.push(null));
+    tcp.on("close", () => {
+      queue.delete(this);
+      // After an orderly end, TLS must first read what has arrived.
+      if (!this.#isOpen || !tcp.readableEnded) this.destroy();
+    });
+  }
+
+  /** Lifts the limits, once the handshake is complete. */
+  open(): void {
+    const { tcp } = this;
+    this.#isOpen = true;
+    tcp.off("readable", this.#enqueue);
+    tcp.on("data", (bytes: Buffer) => {
+      if (!this.push(bytes)) tcp.pause();
+    });
+  }
+
+  /** Passes the waiting bytes to TLS, which processes them synchronously. */
+  advance(): void {
+    const bytes: Buffer | null = this.tcp.read(
+      Math.min(this.tcp.readableLength, this.#remainingBytes),
+    );
+    if (bytes === null) return;
+    this.#remainingBytes -= bytes.length;
+    this.push(bytes);
+    if (this.#isOpen || this.#remainingBytes > 0) return;
+    const problem = `the handshake exceeds ${maxHandshakeBytes} bytes; shorten the certificate chain`;
+    this.tcp.destroy(new Error(problem));
+  }
+
+  override _read(): void {
+    if (this.#isOpen) this.tcp.resume();
+  }
+
+  override _write(bytes: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
+    this.tcp.write(bytes, done);
+  }
+
+  override _final(done: () => void): void {
+    this.tcp.end(done);
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.tcp.destroy();
+    done(error);
+  }
+}
+
+/** Advances the handshakes of one listener one at a time, in at most half of the time. */
+export class HandshakeQueue {
+  /** The connection that TLS is processing. Events of a TLS server do not identify it. */
+  current: QueuedSocket | null = null;
+  readonly #waiting = new Set<QueuedSocket>();
+  #isRunning = false;
+
+  add(socket: QueuedSocket): void {
+    this.#waiting.add(socket);
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    setImmediate(() => this.#run(performance.now()));
+  }
+
+  delete(socket: QueuedSocket): void {
+    this.#waiting.delete(socket);
+  }
+
+  #run(startedAtMs: number): void {
+    this.current = null;
+    const spentMs = performance.now() - startedAtMs;
+    if (spentMs >= sliceMs) {
+      setTimeout(() => this.#run(performance.now()), spentMs).unref();
+      return;
+    }
+    // Expensive chains are long, so the shortest handshake goes first.
+    let next: QueuedSocket | null = null;
+    for (const socket of this.#waiting) {
+      if (next === null || socket.tcp.bytesRead < next.tcp.bytesRead) next = socket;
+    }
+    this.#isRunning = next !== null;
+    if (next === null) return;
+    this.#waiting.delete(next);
+    this.current = next;
+    next.advance();
+    // TLS reports a failed handshake in a tick that it has just queued, so before this one.
+    process.nextTick(() => this.#run(startedAtMs));
+  }
+}
