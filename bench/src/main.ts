@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
+import { benchClusterBulk } from "./cluster/bulk.js";
 import { benchClusterMemory } from "./cluster/memory.js";
 import { benchClusterMetrics } from "./cluster/metrics.js";
 import { benchClusterSpeed } from "./cluster/speed.js";
@@ -34,6 +35,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "cluster-sweep": benchClusterSweep,
   "cluster-variants": benchClusterVariants,
   "cluster-metrics": benchClusterMetrics,
+  "cluster-bulk": benchClusterBulk,
   "cluster-memory": benchClusterMemory,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,

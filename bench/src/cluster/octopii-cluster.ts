@@ -37,7 +37,7 @@ export interface OctopiiCluster extends Cluster {
 }
 
 const cluster = "bench";
-const cli = join(import.meta.dirname, "../../../packages/cli/dist/main.js");
+export const cli: string = join(import.meta.dirname, "../../../packages/cli/dist/main.js");
 
 /** Starts `octopii node` processes from the built CLI, with default options. Waits for a leader. */
 export async function startOctopiiCluster(options: OctopiiOptions): Promise<OctopiiCluster> {
