@@ -1,4 +1,4 @@
-import { readU32, readU64 } from "@octopii/common";
+import { toDataView } from "@octopii/common";
 
 /** Signals invalid input. Every decoder catches it and returns the problem as a value. */
 export class MalformedBytes extends Error {}
@@ -6,33 +6,39 @@ export class MalformedBytes extends Error {}
 /** Reads the fields that `ByteWriter` wrote; every length is checked before it is used. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  #position = 0;
+  readonly #view: DataView;
+  /** The number of unread bytes. */
+  remaining: number;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-  }
-
-  get remaining(): number {
-    return this.#bytes.length - this.#position;
+    this.#view = toDataView(bytes);
+    this.remaining = bytes.length;
   }
 
   u8(): number {
-    return this.#bytes[this.#take(1)] as number;
+    return this.#view.getUint8(this.#take(1));
   }
 
   u16(): number {
-    return this.u8() | (this.u8() << 8);
+    return this.#view.getUint16(this.#take(2), true);
   }
 
   u32(): number {
-    return readU32(this.#bytes, this.#take(4));
+    return this.#view.getUint32(this.#take(4), true);
   }
 
   /** A safe integer; larger values are malformed. */
   u64(): number {
-    const value = readU64(this.#bytes, this.#take(8));
-    if (value > Number.MAX_SAFE_INTEGER) throw new MalformedBytes("a number exceeds 2^53 - 1");
-    return value;
+    // Most fields are of this type, so it calls `#take` only to report the error.
+    if (this.remaining < 8) this.#take(8);
+    const at = this.#bytes.length - this.remaining;
+    this.remaining -= 8;
+    const low = this.#view.getUint32(at, true);
+    const high = this.#view.getUint32(at + 4, true);
+    if (high >= 2 ** 21) throw new MalformedBytes("a number exceeds 2^53 - 1");
+    // V8 would represent the product, and every index and term derived from it, as a float.
+    return high === 0 ? low : high * 2 ** 32 + low;
   }
 
   boolean(): boolean {
@@ -50,8 +56,7 @@ export class ByteReader {
   #take(length: number): number {
     if (length > this.remaining)
       throw new MalformedBytes(`expected ${length} bytes, but only ${this.remaining} remain`);
-    const at = this.#position;
-    this.#position += length;
-    return at;
+    this.remaining -= length;
+    return this.#bytes.length - this.remaining - length;
   }
 }

@@ -1,13 +1,17 @@
-import { writeU32, writeU64 } from "@octopii/common";
+import { toDataView } from "@octopii/common";
 
-/** Data of at least this size is referenced as a separate chunk instead of being copied. */
-const minChunkBytes = 16 * 1024;
+/**
+ * Data of at least this size is referenced as a separate chunk, which all followers share. Copying
+ * less costs less than another write to a stream.
+ */
+const minChunkBytes = 1024;
 
 /**
  * The initial buffer of every frame. Most frames are a few dozen bytes, so copying them out is much
  * cheaper than allocating a buffer and a view.
  */
 const scratch = new Uint8Array(16 * 1024);
+const scratchView = toDataView(scratch);
 
 /**
  * Builds a frame as a few chunks. Fixed-width little-endian fields and small data are copied
@@ -15,19 +19,23 @@ const scratch = new Uint8Array(16 * 1024);
  */
 export class ByteWriter {
   #buffer: Uint8Array;
+  #view: DataView;
   #position = 0;
+  readonly #isRecord: boolean;
   readonly #chunks: Uint8Array[] = [];
 
   /**
-   * @param buffer - the initial buffer. Writers share the default one, so finish a writer that uses
-   *   it before creating the next.
+   * @param buffer - receives a record of known size, including its large data. Writers share the
+   *   default buffer, so finish a writer that uses it before creating the next.
    */
   constructor(buffer: Uint8Array = scratch) {
+    this.#isRecord = buffer !== scratch;
     this.#buffer = buffer;
+    this.#view = buffer === scratch ? scratchView : toDataView(buffer);
   }
 
   u8(value: number): void {
-    this.#reserve(1);
+    if (this.#position + 1 > this.#buffer.length) this.#grow(1);
     this.#buffer[this.#position++] = value;
   }
 
@@ -37,25 +45,27 @@ export class ByteWriter {
   }
 
   u32(value: number): void {
-    this.#reserve(4);
-    writeU32(this.#buffer, this.#position, value);
+    if (this.#position + 4 > this.#buffer.length) this.#grow(4);
+    this.#view.setUint32(this.#position, value, true);
     this.#position += 4;
   }
 
-  /** @param value - a non-negative safe integer. */
-  u64(value: number): void {
-    this.#reserve(8);
-    writeU64(this.#buffer, this.#position, value);
-    this.#position += 8;
+  /** @param values - non-negative safe integers. */
+  u64(...values: number[]): void {
+    if (this.#position + 8 * values.length > this.#buffer.length) this.#grow(8 * values.length);
+    for (let i = 0; i < values.length; i++, this.#position += 8) {
+      this.#view.setUint32(this.#position, values[i] as number, true);
+      this.#view.setUint32(this.#position + 4, (values[i] as number) / 2 ** 32, true);
+    }
   }
 
   bytes(data: Uint8Array): void {
-    if (data.length >= minChunkBytes) {
+    if (data.length >= minChunkBytes && !this.#isRecord) {
       this.#endChunk();
       this.#chunks.push(data);
       return;
     }
-    this.#reserve(data.length);
+    if (this.#position + data.length > this.#buffer.length) this.#grow(data.length);
     this.#buffer.set(data, this.#position);
     this.#position += data.length;
   }
@@ -74,13 +84,14 @@ export class ByteWriter {
         : this.#buffer.subarray(0, this.#position),
     );
     this.#buffer = scratch;
+    this.#view = scratchView;
     this.#position = 0;
   }
 
-  #reserve(bytes: number): void {
-    if (this.#position + bytes <= this.#buffer.length) return;
+  #grow(bytes: number): void {
     const grown = new Uint8Array(Math.max(this.#buffer.length * 2, this.#position + bytes));
     grown.set(this.#buffer.subarray(0, this.#position));
     this.#buffer = grown;
+    this.#view = toDataView(grown);
   }
 }

@@ -1,6 +1,5 @@
 import { anArray, aUint8Array, checkArgument } from "@octopii/common";
 import { decodeConfiguration, encodeConfiguration } from "../configuration/index.js";
-import { isWellFormed } from "../core/well-formed.js";
 import {
   type AppendEntriesResponse,
   type Message,
@@ -64,7 +63,7 @@ export function encodeMessages(messages: readonly Message[]): Uint8Array[] {
 
 /**
  * Decodes a frame from {@link encodeMessages}. Entry data are views of `frame`, which must not be
- * reused.
+ * reused. The receiving node checks whether the values are plausible.
  * @returns the messages, or an error message if the frame is invalid. Never throws.
  */
 export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
@@ -78,11 +77,7 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
     if (count * minMessageBytes > reader.remaining)
       return `${count} messages cannot fit in ${reader.remaining} bytes.`;
     const messages: Message[] = [];
-    for (let i = 0; i < count; i++) {
-      const message = readMessage(reader);
-      if (!isWellFormed(message)) return `The ${message.type} message contains invalid values.`;
-      messages.push(message);
-    }
+    for (let i = 0; i < count; i++) messages.push(readMessage(reader));
     return reader.remaining === 0
       ? messages
       : `${reader.remaining} bytes are left over after ${count} messages.`;
@@ -94,41 +89,35 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
 
 function writeMessage(writer: ByteWriter, message: Message): void {
   writer.u8(messageTypes.indexOf(message.type) | getFlags(message));
-  writer.u64(message.group);
-  writer.u64(message.from);
-  writer.u64(message.to);
-  writer.u64(message.term);
+  writer.u64(message.group, message.from, message.to, message.term);
   switch (message.type) {
     case "AppendEntries":
-      writer.u64(message.prevLogIndex);
-      writer.u64(message.prevLogTerm);
-      writer.u64(message.leaderCommit);
+      writer.u64(message.prevLogIndex, message.prevLogTerm, message.leaderCommit);
       return writeEntries(writer, message.entries);
     case "AppendEntriesResponse":
       return writeAppendResponse(writer, message);
     case "RequestVote":
-      writer.u64(message.lastLogIndex);
-      writer.u64(message.lastLogTerm);
+      writer.u64(message.lastLogIndex, message.lastLogTerm);
       writer.u8(message.leadershipTransfer ? 1 : 0);
       return writeKnownCommit(writer, message);
     case "PreVote":
-      writer.u64(message.lastLogIndex);
-      writer.u64(message.lastLogTerm);
+      writer.u64(message.lastLogIndex, message.lastLogTerm);
       return writeKnownCommit(writer, message);
     case "RequestVoteResponse":
     case "PreVoteResponse":
       writer.u8(message.granted ? 1 : 0);
       return writeKnownCommit(writer, message);
     case "Heartbeat":
-      writer.u64(message.commitIndex);
-      writer.u64(message.acknowledgedIndex ?? 0);
-      writer.u64(message.acknowledgedTerm ?? 0);
-      return writer.u64(message.readRound);
+      return writer.u64(
+        message.commitIndex,
+        message.acknowledgedIndex ?? 0,
+        message.acknowledgedTerm ?? 0,
+        message.readRound,
+      );
     case "HeartbeatResponse":
       writer.u64(message.readRound);
       if (message.applyProgress === undefined) return;
-      writer.u64(message.applyProgress.appliedIndex);
-      return writer.u64(message.applyProgress.steps);
+      return writer.u64(message.applyProgress.appliedIndex, message.applyProgress.steps);
     case "InstallSnapshot":
       writeSnapshot(writer, message.snapshot);
       return message.omitted === undefined ? undefined : writePrefix(writer, message.omitted);
@@ -139,8 +128,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u64(message.requestId);
       return writer.u8(message.lease ? 1 : 0);
     case "ReadIndexResponse":
-      writer.u64(message.requestId);
-      writer.u64(message.index);
+      writer.u64(message.requestId, message.index);
       return writer.u8(
         message.rejection === null ? 0 : readRejections.indexOf(message.rejection) + 1,
       );
@@ -158,9 +146,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
 
 function writeAppendResponse(writer: ByteWriter, message: AppendEntriesResponse): void {
   writer.u8(message.rejected ? 1 : 0);
-  writer.u64(message.index);
-  writer.u64(message.hintIndex);
-  writer.u64(Math.max(0, message.hintTerm));
+  writer.u64(message.index, message.hintIndex, Math.max(0, message.hintTerm));
 }
 
 function getFlags(message: Message): number {
@@ -177,8 +163,7 @@ type Ballot = Extract<
 >;
 
 function writeKnownCommit(writer: ByteWriter, { commitIndex = 0, commitTerm = 0 }: Ballot): void {
-  writer.u64(commitIndex);
-  writer.u64(commitTerm);
+  writer.u64(commitIndex, commitTerm);
 }
 
 /** Indexes follow from `prevLogIndex`, so an entry carries only its term, kind and data. */
@@ -344,8 +329,7 @@ function readRejection(reader: ByteReader): ReadRejection | null {
 
 function writeSnapshot(writer: ByteWriter, { index, term, configuration }: SnapshotMetadata): void {
   const bytes = encodeConfiguration(configuration);
-  writer.u64(index);
-  writer.u64(term);
+  writer.u64(index, term);
   writer.u32(bytes.length);
   writer.bytes(bytes);
 }

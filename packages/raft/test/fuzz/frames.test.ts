@@ -60,7 +60,7 @@ const sumDataBytes = (decoded: readonly Message[]): number =>
   }, 0);
 
 describe("corrupted frames", () => {
-  it("decodes to an error message or to well-formed messages, and never throws", {
+  it("decodes to an error message or to the messages that it encodes, and never throws", {
     timeout: 300_000,
   }, () => {
     const random = new SeededRandom(5);
@@ -75,14 +75,12 @@ describe("corrupted frames", () => {
           expect.fail(`error message does not end with a period: ${decoded}`);
         continue;
       }
+      // The core checks the values of each message, which must not throw either.
+      for (const one of decoded) isWellFormed(one);
       // Each message has exactly one encoding, so an accepted frame must re-encode to the same
       // bytes.
       const again = join(encodeMessages(decoded));
-      if (
-        !decoded.every(isWellFormed) ||
-        sumDataBytes(decoded) > frame.length ||
-        Buffer.compare(again, frame) !== 0
-      ) {
+      if (sumDataBytes(decoded) > frame.length || Buffer.compare(again, frame) !== 0) {
         expect.fail(`invalid frame ${made} was accepted: ${Buffer.from(frame).toString("hex")}`);
       }
     }

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { isWellFormed } from "../../src/core/well-formed.js";
 import {
   decodeMessages,
   encodeConfiguration,
@@ -112,7 +113,7 @@ describe("message codec", () => {
     expect(changed(2, 200)).toMatch(/expected 8 bytes, but only \d remain/);
   });
 
-  it("rejects values that no correct peer sends", () => {
+  it("leaves values that no correct peer sends to the check of the core", () => {
     const envelope = { group: 0, from: 1, to: 2, term: 4 } as const;
     const configuration = {
       voters: [1],
@@ -135,9 +136,8 @@ describe("message codec", () => {
         leaderCommit: 0,
       },
     ];
-    for (const one of impossible)
-      expect(decodeMessages(join(encodeMessages([one])))).toBe(
-        `The ${one.type} message contains invalid values.`,
-      );
+    const decoded = decodeMessages(join(encodeMessages(impossible))) as Message[];
+    expect(decoded).toMatchObject(impossible);
+    expect(decoded.filter(isWellFormed)).toEqual([]);
   });
 });

@@ -96,13 +96,7 @@ export class TransportPeerNetwork implements PeerNetwork {
     const connection = this.#connectionTo(to);
     if (connection === null) return this.#reportUnreachable(to);
     try {
-      const streams = this.#getStreams(to, connection);
-      const entries = messages.filter(isOrdered);
-      const control =
-        entries.length === 0 ? messages : messages.filter((message) => !isOrdered(message));
-      const delivered =
-        this.#write(streams.control, control) && this.#write(streams.entries, entries);
-      if (!delivered) this.#reportUnreachable(to);
+      if (!this.#write(this.#getStreams(to, connection), messages)) this.#reportUnreachable(to);
     } catch (error) {
       // The connection or stream has closed. Treat it as message loss.
       this.#logger.debug({ peer: to, error }, "Failed to send Raft messages");
@@ -149,6 +143,8 @@ export class TransportPeerNetwork implements PeerNetwork {
       stream.stop(malformedFrame);
     };
     stream.onReadable = () => {
+      // The frames that arrive together are delivered together, so that they share a step.
+      const received: Message[] = [];
       for (
         let chunk = stream.read();
         chunk !== null && stream.onReadable !== null;
@@ -160,12 +156,13 @@ export class TransportPeerNetwork implements PeerNetwork {
           if (stream.onReadable === null) continue;
           const messages = decodeMessages(reader.frame);
           if (typeof messages === "string") reject(messages);
-          else this.#deliver(nodeId, messages);
+          else for (const message of messages) received.push(message);
         }
         if (reader.invalidLength !== null)
           reject(`A frame is longer than ${this.#limits.maxFrameBytes} bytes.`);
       }
       if (stream.ended) stream.end();
+      this.#deliver(nodeId, received);
     };
   }
 
@@ -199,36 +196,28 @@ export class TransportPeerNetwork implements PeerNetwork {
   }
 
   /**
-   * Writes the messages in as few frames as the limit allows.
+   * Writes consecutive messages for the same stream in as few frames as the limit allows.
    * @returns False if any was dropped.
    */
-  #write(writer: FrameWriter, messages: readonly Message[]): boolean {
-    let batch: Message[] = [];
-    let bytes = 0;
+  #write({ control, entries }: PeerStreams, messages: readonly Message[]): boolean {
     let delivered = true;
-    for (const message of messages) {
-      const size = estimateSize(message);
-      if (batch.length > 0 && bytes + size > this.#limits.maxFrameBytes) {
-        delivered = writer.write(addLengthPrefix(encodeMessages(batch))) && delivered;
-        batch = [];
-        bytes = 0;
+    for (let start = 0, end = 0; start < messages.length; start = end) {
+      const isAppend = (messages[start] as Message).type === "AppendEntries";
+      for (let bytes = 0; end < messages.length; end++) {
+        const message = messages[end] as Message;
+        if ((message.type === "AppendEntries") !== isAppend) break;
+        bytes += estimateSize(message);
+        if (end > start && bytes > this.#limits.maxFrameBytes) break;
       }
-      batch.push(message);
-      bytes += size;
+      const frame = addLengthPrefix(encodeMessages(messages.slice(start, end)));
+      delivered = (isAppend ? entries : control).write(frame) && delivered;
     }
-    return batch.length === 0
-      ? delivered
-      : writer.write(addLengthPrefix(encodeMessages(batch))) && delivered;
+    return delivered;
   }
 
   #reportUnreachable(peer: NodeId, isRefused = false): void {
     for (const receiver of this.#receivers.values()) receiver.unreachable(peer, isRefused);
   }
-}
-
-/** Whether a message must use the ordered stream, as appends do. */
-function isOrdered({ type }: Message): boolean {
-  return type === "AppendEntries";
 }
 
 /** An upper bound on a message's encoded size. */
