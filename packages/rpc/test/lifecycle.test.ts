@@ -128,9 +128,10 @@ describe("when only the stream is lost", () => {
   });
 
   it("fails only the pending calls if the peer ends its side", async () => {
-    const { client, server, far, time } = createHarness();
-    far.onStream = (stream) => stream.end();
+    const { client, server, near, far, time } = createHarness();
+    far.onStream = () => undefined;
     const unsent = rejection(client.call(bytesMethod("x"), none));
+    near.streams[0]?.receiveFin();
     await time.settle();
     expect(await unsent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
     far.onStream = (stream) => {
@@ -390,16 +391,16 @@ describe("protocol violations", () => {
   });
 
   it("ignores and counts responses to unknown or unsent calls", async () => {
-    const { client, far, caller, time } = createHarness();
+    const { client, near, far, caller, time } = createHarness();
     const response = (id: number) => frame(0x13, 0, 0, 0, id, 0, 0, 0, 0x6b);
     far.onStream = (stream) => {
-      // Call 1 exists but its request is not written yet, so this cannot be its response.
-      stream.write(response(1));
       stream.onReadable = () => {
         for (const id of [1, 1, 2, 0]) stream.write(response(id));
       };
     };
     const call = client.call(bytesMethod("x"), none);
+    // Call 1 exists but its request is not written yet, so this cannot be its response.
+    near.streams[0]?.receive(response(1));
     await time.settle();
     expect(text(await call)).toBe("k");
     expect(caller.stats()).toMatchObject({

@@ -1,5 +1,6 @@
 import type { Stream } from "@octopii/interfaces";
 import { encodePrefix, getPrefixSize, type OutgoingFrame } from "../frames/frame-encoder.js";
+import { isStreamFrame } from "../frames/frame-format.js";
 import type { Endpoint } from "./endpoint.js";
 import { FragmentQueue } from "./fragment-queue.js";
 
@@ -26,7 +27,7 @@ export interface FrameWriterOwner {
 }
 
 /**
- * Batches the frames of one event loop turn into one write. Frames are encoded only when they are
+ * Batches consecutive frames into one write. Frames are encoded only when they are
  * written. A dropped frame therefore costs nothing, a request carries its current remaining time,
  * and the client knows exactly which requests were never sent.
  */
@@ -34,7 +35,6 @@ export class FrameWriter {
   readonly #stream: Stream;
   readonly #endpoint: Endpoint;
   readonly #owner: FrameWriterOwner;
-  readonly #flushLater: () => void;
   #queue: OutgoingFrame[] = [];
   #head = 0;
   /** The number of frames that have left the head of the queue. */
@@ -45,7 +45,8 @@ export class FrameWriter {
   #queuedBytes = 0;
   /** A frame whose prefix has been written, and whose large payload is next. */
   #unfinished: OutgoingFrame | null = null;
-  #scheduled = false;
+  #hasMicrotask = false;
+  #hasNextTurn = false;
   #blocked = false;
   #lastWriteBytes = 0;
   #closed = false;
@@ -54,10 +55,6 @@ export class FrameWriter {
     this.#stream = stream;
     this.#endpoint = endpoint;
     this.#owner = owner;
-    this.#flushLater = () => {
-      this.#scheduled = false;
-      this.flush();
-    };
   }
 
   get queuedBytes(): number {
@@ -83,7 +80,10 @@ export class FrameWriter {
     return this.#queuedBytes + bytes <= maxQueuedBytes;
   }
 
-  /** Queues a frame for this turn's write. */
+  /**
+   * Queues a frame, which is written in a microtask. The frames of a streaming call wait for the
+   * next turn instead, because an async iterator yields only one message per microtask.
+   */
   send(frame: OutgoingFrame): void {
     if (this.#closed) return;
     frame.frameState = "queued";
@@ -91,10 +91,23 @@ export class FrameWriter {
       this.#fragments.add(frame, this.#position + this.#queue.length - this.#head);
     else this.#queue.push(frame);
     this.#addQueuedBytes(getPrefixSize(frame) + frame.payload.length);
-    if (this.#scheduled || this.#blocked) return;
-    this.#scheduled = true;
-    this.#endpoint.scheduler.nextTurn(this.#flushLater);
+    if (this.#hasMicrotask || this.#blocked) return;
+    if (!isStreamFrame(frame.frameType)) {
+      this.#hasMicrotask = true;
+      queueMicrotask(this.#onMicrotask);
+    } else if (!this.#hasNextTurn) {
+      this.#hasNextTurn = true;
+      this.#endpoint.scheduler.nextTurn(() => {
+        this.#hasNextTurn = false;
+        this.flush();
+      });
+    }
   }
+
+  readonly #onMicrotask = (): void => {
+    this.#hasMicrotask = false;
+    this.flush();
+  };
 
   /** Accounts for bytes that were appended to the payload of a queued frame. */
   grow(bytes: number): void {
