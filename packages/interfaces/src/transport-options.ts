@@ -87,7 +87,7 @@ export type ResolveHost = (
 export interface TransportDependencies {
   /** Default: the system clock. */
   readonly clock?: Clock;
-  /** Runs timers, and the event loop turn in which writes are batched. Default: the system's. */
+  /** Runs timers, and work that waits for the next event loop turn. Default: the system's. */
   readonly scheduler?: Scheduler;
   /**
    * Generates connection IDs, token keys and keep-alive probes, so it must be unpredictable to

@@ -13,7 +13,7 @@ export interface StreamsOwner<Config extends TlsTransportConfig = TlsTransportCo
   readonly context: TransportContext<Config>;
   readonly remoteAddress: string;
   readonly onStream: ((stream: Stream) => void) | null;
-  /** Requests processing in this event loop turn or the next. */
+  /** Requests a flush, normally in a microtask, so that consecutive writes leave together. */
   wake(): void;
   /** Runs an application callback. An exception is rethrown in the next event loop turn. */
   call(callback: () => void): void;

@@ -68,7 +68,8 @@ describe("an internal error", () => {
     time.advance(1);
     faulty = true;
     connection.openStream("p").write(new Uint8Array(10));
-    expect(() => time.advance(1)).not.toThrow();
+    // An exception that escaped from the microtask would fail the test run.
+    await microtasks();
     socket.onClose?.(null);
     expect(await connection.closed).toMatchObject({ by: "error", code: transportCodes.failure });
     expect(logger.errors).toHaveLength(1);

@@ -58,7 +58,7 @@ const maxResendTimers = 1_024;
 
 /**
  * One UDP socket and all of its incoming and outgoing connections. It routes datagrams to the
- * connections and processes them in batches, once per event loop turn.
+ * connections.
  */
 export class Endpoint implements QuicConnectionOwner {
   readonly context: TransportContext<QuicTransportConfig>;
@@ -75,8 +75,6 @@ export class Endpoint implements QuicConnectionOwner {
   #socket: UdpSocket | null = null;
   #onConnection: ((connection: QuicConnection) => void) | null = null;
   #pendingHandshakes = 0;
-  #dirty: QuicConnection[] = [];
-  #scheduled = false;
   #closing: Promise<void> | null = null;
   #onEmpty: (() => void) | null = null;
   /** The second to which the two counts below belong. */
@@ -195,14 +193,6 @@ export class Endpoint implements QuicConnectionOwner {
 
   // QuicConnectionOwner
 
-  wake(connection: QuicConnection): void {
-    connection.isQueued = true;
-    this.#dirty.push(connection);
-    if (this.#scheduled) return;
-    this.#scheduled = true;
-    this.context.scheduler.nextTurn(this.#turn);
-  }
-
   onOpened(connection: QuicConnection): void {
     if (connection.accepted) {
       this.#pendingHandshakes -= 1;
@@ -249,33 +239,6 @@ export class Endpoint implements QuicConnectionOwner {
 
   #reportUnused(): void {
     if (this.isUnused) this.#owner.onUnused(this);
-  }
-
-  /**
-   * Processes all input, then flushes all output, including that of connections which were first
-   * written to during this turn.
-   */
-  readonly #turn = (): void => {
-    const arrived = this.#dirty.length;
-    for (let i = 0; i < arrived; i += 1) this.#guard(this.#dirty[i], "process");
-    const batch = this.#dirty;
-    this.#dirty = [];
-    this.#scheduled = false;
-    for (const connection of batch) this.#guard(connection, "flush");
-  };
-
-  /** Confines an internal error to its connection, so that a peer can never crash the process. */
-  #guard(connection: QuicConnection | undefined, step: "process" | "flush"): void {
-    if (connection === undefined) return;
-    try {
-      connection[step]();
-    } catch (error) {
-      this.context.logger.error(
-        { remote: connection.remoteAddress, error },
-        "Connection failed with an internal error",
-      );
-      connection.abort("internal transport error");
-    }
   }
 
   // Routing.

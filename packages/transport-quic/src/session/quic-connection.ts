@@ -17,11 +17,12 @@ import { PacketSender } from "./packet-sender.js";
 /** Fits a handshake with a certificate chain of a few KiB, retransmitted several times. */
 const maxHandshakeBytes = 64 * 1024;
 
+/** A shorter datagram is not full. Every endpoint can send 1,200 bytes (RFC 9000 §14). */
+const fullDatagramBytes = 1_150;
+
 /** The operations that a connection calls on its endpoint. */
 export interface QuicConnectionOwner extends ConnectionOwner<QuicTransportConfig> {
   readonly socket: UdpSocket;
-  /** Processes and flushes the connection in this event loop turn or the next. */
-  wake(connection: QuicConnection): void;
   /** Both sides have accepted each other. */
   onOpened(connection: QuicConnection): void;
   /**
@@ -52,8 +53,6 @@ export class QuicConnection
   implements QuicStreamsOwner
 {
   readonly route: ConnectionRoute;
-  /** The endpoint will process the connection in this turn or the next. */
-  isQueued = false;
   /** The source of the peer's handshake packets. Packets are always sent to {@link route}. */
   sourceHost: string | null = null;
   /** Both sides accepted each other at some point. */
@@ -63,6 +62,11 @@ export class QuicConnection
   readonly #streams: ConnectionStreams;
   readonly #packets: PacketSender;
   readonly #timers: ConnectionTimers;
+  /** `#run` is running or scheduled, and will cover any work that is requested now. */
+  #isQueued = false;
+  #hasNextTurn = false;
+  /** Whether work was left for the next turn since `#run` last started. */
+  #needsNextTurn = false;
   /** The connection opened in this turn, so incoming streams are delivered in the next one. */
   #hasJustOpened = false;
   /**
@@ -114,8 +118,44 @@ export class QuicConnection
   }
 
   wake(): void {
-    if (this.state !== "closed" && !this.isQueued) this.#owner.wake(this);
+    if (this.state === "closed" || this.#isQueued) return;
+    this.#isQueued = true;
+    queueMicrotask(this.#run);
   }
+
+  /** Runs the connection after pending I/O, unless {@link wake} runs it earlier. */
+  #wakeNextTurn(): void {
+    this.#needsNextTurn = true;
+    if (this.#hasNextTurn) return;
+    this.#hasNextTurn = true;
+    this.context.scheduler.nextTurn(() => {
+      this.#hasNextTurn = false;
+      if (this.#needsNextTurn) this.#run();
+    });
+  }
+
+  /** Leaves all further work, including new writes, for the next turn. */
+  #defer(): void {
+    this.#isQueued = true;
+    this.#wakeNextTurn();
+  }
+
+  /** Confines an internal error to this connection, so that a peer can never crash the process. */
+  readonly #run = (): void => {
+    if (this.state === "closed") return;
+    this.#isQueued = true;
+    this.#needsNextTurn = false;
+    try {
+      this.#process();
+      this.#flush();
+    } catch (error) {
+      this.context.logger.error(
+        { remote: this.remoteAddress, error },
+        "Connection failed with an internal error",
+      );
+      this.abort("internal transport error");
+    }
+  };
 
   closeWith(close: ConnectionClose): void {
     if (this.isClosingOrClosed) return;
@@ -138,7 +178,7 @@ export class QuicConnection
     this.#finish({ by: "error", code: transportCodes.failure, reason });
   }
 
-  /** Passes a datagram to the engine. {@link process} handles the results. */
+  /** Passes a datagram to the engine. `#process` handles the results. */
   receiveDatagram(datagram: Uint8Array): void {
     if (this.state === "closed" || (this.isClosing && this.#engineClose !== "blocked")) return;
     if (this.state === "handshake" && this.accepted) {
@@ -154,12 +194,15 @@ export class QuicConnection
     this.#unacknowledged += 1;
     if (!this.#engine.receive(datagram)) this.#hasFatalError = true;
     // Without new data, the datagram may be out of order, be a probe or reveal a loss.
-    this.#mustSend ||= this.#unacknowledged > 1 || !this.#engine.isReadable();
-    this.wake();
+    const hasData = this.#engine.isReadable();
+    this.#mustSend ||= this.#unacknowledged > 1 || !hasData;
+    // Data that does not fill its datagram ends a burst. Otherwise, read the rest of it first.
+    if (hasData && datagram.length < fullDatagramBytes) this.wake();
+    else this.#wakeNextTurn();
   }
 
-  /** The first half of a turn: handles received data and calls the application. */
-  process(): void {
+  /** Handles received data and calls the application. */
+  #process(): void {
     if (this.state === "handshake" && this.#engine.isEstablished()) this.#onEstablished();
     if (this.state === "confirming") this.#checkConfirmed();
     else if (this.state === "open") this.#streams.receiver.process();
@@ -176,13 +219,13 @@ export class QuicConnection
     this.#finish(close);
   }
 
-  /** The second half of a turn: moves stream data to the engine, and packets to the socket. */
-  flush(): void {
+  /** Moves stream data to the engine, and packets to the socket. */
+  #flush(): void {
     const isDone = this.state === "handshake" || this.state === "closed" || this.#streams.flush();
-    // Work requested before this point is covered by the current turn.
-    this.isQueued = false;
+    // Work requested before this point is covered by the current run.
+    this.#isQueued = false;
     if (this.state === "closed") return;
-    if (!isDone || this.#hasJustOpened) this.wake();
+    if (!isDone || this.#hasJustOpened) this.#defer();
     this.#hasJustOpened = false;
     if (this.isClosing && this.pendingClose !== null) {
       this.#flushClose(this.pendingClose);
@@ -290,7 +333,7 @@ export class QuicConnection
     this.#streams.sender.hasWritten = false;
     this.#timers.clearAckDelay();
     this.#mustSend = this.#packets.sendBurst();
-    if (this.#mustSend) this.wake();
+    if (this.#mustSend) this.#defer();
   }
 
   #setTimer(): void {

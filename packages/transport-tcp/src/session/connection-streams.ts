@@ -13,8 +13,8 @@ import { TcpStream, type TcpStreamOwner } from "./tcp-stream.js";
 export interface TcpStreamsOwner extends StreamsOwner {
   /** This side closed the connection, so no more streams are delivered. */
   readonly isClosedLocally: boolean;
-  /** The connection runs no more turns. */
-  readonly isClosed: boolean;
+  /** Requests a call of `emitEvents`. */
+  scheduleEvents(): void;
   /** The initial send limit of each stream, from the peer's hello. */
   readonly peerStreamWindow: number;
   /** Data of a stream was read or discarded. */
@@ -27,8 +27,8 @@ export class ConnectionStreams
   implements TcpStreamOwner
 {
   readonly streamWindowBytes: number;
+  withPendingEvents: TcpStream[] = [];
   readonly #sender: FrameSender;
-  #withPendingEvents: TcpStream[] = [];
 
   constructor(owner: TcpStreamsOwner, table: StreamTable, sender: FrameSender) {
     super(owner, table);
@@ -93,15 +93,10 @@ export class ConnectionStreams
     this.#sender.clear();
   }
 
-  get hasPendingEvents(): boolean {
-    return this.#withPendingEvents.length > 0;
-  }
-
   /** Calls the application. Events that its callbacks cause are left for the next call. */
   emitEvents(): void {
-    if (!this.hasPendingEvents) return;
-    const streams = this.#withPendingEvents;
-    this.#withPendingEvents = [];
+    const streams = this.withPendingEvents;
+    this.withPendingEvents = [];
     for (const stream of streams) {
       stream.isScheduled = false;
       stream.emitEvents();
@@ -127,10 +122,8 @@ export class ConnectionStreams
   scheduleEvents(stream: TcpStream): void {
     if (stream.isScheduled) return;
     stream.isScheduled = true;
-    this.#withPendingEvents.push(stream);
-    // A closed connection runs no more turns, so the events need their own.
-    if (this.owner.isClosed) this.owner.context.scheduler.nextTurn(() => this.emitEvents());
-    else this.owner.wake();
+    this.withPendingEvents.push(stream);
+    this.owner.scheduleEvents();
   }
 
   sendReset(stream: TcpStream, code: number): void {

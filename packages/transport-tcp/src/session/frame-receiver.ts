@@ -10,7 +10,7 @@ export interface ReceiverOwner {
   /** The peer sent its first frame, which means that it accepts this side. */
   onHello(hello: Hello): void;
   onRemoteClose(code: number, reason: string): void;
-  /** Requests a turn, because there may be something to send. */
+  /** Requests a flush, because there may be something to send. */
   wake(): void;
   /** False once the connection starts closing. */
   readonly acceptsFrames: boolean;

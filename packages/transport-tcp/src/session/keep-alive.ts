@@ -21,13 +21,11 @@ const sampleWeight = 1 / 8;
  */
 export class KeepAlive {
   roundTripMs: number | null = null;
+  /** Set when data arrives, and cleared by the timer. A flag is cheaper than reading the clock. */
+  hasActivity = false;
   readonly #context: TransportContext;
   readonly #owner: KeepAliveOwner;
   #lastActivityAt = 0;
-  /**
-   * Data arrived since the timer last fired. A flag is cheaper than reading the clock each time.
-   */
-  #hasActivity = false;
   #timer: Timer | null = null;
   #token: Uint8Array | null = null;
   #sentAt = 0;
@@ -46,11 +44,6 @@ export class KeepAlive {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-  }
-
-  /** Records that data arrived from the peer. */
-  recordActivity(): void {
-    this.#hasActivity = true;
   }
 
   /** Takes a round-trip sample. A pong that does not match the last ping is ignored. */
@@ -73,8 +66,8 @@ export class KeepAlive {
     this.#owner.push(encodePing(this.#token));
     this.#timer = scheduler.setTimer(config.idleTimeoutMs / 3, () => {
       const now = clock.now();
-      if (this.#hasActivity) this.#lastActivityAt = now;
-      this.#hasActivity = false;
+      if (this.hasActivity) this.#lastActivityAt = now;
+      this.hasActivity = false;
       if (now - this.#lastActivityAt >= config.idleTimeoutMs) this.#owner.onTimeout();
       else this.#ping();
       this.#owner.onInterval();

@@ -18,7 +18,6 @@ import { FrameReceiver, type ReceiverOwner } from "./frame-receiver.js";
 import { FrameSender } from "./frame-sender.js";
 import { KeepAlive } from "./keep-alive.js";
 import type { TcpStream } from "./tcp-stream.js";
-import { type TurnOwner, TurnScheduler } from "./turn-scheduler.js";
 
 /** The operations that a connection calls on its transport. */
 export interface TcpConnectionOwner extends ConnectionOwner<TcpTransportConfig> {
@@ -37,17 +36,18 @@ const lingerMs = 1_000;
  * limit, because everything that causes control frames is bounded.
  */
 const maxControlBytes = 4 * 1024 * 1024;
+/** The most rounds of calling the application and sending in one run. The rest waits a turn. */
+const maxRounds = 8;
 
 /** Drives one TLS socket from the handshake to the final frame. */
 export class TcpConnection
   extends BaseConnection<TcpTransportConfig>
-  implements TcpStreamsOwner, ReceiverOwner, TurnOwner
+  implements TcpStreamsOwner, ReceiverOwner
 {
   readonly #socket: TlsSocket;
   readonly #owner: TcpConnectionOwner;
   readonly #table: StreamTable;
   readonly #streams: ConnectionStreams;
-  readonly #turns: TurnScheduler;
   readonly #sender: FrameSender;
   readonly #reader: FrameReader;
   readonly #receiver: FrameReceiver;
@@ -55,7 +55,10 @@ export class TcpConnection
   /** The handshake timeout, and later the linger timeout. */
   #timer: Timer | null = null;
   #bytesReceived = 0;
-  #isSocketClosed = false;
+  /** `due`: `#run` is running or queued as a microtask. `deferred`: it waits for the next turn. */
+  #runState: "idle" | "due" | "deferred" = "idle";
+  /** Whether there may be something to send. */
+  #hasOutput = false;
 
   constructor(socket: TlsSocket, accepted: boolean, owner: TcpConnectionOwner) {
     super(owner, accepted, socket.remoteAddress);
@@ -69,7 +72,6 @@ export class TcpConnection
     this.#table = table;
     this.#sender = sender;
     this.#streams = new ConnectionStreams(this, table, sender);
-    this.#turns = new TurnScheduler(scheduler, this);
     this.#keepAlive = new KeepAlive(owner.context, {
       push: (frame) => this.#push(frame),
       onTimeout: () => this.closeWith(closes.idleTimeout),
@@ -79,14 +81,8 @@ export class TcpConnection
     this.#receiver = new FrameReceiver(this, parts, config);
     this.#reader = new FrameReader(this.#receiver);
     socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
-    socket.onData = (bytes) => {
-      try {
-        this.#onData(bytes);
-      } catch (error) {
-        this.onInternalError(error);
-      }
-    };
-    socket.onDrain = this.#turns.run;
+    socket.onData = this.#onData;
+    socket.onDrain = () => this.wake();
     socket.onClose = (failure) => this.#guard(() => this.#onSocketClose(failure));
     // A dial has its own timeout, which includes the handshake.
     if (accepted)
@@ -123,7 +119,7 @@ export class TcpConnection
       this.#sender.push(encodeClose(close.code, close.reason));
       this.#linger();
     } else this.#socket.destroy();
-    this.#turns.wake();
+    this.wake();
   }
 
   /** Drops a connection that has not opened, without sending a close frame. */
@@ -151,25 +147,26 @@ export class TcpConnection
     this.#push(encodeHello({ maxFrameBytes, streamWindowBytes, connectionWindowBytes, streams }));
   }
 
-  #onData(bytes: Uint8Array): void {
+  readonly #onData = (bytes: Uint8Array): void => {
     this.#bytesReceived += bytes.length;
     if (!this.acceptsFrames) return;
-    this.#keepAlive.recordActivity();
-    // A dialer receives the connection through a promise, so it cannot set `onStream` in this turn.
-    const runsTurn = (this.accepted || this.state === "open") && this.#turns.claim();
-    const problem = this.#reader.push(bytes);
-    if (problem !== null) this.failProtocol(problem);
-    if (this.#sender.controlBytes > maxControlBytes)
-      this.failProtocol("the peer sends frames but does not read");
-    // No turn was scheduled, so run one now. Responses then leave without an event loop delay.
-    if (runsTurn) this.#turns.run();
-  }
+    this.#keepAlive.hasActivity = true;
+    if (this.#runState === "idle") this.#runState = "due";
+    try {
+      const problem = this.#reader.push(bytes);
+      if (problem !== null) this.failProtocol(problem);
+      if (this.#sender.controlBytes > maxControlBytes)
+        this.failProtocol("the peer sends frames but does not read");
+    } catch (error) {
+      this.#onInternalError(error);
+    }
+    this.#run();
+  };
 
   #onSocketClose(failure: TlsFailure | null): void {
-    this.#isSocketClosed = true;
     this.#timer?.cancel();
     if (this.state !== "closed") {
-      // Deliver the data that has already arrived, because no further turn will run.
+      // Deliver the data that has already arrived, because nothing else will.
       this.#streams.emitEvents();
       const close = this.pendingClose ?? toSocketClose(failure);
       this.#finish(close, this.pendingClose === null ? failure : null);
@@ -181,14 +178,12 @@ export class TcpConnection
     try {
       step();
     } catch (error) {
-      this.onInternalError(error);
+      this.#onInternalError(error);
     }
   }
 
-  // TurnOwner
-
   /** Confines an internal error to this connection, so that a peer can never crash the process. */
-  onInternalError(error: unknown): void {
+  #onInternalError(error: unknown): void {
     this.context.logger.error(
       { remote: this.remoteAddress, error },
       "Connection failed with an internal error",
@@ -201,19 +196,35 @@ export class TcpConnection
       });
   }
 
-  get isDone(): boolean {
-    return this.#isSocketClosed || this.state === "closed";
+  /** Calls the application for pending events, and sends everything that was written so far. */
+  readonly #run = (): void => {
+    if (this.#runState !== "due") return;
+    const streams = this.#streams;
+    try {
+      for (let round = 0; round < maxRounds && this.state !== "closed"; round += 1) {
+        if (streams.withPendingEvents.length > 0) streams.emitEvents();
+        if (this.#hasOutput) this.#send();
+        if (this.#hasOutput || streams.withPendingEvents.length > 0) continue;
+        this.#runState = "idle";
+        return;
+      }
+      if (this.state !== "closed") this.#defer();
+    } catch (error) {
+      this.#runState = "idle";
+      this.#onInternalError(error);
+    }
+  };
+
+  #defer(): void {
+    this.#runState = "deferred";
+    this.context.scheduler.nextTurn(() => {
+      this.#runState = "due";
+      this.#run();
+    });
   }
 
-  get hasPendingEvents(): boolean {
-    return this.#streams.hasPendingEvents;
-  }
-
-  emitEvents(): void {
-    this.#streams.emitEvents();
-  }
-
-  send(): void {
+  #send(): void {
+    this.#hasOutput = false;
     if (this.state === "open") this.#streams.openWaiting();
     // Discard anything that the application has written since the peer closed.
     if (this.state === "closing" && this.pendingClose !== null)
@@ -228,15 +239,20 @@ export class TcpConnection
   // TcpStreamsOwner
 
   wake(): void {
-    this.#turns.wake();
+    this.#hasOutput = true;
+    if (this.#runState === "idle") this.scheduleEvents();
+  }
+
+  scheduleEvents(): void {
+    if (this.state === "closed") this.context.scheduler.nextTurn(() => this.#streams.emitEvents());
+    else if (this.#runState === "idle") {
+      this.#runState = "due";
+      queueMicrotask(this.#run);
+    }
   }
 
   get isClosedLocally(): boolean {
     return this.pendingClose?.by === "local";
-  }
-
-  get isClosed(): boolean {
-    return this.state === "closed";
   }
 
   get peerStreamWindow(): number {
@@ -260,6 +276,8 @@ export class TcpConnection
     this.#timer?.cancel();
     this.#timer = null;
     this.state = "open";
+    // A dialer receives the connection through a promise, so it cannot set `onStream` in this turn.
+    if (!this.accepted) this.#defer();
     this.#keepAlive.start();
     this.#owner.onOpened(this);
   }
@@ -268,15 +286,15 @@ export class TcpConnection
     if (this.isClosingOrClosed) return;
     this.state = "closing";
     this.pendingClose = toRemoteClose(code, truncateReason(reason));
-    // The streams are closed later, in `send`, so that data sent before the close is delivered
+    // The streams are closed later, in `#send`, so that data sent before the close is delivered
     // first.
     this.#linger();
-    this.#turns.wake();
+    this.wake();
   }
 
   #push(frame: Uint8Array): void {
     this.#sender.push(frame);
-    this.#turns.wake();
+    this.wake();
   }
 
   /** Allows a limited time for sending the close frame and for the peer to end its side. */
