@@ -91,8 +91,8 @@ export interface FileLock {
    */
   confirm(): Promise<void>;
   /**
-   * Checks that a confirmed lock, and the open file that its owner appends to, are still in place.
-   * A file system that other programs cannot modify may omit this method.
+   * Checks that a confirmed lock, and the file in its directory that its owner appends to, are
+   * still in place. A file system that other programs cannot modify may omit this method.
    * @param listRequired - Returns the names of other files that the directory must contain.
    * @throws an error with code `ESTALE` if one of those, the lock file or the file at `path` is
    *   missing, if one of the last two was replaced, or if the file is shorter than `minBytes`. The

@@ -1,8 +1,9 @@
-import { copyFile, mkdtemp, readdir, rename, rm, truncate, utimes } from "node:fs/promises";
+import { copyFile, mkdtemp, readdir, rename, rm, symlink, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
+import { setTimeout } from "node:timers/promises";
 import { nodeFileSystem } from "@octopii/system";
-import { afterEach, beforeEach, expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { openWalrus, type Walrus } from "../src/index.js";
 import { payload } from "./support/model.js";
 
 let root: string;
@@ -22,7 +23,18 @@ async function replace(path: string): Promise<void> {
   await rename(`${root}/copy`, path);
 }
 
-test.each<[string, () => Promise<void>]>([
+/** Appends once the directory's timestamp is old enough for the checks to rely on it. */
+async function age(log: Walrus): Promise<void> {
+  await setTimeout(30);
+  await log.append("aged", payload("0"));
+}
+
+const ages: [string, typeof age][] = [
+  ["has just changed", () => Promise.resolve()],
+  ["has long been unchanged", age],
+];
+
+const changes: [string, () => Promise<void>][] = [
   ["its lock is removed", () => rm(`${directory}/lock`)],
   ["its lock is replaced", () => replace(`${directory}/lock`)],
   ["its segment is removed", () => rm(segment)],
@@ -30,31 +42,56 @@ test.each<[string, () => Promise<void>]>([
   ["its segment is truncated", () => truncate(segment, 10)],
   ["its directory is removed", () => rm(directory, { recursive: true })],
   ["its directory is moved", () => rename(directory, `${root}/moved`)],
-])("rejects appends after %s", async (_, change) => {
-  const log = await openWalrus({ directory });
-  await change();
-  await expect(log.append("a", payload("1"))).rejects.toMatchObject({ ...lost, outcome: "failed" });
-  expect(log.status().state).toBe("poisoned");
-  await log.close();
+];
+
+describe.each(ages)("a log whose directory %s", (_, prepare) => {
+  test.each(changes)("rejects appends after %s", async (_, change) => {
+    // Preallocation that is in progress would extend a truncated segment again.
+    const log = await openWalrus({ directory, preallocateBytes: 0 });
+    await prepare(log);
+    await change();
+    const appended = log.append("a", payload("1"));
+    await expect(appended).rejects.toMatchObject({ ...lost, outcome: "failed" });
+    expect(log.status().state).toBe("poisoned");
+    await log.close();
+  });
+
+  test("does not acknowledge a write during which the lock was removed", () =>
+    changeDuringWrite(() => rm(`${directory}/lock`)));
+
+  test.each(changes.slice(1))("does not acknowledge a write during which %s", (_, change) =>
+    changeDuringWrite(change),
+  );
+
+  async function changeDuringWrite(change: () => Promise<void>): Promise<void> {
+    let isArmed = false;
+    const open: typeof nodeFileSystem.open = async (path, options) => {
+      const file = await nodeFileSystem.open(path, options);
+      const write = file.write.bind(file);
+      file.write = async (buffers, position) => {
+        await write(buffers, position);
+        if (isArmed) await change();
+      };
+      return file;
+    };
+    const fileSystem = { ...nodeFileSystem, open };
+    const log = await openWalrus({ directory, preallocateBytes: 0 }, { fileSystem });
+    await prepare(log);
+    isArmed = true;
+    const appended = log.append("a", payload("1"));
+    await expect(appended).rejects.toMatchObject({ ...lost, outcome: "unknown" });
+    await log.close();
+  }
 });
 
-test("does not acknowledge a write during which the lock was removed", async () => {
-  let isArmed = false;
-  const open: typeof nodeFileSystem.open = async (path, options) => {
-    const file = await nodeFileSystem.open(path, options);
-    const write = file.write.bind(file);
-    file.write = async (buffers, position) => {
-      await write(buffers, position);
-      if (isArmed) await rm(`${directory}/lock`, { force: true });
-    };
-    return file;
-  };
-  const log = await openWalrus({ directory }, { fileSystem: { ...nodeFileSystem, open } });
-  isArmed = true;
-  await expect(log.append("a", payload("1"))).rejects.toMatchObject({
-    ...lost,
-    outcome: "unknown",
-  });
+test("rejects appends after the link to its directory is redirected", async () => {
+  await (await openWalrus({ directory })).close();
+  await symlink(directory, `${root}/link`);
+  const log = await openWalrus({ directory: `${root}/link` });
+  await age(log);
+  await rm(`${root}/link`);
+  await symlink(root, `${root}/link`);
+  await expect(log.append("a", payload("1"))).rejects.toMatchObject(lost);
   await log.close();
 });
 
@@ -97,21 +134,21 @@ test("removes no segment after its lock is removed", async () => {
   expect(await readdir(directory)).toContain("0000000000000001.wal");
 });
 
-test.each([
-  ["has just changed", () => Promise.resolve()],
-  ["has long been unchanged", () => utimes(directory, 1, 1)],
-])("rejects appends after a sealed segment is removed from a directory that %s", async (_, age) => {
-  const log = await openWalrus({ directory, segmentBytes: 4096 });
-  for (const text of ["1", "2", "3"]) await log.append("a", payload(text, 3000));
-  await age();
-  await log.append("a", payload("4"));
-  await rm(`${directory}/0000000000000002.wal`);
-  await expect(log.append("a", payload("5"))).rejects.toMatchObject({
-    ...lost,
-    message: expect.stringContaining("0000000000000002.wal was removed"),
-  });
-  await log.close();
-});
+test.each(ages)(
+  "rejects appends after a sealed segment is removed from a directory that %s",
+  async (_, prepare) => {
+    const log = await openWalrus({ directory, segmentBytes: 4096 });
+    for (const text of ["1", "2", "3"]) await log.append("a", payload(text, 3000));
+    await prepare(log);
+    await log.append("a", payload("4"));
+    await rm(`${directory}/0000000000000002.wal`);
+    await expect(log.append("a", payload("5"))).rejects.toMatchObject({
+      ...lost,
+      message: expect.stringContaining("0000000000000002.wal was removed"),
+    });
+    await log.close();
+  },
+);
 
 test("unlocks a moved directory when it closes", async ({ skip }) => {
   skip(process.platform !== "linux", "Finding a moved file requires /proc");

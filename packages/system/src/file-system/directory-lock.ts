@@ -224,8 +224,7 @@ class DirectoryLock implements FileLock {
       const message = `the lock of ${this.#directory} is provisional or was released`;
       throw createSystemError("EBADF", message);
     }
-    this.#check.verify(this.#path, path, minBytes);
-    if (listRequired !== undefined) this.#check.verifyNames(this.#directory, listRequired);
+    this.#check.verify(this.#path, path, minBytes, listRequired);
   }
 
   release(): Promise<void> {
