@@ -42,6 +42,7 @@ export type {
   Cursor,
   CursorOptions,
   IndexRange,
+  Payload,
   ReadOptions,
   TailOptions,
   Walrus,

@@ -37,10 +37,16 @@ export interface IndexRange {
   readonly next: number;
 }
 
+/**
+ * The bytes of one entry of a batch: an array, or parts that the log joins, such as a header and a
+ * body. Parts are copied before the call returns.
+ */
+export type Payload = Uint8Array | readonly Uint8Array[];
+
 /** One operation of a batch. Operations are executed in order. */
 export type BatchOperation =
   /** Appends the payloads, in order. */
-  | { readonly topic: string; readonly append: readonly Uint8Array[] }
+  | { readonly topic: string; readonly append: readonly Payload[] }
   /** As {@link Walrus.truncateBack}. */
   | { readonly topic: string; readonly truncateBack: number }
   /** As {@link Walrus.truncateFront}. */

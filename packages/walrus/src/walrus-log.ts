@@ -102,7 +102,13 @@ export class WalrusLog implements Walrus {
     this.#admission = new AppendAdmission(state, this.#queue, config, this.#budget, wakeWriter);
     this.#reader = new LogReader(state, this.#files, index, hasher, seed);
     const { segmentBytes, blocking } = config;
-    const onSettled = (): void => this.#onWriteSettled();
+    const onSettled = (onlyAppended: boolean): void => {
+      this.#changes.notify();
+      // Without a disk limit, new entries give no reason to reclaim before the next segment.
+      if (onlyAppended && config.maxDiskBytes === null) return;
+      this.#reclaimer.maybeStart();
+      this.#budget.admitWaiters();
+    };
     const onSealed = index.hold.bind(index);
     this.#writer = new LogWriter(
       {
@@ -187,9 +193,10 @@ export class WalrusLog implements Walrus {
   /** Validates a call that writes, and returns whether it must wait for an fsync. */
   #checkWrite(call: string, options: AppendOptions | undefined): boolean {
     this.#checkOpen();
+    if (options === undefined) return this.#policy.syncsEveryCall;
     checkOptions(call, options, appendRules);
-    options?.signal?.throwIfAborted();
-    return options?.sync ?? this.#policy.syncsEveryCall;
+    options.signal?.throwIfAborted();
+    return options.sync ?? this.#policy.syncsEveryCall;
   }
 
   async get(topic: string, index: number): Promise<WalrusEntry | null> {
@@ -337,12 +344,6 @@ export class WalrusLog implements Walrus {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  #onWriteSettled(): void {
-    this.#changes.notify();
-    this.#reclaimer.maybeStart();
-    this.#budget.admitWaiters();
   }
 
   /** Runs when the sync interval expires. The next call reports any failure. */

@@ -14,7 +14,7 @@ import {
   type WalrusEntry,
 } from "../src/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
-import { payload } from "./support/model.js";
+import { joinParts, payload } from "./support/model.js";
 
 beforeAll(prepareWalrus);
 
@@ -125,7 +125,7 @@ class History {
     await this.#change(this.#opened.appendBatch(operations), () => {
       for (const operation of operations) {
         const topic = this.#topic(operation.topic);
-        if ("append" in operation) topic.entries.push(...operation.append.map(same));
+        if ("append" in operation) topic.entries.push(...operation.append.map(joinParts).map(same));
         else if ("truncateFront" in operation) {
           topic.entries.splice(0, operation.truncateFront - topic.first);
           topic.first = operation.truncateFront;

@@ -7,9 +7,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/storage/log/walrus-log-storage.ts",
     patches: [
       {
-        find: "if (hardState !== null) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState))); await this.#wal.appendBatch(operations); }\n async read(",
-        replace:
-          "if (hardState !== null && first === undefined) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState))); await this.#wal.appendBatch(operations); }\n async read(",
+        find: "entries.map(encodeEntry) }); } if (hardState !== null)",
+        replace: "entries.map(encodeEntry) }); } else if (hardState !== null)",
       },
     ],
     profile: "swarm",

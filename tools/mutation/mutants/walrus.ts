@@ -156,8 +156,9 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/active-segment.ts",
     patches: [
       {
-        find: "await this.#durable.write(buffers, this.#end);",
-        replace: "this.#durable.write(buffers, this.#end).catch(() => undefined);",
+        find: "return this.#durable.write(frame.buffers, this.#end);",
+        replace:
+          "this.#durable.write(frame.buffers, this.#end).catch(() => undefined); return Promise.resolve();",
       },
     ],
     profile: "swarm",
@@ -167,8 +168,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/segment-writer.ts",
     patches: [
       {
-        find: "seal.checksum, true); await segment.trim();",
-        replace: "seal.checksum, false);",
+        find: "write(seal, true); segment.advance(seal, true); await segment.trim();",
+        replace: "write(seal, false); segment.advance(seal, false);",
       },
     ],
     profile: "swarm",

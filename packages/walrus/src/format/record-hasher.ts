@@ -3,6 +3,7 @@ import { type Hasher, scratchAt, scratchBytes } from "./hasher.js";
 import { checksumAt, verifyRecord } from "./record-codec.js";
 
 const noBytes = new Uint8Array(0);
+const minLoneBytes = 16 * 1024;
 
 /**
  * Computes the checksums of records in one array, without modifying it. The array is copied to the
@@ -77,8 +78,10 @@ export class RecordHasher {
     if (end > this.#end || at < this.#start || this.#currentFill !== this.#hasher.fillCount) {
       // A reverse read needs the preceding records next.
       const isReverseRead = at < this.#start && this.#currentFill === this.#hasher.fillCount;
-      this.#start = isReverseRead ? Math.max(0, end - scratchBytes) : at;
-      this.#end = Math.max(end, Math.min(this.#limit, this.#start + scratchBytes));
+      // A chunk usually ends within a record, which is then copied again. Long ones go alone.
+      const chunkBytes = end - at < minLoneBytes ? scratchBytes : end - at;
+      this.#start = isReverseRead ? Math.max(0, end - chunkBytes) : at;
+      this.#end = Math.max(end, Math.min(this.#limit, this.#start + chunkBytes));
       this.#currentFill = this.#hasher.fill(this.#bytes.subarray(this.#start, this.#end));
     }
     return scratchAt + at - this.#start;

@@ -32,26 +32,27 @@ export class SectorFill {
   /** Adds the next bytes of the body, `bytes[from]` to `bytes[to - 1]`. */
   add(bytes: Uint8Array, from: number, to: number): void {
     for (let at = from; at < to; ) {
-      const end = Math.min(to, at + sectorBytes - (this.#position % sectorBytes));
+      const position = this.#position;
+      const room = sectorBytes - (position % sectorBytes);
+      const end = Math.min(to, at + room);
       let last = end;
       while (last > at && bytes[last - 1] === 0) last--;
-      if (last > at) this.#fillTo(this.#position + last - at);
+      if (last > at) {
+        const added = position + last - at - this.#filledTo;
+        const weight = Math.imul(added, (position + room) / sectorBytes - 1);
+        this.fill += added;
+        this.weightedFill = (this.weightedFill + weight) & (weightedFillModulus - 1);
+        if (this.#isBlank) this.filledPieces++;
+        this.#filledTo += added;
+        this.#isBlank = false;
+      }
       this.#position += end - at;
+      if (end - at === room) {
+        this.#filledTo = this.#position;
+        this.#isBlank = true;
+      }
       at = end;
-      if (this.#position % sectorBytes !== 0) continue;
-      this.#filledTo = this.#position;
-      this.#isBlank = true;
     }
-  }
-
-  #fillTo(offset: number): void {
-    const added = offset - this.#filledTo;
-    this.fill += added;
-    this.weightedFill =
-      (this.weightedFill + added * getSector(this.#position)) % weightedFillModulus;
-    if (this.#isBlank) this.filledPieces++;
-    this.#filledTo = offset;
-    this.#isBlank = false;
   }
 }
 

@@ -1,5 +1,5 @@
 import type { File, FileSystem } from "@octopii/interfaces";
-import type { FrameLocation } from "./frame-builder.js";
+import type { FinishedFrame, FrameLocation } from "./frame-builder.js";
 import { Preallocator } from "./preallocator.js";
 
 /** Preallocation helps only frames up to this size. Larger ones are dominated by their own data. */
@@ -97,15 +97,21 @@ export class ActiveSegment {
   }
 
   /**
-   * Appends a frame.
+   * Writes a frame at the end. The caller must then call {@link advance}.
    * @param durable - whether this and all earlier frames must be durable on return.
    */
-  async write(
-    buffers: readonly Uint8Array[],
-    byteLength: number,
-    checksum: bigint,
-    durable: boolean,
-  ): Promise<void> {
+  write(frame: FinishedFrame, durable: boolean): Promise<void> {
+    // Only `advance()` starts preallocation, so none can start during the write.
+    if (!durable || this.#durableEnd < this.#end || this.#fill.isUnsettled)
+      return this.#writeInSteps(frame, durable);
+    try {
+      return this.#durable.write(frame.buffers, this.#end);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async #writeInSteps({ buffers, byteLength }: FinishedFrame, durable: boolean): Promise<void> {
     if (this.#fill.overlaps(this.#end + byteLength)) await this.#fill.settled();
     if (durable && this.#durableEnd === this.#end) {
       await this.#durable.write(buffers, this.#end);
@@ -115,6 +121,10 @@ export class ActiveSegment {
       await this.#plain.write(buffers, this.#end);
       if (durable) await this.#syncPlain();
     }
+  }
+
+  /** Moves the end past a frame that {@link write} has written. */
+  advance({ byteLength, checksum }: FinishedFrame, durable: boolean): void {
     this.#end += byteLength;
     if (durable) this.#durableEnd = this.#end;
     this.#previous = checksum;

@@ -35,7 +35,12 @@ function retainPayload(payload: Uint8Array): Uint8Array {
 function retainPayloads(operations: readonly BatchOperation[]): BatchOperation[] {
   return operations.map((operation) =>
     "append" in operation
-      ? { ...operation, append: operation.append.map(retainPayload) }
+      ? {
+          ...operation,
+          append: operation.append.map((payload) =>
+            ArrayBuffer.isView(payload) ? retainPayload(payload) : Buffer.concat(payload),
+          ),
+        }
       : { ...operation },
   );
 }
@@ -111,7 +116,7 @@ export class AppendAdmission {
     signal?: AbortSignal,
     settle?: Settle,
   ): Promise<readonly IndexRange[]> {
-    const plan = planBatch(operations, (name) => this.#topics.get(name), this.#config);
+    const plan = planBatch(operations, this.#topics, this.#config);
     if (plan.bytes > this.#config.maxQueuedBytes) {
       throw limitError(
         `A batch of ${plan.bytes} bytes exceeds maxQueuedBytes (${this.#config.maxQueuedBytes}). Split it.`,
@@ -119,9 +124,7 @@ export class AppendAdmission {
     }
     this.#checkLimits(plan.bytes, plan.newTopics);
     // Truncations free space, so they must not wait for it.
-    const needsSpace =
-      settle === undefined && operations.some((operation) => "append" in operation);
-    if (needsSpace && !this.#budget.admits(plan.bytes))
+    if (settle === undefined && plan.appends && !this.#budget.admits(plan.bytes))
       return this.#batchLater(plan.bytes, operations, durable, signal);
     // Allocate first, so that running out of memory admits no part of the batch.
     this.#queue.gather(0, false).frame.reserve(plan.bytes - plan.externalBytes);
@@ -132,11 +135,7 @@ export class AppendAdmission {
 
   /** Admits a single truncation. It never waits for space. */
   truncate(operation: BatchOperation, durable: boolean): Promise<void> {
-    const { bytes, newTopics } = planBatch(
-      [operation],
-      (name) => this.#topics.get(name),
-      this.#config,
-    );
+    const { bytes, newTopics } = planBatch([operation], this.#topics, this.#config);
     this.#checkLimits(bytes, newTopics);
     const group = this.#queue.gather(bytes, durable);
     this.#execute(operation, group);

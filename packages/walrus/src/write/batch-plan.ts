@@ -16,6 +16,8 @@ export interface BatchPlan {
   readonly newTopics: number;
   /** The bytes of the payloads that are written without copying. */
   readonly externalBytes: number;
+  /** Whether any operation is an append. */
+  readonly appends: boolean;
 }
 
 interface PlannedTopic {
@@ -48,9 +50,12 @@ export function checkPayload(payload: Uint8Array, limits: BatchLimits): void {
     throw new TypeError(
       "The payload's buffer was transferred. Append it before transferring, or append a copy.",
     );
-  if (payload.length <= limits.maxRecordBytes) return;
-  throw limitError(
-    `A payload of ${payload.length} bytes exceeds maxRecordBytes (${limits.maxRecordBytes}). Split it, or log a reference to it.`,
+  if (payload.length > limits.maxRecordBytes) throw tooLongError(payload.length, limits);
+}
+
+function tooLongError(length: number, limits: BatchLimits): WalrusError {
+  return limitError(
+    `A payload of ${length} bytes exceeds maxRecordBytes (${limits.maxRecordBytes}). Split it, or log a reference to it.`,
   );
 }
 
@@ -88,17 +93,15 @@ function belowFirstError(name: string, index: number, first: number): WalrusErro
 
 /** Requires exactly one action per operation, because a second would be silently ignored. */
 function checkOperation(operation: BatchOperation): void {
-  const isObject = typeof operation === "object" && operation !== null;
-  const kinds = isObject
-    ? ["append", "truncateBack", "truncateFront"].filter((kind) => kind in operation)
-    : [];
-  if (kinds.length === 1) {
+  const given = typeof operation === "object" && operation !== null ? operation : {};
+  if (+("append" in given) + +("truncateBack" in given) + +("truncateFront" in given) === 1) {
     if ("append" in operation && !Array.isArray(operation.append))
       throw new TypeError(
         "An operation's append must be an array of payloads, even for a single payload.",
       );
     return;
   }
+  const kinds = ["append", "truncateBack", "truncateFront"].filter((kind) => kind in given);
   const found = kinds.length === 0 ? "none" : kinds.join(" and ");
   throw new TypeError(
     `A batch operation must be an object with a topic and exactly one of append, truncateBack and truncateFront, not ${found}. Use one operation for each.`,
@@ -108,17 +111,18 @@ function checkOperation(operation: BatchOperation): void {
 /** Computes the effect of a batch without changing anything. Throws if any operation is invalid. */
 export function planBatch(
   operations: readonly BatchOperation[],
-  getBounds: (topic: string) => IndexRange | undefined,
+  admitted: ReadonlyMap<string, IndexRange>,
   limits: BatchLimits,
 ): BatchPlan {
   const topics = new Map<string, PlannedTopic>();
-  const plan = { ranges: [] as IndexRange[], bytes: 0, newTopics: 0, externalBytes: 0 };
+  const ranges: IndexRange[] = [];
+  const plan = { ranges, bytes: 0, newTopics: 0, externalBytes: 0, appends: false };
   for (const operation of operations) {
     checkOperation(operation);
     const name = operation.topic;
     let topic = topics.get(name);
     if (topic === undefined) {
-      const bounds = getBounds(name);
+      const bounds = admitted.get(name);
       if (bounds === undefined) checkName("topic", name);
       topic = { first: bounds?.first ?? 1, next: bounds?.next ?? 1, exists: bounds !== undefined };
       topics.set(name, topic);
@@ -138,7 +142,7 @@ export function planBatch(
 function planOperation(
   operation: BatchOperation,
   topic: PlannedTopic,
-  plan: { readonly ranges: IndexRange[]; externalBytes: number },
+  plan: { readonly ranges: IndexRange[]; externalBytes: number; appends: boolean },
   limits: BatchLimits,
 ): number {
   let bytes = 0;
@@ -146,10 +150,21 @@ function planOperation(
   if ("append" in operation) {
     checkIndexesLeft(operation.topic, topic.next, operation.append.length);
     for (const payload of operation.append) {
-      checkPayload(payload, limits);
-      bytes += recordHeaderBytes + payload.length;
-      if (payload.length >= minVectoredBytes) plan.externalBytes += payload.length;
+      let length = 0;
+      if (Array.isArray(payload)) {
+        for (const part of payload) {
+          checkPayload(part, limits);
+          length += part.length;
+        }
+        if (length > limits.maxRecordBytes) throw tooLongError(length, limits);
+      } else {
+        checkPayload(payload as Uint8Array, limits);
+        length = payload.length;
+        if (length >= minVectoredBytes) plan.externalBytes += length;
+      }
+      bytes += recordHeaderBytes + length;
     }
+    plan.appends = true;
     topic.next += operation.append.length;
     plan.ranges.push({ first: before, next: topic.next });
     return bytes;

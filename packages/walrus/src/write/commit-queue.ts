@@ -25,10 +25,6 @@ export class CommitQueue {
     return this.#queuedBytes - this.#internalBytes;
   }
 
-  get isEmpty(): boolean {
-    return this.#groups.length === 0;
-  }
-
   /**
    * Returns the group that receives all records of one call.
    * @param bytes - the size to account for them.

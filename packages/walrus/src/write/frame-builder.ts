@@ -1,21 +1,18 @@
 import { toDataView } from "@octopii/common";
 import { frameHeaderBytes, RecordType, recordHeaderBytes } from "../format/format.js";
 import { writeFrameHeader } from "../format/frame-codec.js";
-import type { Hasher } from "../format/hasher.js";
+import { type Hasher, scratchBytes } from "../format/hasher.js";
 import {
   checkExternalPayload,
   checksumAt,
   checksumExternalRecord,
   encodeCursorName,
   encodeTopicPayload,
-  recordIndex,
-  recordLength,
-  recordTopic,
-  recordType,
   writeRecordHeader,
 } from "../format/record-codec.js";
 import { RecordHasher } from "../format/record-hasher.js";
 import { SectorFill } from "../format/sector-fill.js";
+import type { Payload } from "../types.js";
 import { FrameRecords } from "./frame-records.js";
 
 /**
@@ -61,14 +58,18 @@ export class FrameBuilder {
   #bytes: Uint8Array = new Uint8Array(startBytes);
   #view: DataView = toDataView(this.#bytes);
   #length = frameHeaderBytes;
-  #externalBytes = 0;
   #external: Uint8Array[] = [];
   /** For each external payload, its insertion point in `#bytes`. */
   #externalAt: number[] = [];
   #checksums: Uint8Array = new Uint8Array(1024);
   #checksumView: DataView = toDataView(this.#checksums);
-  #count = 0;
-  /** The metadata of the records checksummed so far. Complete after `finish()`. */
+  /** The number of records. */
+  count = 0;
+  /** The size of the finished frame. */
+  byteLength: number = frameHeaderBytes;
+  /** Whether all records are new entries. */
+  onlyAppends = true;
+  /** The metadata of the records. Their offsets are known after `finish()`. */
   readonly records: FrameRecords = new FrameRecords();
   /**
    * The hasher and frame offset that the checksums were computed for. Null while there are none.
@@ -76,21 +77,13 @@ export class FrameBuilder {
   #recordHasher: RecordHasher | null = null;
   #position = 0;
   /**
-   * The offset in `#bytes` of the first record without a checksum, and the external payloads before
+   * The first record without a checksum, its offset in `#bytes`, and the external payloads before
    * it.
    */
+  #hashedCount = 0;
   #hashedTo = frameHeaderBytes;
   #hashedExternal = 0;
   #hashedExternalBytes = 0;
-
-  get count(): number {
-    return this.#count;
-  }
-
-  /** The size of the finished frame. */
-  get byteLength(): number {
-    return this.#length + this.#externalBytes;
-  }
 
   /**
    * Reserves space for `bytes` of copied data, so that a batch cannot run out of memory halfway.
@@ -100,22 +93,37 @@ export class FrameBuilder {
   }
 
   /**
-   * Adds a record. A payload of `minVectoredBytes` or more is not copied, and must stay unchanged
-   * until the frame is written.
+   * Adds a record. A single array of `minVectoredBytes` or more is not copied, and must stay
+   * unchanged until the frame is written.
    */
-  add(type: number, topic: number, index: number, payload: Uint8Array | null): void {
-    const length = payload === null ? 0 : payload.length;
-    const copied = length < minVectoredBytes;
+  add(type: number, topic: number, index: number, payload: Payload | null): void {
     const at = this.#length;
-    const end = at + recordHeaderBytes + (copied ? length : 0);
+    let end = at + recordHeaderBytes;
+    let externalBytes = 0;
+    if (!ArrayBuffer.isView(payload)) {
+      for (const part of payload ?? []) {
+        if (end + part.length > this.#bytes.length) this.#grow(end + part.length);
+        this.#bytes.set(part, end);
+        end += part.length;
+      }
+    } else if (payload.length < minVectoredBytes) {
+      if (end + payload.length > this.#bytes.length) this.#grow(end + payload.length);
+      this.#bytes.set(payload, end);
+      end += payload.length;
+    } else externalBytes = payload.length;
     if (end > this.#bytes.length) this.#grow(end);
-    writeRecordHeader(this.#view, at, length, type, topic, index);
-    if (payload !== null) {
-      if (copied) this.#bytes.set(payload, at + recordHeaderBytes);
-      else this.#addExternal(payload, end);
+    if (externalBytes > 0) {
+      this.#external.push(payload as Uint8Array);
+      this.#externalAt.push(end);
     }
+    const length = end - at - recordHeaderBytes + externalBytes;
+    writeRecordHeader(this.#view, at, length, type, topic, index);
+    this.records.add(type, topic, index, 0, length);
+    if (type >= RecordType.topic) this.records.decode(type, this.#bytes, this.#view, at);
+    if (type !== RecordType.append) this.onlyAppends = false;
     this.#length = end;
-    this.#count++;
+    this.byteLength += recordHeaderBytes + length;
+    this.count++;
   }
 
   /** Adds a record that declares a topic, or lists it in a checkpoint. */
@@ -128,15 +136,9 @@ export class FrameBuilder {
     this.add(RecordType.cursor, topic, position, encodeCursorName(name));
   }
 
-  #addExternal(payload: Uint8Array, at: number): void {
-    this.#external.push(payload);
-    this.#externalAt.push(at);
-    this.#externalBytes += payload.length;
-  }
-
   #grow(needed: number): void {
     const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
-    larger.set(this.#bytes.subarray(0, this.#length));
+    larger.set(this.#bytes);
     this.#bytes = larger;
     this.#view = toDataView(larger);
   }
@@ -159,10 +161,10 @@ export class FrameBuilder {
     ) {
       this.#recordHasher = new RecordHasher(hasher, seed);
       this.#position = position;
+      this.#hashedCount = 0;
       this.#hashedTo = frameHeaderBytes;
       this.#hashedExternal = 0;
       this.#hashedExternalBytes = 0;
-      this.records.clear();
     }
     try {
       this.#hashRecords(this.#recordHasher.begin(this.#bytes, this.#length), hasher);
@@ -175,9 +177,9 @@ export class FrameBuilder {
   /** Computes the remaining checksums and the frame header. */
   finish(kind: number, location: FrameLocation, hasher: Hasher): FinishedFrame {
     const { seed, position, previous, durable } = location;
-    this.checkPayloads();
+    if (this.#external.length > 0) this.checkPayloads();
     this.hashAhead(seed, position, hasher);
-    const digest = hasher.hash(this.#checksums.subarray(0, this.#count * 8), seed);
+    const digest = hasher.hash(this.#checksums.subarray(0, this.count * 8), seed);
     const buffers = this.#pieces();
     const body = new SectorFill(position + frameHeaderBytes);
     let from = frameHeaderBytes;
@@ -187,7 +189,7 @@ export class FrameBuilder {
     }
     const header = {
       kind,
-      count: this.#count,
+      count: this.count,
       bodyBytes: this.byteLength - frameHeaderBytes,
       durable,
       fill: body.fill,
@@ -200,58 +202,42 @@ export class FrameBuilder {
   }
 
   #hashRecords(recordHasher: RecordHasher, hasher: Hasher): void {
-    const { records } = this;
+    const { count } = this;
+    const { lengths, offsets } = this.records;
+    const bytes = this.#bytes;
     const view = this.#view;
-    const checksums = this.#checksumsFor(this.#count);
-    let at = this.#hashedTo;
-    let position = this.#position + at + this.#hashedExternalBytes;
-    for (let record = records.count; record < this.#count; record++) {
-      const length = recordLength(view, at);
-      const payloadAt = at + recordHeaderBytes;
-      const external = this.#takeExternalAt(payloadAt);
-      const end = external === null ? payloadAt + length : payloadAt;
-      const checksum =
-        external === null
-          ? recordHasher.checksum(at, end, position)
-          : checksumExternalRecord(
-              this.#bytes,
-              view,
-              at,
-              position,
-              external,
-              recordHasher.seed,
-              hasher,
-            );
-      view.setBigUint64(at + checksumAt, checksum, true);
-      checksums.setBigUint64(record * 8, checksum, true);
-      const type = recordType(view, at);
-      records.add(type, recordTopic(view, at), recordIndex(view, at), position, length);
-      if (type >= RecordType.topic) records.decode(type, this.#bytes, view, at);
-      at = end;
-      position += recordHeaderBytes + length;
-    }
-    this.#hashedTo = at;
-  }
-
-  /** Consumes the next external payload if it belongs at `at`. Otherwise returns null. */
-  #takeExternalAt(at: number): Uint8Array | null {
-    if (
-      this.#hashedExternal === this.#external.length ||
-      this.#externalAt[this.#hashedExternal] !== at
-    )
-      return null;
-    const payload = this.#external[this.#hashedExternal++] ?? null;
-    this.#hashedExternalBytes += payload?.length ?? 0;
-    return payload;
-  }
-
-  #checksumsFor(count: number): DataView {
     if (this.#checksums.length < count * 8) {
       const larger = new Uint8Array(count * 16);
       larger.set(this.#checksums);
       this.#setChecksums(larger);
     }
-    return this.#checksumView;
+    const checksums = this.#checksumView;
+    let at = this.#hashedTo;
+    let position = this.#position + at + this.#hashedExternalBytes;
+    for (let record = this.#hashedCount; record < count; record++) {
+      const length = lengths[record] ?? 0;
+      const payloadAt = at + recordHeaderBytes;
+      let end = payloadAt + length;
+      // A payload that is external, or too long for the scratch buffer, is hashed as a stream.
+      let streamed: Uint8Array | undefined;
+      const next = this.#hashedExternal;
+      if (next < this.#external.length && this.#externalAt[next] === payloadAt) {
+        streamed = this.#external[this.#hashedExternal++];
+        this.#hashedExternalBytes += length;
+        end = payloadAt;
+      } else if (end - at > scratchBytes) streamed = bytes.subarray(payloadAt, end);
+      const checksum =
+        streamed === undefined
+          ? recordHasher.checksum(at, end, position)
+          : checksumExternalRecord(bytes, view, at, position, streamed, recordHasher.seed, hasher);
+      view.setBigUint64(at + checksumAt, checksum, true);
+      checksums.setBigUint64(record * 8, checksum, true);
+      offsets[record] = position;
+      at = end;
+      position += recordHeaderBytes + length;
+    }
+    this.#hashedCount = count;
+    this.#hashedTo = at;
   }
 
   #setChecksums(bytes: Uint8Array): void {
@@ -276,9 +262,9 @@ export class FrameBuilder {
   #pieces(): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     let from = 0;
-    for (const [location, payload] of this.#external.entries()) {
+    for (let location = 0; location < this.#external.length; location++) {
       const at = this.#externalAt[location] ?? from;
-      pieces.push(this.#bytes.subarray(from, at), payload);
+      pieces.push(this.#bytes.subarray(from, at), this.#external[location] as Uint8Array);
       from = at;
     }
     if (from < this.#length) pieces.push(this.#bytes.subarray(from, this.#length));
@@ -288,10 +274,12 @@ export class FrameBuilder {
   /** Resets the builder for reuse. */
   clear(): void {
     this.#length = frameHeaderBytes;
-    this.#externalBytes = 0;
     this.#external = [];
     this.#externalAt = [];
-    this.#count = 0;
+    this.count = 0;
+    this.byteLength = frameHeaderBytes;
+    this.onlyAppends = true;
+    this.records.clear();
     this.#recordHasher = null;
     this.#hashedTo = frameHeaderBytes;
     if (this.#bytes.length > keepBytes) {

@@ -41,8 +41,11 @@ export interface LogWriterDependencies {
   readonly policy: SyncPolicy;
   /** Called with the entry tables of each newly sealed segment. */
   readonly onSealed: (tables: readonly EntryTable[]) => void;
-  /** Called after a group's callers are settled, and when the log is poisoned. */
-  readonly onSettled: () => void;
+  /**
+   * Called after a group's callers are settled, and when the log is poisoned.
+   * @param onlyAppended - whether the write just added entries to a segment that was in use.
+   */
+  readonly onSettled: (onlyAppended: boolean) => void;
 }
 
 /** Writes groups from the commit queue to disk, one at a time. */
@@ -50,14 +53,15 @@ export class LogWriter {
   readonly #context: LogWriterDependencies;
   #active: ActiveSegment;
   #scheduled = false;
+  #isMicrotaskQueued = false;
   /** When the writer last yielded to the event loop. */
   #yieldedAt = 0;
   #writing = false;
   /** The length of the frame that is being written. */
   #writingBytes = 0;
-  /** The size of the last write, and how many calls waited for it. */
+  /** The size of the last write, and how many calls waited for it. The first waits for a turn. */
   #lastBytes = 0;
-  #lastWaiting = 0;
+  #lastWaiting = Number.POSITIVE_INFINITY;
   #failure: WalrusError | null = null;
   #syncs = 0;
   #recordsWritten = 0;
@@ -88,31 +92,24 @@ export class LogWriter {
 
   /**
    * Schedules the next group. Normally it is written in the next event loop turn, to collect more
-   * calls. A large group is written immediately. A group with as many calls as the last one is
-   * written in a microtask, since more calls are unlikely.
+   * calls. A large group is written immediately. A group with at least as many calls as the last
+   * one is written in a microtask, since more calls are unlikely.
    */
   wakeWriter(): void {
     const { next } = this.#context.queue;
     if (next === undefined) return;
-    if (this.#writing) this.#hashAhead(next);
-    else if (this.#isTurnDue()) this.#startLater();
-    else if (this.#isWorthWriting(next)) this.#start();
-    else if (next.waiting === this.#lastWaiting && this.#needsDisk(next))
-      void settled.then(this.#onMicrotask);
-    else this.#startLater();
-  }
-
-  /**
-   * A group without I/O would complete without yielding, so a loop of `sync()` calls would starve
-   * the event loop.
-   */
-  #needsDisk({ frame }: Group): boolean {
-    return frame.count > 0 || this.#active.unsyncedBytes > 0;
-  }
-
-  #isTurnDue(): boolean {
     const { overlaps, clock } = this.#context;
-    return !overlaps && clock.now() - this.#yieldedAt >= yieldIntervalMs;
+    if (this.#writing) this.#hashAhead(next);
+    else if (!overlaps && clock.now() - this.#yieldedAt >= yieldIntervalMs) this.#startLater();
+    else if (this.#isWorthWriting(next)) this.#start();
+    else if (next.waiting < this.#lastWaiting) this.#startLater();
+    // A group without I/O would complete without yielding, so a loop of `sync()` calls would starve
+    // the event loop.
+    else if (next.frame.count === 0 && this.#active.unsyncedBytes === 0) this.#startLater();
+    else if (!this.#isMicrotaskQueued) {
+      this.#isMicrotaskQueued = true;
+      void settled.then(this.#onMicrotask);
+    }
   }
 
   #startLater(): void {
@@ -127,14 +124,11 @@ export class LogWriter {
     this.#start();
   };
 
-  #start(): void {
-    if (this.#writing) return;
-    const group = this.#context.queue.take();
-    if (group !== undefined) void this.#write(group);
-  }
-
   /** Runs in a microtask, after the caller's remaining synchronous calls. */
-  readonly #onMicrotask = (): void => this.#start();
+  readonly #onMicrotask = (): void => {
+    this.#isMicrotaskQueued = false;
+    this.#start();
+  };
 
   /**
    * Whether to write a group now, so that the disk works while callers produce the next one. It
@@ -173,17 +167,72 @@ export class LogWriter {
     return Array.from({ length: last - deadTo }, (_, i) => segmentName(deadTo + 1 + i));
   };
 
-  /** Writes one group and settles its callers. Never rejects. */
-  async #write(group: Group): Promise<void> {
-    const { queue, policy, overlaps, onSettled } = this.#context;
-    const count = group.frame.count;
+  /** Starts to write the next group, unless a write is in flight. Every path ends in `#settle`. */
+  #start(): void {
+    if (this.#writing) return;
+    const { queue, segmentBytes, directory } = this.#context;
+    const group = queue.take();
+    if (group === undefined) return;
     this.#writing = true;
-    // The first check protects a new owner's data. The second prevents a false acknowledgement.
-    const error =
-      this.#failure ??
-      this.findOwnershipError("failed") ??
-      (count === 0 && !group.beginsSegment ? await this.#sync(group) : await this.#commit(group)) ??
-      this.findOwnershipError("unknown");
+    // This check protects a new owner's data. The one in `#settle` prevents a false acknowledgement.
+    const error = this.#failure ?? this.findOwnershipError("failed");
+    const { count, byteLength } = group.frame;
+    const { used, end } = this.#active;
+    if (error !== null) this.#settle(group, error);
+    else if (used && (group.beginsSegment || (count > 0 && end + byteLength > segmentBytes)))
+      this.#roll().then(
+        () => this.#write(group),
+        (cause: unknown) =>
+          this.#settle(group, ioError("create a new segment in", directory, cause, "failed")),
+      );
+    else this.#write(group);
+  }
+
+  /** Writes the group's frame, and syncs it if required. */
+  #write(group: Group): void {
+    // The directory fsync of a concurrent segment removal may have poisoned the log.
+    if (this.#failure !== null) return this.#settle(group, this.#failure);
+    if (group.frame.count === 0) return void this.#sync(group).then((e) => this.#settle(group, e));
+    const { hasher, clock } = this.#context;
+    const active = this.#active;
+    let frame: FinishedFrame;
+    try {
+      frame = group.frame.finish(FrameKind.commit, active.location, hasher);
+    } catch (error) {
+      return this.#settle(group, changedPayloadError(active.path, error, "failed"));
+    }
+    this.#writingBytes = frame.byteLength;
+    const startedAt = clock.now();
+    active.write(frame, group.durable).then(
+      () => this.#commit(group, frame, startedAt),
+      (error: unknown) => this.#settle(group, ioError("write to", active.path, error, "unknown")),
+    );
+  }
+
+  /** Adds a written frame to the log's state. */
+  #commit(group: Group, frame: FinishedFrame, startedAt: number): void {
+    const { state } = this.#context;
+    const active = this.#active;
+    const onlyAppended = active.used && group.frame.onlyAppends;
+    active.advance(frame, group.durable);
+    try {
+      // A payload transferred during the write is missing from the file, which shifts all later
+      // bytes.
+      if (frame.buffers.length > 1) group.frame.checkPayloads();
+    } catch (error) {
+      return this.#settle(group, changedPayloadError(active.path, error, "unknown"));
+    }
+    if (group.durable) this.#countSync(startedAt);
+    state.segments.lengthen(frame.byteLength);
+    const inconsistency = state.applyCommit(group.frame.records, active.number);
+    const error = inconsistency && inconsistentRecordError(active.path, inconsistency.problem);
+    this.#settle(group, error, onlyAppended);
+  }
+
+  /** Resolves or rejects the group's callers, and continues with the next group. */
+  #settle(group: Group, failure: WalrusError | null, onlyAppended = false): void {
+    const { queue, policy, overlaps, onSettled } = this.#context;
+    const error = failure ?? this.findOwnershipError("unknown");
     this.#writing = false;
     this.#writingBytes = 0;
     if (error !== null) {
@@ -193,7 +242,7 @@ export class LogWriter {
       this.#rejectQueued();
       return;
     }
-    this.#recordsWritten += count;
+    this.#recordsWritten += group.frame.count;
     policy.wrote(this.#active.unsyncedBytes);
     this.#lastBytes = group.frame.byteLength;
     this.#lastWaiting = group.waiting;
@@ -201,8 +250,9 @@ export class LogWriter {
     if (next !== undefined && overlaps && this.#isWorthWriting(next)) this.#start();
     group.resolve();
     queue.done(group);
-    onSettled();
-    if (!queue.isEmpty) this.wakeWriter();
+    onSettled(onlyAppended);
+    // A call that is admitted later wakes the writer itself.
+    if (next !== undefined) this.wakeWriter();
   }
 
   async #sync(group: Group): Promise<WalrusError | null> {
@@ -221,50 +271,6 @@ export class LogWriter {
     const { clock, onSync } = this.#context;
     this.#syncs++;
     onSync?.(clock.now() - startedAt);
-  }
-
-  /** Writes the group's frame and syncs it if required. Returns the error on failure. */
-  async #commit(group: Group): Promise<WalrusError | null> {
-    const { hasher, segmentBytes, state } = this.#context;
-    try {
-      if (
-        this.#active.used &&
-        (group.beginsSegment || this.#active.end + group.frame.byteLength > segmentBytes)
-      )
-        await this.#roll();
-    } catch (error) {
-      return ioError("create a new segment in", this.#context.directory, error, "failed");
-    }
-    // The directory fsync of a concurrent segment removal may have poisoned the log.
-    if (this.#failure !== null || group.frame.count === 0) return this.#failure;
-    const active = this.#active;
-    let frame: FinishedFrame;
-    try {
-      frame = group.frame.finish(FrameKind.commit, active.location, hasher);
-    } catch (error) {
-      return changedPayloadError(active.path, error, "failed");
-    }
-    const { durable } = group;
-    this.#writingBytes = frame.byteLength;
-    const startedAt = this.#context.clock.now();
-    try {
-      await active.write(frame.buffers, frame.byteLength, frame.checksum, durable);
-    } catch (error) {
-      return ioError("write to", active.path, error, "unknown");
-    }
-    try {
-      // A payload transferred during the write is missing from the file, which shifts all later
-      // bytes.
-      group.frame.checkPayloads();
-    } catch (error) {
-      return changedPayloadError(active.path, error, "unknown");
-    }
-    if (durable) this.#countSync(startedAt);
-    state.segments.lengthen(frame.byteLength);
-    const inconsistency = state.applyCommit(group.frame.records, active.number);
-    return inconsistency === null
-      ? null
-      : inconsistentRecordError(active.path, inconsistency.problem);
   }
 
   async #roll(): Promise<void> {
@@ -287,7 +293,7 @@ export class LogWriter {
     policy.stop();
     logger?.error({ error, directory }, "WAL poisoned by a failed write or fsync");
     if (!this.#writing) this.#rejectQueued();
-    onSettled();
+    onSettled(false);
   }
 
   /** Rejects the groups that were never written. */
@@ -360,8 +366,9 @@ export class SyncPolicy {
 
   /** Called after each write, to start or cancel the interval timer. */
   wrote(unsyncedBytes: number): void {
+    if (this.#config.sync !== "interval") return;
     if (unsyncedBytes === 0) this.stop();
-    else if (this.#config.sync === "interval" && this.#timer === null) {
+    else if (this.#timer === null) {
       this.#timer = this.#scheduler.setTimer(this.#config.syncIntervalMs, () => {
         this.#timer = null;
         this.#onDue();

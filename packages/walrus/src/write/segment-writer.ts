@@ -89,7 +89,8 @@ export class SegmentWriter {
     // Sync first, so that a torn seal cannot affect the frames before it.
     await segment.sync();
     const seal = buildSeal(state, segment.number, segment.location, this.#context.hasher);
-    await segment.write(seal.buffers, seal.byteLength, seal.checksum, true);
+    await segment.write(seal, true);
+    segment.advance(seal, true);
     await segment.trim();
     state.segments.lengthen(seal.byteLength);
     state.segments.countOverhead(segment.number, seal.byteLength);

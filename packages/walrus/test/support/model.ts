@@ -1,4 +1,4 @@
-import type { BatchOperation, Walrus } from "../../src/index.js";
+import type { BatchOperation, Payload, Walrus } from "../../src/index.js";
 
 interface ModelTopic {
   first: number;
@@ -11,6 +11,10 @@ export interface CursorMove {
   readonly topic: string;
   readonly cursor: string;
   readonly position: number;
+}
+
+export function joinParts(payload: Payload): Uint8Array {
+  return ArrayBuffer.isView(payload) ? payload : new Uint8Array(Buffer.concat(payload));
 }
 
 /** The reference model of a log's contents. */
@@ -36,7 +40,7 @@ export class Model {
     const next = topic.first + topic.entries.length;
     if ("append" in operation) {
       if (operation.append.length === 0) return;
-      topic.entries.push(...operation.append);
+      topic.entries.push(...operation.append.map(joinParts));
     } else if ("truncateBack" in operation) {
       if (operation.truncateBack >= next) return;
       topic.entries.length = operation.truncateBack - topic.first;

@@ -26,13 +26,13 @@ class UnreadableRecordError extends Error {
   }
 }
 
-export function encodeEntry(entry: Entry): Uint8Array {
-  const bytes = new Uint8Array(entryHeaderBytes + entry.data.length);
-  bytes[0] = formatVersion;
-  bytes[1] = kinds.indexOf(entry.kind);
-  writeU64(bytes, 2, entry.term);
-  bytes.set(entry.data, entryHeaderBytes);
-  return bytes;
+/** Returns the header and the data. The WAL joins them as it copies them into its frame. */
+export function encodeEntry(entry: Entry): readonly Uint8Array[] {
+  const header = new Uint8Array(entryHeaderBytes);
+  header[0] = formatVersion;
+  header[1] = kinds.indexOf(entry.kind);
+  writeU64(header, 2, entry.term);
+  return [header, entry.data];
 }
 
 /**

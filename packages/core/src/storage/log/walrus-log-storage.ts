@@ -112,11 +112,7 @@ export class WalrusLogStorage implements LogStorage {
     return stored;
   }
 
-  async append(
-    group: GroupId,
-    hardState: HardState | null,
-    entries: readonly Entry[],
-  ): Promise<void> {
+  append(group: GroupId, hardState: HardState | null, entries: readonly Entry[]): Promise<void> {
     const operations: BatchOperation[] = [];
     const first = entries[0];
     if (first !== undefined) {
@@ -128,7 +124,7 @@ export class WalrusLogStorage implements LogStorage {
     }
     if (hardState !== null)
       operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));
-    await this.#wal.appendBatch(operations);
+    return this.#write(operations);
   }
 
   async read(
@@ -157,7 +153,7 @@ export class WalrusLogStorage implements LogStorage {
     await this.#wal.appendBatch([...base, compacted, ...this.#truncateOldHardStates(group)]);
   }
 
-  async install(
+  install(
     group: GroupId,
     hardState: HardState | null,
     { index, term }: SnapshotMetadata,
@@ -177,7 +173,12 @@ export class WalrusLogStorage implements LogStorage {
     );
     if (hardState !== null)
       operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));
-    await this.#wal.appendBatch(operations);
+    return this.#write(operations);
+  }
+
+  /** Returns the WAL's own promise. A chained one that drops its value would delay the caller. */
+  #write(operations: readonly BatchOperation[]): Promise<void> {
+    return this.#wal.appendBatch(operations) as Promise<unknown> as Promise<void>;
   }
 
   async #loadHardState(group: GroupId): Promise<HardState | null> {
