@@ -34,7 +34,7 @@ function slowFile(): { readonly file: File; readonly written: string[]; synced()
 test("fills in pieces and stops early when a caller waits", async () => {
   const { file, written, synced } = slowFile();
   const fill = new Preallocator(1024 * kib, 4096 * kib, file);
-  fill.keepAheadOf(0);
+  fill.keepAheadOf(0, 256 * kib);
   await synced();
   expect(written).toEqual(["256 to 384"]);
   expect([fill.overlaps(256 * kib), fill.overlaps(256 * kib + 1)]).toEqual([false, true]);
@@ -47,9 +47,15 @@ test("fills in pieces and stops early when a caller waits", async () => {
   expect(written).toHaveLength(2);
   expect(fill.overlaps(4096 * kib)).toBe(false);
   expect(fill.end).toBe(512 * kib);
-  fill.keepAheadOf(300 * kib);
+  fill.keepAheadOf(300 * kib, kib);
   await synced();
   expect(written.at(-1)).toBe("512 to 640");
+});
+
+test("leaves only one block unfilled after a short frame", () => {
+  const { file, written } = slowFile();
+  new Preallocator(1024 * kib, 4096 * kib, file).keepAheadOf(kib, 300);
+  expect(written).toEqual(["5 to 133"]);
 });
 
 test("writes at integer offsets for any preallocation size", async () => {
@@ -61,7 +67,7 @@ test("writes at integer offsets for any preallocation size", async () => {
       sync: async () => undefined,
     };
     const fill = new Preallocator(aheadBytes, 4096 * kib, file);
-    fill.keepAheadOf(1_001);
+    fill.keepAheadOf(1_001, 100);
     await fill.settled();
     expect(positions.length).toBeGreaterThan(0);
     expect(positions.filter((position) => !Number.isInteger(position))).toEqual([]);

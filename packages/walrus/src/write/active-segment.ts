@@ -129,7 +129,7 @@ export class ActiveSegment {
     if (durable) this.#durableEnd = this.#end;
     this.#previous = checksum;
     this.#used = true;
-    if (durable && byteLength <= smallFrameBytes) this.#fill.keepAheadOf(this.#end);
+    if (durable && byteLength <= smallFrameBytes) this.#fill.keepAheadOf(this.#end, byteLength);
   }
 
   /** Makes all writes durable. */

@@ -1,6 +1,7 @@
 import { getErrorCode } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 
+const blockBytes = 4096;
 const zeroBlock = new Uint8Array(64 * 1024);
 
 /**
@@ -19,10 +20,7 @@ const diskFullCodes: ReadonlySet<unknown> = new Set(["ENOSPC", "EDQUOT", "EFBIG"
  */
 export class Preallocator {
   readonly #aheadBytes: number;
-  /**
-   * Filling starts when this much is left, and at least this far ahead of concurrent writes if
-   * nothing is left.
-   */
+  /** Filling starts when this much is left. */
   readonly #quarter: number;
   readonly #limit: number;
   readonly #file: File;
@@ -72,11 +70,16 @@ export class Preallocator {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** Starts filling if at most a quarter of `aheadBytes` is left after `position`. */
-  keepAheadOf(position: number): void {
+  /**
+   * Starts filling if at most a quarter of `aheadBytes` is left after `position`.
+   * @param frameBytes - the expected size of the next write.
+   */
+  keepAheadOf(position: number, frameBytes: number): void {
     if (this.#stopped || this.#filling !== null || this.#end - position > this.#quarter) return;
-    // Leave a gap for concurrent appends, so that the two writes never overlap.
-    const start = Math.max(this.#end, position + (this.#end > position ? 0 : this.#quarter));
+    // Leave a gap, so that the next append can run concurrently. Keep it short, because an append
+    // that enters a new block of the gap pays for a journal commit.
+    const gap = Math.min(this.#quarter, Math.max(blockBytes, frameBytes));
+    const start = Math.max(this.#end, position + (this.#end > position ? 0 : gap));
     const end = Math.min(this.#limit, start + this.#aheadBytes);
     if (start >= end) return;
     this.#start = start;
