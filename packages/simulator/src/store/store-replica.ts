@@ -20,6 +20,8 @@ export class StoreReplica {
   digest(): string {
     const lines: string[] = [];
     for (const [key, bytes] of this.#engine.range("", "\xff", false)) {
+      // Each node writes this row when it takes a snapshot or a checkpoint.
+      if (key.startsWith("$head\0")) continue;
       let cached = this.#lines.get(key);
       if (cached === undefined || Buffer.compare(cached.bytes, bytes) !== 0) {
         cached = { bytes, line: formatRow(key, bytes) };

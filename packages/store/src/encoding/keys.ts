@@ -15,7 +15,8 @@ export const maxKeyBytes = 1024;
 /** Sorts after every row key. */
 export const endOfKeys = "\xff";
 
-const float = new DataView(new ArrayBuffer(8));
+const floatBytes = new Uint8Array(8);
+const float = new DataView(floatBytes.buffer);
 
 /**
  * Returns the row key, a byte string that sorts like `key` within its table.
@@ -100,20 +101,20 @@ const isPlain = (text: string): boolean => !/[^ -~]/.test(text);
 function encodeNumber(value: number): string {
   // Adding zero turns -0 into 0.
   float.setFloat64(0, value + 0);
-  const codes = [numberTag.charCodeAt(0)];
-  for (let i = 0; i < 8; i++) codes.push(float.getUint8(i) ^ getMask(value < 0, i));
-  return String.fromCharCode(...codes);
+  flip(value < 0);
+  return numberTag + String.fromCharCode.apply(null, floatBytes as never);
 }
 
 function decodeNumber(rowKey: string, start: number): number {
-  const isNegative = rowKey.charCodeAt(start) < 0x80;
-  for (let i = 0; i < 8; i++)
-    float.setUint8(i, rowKey.charCodeAt(start + i) ^ getMask(isNegative, i));
+  for (let i = 0; i < 8; i++) floatBytes[i] = rowKey.charCodeAt(start + i);
+  flip(rowKey.charCodeAt(start) < 0x80);
   return float.getFloat64(0);
 }
 
-const getMask = (isNegative: boolean, byte: number): number =>
-  isNegative ? 0xff : byte === 0 ? 0x80 : 0;
+function flip(isNegative: boolean): void {
+  float.setInt32(0, float.getInt32(0) ^ (isNegative ? -1 : 1 << 31));
+  if (isNegative) float.setInt32(4, ~float.getInt32(4));
+}
 
 const createTooLargeError = (table: string): StoreError =>
   new StoreError(

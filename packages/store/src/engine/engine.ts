@@ -8,14 +8,23 @@ import type { StatePersistence } from "@octopii/core";
  * damaged one. The node then replaces all rows through `restore`.
  */
 export interface EngineReader {
-  get(key: string): Uint8Array | undefined;
   /**
-   * A cheaper `get` for the previous value, which every write reads. The result may change with the
-   * next call of the engine, and a row with a damaged key may be missed.
+   * @param borrow - The caller needs the value only until its next call of the engine, or the next
+   *   step of an iteration, so the engine may return its own memory instead of a copy.
+   */
+  get(key: string, borrow?: boolean): Uint8Array | undefined;
+  /**
+   * A cheaper `get` for the previous value, which every write reads. The result is borrowed, and a
+   * row with a damaged key may be missed.
    */
   peek?(key: string): Uint8Array | undefined;
   /** Iterates lazily over `from <= key < to`. The caller does not write to it while iterating. */
-  range(from: string, to: string, reverse: boolean): Iterable<[string, Uint8Array]>;
+  range(
+    from: string,
+    to: string,
+    reverse: boolean,
+    borrow?: boolean,
+  ): Iterable<[string, Uint8Array]>;
 }
 
 /** A point-in-time view of an engine. */

@@ -97,12 +97,9 @@ export function memoryEngine(): Engine {
   let rows = new Rows();
   const snapshots = new Set<Tree<Row>>();
   return {
-    get: (key) => toBytes(rows.get(key)),
-    peek(key) {
-      const row = rows.get(key);
-      return typeof row?.value === "object" ? row.value.subarray(0, row.length) : toBytes(row);
-    },
-    range: (from, to, reverse) => scan(rows.tree, from, to, reverse),
+    get: (key, borrow) => toBytes(rows.get(key), borrow),
+    peek: (key) => toBytes(rows.get(key), true),
+    range: (from, to, reverse, borrow) => scan(rows.tree, from, to, reverse, borrow),
     put: (key, value) => rows.set(key, value, snapshots.size > 0),
     delete: (key) => rows.delete(key, snapshots.size > 0),
     snapshot() {
@@ -129,14 +126,16 @@ function* scan(
   from: string,
   to: string,
   reverse: boolean,
+  borrow?: boolean,
 ): ReturnType<EngineReader["range"]> {
   for (const [key, row] of scanTree(tree, from, to, reverse))
-    yield [key, toBytes(row) as Uint8Array];
+    yield [key, toBytes(row, borrow) as Uint8Array];
 }
 
-function toBytes(row: Row | undefined): Uint8Array | undefined {
+function toBytes(row: Row | undefined, borrow?: boolean): Uint8Array | undefined {
   if (row === undefined) return undefined;
   const { value, length } = row;
+  if (borrow && typeof value !== "string") return value.subarray(0, length);
   const copy =
     typeof value === "string"
       ? Buffer.from(value, "latin1")

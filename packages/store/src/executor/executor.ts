@@ -6,6 +6,7 @@ import {
   type EntryTransaction,
   encodeEntry,
   maxEntryHeaderBytes,
+  type RequestSummary,
   type StoreEntry,
   transactionHeaderBytes,
 } from "../machine/entry.js";
@@ -60,6 +61,7 @@ interface PendingEntry extends StoreEntry {
   readonly transactions: EntryTransaction[];
   readonly jobs: Job[];
   revision: number;
+  requests: RequestSummary;
   bytes: number;
   /** By how much the entry changes the size of the data, if that was measured. */
   growthBytes: number;
@@ -204,6 +206,7 @@ export class Executor implements Submitter {
           entry.revision = transaction.revision;
           entry.transactions.push(transaction);
         }
+        entry.requests = tx.requests;
         entry.bytes += bytes;
         entry.growthBytes += tx.growthBytes;
       }
@@ -221,6 +224,7 @@ export class Executor implements Submitter {
       predecessor: last.id,
       time: now,
       revision: last.revision,
+      requests: last.requests,
       transactions: [],
       jobs: [],
       bytes: maxEntryHeaderBytes,
@@ -230,7 +234,7 @@ export class Executor implements Submitter {
     return entry;
   }
 
-  #run(job: Job, { time, revision }: PendingEntry): OverlayTransaction {
+  #run(job: Job, { time, revision, requests }: PendingEntry): OverlayTransaction {
     const maxBytes =
       this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
     const isLimited =
@@ -244,6 +248,7 @@ export class Executor implements Submitter {
       maxBytes,
       getNoSpaceReason,
     );
+    tx.requests = requests;
     try {
       job.result = job.work(tx);
       job.hasThrown = false;

@@ -15,9 +15,9 @@ export class Overlay implements EngineReader {
     this.#engine = engine;
   }
 
-  get(key: string): Uint8Array | undefined {
+  get(key: string, borrow?: boolean): Uint8Array | undefined {
     const write = this.#writes.get(key);
-    return write === undefined ? this.#engine.get(key) : write.value;
+    return write === undefined ? this.#engine.get(key, borrow) : write.value;
   }
 
   peek(key: string): Uint8Array | undefined {

@@ -45,7 +45,7 @@ export class RowTable<Value, K extends Key> implements Table<Value, K> {
   }
 
   get(key: K): Value | undefined {
-    const bytes = this.#access.reader.get(encodeKey(this.#name, key));
+    const bytes = this.#access.reader.get(encodeKey(this.#name, key), true);
     return bytes === undefined ? undefined : (decodeValue(bytes) as Value);
   }
 
@@ -62,7 +62,7 @@ export class RowTable<Value, K extends Key> implements Table<Value, K> {
 
   delete(key: K): boolean {
     const rowKey = encodeKey(this.#name, key);
-    const exists = this.#access.reader.get(rowKey) !== undefined;
+    const exists = this.#access.reader.get(rowKey, true) !== undefined;
     if (exists) this.#access.write(rowKey, undefined);
     return exists;
   }

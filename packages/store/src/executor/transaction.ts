@@ -5,7 +5,11 @@ import { measureRow, type Write } from "../encoding/rows.js";
 import { encodeValue, readValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import { measureGrowth } from "../machine/data-size.js";
-import { type EntryTransaction, transactionHeaderBytes } from "../machine/entry.js";
+import {
+  type EntryTransaction,
+  type RequestSummary,
+  transactionHeaderBytes,
+} from "../machine/entry.js";
 import type { Overlay } from "./overlay.js";
 import { type RowAccess, RowTable } from "./row-table.js";
 
@@ -35,6 +39,8 @@ export interface Transaction extends ReadTransaction {
   readonly writes: readonly Write[];
   /** By how much the writes change the size of the data. 0 if space cannot be short. */
   readonly growthBytes: number;
+  /** A change is committed with the writes, so it needs at least one. */
+  requests: RequestSummary;
   table<Value, K extends Key = string>(name: string): Table<Value, K>;
   /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
   attempt<T>(work: () => T): T;
@@ -143,6 +149,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
   readonly writes: Write[] = [];
   /** The encoded size of the writes. */
   bytes = 0;
+  requests: RequestSummary = [0, 0];
   /** Whether a timeout terminated a write halfway, which leaves the undo log incomplete. */
   isTorn = false;
   /** For each write, the one that it hides in the overlay. */
@@ -196,10 +203,12 @@ export class OverlayTransaction extends ReadView implements Transaction {
 
   attempt<T>(work: () => T): T {
     const savepoint = this.writes.length;
+    const { requests } = this;
     try {
       return work();
     } catch (error) {
       this.rollBack(savepoint);
+      this.requests = requests;
       throw error;
     }
   }

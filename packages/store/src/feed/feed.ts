@@ -2,6 +2,7 @@ import { getErrorCode, getErrorMessage } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { StoreError } from "../definition/errors.js";
 import type { EngineReader } from "../engine/engine.js";
+import type { Head } from "../machine/store-machine.js";
 import type { Admission } from "../schema/admission.js";
 import {
   type ChangePage,
@@ -24,8 +25,7 @@ export interface FeedDependencies {
   readonly scheduler: Scheduler;
   readonly admission: Admission;
   hasTable(name: string): boolean;
-  /** Returns the last applied revision. */
-  getRevision(): number;
+  getHead(): Head;
   /** Resolves when this node has applied every entry that was committed before the call. */
   catchUp(timeoutMs: number): Promise<unknown>;
 }
@@ -78,14 +78,14 @@ export class Feed {
       this.#confirmedAt = this.#dependencies.clock.now();
       for (const commits of tables) for (const commit of commits) this.#dispatch(commit);
     }
-    this.#revision = this.#dependencies.getRevision();
+    this.#revision = this.#dependencies.getHead().revision;
   }
 
   /** Returns every watch to the history, because the rows have changed without {@link notify}. */
   reset(): void {
     for (const subscription of this.#synced.keys())
       this.#unsync(subscription, this.#getPosition(subscription));
-    this.#revision = this.#dependencies.getRevision();
+    this.#revision = this.#dependencies.getHead().revision;
     this.#hasCaughtUp = false;
   }
 
@@ -99,8 +99,9 @@ export class Feed {
    * @throws {StoreError} `REVISION_UNAVAILABLE`, or as {@link Admission.checkWatch}.
    */
   read(subscription: Subscription): ChangePage {
-    const { engine, admission, getRevision } = this.#dependencies;
-    const revision = getRevision();
+    const { engine, admission, getHead } = this.#dependencies;
+    const head = getHead();
+    const { revision } = head;
     // A restore replaces the rows some time before it ends.
     if (revision !== this.#revision) this.reset();
     const { request, changes, position } = subscription;
@@ -114,7 +115,7 @@ export class Feed {
     const page =
       revision < position.revision
         ? { ...position, changes: [] }
-        : readChanges(engine, request, position, revision);
+        : readChanges(engine, request, position, head);
     subscription.position = { revision: page.revision, rowKey: page.rowKey };
     if (revision < page.revision || (revision === page.revision && page.rowKey === undefined)) {
       // The code units of a row key are below 0x100.
@@ -144,13 +145,13 @@ export class Feed {
     // A node that has just started, or is rebuilding its rows, may still be replaying its log.
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
     if (after === undefined) {
-      const revision = this.#dependencies.getRevision();
+      const revision = this.#dependencies.getHead().revision;
       admission.checkWatch(release, table, revision);
       return { revision };
     }
     // A shared confirmation may have started before the revision was committed.
-    if (after.revision > this.#dependencies.getRevision()) await this.#catchUp();
-    const currentRevision = this.#dependencies.getRevision();
+    if (after.revision > this.#dependencies.getHead().revision) await this.#catchUp();
+    const currentRevision = this.#dependencies.getHead().revision;
     if (after.revision <= currentRevision) return after;
     const message = `Revision ${after.revision} does not exist: the store is at revision ${currentRevision}. Read the table again and watch from the revision of that read.`;
     const details = { table, currentRevision };

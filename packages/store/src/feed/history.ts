@@ -1,11 +1,17 @@
 import { StoreError } from "../definition/errors.js";
 import { decodeKey, encodeKey, getPrefixRange, getTableName } from "../encoding/keys.js";
-import type { Write } from "../encoding/rows.js";
-import { encodeValue, readValue } from "../encoding/values.js";
+import { measureRow, type Write } from "../encoding/rows.js";
+import { decodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
 import type { CheckedRows } from "../machine/checked-rows.js";
-import { decodeEntry, encodeEntry, type StoreEntry } from "../machine/entry.js";
+import {
+  decodeEntry,
+  encodeEntry,
+  type StoreEntry,
+  transactionHeaderBytes,
+} from "../machine/entry.js";
+import type { Head, HistorySummary } from "../machine/store-machine.js";
 import { checkNotLost } from "./recovery.js";
 
 // Each table has its own history, so that a busy table cannot evict the changes of a quiet one.
@@ -26,9 +32,6 @@ export interface ChangePage extends Position {
   readonly changes: RawChange[];
 }
 
-/** The size of a table's history, and the last revision that was removed from it. */
-type Extent = [bytes: number, compactedRevision: number];
-
 /** The writes of one transaction to one table. */
 export interface Commit {
   readonly revision: number;
@@ -37,6 +40,8 @@ export interface Commit {
 
 /** Approximates a row's key and index entry, which also bounds the number of rows. */
 const rowOverheadBytes = 64;
+/** An entry that is this full of one table's changes is itself the row, without a new encoding. */
+const minEntryShare = 7 / 8;
 /** A page ends after this much history, so that a reader does not block the event loop. */
 const maxScanBytes = 128 * 1024;
 /** Fits in an RPC message, however small `maxEntryBytes` is. */
@@ -55,12 +60,24 @@ export function setHistoryLimit(tx: Transaction, bytes: number): void {
  * Adds the changes of an applied entry to the history.
  * @returns The commits of each table that changed.
  */
-export function recordChanges(engine: CheckedRows, entry: StoreEntry): Iterable<Commit[]> {
+export function recordChanges(
+  rows: CheckedRows,
+  history: HistorySummary,
+  entry: StoreEntry,
+  encoded: Uint8Array,
+): Iterable<Commit[]> {
   const byTable = new Map<string, Commit[]>();
+  let changedBytes = 0;
   for (const { revision, writes } of entry.transactions) {
+    changedBytes += transactionHeaderBytes;
     for (const write of writes) {
-      if (write.key === limitKey) trimAll(engine);
+      if (write.key === limitKey) {
+        history.maxBytes = write.value === undefined ? 0 : (decodeValue(write.value) as number);
+        // A lower limit also applies to the tables that are no longer written.
+        for (const table of history.tables.keys()) trim(rows, history, table, 0);
+      }
       if (write.key[0] === "$") continue;
+      changedBytes += measureRow(write);
       const table = getTableName(write.key);
       const commits = byTable.get(table);
       const last = commits?.at(-1);
@@ -69,55 +86,49 @@ export function recordChanges(engine: CheckedRows, entry: StoreEntry): Iterable<
       else commits.push({ revision, writes: [write] });
     }
   }
-  for (const [table, commits] of byTable) append(engine, table, commits);
+  for (const [table, transactions] of byTable) {
+    const row =
+      byTable.size === 1 && changedBytes >= minEntryShare * encoded.length
+        ? encoded
+        : encodeEntry({ id: "", predecessor: "", time: 0, requests: [0, 0], transactions });
+    // The new row is added afterwards, so it stays even if it exceeds the limit by itself.
+    trim(rows, history, table, row.length + rowOverheadBytes);
+    rows.write(encodeKey("$history", [table, (transactions.at(-1) as Commit).revision]), row);
+  }
   return byTable.values();
 }
 
-function append(engine: CheckedRows, table: string, transactions: Commit[]): void {
-  const row = encodeEntry({ id: "", predecessor: "", time: 0, transactions });
-  // The new row is added afterwards, so it stays even if it exceeds the limit by itself.
-  trim(engine, table, row.length + rowOverheadBytes);
-  engine.write(encodeKey("$history", [table, (transactions.at(-1) as Commit).revision]), row);
-}
-
-/** Applies a lower limit to the tables that are no longer written, too. */
-function trimAll(engine: CheckedRows): void {
-  const extents = [...engine.range(...getPrefixRange("$historyExtent"), false)];
-  for (const [key] of extents) trim(engine, decodeKey(key) as string, 0);
-}
-
 /** Counts `addedBytes`, and removes the oldest rows until the history is within its limit. */
-function trim(engine: CheckedRows, table: string, addedBytes: number): void {
-  const limit = readValue<number>(engine, limitKey) ?? 0;
-  let [bytes, compacted] = getExtent(engine, table);
-  bytes += addedBytes;
+function trim(rows: CheckedRows, history: HistorySummary, table: string, addedBytes: number): void {
+  const extent = history.tables.get(table) ?? { bytes: 0, compactedRevision: 0 };
+  history.tables.set(table, extent);
+  extent.bytes += addedBytes;
+  if (extent.bytes <= history.maxBytes) return;
   const evicted: string[] = [];
-  for (const [key, old] of bytes > limit ? scan(engine, table, compacted + 1) : []) {
+  for (const [key, old] of scan(rows, table, extent.compactedRevision + 1, true)) {
     evicted.push(key);
-    bytes -= old.length + rowOverheadBytes;
-    if (bytes <= limit) break;
+    extent.bytes -= old.length + rowOverheadBytes;
+    if (extent.bytes <= history.maxBytes) break;
   }
-  for (const key of evicted) engine.write(key, undefined);
+  for (const key of evicted) rows.write(key, undefined);
   if (evicted.length > 0)
-    compacted = (decodeKey(evicted.at(-1) as string) as number[])[1] as number;
-  engine.write(encodeKey("$historyExtent", table), encodeValue([bytes, compacted]));
+    extent.compactedRevision = (decodeKey(evicted.at(-1) as string) as number[])[1] as number;
 }
 
 /**
  * Reads the next changes of a table whose row keys start with `prefix`.
- * @param revision - The last applied revision.
- * @returns A page that may be empty. Its position is `revision` once it has reached the end.
+ * @returns A page that may be empty. Its position is the head's revision once it has reached the end.
  * @throws {StoreError} `REVISION_UNAVAILABLE`.
  */
 export function readChanges(
   engine: EngineReader,
   { table, prefix }: { readonly table: string; readonly prefix: string },
   after: Position,
-  revision: number,
+  { revision, history }: Head,
 ): ChangePage {
   checkNotLost(engine, table, after.revision);
   const first = after.rowKey === undefined ? after.revision + 1 : after.revision;
-  const [, compacted] = getExtent(engine, table);
+  const compacted = history.tables.get(table)?.compactedRevision ?? 0;
   if (compacted > 0 && first <= compacted) {
     const message = `The changes of table ${table} after revision ${after.revision} are no longer available: its history starts after revision ${compacted}. Read the table again and watch from the revision of that read, or raise maxHistoryBytes.`;
     const details = { table, oldestRevision: compacted, currentRevision: revision };
@@ -168,12 +179,15 @@ export function getFinalWrites(
   return [...final].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-const scan = (engine: EngineReader, table: string, first: number): Iterable<[string, Uint8Array]> =>
+const scan = (
+  engine: EngineReader,
+  table: string,
+  first: number,
+  borrow?: boolean,
+): Iterable<[string, Uint8Array]> =>
   engine.range(
     encodeKey("$history", [table, first]),
     getPrefixRange("$history", [table])[1],
     false,
+    borrow,
   );
-
-const getExtent = (engine: EngineReader, table: string): Extent =>
-  readValue<Extent>(engine, encodeKey("$historyExtent", table)) ?? [0, 0];

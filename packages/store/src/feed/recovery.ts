@@ -4,13 +4,12 @@ import { encodeKey } from "../encoding/keys.js";
 import { readValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
-import type { StoreEntry } from "../machine/entry.js";
 
 /** More than a store can commit. Revisions remain safe integers until the year 2255. */
 const revisionsPerMs = 1_000;
 /** More revisions than a survivor can plausibly have missed. It covers a clock that is behind. */
 const minSkippedRevisions = 2 ** 32;
-const recoveryKey = encodeKey("$settings", "recoveryRevision");
+export const recoveryKey: string = encodeKey("$settings", "recoveryRevision");
 
 /**
  * After a forced recovery or a restore, skips every revision that the lost entries may have used.
@@ -31,10 +30,6 @@ export function skipLostRevisions(
   }
   settings.set("clusterId", clusterId);
 }
-
-/** Whether an entry skips lost revisions, so that open watches must be checked again. */
-export const isRecovery = ({ transactions }: StoreEntry): boolean =>
-  transactions.some(({ writes }) => writes.some(({ key }) => key === recoveryKey));
 
 /**
  * @throws {StoreError} `REVISION_UNAVAILABLE` if a watch at `revision` may have seen lost changes.

@@ -93,10 +93,10 @@ export class CheckedRows implements EngineReader {
     }
   }
 
-  get(key: string): Uint8Array | undefined {
+  get(key: string, borrow?: boolean): Uint8Array | undefined {
     this.expectReadable();
     try {
-      return this.#engine.get(key);
+      return this.#engine.get(key, borrow);
     } catch (error) {
       return this.#fail(error);
     }
@@ -111,10 +111,10 @@ export class CheckedRows implements EngineReader {
     }
   }
 
-  *range(from: string, to: string, reverse: boolean): Generator<Row, void, void> {
+  *range(from: string, to: string, reverse: boolean, borrow?: boolean): Generator<Row, void, void> {
     this.expectReadable();
     try {
-      yield* this.#engine.range(from, to, reverse);
+      yield* this.#engine.range(from, to, reverse, borrow);
     } catch (error) {
       this.#fail(error);
     }
@@ -126,13 +126,17 @@ export class CheckedRows implements EngineReader {
    */
   write(key: string, value: Uint8Array | undefined): number | undefined {
     const previous = this.peek(key);
-    const length = previous?.length;
+    this.replace(key, previous, value);
+    return previous?.length;
+  }
+
+  /** Like {@link write}, for a caller that has the previous value. */
+  replace(key: string, previous: Uint8Array | undefined, value: Uint8Array | undefined): void {
     const change = hashRow(key, value) - hashRow(key, previous);
     this.#sum = (this.#sum + change) | 0;
     if (key < this.#scrubbedTo) this.#scrubbedSum = (this.#scrubbedSum + change) | 0;
     if (value === undefined) this.#engine.delete(key);
     else this.#engine.put(key, value);
-    return length;
   }
 
   /**
@@ -148,7 +152,7 @@ export class CheckedRows implements EngineReader {
     }
     let bytes = 0;
     try {
-      for (const [key, value] of this.#engine.range(this.#scrubbedTo, endOfKeys, false)) {
+      for (const [key, value] of this.#engine.range(this.#scrubbedTo, endOfKeys, false, true)) {
         this.#scrubbedSum = (this.#scrubbedSum + hashRow(key, value)) | 0;
         bytes += value.length + scrubRowOverheadBytes;
         if (bytes < scrubBytes) continue;

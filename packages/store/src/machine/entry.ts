@@ -7,6 +7,9 @@ export interface EntryTransaction {
   readonly writes: readonly Write[];
 }
 
+/** The size of the records of all batches, and the time before which records were deleted. */
+export type RequestSummary = readonly [bytes: number, keptFrom: number];
+
 /** One log entry: the writes of the transactions that a leader ran in one turn. */
 export interface StoreEntry {
   /** Never repeats. At most 64 ASCII characters. */
@@ -14,17 +17,27 @@ export interface StoreEntry {
   /** The id of the entry whose state the transactions read. */
   readonly predecessor: string;
   readonly time: number;
+  /** The summary after the entry. */
+  readonly requests: RequestSummary;
   readonly transactions: readonly EntryTransaction[];
 }
 
-// The format: version (u8), id and predecessor (u8 length, text), time (f64), and for each
-// transaction its revision (f64), its number of rows (u32) and the rows.
+// The format: version (u8), id and predecessor (u8 length, text), time and request summary (3 f64),
+// and for each transaction its revision (f64), its number of rows (u32) and the rows.
 const formatVersion = 1;
-export const maxEntryHeaderBytes: number = 1 + 2 * 65 + 8;
+export const maxEntryHeaderBytes: number = 1 + 2 * 65 + 3 * 8;
 export const transactionHeaderBytes = 12;
 
-export function encodeEntry({ id, predecessor, time, transactions }: StoreEntry): Uint8Array {
-  let size = 11 + id.length + predecessor.length;
+/** Whether an entry writes one of the given rows. */
+export function writesAny({ transactions }: StoreEntry, keys: readonly string[]): boolean {
+  for (const { writes } of transactions)
+    for (const { key } of writes) if (key[0] === "$" && keys.includes(key)) return true;
+  return false;
+}
+
+export function encodeEntry(entry: StoreEntry): Uint8Array {
+  const { id, predecessor, time, requests, transactions } = entry;
+  let size = 27 + id.length + predecessor.length;
   for (const { writes } of transactions) {
     size += transactionHeaderBytes;
     for (const write of writes) size += measureRow(write);
@@ -35,7 +48,7 @@ export function encodeEntry({ id, predecessor, time, transactions }: StoreEntry)
     at = buffer.writeUInt8(text.length, at);
     at += buffer.write(text, at, "latin1");
   }
-  at = buffer.writeDoubleBE(time, at);
+  for (const counter of [time, requests[0], requests[1]]) at = buffer.writeDoubleBE(counter, at);
   for (const { revision, writes } of transactions) {
     at = buffer.writeUInt32BE(writes.length, buffer.writeDoubleBE(revision, at));
     for (const write of writes) at = writeRow(buffer, at, write);
@@ -61,12 +74,13 @@ export function decodeEntry(bytes: Uint8Array): StoreEntry {
     const value = buffer.readDoubleBE(at);
     at += 8;
     if (!Number.isSafeInteger(value) || value < 0 || Object.is(value, -0))
-      throw new RangeError("a time or revision is invalid");
+      throw new RangeError("a time, size or revision is invalid");
     return value;
   };
   const id = readId();
   const predecessor = readId();
   const time = readCounter();
+  const requests = [readCounter(), readCounter()] as const;
   const transactions: EntryTransaction[] = [];
   while (at < buffer.length) {
     const revision = readCounter();
@@ -80,5 +94,5 @@ export function decodeEntry(bytes: Uint8Array): StoreEntry {
     }
     transactions.push({ revision, writes });
   }
-  return { id, predecessor, time, transactions };
+  return { id, predecessor, time, requests, transactions };
 }

@@ -11,22 +11,35 @@ import { encodeValue, readValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
 import { CheckedRows, hashRow } from "./checked-rows.js";
 import { measureChange } from "./data-size.js";
-import { decodeEntry, type StoreEntry } from "./entry.js";
+import { decodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
 import { readSnapshot, writeSnapshot } from "./snapshot.js";
 
-/** The position of a replica: its last applied entry. It is stored as a row. */
+/**
+ * The state that changes with every entry. It is kept in memory, and written to its row only before
+ * the rows are copied, persisted or replaced. That row therefore differs between replicas.
+ */
 export interface Head {
+  /** The last applied entry. */
   readonly id: string;
   readonly revision: number;
   readonly time: number;
   /** The size of the data, which the quota limits. */
   readonly dataBytes: number;
+  readonly requests: RequestSummary;
+  /** The change feed updates it while an entry is applied. */
+  readonly history: HistorySummary;
+}
+
+/** The size limit of each table's history, and what each history contains. */
+export interface HistorySummary {
+  maxBytes: number;
+  readonly tables: Map<string, { bytes: number; compactedRevision: number }>;
 }
 
 /** Called synchronously when the rows change. A listener throws only if reading a row does. */
 export interface MachineListener {
   /** The entry's values are views of the log entry. Copy the ones that you keep. */
-  onApplied(entry: StoreEntry): void;
+  onApplied(entry: StoreEntry, encoded: Uint8Array): void;
   onRestored(): void;
 }
 
@@ -34,7 +47,14 @@ const headKey = encodeKey("$head", 0);
 const sealBytes = 8;
 /** Unlike none, it makes core discard the stored checkpoint before it replaces the rows. */
 const invalidCheckpoint = Uint8Array.of(0);
-const emptyHead: Head = { id: "", revision: 0, time: 0, dataBytes: 0 };
+const createEmptyHead = (): Head => ({
+  id: "",
+  revision: 0,
+  time: 0,
+  dataBytes: 0,
+  requests: [0, 0],
+  history: { maxBytes: 0, tables: new Map() },
+});
 
 /** Whether the result of a proposal means that the predecessor check discarded the entry. */
 export const isDiscarded = (result: Uint8Array): boolean => result[0] === 0;
@@ -48,7 +68,9 @@ export class StoreMachine implements StateMachine {
   readonly persistence?: StatePersistence;
   readonly #scheduler: Scheduler;
   readonly #listeners = new Set<MachineListener>();
-  #head = emptyHead;
+  #head = createEmptyHead();
+  /** The head that the engine has, and its row. */
+  #savedHead = this.#head;
   #headRow: Uint8Array | undefined;
   #isRestoring = false;
 
@@ -92,10 +114,10 @@ export class StoreMachine implements StateMachine {
 
   apply(command: Uint8Array): Uint8Array {
     const entry = parseEntry(command);
-    return this.rows.applying(() => this.#applyEntry(entry));
+    return this.rows.applying(() => this.#applyEntry(entry, command));
   }
 
-  #applyEntry(entry: StoreEntry): Uint8Array {
+  #applyEntry(entry: StoreEntry, encoded: Uint8Array): Uint8Array {
     const { rows, head } = this;
     // The transactions read another state than this one, so their writes are invalid.
     if (entry.predecessor !== head.id) return Uint8Array.of(0);
@@ -105,10 +127,10 @@ export class StoreMachine implements StateMachine {
       for (const write of transaction.writes)
         dataBytes += measureChange(write, rows.write(write.key, write.value));
     }
-    this.#head = { id: entry.id, revision, time: Math.max(head.time, entry.time), dataBytes };
-    this.#headRow = encodeValue(this.#head);
-    rows.write(headKey, this.#headRow);
-    for (const listener of this.#listeners) listener.onApplied(entry);
+    const { id, requests } = entry;
+    const time = Math.max(head.time, entry.time);
+    this.#head = { id, revision, time, dataBytes, requests, history: head.history };
+    for (const listener of this.#listeners) listener.onApplied(entry, encoded);
     return Uint8Array.of(1);
   }
 
@@ -127,14 +149,18 @@ export class StoreMachine implements StateMachine {
   }
 
   digest(): string {
-    return `${this.head.id}/${this.head.revision}/${this.rows.sum}`;
+    const { head, rows } = this;
+    const unsaved = hashRow(headKey, encodeValue(head)) - hashRow(headKey, this.#headRow);
+    return `${head.id}/${head.revision}/${(rows.sum + unsaved) | 0}`;
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
+    this.#saveHead();
     return writeSnapshot(this.rows.snapshot(), this.#scheduler);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.#saveHead();
     this.#isRestoring = true;
     try {
       await this.rows.restore(readSnapshot(chunks, this.#scheduler));
@@ -148,9 +174,19 @@ export class StoreMachine implements StateMachine {
     return this.restore(noChunks());
   }
 
+  #saveHead(): void {
+    if (this.#savedHead === this.#head) return;
+    const row = encodeValue(this.#head);
+    // It does not read the old row, so damage cannot make a checkpoint or a restore fail.
+    this.rows.replace(headKey, this.#headRow, row);
+    this.#savedHead = this.#head;
+    this.#headRow = row;
+  }
+
   #loadHead(): void {
     this.rows.applying(() => {
       this.#head = readHead(this.rows);
+      this.#savedHead = this.#head;
       this.#headRow = this.rows.get(headKey);
       for (const listener of this.#listeners) listener.onRestored();
     });
@@ -158,6 +194,7 @@ export class StoreMachine implements StateMachine {
 
   /** Appends the sum of the rows, and the hash of the head, which ties the checkpoint to them. */
   #seal(checkpoint: Uint8Array): Uint8Array {
+    this.#saveHead();
     const seal = new Uint8Array(sealBytes);
     writeU32(seal, 0, this.rows.sum);
     writeU32(seal, 4, hashRow(headKey, this.#headRow));
@@ -167,7 +204,8 @@ export class StoreMachine implements StateMachine {
   /** Continues with the rows of an engine that has opened, and returns core's checkpoint. */
   #resume(stored: Uint8Array | null, logger: Logger | undefined): Uint8Array | null {
     const { rows } = this;
-    this.#head = emptyHead;
+    this.#head = createEmptyHead();
+    this.#savedHead = this.#head;
     try {
       // Core replaces the rows unless it receives a valid checkpoint.
       if (stored === null || stored.length <= sealBytes) return stored;
@@ -191,7 +229,7 @@ async function* noChunks(): AsyncGenerator<Uint8Array, void, void> {
 }
 
 function readHead(reader: EngineReader): Head {
-  return { ...emptyHead, ...readValue<Head>(reader, headKey) };
+  return { ...createEmptyHead(), ...readValue<Head>(reader, headKey) };
 }
 
 function parseEntry(command: Uint8Array): StoreEntry {

@@ -6,9 +6,10 @@ import { FeedClient } from "../feed/feed-client.js";
 import { FeedSession } from "../feed/feed-session.js";
 import { recordChanges } from "../feed/history.js";
 import type { OpenSession } from "../feed/messages.js";
-import { isRecovery } from "../feed/recovery.js";
+import { recoveryKey } from "../feed/recovery.js";
+import { writesAny } from "../machine/entry.js";
 import type { StoreMachine } from "../machine/store-machine.js";
-import { changesSchema } from "../schema/stored-schema.js";
+import { schemaKey } from "../schema/stored-schema.js";
 
 /** Serves the watches of a node and of its clients. */
 export interface LocalFeed {
@@ -33,13 +34,14 @@ export function createLocalFeed(
     scheduler,
     admission,
     hasTable: (name) => name in definition.tables,
-    getRevision: () => machine.head.revision,
+    getHead: () => machine.head,
     catchUp: (timeoutMs) => cluster.query(new Uint8Array(0), { timeoutMs }),
   });
   machine.subscribe({
-    onApplied(entry) {
-      const tables = recordChanges(engine, entry);
-      if (isRecovery(entry) || changesSchema(entry)) feed.reset();
+    onApplied(entry, encoded) {
+      const tables = recordChanges(engine, machine.head.history, entry, encoded);
+      // Open watches must be checked again after a recovery or a migration step.
+      if (writesAny(entry, [recoveryKey, schemaKey])) feed.reset();
       else feed.notify(tables);
     },
     onRestored: () => feed.reset(),

@@ -29,12 +29,8 @@ const rowOverheadBytes = 64;
 /** More than the one record that a batch adds, so that a backlog shrinks. */
 const expiredRecordsPerBatch = 4;
 
-/** The size of all records, and the latest time of a batch whose record has been deleted. */
-type Summary = [bytes: number, deletedUntil: number];
-
 const recordsTable = "$requests";
 const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>(recordsTable);
-const getSummaries = (tx: Transaction) => tx.table<Summary>("$requestSummary");
 
 /** Returns the response of a batch that has already run. */
 export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse | undefined {
@@ -54,18 +50,18 @@ export function runBatch(
   clock: Clock,
 ): BatchResponse {
   const { now: time } = tx;
-  const recorded = getRecords(tx).get([batch.time, batch.id]);
+  const records = getRecords(tx);
+  const recorded = records.get([batch.time, batch.id]);
   if (recorded !== undefined) return { time, results: recorded };
-  const summary = getSummaries(tx).get("") ?? [0, -1];
-  if (batch.time <= summary[1] || Math.abs(time - batch.time) > recordRetentionMs)
-    return { time: Math.max(time, summary[1] + 1), results: null };
+  const [bytes, keptFrom] = tx.requests;
+  if (batch.time < keptFrom || Math.abs(time - batch.time) > recordRetentionMs)
+    return { time: Math.max(time, keptFrom), results: null };
   const record = (getResults: () => Result[]): BatchResponse =>
     tx.attempt(() => {
       const results = getResults();
-      getRecords(tx).set([batch.time, batch.id], results.map(toRecorded));
-      const bytes = summary[0] + getRecordSize(results);
-      getSummaries(tx).set("", [bytes, summary[1]]);
-      if (bytes > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
+      records.set([batch.time, batch.id], results.map(toRecorded));
+      tx.requests = [bytes + getRecordSize(results), keptFrom];
+      if (tx.requests[0] > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
       return { time, results };
     });
   // The record may not fit beside the writes. The first command then runs alone, or fails.
@@ -130,16 +126,16 @@ export function findRecordExpiry(view: ReadTransaction): number {
 
 /** Deletes up to `limit` expired records. Returns whether there are more. */
 export function deleteExpiredRecords(tx: Transaction, limit: number): boolean {
-  let [bytes, deletedUntil] = getSummaries(tx).get("") ?? [0, -1];
+  let [bytes, keptFrom] = tx.requests;
   const records = getRecords(tx);
   const lt: [number] = [bytes > maxRecordBytes ? tx.now : tx.now - recordRetentionMs];
   const { entries, cursor } = records.range({ lt, limit });
   for (const { key, value } of entries) {
     records.delete(key);
     bytes -= getRecordSize(value);
-    deletedUntil = Math.max(deletedUntil, key[0]);
+    keptFrom = Math.max(keptFrom, key[0] + 1);
   }
-  if (entries.length > 0) getSummaries(tx).set("", [bytes, deletedUntil]);
+  tx.requests = [bytes, keptFrom];
   return cursor !== undefined;
 }
 

@@ -2,7 +2,6 @@ import { encodeKey } from "../encoding/keys.js";
 import { readValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import type { Transaction } from "../executor/transaction.js";
-import type { StoreEntry } from "../machine/entry.js";
 import type { Release } from "./release.js";
 
 /** The replicated schema state. A new store has none until its first leader writes it. */
@@ -21,18 +20,15 @@ export interface StoredSchema {
   readonly leader?: Release;
 }
 
-const rowKey = encodeKey("$settings", "schema");
+export const schemaKey: string = encodeKey("$settings", "schema");
 
 /** Whether the handlers of a version may use the data. */
 export const isMatching = (stored: StoredSchema, version: number): boolean =>
   stored.version === version && stored.cursor === undefined;
 
-export const changesSchema = ({ transactions }: StoreEntry): boolean =>
-  transactions.some(({ writes }) => writes.some(({ key }) => key === rowKey));
-
 /** Returns the committed schema state. */
 export function readSchema(engine: EngineReader): StoredSchema | undefined {
-  return readValue(engine, rowKey);
+  return readValue(engine, schemaKey);
 }
 
 export const getSchema = (tx: Transaction): StoredSchema | undefined =>

@@ -4,6 +4,7 @@ import { getPrefixRange } from "../../src/encoding/keys.js";
 import { Overlay } from "../../src/executor/overlay.js";
 import { OverlayTransaction } from "../../src/executor/transaction.js";
 import { memoryEngine } from "../../src/index.js";
+import type { RequestSummary } from "../../src/machine/entry.js";
 import { runBatch } from "../../src/requests/run-batch.js";
 import { asClient, startCounter } from "./support.js";
 
@@ -107,6 +108,7 @@ describe("retries", () => {
 
   it("deletes the oldest records early beyond the size limit, and never runs their batches again", () => {
     const overlay = new Overlay(memoryEngine());
+    let requests: RequestSummary = [0, 0];
     let runs = 0;
     const run = () => {
       runs++;
@@ -115,7 +117,10 @@ describe("retries", () => {
     const send = (time: number, now: number) => {
       const tx = new OverlayTransaction(overlay, now, 1, 2 ** 24);
       const batch = { id: "a", time, calls: [["big", null]] as const };
-      return runBatch(tx, batch, run, { now: () => 0, wallTime: () => 0 }).results;
+      tx.requests = requests;
+      const { results } = runBatch(tx, batch, run, { now: () => 0, wallTime: () => 0 });
+      requests = tx.requests;
+      return results;
     };
     for (let time = 1; time <= 70; time++) send(time, time);
     expect([...overlay.range(...getPrefixRange("$requests"), false)].length).toBeLessThanOrEqual(
