@@ -24,7 +24,8 @@ export interface LogStorage {
   /**
    * Writes `entries` and `hardState` atomically, even across a crash, and resolves when they are on
    * stable storage. The entries replace everything from the first entry's index on. Calls may
-   * overlap, also with {@link install}; they take effect and resolve in order.
+   * overlap, also with {@link install}; they take effect and resolve in order. A busy node appends
+   * more often than a disk can sync, so the appends that are waiting should share one fsync.
    *
    * A rejection or throw is final: the storage must not acknowledge another write until it is
    * reopened.
@@ -86,7 +87,7 @@ export interface SnapshotStorage {
 /** Receives what a {@link PeerNetwork} delivers. */
 export interface PeerReceiver {
   /**
-   * Delivers messages. Called from the event loop, never from inside `send`.
+   * Delivers messages. Call it from the event loop, never from inside `send`. It may call `send`.
    * @param from - the authenticated sender. Messages that claim another sender are dropped.
    */
   receive(from: NodeId, messages: readonly Message[]): void;

@@ -1,7 +1,6 @@
 import type { LogWrite } from "../core/input-output.js";
 import type { LogStorage } from "../interfaces.js";
 import type { GroupId, HardState, SnapshotMetadata } from "../types.js";
-import { MergedAppends } from "./merged-appends.js";
 
 /** Callbacks of the {@link WriteQueue}. */
 export interface WriteEvents {
@@ -28,7 +27,6 @@ interface PendingWrite {
  */
 export class WriteQueue {
   readonly #storage: LogStorage;
-  readonly #appends: MergedAppends;
   readonly #group: GroupId;
   readonly #events: WriteEvents;
   /**
@@ -43,7 +41,6 @@ export class WriteQueue {
 
   constructor(storage: LogStorage, group: GroupId, events: WriteEvents) {
     this.#storage = storage;
-    this.#appends = new MergedAppends(storage, group);
     this.#group = group;
     this.#events = events;
   }
@@ -72,9 +69,8 @@ export class WriteQueue {
     await this.sync();
   }
 
-  /** Drops unsubmitted appends and waits for the writes in flight to settle. */
+  /** Waits for the writes in flight to settle. */
   async idle(): Promise<void> {
-    this.#appends.abandon(new Error("The node has stopped."));
     await Promise.allSettled(this.#inFlight.map(({ stored }) => stored ?? Promise.resolve()));
   }
 
@@ -86,8 +82,7 @@ export class WriteQueue {
     const deferred = this.#deferredHardState;
     this.#deferredHardState = null;
     if (deferred !== null)
-      this.#track(this.#lastSequence, null, this.#appends.append(deferred, []));
-    this.#appends.release();
+      this.#track(this.#lastSequence, null, this.#storage.append(this.#group, deferred, []));
     if (this.#oldest === undefined) return undefined;
     return this.#allStored();
   }
@@ -97,9 +92,7 @@ export class WriteQueue {
   }
 
   #store({ snapshot, entries }: LogWrite, hardState: HardState | null): Promise<void> | undefined {
-    if (snapshot === null) return this.#appends.append(hardState, entries);
-    this.#appends.release();
-    if (this.#appends.failed !== null) return this.#appends.failed;
+    if (snapshot === null) return this.#storage.append(this.#group, hardState, entries);
     if (entries.length === 0) return this.#storage.install(this.#group, hardState, snapshot);
     // A crash may separate the two writes, so the first must not commit beyond the snapshot.
     const ofSnapshot =
@@ -107,7 +100,7 @@ export class WriteQueue {
         ? null
         : { ...hardState, commitIndex: Math.min(hardState.commitIndex, snapshot.index) };
     const installed = this.#storage.install(this.#group, ofSnapshot, snapshot);
-    const appended = this.#appends.append(hardState, entries);
+    const appended = this.#storage.append(this.#group, hardState, entries);
     return appended === undefined
       ? installed
       : Promise.all([installed, appended]).then(() => undefined);
@@ -129,7 +122,6 @@ export class WriteQueue {
       },
       (error: unknown) => {
         this.#failed = true;
-        this.#appends.abandon(error);
         this.#events.failed(error);
       },
     );

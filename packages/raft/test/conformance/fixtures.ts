@@ -66,7 +66,7 @@ export function requireLoadFirst(storage: LogStorage): LogStorage {
     append: (group, ...rest) => known(group).append(group, ...rest),
     read: async (group, ...rest) => known(group).read(group, ...rest),
     compact: async (group, index) => known(group).compact(group, index),
-    install: async (group, ...rest) => known(group).install(group, ...rest),
+    install: (group, ...rest) => known(group).install(group, ...rest),
   };
 }
 

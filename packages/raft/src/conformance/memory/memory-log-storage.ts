@@ -6,8 +6,8 @@ import { LogImage } from "./log-image.js";
 /** Options of {@link createMemoryLogStorage}. */
 export interface MemoryLogStorageOptions {
   /**
-   * If set, writes run sequentially and take {@link writeMs} each. Otherwise they are durable
-   * immediately.
+   * If set, a write takes {@link writeMs}, and those that wait for it then run together. Otherwise
+   * writes are durable immediately.
    */
   readonly scheduler?: Scheduler;
   /** How long a write takes. Default 1 ms. */
@@ -126,14 +126,15 @@ class MemoryLog implements MemoryLogStorage {
   }
 
   #begin(scheduler: Scheduler): void {
+    const count = this.#pending.length;
     scheduler.setTimer(this.#options.writeMs ?? 1, () => {
       if (this.#crashed) return;
-      const write = this.#pending.shift();
       try {
-        write?.perform();
-        write?.resolve();
+        for (let left = count; left > 0; left--) {
+          this.#pending[0]?.perform();
+          this.#pending.shift()?.resolve();
+        }
       } catch (error) {
-        write?.reject(error);
         this.fail(error);
       }
       if (this.#pending.length > 0) this.#begin(scheduler);
