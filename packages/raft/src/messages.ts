@@ -33,6 +33,11 @@ export interface AppendEntries extends Envelope {
   readonly prevLogTerm: Term;
   readonly entries: readonly Entry[];
   readonly leaderCommit: Index;
+  /**
+   * The message only announces `leaderCommit`, so the follower responds only to reject it. If it is
+   * lost, the next heartbeat carries the index.
+   */
+  readonly isCommitOnly?: true;
 }
 
 /**

@@ -95,7 +95,10 @@ export interface RaftCoreOptions extends RaftOptions {
   readonly stepDownOnRemoval?: boolean;
   /** Rejects a change while another is pending or if it does not fit the configuration. */
   readonly validateChanges?: boolean;
-  /** Sends a new commit index immediately instead of with the next step's entries. */
+  /**
+   * Sends a new commit index immediately instead of with the next step's entries, and in an append
+   * that is acknowledged.
+   */
   readonly eagerCommits?: boolean;
 }
 

@@ -37,7 +37,7 @@ export function handleAppendEntries(raft: RaftState, message: AppendEntries): vo
   }
   const lastNewIndex = message.prevLogIndex + message.entries.length;
   raft.commitTo(Math.min(message.leaderCommit, lastNewIndex));
-  acknowledge(raft, message.from, lastNewIndex);
+  if (message.isCommitOnly !== true) acknowledge(raft, message.from, lastNewIndex);
 }
 
 function hasUnknownFormat({ kind, data }: Entry): boolean {

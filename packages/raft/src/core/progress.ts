@@ -6,10 +6,10 @@ import type { PeerProgress, ReplicationState } from "./input-output.js";
 
 /**
  * The message due to a follower when the step ends. `entries`: any missing entries. `commit`:
- * those, or else a new commit index, which may wait one step. `always`: a message even without
- * entries.
+ * those, or else a new commit index, which may wait one step. `commitNow`: the same, without
+ * waiting. `always`: a message even without entries, to which the follower responds.
  */
-export type SendDue = "nothing" | "entries" | "commit" | "always";
+export type SendDue = "nothing" | "entries" | "commit" | "commitNow" | "always";
 
 /** The leader's replication and flow-control state for one follower. Source: Raft §5.3. */
 export class Progress {

@@ -23,6 +23,14 @@ import { PendingReads } from "./pending-reads.js";
 import { PendingWrites } from "./pending-writes.js";
 import { Progress, type SendDue } from "./progress.js";
 
+const urgency: Readonly<Record<SendDue, number>> = {
+  nothing: 0,
+  entries: 1,
+  commit: 2,
+  commitNow: 3,
+  always: 4,
+};
+
 /** The initial {@link RaftState}, loaded from storage by the driver. */
 export interface RaftStateStart {
   readonly id: NodeId;
@@ -414,7 +422,7 @@ export class RaftState {
 
   /** Schedules a message to the follower for the end of the step. */
   scheduleSend(progress: Progress, due: SendDue): void {
-    if (progress.due === "always" || (progress.due === "commit" && due === "entries")) return;
+    if (urgency[due] <= urgency[progress.due]) return;
     progress.due = due === "commit" && this.config.eagerCommits ? "always" : due;
   }
 

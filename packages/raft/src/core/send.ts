@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { AppendEntries } from "../messages.js";
 import type { Entry } from "../types.js";
-import type { Progress } from "./progress.js";
+import type { Progress, SendDue } from "./progress.js";
 import type { RaftState } from "./raft-state.js";
 
 const nothing: readonly Entry[] = [];
@@ -33,7 +33,7 @@ export function sendDue(raft: RaftState): void {
     const { due } = progress;
     if (due === "nothing") continue;
     progress.due = "nothing";
-    if (sendAppend(raft, progress, due === "always")) while (sendAppend(raft, progress, false));
+    if (sendAppend(raft, progress, due)) while (sendAppend(raft, progress, "entries"));
     else if (due === "commit" && progress.canBumpCommit(raft.log.committedIndex)) {
       // Under load the next step has entries, and the commit index can go with them.
       progress.due = "commit";
@@ -46,7 +46,7 @@ export function sendDue(raft: RaftState): void {
 export function broadcastCommitIndex(raft: RaftState): void {
   if (!raft.commitBroadcastPending) return;
   raft.commitBroadcastPending = false;
-  for (const progress of raft.progress) if (progress.due === "commit") progress.due = "always";
+  for (const progress of raft.progress) if (progress.due === "commit") progress.due = "commitNow";
 }
 
 /** Sends everything scheduled, including a deferred commit index. */
@@ -56,19 +56,20 @@ export function sendAllDue(raft: RaftState): void {
   sendDue(raft);
 }
 
-/**
- * Sends the entries that the follower lacks, if flow control allows.
- * @param evenIfEmpty - send the commit index even without entries.
- */
-function sendAppend(raft: RaftState, progress: Progress, evenIfEmpty: boolean): boolean {
-  if (progress.paused || progress.isReading(raft.tickCount)) return false;
+/** Sends the message that is due, if flow control allows. */
+function sendAppend(raft: RaftState, progress: Progress, due: SendDue): boolean {
   const { log, config } = raft;
   const from = progress.nextIndex;
+  const to = log.lastIndex;
+  const evenIfEmpty = due === "always" || due === "commitNow";
+  if (from > to && !evenIfEmpty) return false;
+  if (progress.paused || progress.isReading(raft.tickCount)) return false;
   // The entries that the follower needs were compacted.
   if (from <= log.compactedIndex) return sendSnapshot(raft, progress);
-  const to = log.lastIndex;
   if (from > to || !isTimeForEntries(raft, progress)) {
-    if (evenIfEmpty) emitAppend(raft, progress, nothing, 0);
+    // A probe needs its response.
+    const isCommitOnly = due === "commitNow" && progress.state === "replicate";
+    if (evenIfEmpty) emitAppend(raft, progress, nothing, 0, isCommitOnly);
     return evenIfEmpty;
   }
   if (!log.isCached(from)) {
@@ -107,6 +108,7 @@ export function emitAppend(
   progress: Progress,
   entries: readonly Entry[],
   bytes: number,
+  isCommitOnly = false,
 ): void {
   const prevLogIndex = progress.nextIndex - 1;
   const { group, id: from, currentTerm: term, log } = raft;
@@ -123,7 +125,7 @@ export function emitAppend(
     entries,
     leaderCommit,
   };
-  raft.send(message);
+  raft.send(isCommitOnly ? Object.assign(message, { isCommitOnly }) : message);
   progress.recordSent(entries.length, prevLogIndex + entries.length, bytes, leaderCommit);
 }
 

@@ -36,7 +36,9 @@ export function isWellFormed(message: Message): boolean {
         isPosition(message.prevLogIndex) &&
         isPosition(message.prevLogTerm) &&
         isPosition(message.leaderCommit) &&
-        entriesFollow(message)
+        entriesFollow(message) &&
+        (message.isCommitOnly === undefined ||
+          (message.isCommitOnly === true && message.entries.length === 0))
       );
     case "AppendEntriesResponse":
       return (

@@ -37,7 +37,7 @@ const messageTypes: readonly MessageType[] = [
 ];
 /**
  * Set in the type byte when an optional field follows: `omitted` in `InstallSnapshot`, or
- * `applyProgress` in `HeartbeatResponse`.
+ * `applyProgress` in `HeartbeatResponse`. In `AppendEntries` it stands for `isCommitOnly`.
  */
 const optionalFieldFlag = 0x40;
 const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
@@ -150,6 +150,7 @@ function writeAppendResponse(writer: ByteWriter, message: AppendEntriesResponse)
 }
 
 function getFlags(message: Message): number {
+  if (message.type === "AppendEntries") return message.isCommitOnly ? optionalFieldFlag : 0;
   if (message.type === "HeartbeatResponse" && message.applyProgress !== undefined)
     return optionalFieldFlag;
   return message.type === "InstallSnapshot" && message.omitted !== undefined
@@ -182,6 +183,7 @@ function readMessage(reader: ByteReader): Message {
   const flags = number & optionalFieldFlag;
   const message = readMessageBody(reader, messageTypes[number - flags]);
   if (flags === 0) return message;
+  if (message.type === "AppendEntries") return Object.assign(message, { isCommitOnly: true });
   if (message.type === "HeartbeatResponse")
     return Object.assign(message, {
       applyProgress: { appliedIndex: reader.u64(), steps: reader.u64() },

@@ -36,6 +36,7 @@ const appendEntries = fc
       prevLogTerm,
       entries,
       leaderCommit,
+      ...(entries.length === 0 && leaderCommit % 2 === 0 && { isCommitOnly: true as const }),
     };
   });
 
