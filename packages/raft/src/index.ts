@@ -37,6 +37,7 @@ export type { AppendEntries, InstallSnapshot, Message, MessageType } from "./mes
 export type {
   ChangeOptions,
   LearnerOptions,
+  ProposeOptions,
   ReadOptions,
   WaitOptions,
 } from "./node/calls/waiter.js";

@@ -19,6 +19,7 @@ import { leaderMethod, statusMethod } from "../protocol/methods.js";
 import { type AttemptLimits, noOptions, RetryContext, RetryState } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
+import { unwrapResult } from "../replication/apply-result.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
@@ -157,18 +158,26 @@ class ClusterNode extends AdminBase implements Node {
       : Promise.reject(rejection);
   }
 
-  async proposeAsLeader(command: Uint8Array): Promise<Uint8Array> {
-    const { maxEntryBytes, requestTimeoutMs } = this.#context.config;
+  proposeAsLeader(command: Uint8Array): Promise<Uint8Array> {
+    const { maxEntryBytes, requestTimeoutMs: timeoutMs } = this.#context.config;
     const rejection = findCommandError(command, maxEntryBytes);
-    if (rejection !== null) throw rejection;
-    const { group } = this.#expectRunning();
-    this.#pending.begin();
+    if (rejection !== null) return Promise.reject(rejection);
     try {
-      return await group.propose(encodePlain(command), { timeoutMs: requestTimeoutMs });
+      const { group } = this.#expectRunning();
+      group.expectWorking();
+      this.#pending.begin();
+      return group.raft.propose(encodePlain(command), { timeoutMs, immediate: true }).then(
+        (result) => {
+          this.#pending.end();
+          return unwrapResult(result);
+        },
+        (error: unknown) => {
+          this.#pending.end();
+          throw toCallerError(error);
+        },
+      );
     } catch (error) {
-      throw toCallerError(error);
-    } finally {
-      this.#pending.end();
+      return Promise.reject(error);
     }
   }
 

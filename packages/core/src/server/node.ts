@@ -59,6 +59,7 @@ export interface Node extends ClusterAdmin {
   /**
    * Like {@link propose}, for an application that builds its commands on the leader, as
    * `@octopii/store` does. It makes one attempt, forwards nothing and does not check for space.
+   * It does not wait for other proposals, so batch the work of an event loop turn in one command.
    * @throws {CoreError} `UNAVAILABLE` with the outcome `failed` if this node is not the leader.
    */
   proposeAsLeader(command: Uint8Array): Promise<Uint8Array>;

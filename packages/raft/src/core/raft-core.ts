@@ -130,16 +130,20 @@ export class RaftCore {
   }
 
   /**
-   * Fast path for a follower's completed write: marks all writes up to `sequence` durable when the
-   * only consequence is to release messages.
+   * Marks all writes up to `sequence` durable without a step, if the only consequence is to release
+   * messages.
    * @returns the released messages, or null if more work follows. In that case nothing has changed,
    *   and the next step must report `durableSequence`.
    */
   completeWrite(sequence: number): readonly Message[] | null {
     const raft = this.#raft;
     const { committedIndex, durableIndex, restoringIndex } = raft.log;
-    if (raft.role !== "follower" || committedIndex > durableIndex || restoringIndex !== 0)
-      return null;
+    if (committedIndex > durableIndex || restoringIndex !== 0) return null;
+    if (raft.role === "leader") {
+      // The write can complete a quorum only on its own or with a follower that is ahead.
+      if (raft.isOnlyVoter) return null;
+      for (const { matchIndex } of raft.progress) if (matchIndex > durableIndex) return null;
+    } else if (raft.role !== "follower") return null;
     this.#onDurable(sequence);
     const { messages } = raft;
     raft.messages = [];
@@ -241,9 +245,6 @@ export class RaftCore {
       raft.unappliedTicks = 0;
     }
     if (input.snapshot !== undefined) this.#onSnapshot(input.snapshot);
-    // A slow follower can reread entries from disk. A leader keeps them cached and limits proposals
-    // instead.
-    if (raft.role !== "leader") raft.log.shrinkCache(raft.log.durableIndex);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
     if (input.fetched !== undefined)
       for (const fetched of input.fetched) handleFetched(raft, fetched);
@@ -269,6 +270,9 @@ export class RaftCore {
       else raft.send(message);
     }
     if (raft.role === "leader") handleOwnDurability(raft);
+    // A slow follower can reread entries from disk. A leader keeps them cached and limits proposals
+    // instead.
+    else if (isSynced) raft.log.shrinkCache(raft.log.durableIndex);
   }
 
   #onApplied({ index, configurations }: Applied): void {

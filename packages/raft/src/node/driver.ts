@@ -12,6 +12,7 @@ import type {
 } from "../core/input-output.js";
 import type { RaftCore } from "../core/raft-core.js";
 import { isWellFormed } from "../core/well-formed.js";
+import type { PeerNetwork } from "../interfaces.js";
 import type { Heartbeat, InstallSnapshot, Message } from "../messages.js";
 import type { DropReason } from "../trace.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
@@ -45,9 +46,10 @@ export interface DriverCallbacks {
 }
 
 /**
- * Steps the core once per event loop turn and performs its output: one write to storage, one batch
- * per peer and one range for the state machine. It is the only code that steps the core, so no term
- * is held across an `await` (invariant: single writer).
+ * Steps the core and performs its output: one write to storage, one batch per peer and one range
+ * for the state machine. Messages and completed writes are processed as they arrive, and calls are
+ * gathered until the next event loop turn. It is the only code that steps the core, so no term is
+ * held across an `await` (invariant: single writer).
  */
 export class Driver<Result> {
   readonly #core: RaftCore;
@@ -61,7 +63,6 @@ export class Driver<Result> {
   readonly #writes: WriteQueue;
   readonly #commitDelay: CommitDelay;
   readonly #outbox = new Outbox();
-  readonly #sendBatch: (peer: NodeId, messages: readonly Message[]) => void;
   #turnPending = false;
   /** Shared by all turns to avoid an allocation. */
   readonly #onTurn = (): void => {
@@ -91,8 +92,6 @@ export class Driver<Result> {
     this.#id = parts.id;
     this.#group = parts.group;
     this.#dependencies = parts.dependencies;
-    const { network } = parts.dependencies;
-    this.#sendBatch = (peer, messages) => network.send(peer, messages);
     this.#inbox = parts.inbox;
     this.#callbacks = parts.callbacks;
     this.#applier = parts.applier;
@@ -101,7 +100,7 @@ export class Driver<Result> {
     this.#writes = new WriteQueue(parts.dependencies.storage, parts.group, {
       durable: (sequence) => {
         this.#inbox.durableSequence = sequence;
-        this.completed(false);
+        if (!this.#inTurn) this.#onDurable(sequence);
       },
       installed: (snapshot) => this.#restore(snapshot),
       failed: (error) => this.#callbacks.failed(error),
@@ -109,7 +108,7 @@ export class Driver<Result> {
   }
 
   /**
-   * Reports that a write or an apply has completed. Outside a turn this schedules one. Inside a
+   * Reports that an apply has completed. Outside a turn this schedules one. Inside a
    * turn it adds a step if `hasFollowUpWork`; otherwise the completion waits for the next input.
    */
   completed(hasFollowUpWork: boolean): void {
@@ -122,6 +121,25 @@ export class Driver<Result> {
     if (this.#turnPending || this.#stopped) return;
     this.#turnPending = true;
     this.#dependencies.scheduler.nextTurn(this.#onTurn);
+  }
+
+  /**
+   * Processes the input now, unless a turn is pending anyway. Queued calls always have one, so they
+   * stay in one batch, and a chain of completions and calls cannot starve the event loop.
+   */
+  run(): void {
+    if (this.#turnPending || this.#inTurn || this.#stopped) this.wake();
+    else this.#turn();
+  }
+
+  #onDurable(sequence: number): void {
+    if (this.#stopped) return;
+    try {
+      if (this.#completeWrite(sequence)) return this.#outbox.sendAll(this.#dependencies.network);
+    } catch (error) {
+      return this.#callbacks.failed(error);
+    }
+    this.run();
   }
 
   /**
@@ -141,7 +159,7 @@ export class Driver<Result> {
         if (reason !== null) dropped(message, reason);
       }
     }
-    this.wake();
+    this.run();
   }
 
   /**
@@ -237,7 +255,7 @@ export class Driver<Result> {
   #turn(): void {
     this.#inTurn = true;
     try {
-      this.#startDeferredApply();
+      if (this.#deferredApply !== null) this.#startDeferredApply(this.#deferredApply);
       if (!this.#stopped) this.#step(this.#callbacks.takeInput());
       // Lazy writes and synchronous state machines complete immediately, so continue in the same
       // turn.
@@ -248,7 +266,7 @@ export class Driver<Result> {
         this.#step(this.#inbox.take(undefined, nothing, nothing, nothing));
         if (clock.now() >= yieldAt) break;
       }
-      this.#outbox.sendAll(this.#sendBatch);
+      this.#outbox.sendAll(this.#dependencies.network);
       this.#callbacks.onTurnEnd();
     } catch (error) {
       this.#callbacks.failed(error);
@@ -264,10 +282,11 @@ export class Driver<Result> {
     // because close() would not wait for its write.
     if (this.#stopped) return;
     this.#commitDelay.recordStep(output.proposed !== null, output.commitBroadcastPending);
-    // Start the write first so that disk and network work in parallel.
-    if (output.write !== null) this.#write(output.write);
     // These arrays are usually empty, and a length check is cheaper than an iterator.
     if (output.messages.length > 0) for (const message of output.messages) this.#enqueue(message);
+    // The followers' writes finish last, so new entries are sent before the local write starts.
+    if (output.proposed !== null) this.#outbox.sendAll(this.#dependencies.network);
+    if (output.write !== null) this.#write(output.write);
     if (output.proposed !== null) this.#callbacks.proposed(output.proposed);
     if (output.changed !== null) this.#callbacks.changed(output.changed);
     if (output.reads.length > 0) for (const ready of output.reads) this.#callbacks.read(ready);
@@ -275,7 +294,9 @@ export class Driver<Result> {
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
     if (this.#applier.isIdle) this.#callbacks.onApplierIdle();
     if (output.apply !== null) this.#apply(output.apply, output);
-    if (output.write !== null) this.#completeWrite(output.write);
+    const { write } = output;
+    if (write?.awaited === true && this.#inbox.durableSequence === write.sequence)
+      this.#needsStep ||= !this.#completeWrite(write.sequence);
   }
 
   /**
@@ -289,28 +310,24 @@ export class Driver<Result> {
       this.#deferredApply = range;
       return this.wake();
     }
-    if (range.to - range.from >= longApply) this.#outbox.sendAll(this.#sendBatch);
+    if (range.to - range.from >= longApply) this.#outbox.sendAll(this.#dependencies.network);
     this.#applier.start(range);
   }
 
-  #startDeferredApply(): void {
-    const range = this.#deferredApply;
-    if (range === null) return;
+  #startDeferredApply(range: ApplyRange): void {
     this.#deferredApply = null;
     this.#applier.start(range);
     // The turn's first step reports the result.
     this.#needsStep = false;
   }
 
-  /** Handles a write that completed synchronously, usually without another step. */
-  #completeWrite({ awaited, sequence }: LogWrite): void {
-    if (!awaited || this.#needsStep || this.#inbox.durableSequence !== sequence) return;
+  /** @returns false if the completed write needs a step. */
+  #completeWrite(sequence: number): boolean {
     const released = this.#core.completeWrite(sequence);
-    if (released === null) this.#needsStep = true;
-    else {
-      this.#inbox.durableSequence = undefined;
-      for (const message of released) this.#enqueue(message);
-    }
+    if (released === null) return false;
+    this.#inbox.durableSequence = undefined;
+    for (const message of released) this.#enqueue(message);
+    return true;
   }
 
   #write(write: LogWrite): void {
@@ -386,16 +403,16 @@ class Outbox {
   }
 
   /**
-   * Passes each peer's messages to `send` in insertion order. `send` takes ownership of the arrays.
+   * Sends each peer's messages in insertion order. The network takes ownership of the arrays.
    */
-  sendAll(send: (peer: NodeId, messages: readonly Message[]) => void): void {
+  sendAll(network: PeerNetwork): void {
     if (this.#isEmpty) return;
     this.#isEmpty = true;
     for (const batch of this.#batches) {
       const { messages } = batch;
       if (messages.length === 0) continue;
       batch.messages = [];
-      send(batch.peer, messages);
+      network.send(batch.peer, messages);
     }
   }
 }

@@ -74,28 +74,23 @@ export class Inbox {
       isApplying: this.isApplying,
       snapshot: this.snapshot,
       compactTo: this.compactTo,
-      fetched: orNone(this.fetched),
-      messages: orNone(this.#messages),
+      fetched: this.fetched.length > 0 ? this.fetched : undefined,
+      messages: this.#messages.length > 0 ? this.#messages : undefined,
       ticks: this.ticks,
       wake: this.wake,
-      unreachable: orNone(this.unreachable),
-      refused: orNone(this.refused),
-      snapshotReports: orNone(this.snapshotReports),
+      unreachable: this.unreachable.length > 0 ? this.unreachable : undefined,
+      refused: this.refused.length > 0 ? this.refused : undefined,
+      snapshotReports: this.snapshotReports.length > 0 ? this.snapshotReports : undefined,
       requestCampaign: this.campaign,
       enableElection: this.enableElection,
       forgetLeader: this.forgetLeader,
       setRecovering: this.setRecovering,
       transferTo: this.transferTo,
-      proposals: orNone(proposals),
+      proposals: proposals.length > 0 ? proposals : undefined,
       change: this.change,
-      abandonedReads: orNone(abandonedReads),
-      reads: orNone(reads),
+      abandonedReads: abandonedReads.length > 0 ? abandonedReads : undefined,
+      reads: reads.length > 0 ? reads : undefined,
     };
-    this.#clear();
-    return input;
-  }
-
-  #clear(): void {
     this.durableSequence = undefined;
     this.restoredIndex = undefined;
     this.#applied = undefined;
@@ -115,9 +110,6 @@ export class Inbox {
     if (this.refused.length > 0) this.refused = [];
     if (this.snapshotReports.length > 0) this.snapshotReports = [];
     if (this.#messages.length > 0) this.#messages = [];
+    return input;
   }
-}
-
-function orNone<Item>(items: readonly Item[]): readonly Item[] | undefined {
-  return items.length === 0 ? undefined : items;
 }

@@ -24,6 +24,7 @@ import {
   type ChangeOptions,
   findCallOptionsError,
   type LearnerOptions,
+  type ProposeOptions,
   type ReadOptions,
   timeLeft,
   type Waiter,
@@ -32,8 +33,8 @@ import {
 import type { RaftNodeContext } from "./raft-node-context.js";
 
 /**
- * A running Raft node: a `RaftCore` connected to storage, a network and a state machine. Everything
- * that arrives within one event loop turn becomes one input. The resulting write goes to storage in
+ * A running Raft node: a `RaftCore` connected to storage, a network and a state machine. The calls
+ * of one event loop turn become one input. The resulting write goes to storage in
  * parallel with one batch of messages per peer.
  */
 export class RaftNode<Result> {
@@ -53,11 +54,11 @@ export class RaftNode<Result> {
    *   command may still be committed.
    * @throws TypeError or RangeError for invalid arguments.
    */
-  propose(command: Uint8Array, options: WaitOptions = byDefault): Promise<Result> {
+  propose(command: Uint8Array, options: ProposeOptions = byDefault): Promise<Result> {
     return new Promise<Result>((resolve, reject) => {
       const waiter = this.#context.waiter(options, resolve, reject);
       if (waiter === null) return;
-      const { calls, config } = this.#context;
+      const { calls, config, driver } = this.#context;
       const { maxEntryBytes } = config;
       if (!(command instanceof Uint8Array)) return waiter.reject(notBytes(command));
       if (command.length > maxEntryBytes)
@@ -69,7 +70,8 @@ export class RaftNode<Result> {
       if (calls.proposals.queuedCount >= config.maxQueuedProposals)
         return calls.rejectProposal(waiter, "busy", busy("proposals"));
       calls.proposals.enqueue(command, waiter);
-      this.#context.driver.wake();
+      if (options.immediate === true) driver.run();
+      else driver.wake();
     });
   }
 

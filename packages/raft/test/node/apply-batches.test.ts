@@ -82,8 +82,8 @@ describe("many small commands committed at once", () => {
               network.attach(ofGroup, {
                 ...receiver,
                 receive: (from, messages) => {
-                  receiver.receive(from, messages);
                   if (messages.some(({ type }) => type === "AppendEntriesResponse")) propose();
+                  receiver.receive(from, messages);
                 },
               }),
           },

@@ -60,7 +60,14 @@ describe("a turn", () => {
             }),
         },
         network: {
-          attach: (...args) => network.attach(...args),
+          attach: (id, receiver) =>
+            network.attach(id, {
+              ...receiver,
+              receive: (...args) => {
+                turn++;
+                receiver.receive(...args);
+              },
+            }),
           sendSnapshot: (...args) => network.sendSnapshot(...args),
           send: (to, messages) => {
             batches.push(`${turn} to ${to}`);
@@ -128,7 +135,46 @@ describe("a turn", () => {
   });
 });
 
+describe("an immediate proposal", () => {
+  it("is committed without waiting for a turn, and only its announcement takes one", async () => {
+    const turns: number[] = [];
+    const group = await Group.open({
+      writeMs: 1,
+      options: { tickMs: 1_000 },
+      dependencies: (id, { scheduler }) => ({
+        scheduler: {
+          setTimer: (delayMs, callback) => scheduler.setTimer(delayMs, callback),
+          nextTurn: (callback) => {
+            turns.push(id);
+            scheduler.nextTurn(callback);
+          },
+        },
+      }),
+    });
+    const leader = await group.elect();
+    await group.advance(20);
+    turns.length = 0;
+    group.member(2).sent.length = 0;
+    await group.waitFor(leader.node.propose(set("a"), { immediate: true }));
+    await group.advance(20);
+    expect(group.member(2).machine.get("a")).toBe("a");
+    expect(turns).toEqual([1]);
+    expect(group.member(2).sent.flatMap(({ messages }) => messages)).toHaveLength(1);
+    await group.close();
+  });
+});
+
 describe("commit index propagation", () => {
+  it("repairs a lost announcement with the next heartbeat", async () => {
+    const group = await Group.open();
+    const leader = await group.elect();
+    leader.sendFilter = (message) => !(message.type === "AppendEntries" && message.isCommitOnly);
+    await group.waitFor(leader.node.propose(set("a")));
+    await group.advance(12);
+    for (const id of [2, 3]) expect(group.member(id).machine.get("a")).toBe("a");
+    await group.close();
+  });
+
   it("broadcasts a commit within a few turns, without waiting for a heartbeat", async () => {
     const group = await Group.open({ options: { tickMs: 1_000 } });
     const leader = await group.elect();
