@@ -324,7 +324,7 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/send.ts",
     patches: [
       {
-        find: 'if (progress.due === "commit") progress.due = "always";',
+        find: 'if (progress.due === "commit") progress.due = "commitNow";',
         replace: 'if (progress.due === "commit") progress.due = "nothing";',
       },
     ],
