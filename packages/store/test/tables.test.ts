@@ -61,6 +61,7 @@ describe("keys", () => {
 function readAll<K extends Key>(table: ReadonlyTable<unknown, K>, options: RangeOptions<K>) {
   let page = table.range(options);
   const entries = [...page.entries];
+  expect(table.keys(options)).toEqual({ keys: entries.map(({ key }) => key), cursor: page.cursor });
   while (page.cursor !== undefined) {
     page = table.range({ ...options, cursor: page.cursor });
     entries.push(...page.entries);

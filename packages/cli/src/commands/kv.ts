@@ -196,10 +196,10 @@ async function listKeys(
       ...(next !== undefined && { gt: next }),
       limit: Math.min(remaining, maxPageKeys),
     };
-    const page = await runQuery((ms) => client.queries.kvRange(range, { timeoutMs: ms }), {
+    const page = await runQuery((ms) => client.queries.kvKeys(range, { timeoutMs: ms }), {
       timeoutMs,
     });
-    const keys = page.entries.map(({ key }) => key);
+    const { keys } = page;
     if (json) all.push(...keys);
     else if (!(await writeAndDrain(io.stdout, keys.map((key) => `${key}\n`).join("")))) return;
     remaining -= keys.length;

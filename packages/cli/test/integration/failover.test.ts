@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { createCoordinator } from "@octopii/coordination";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
@@ -54,7 +55,7 @@ async function expectEveryNodeToHoldEverything(): Promise<void> {
     const keys: string[] = [];
     let cursor: string | undefined;
     do {
-      const page = await node.queries.kvRange({ cursor }, { consistency: "stale" });
+      const page = await createCoordinator(node).kv.range({ cursor }, { consistency: "stale" });
       for (const { key, value } of page.entries) {
         keys.push(key);
         expect(

@@ -2,7 +2,7 @@ import { toEntry } from "../module/keys.js";
 import type { CoordinationStore } from "./host.js";
 import type { KeyValue, WatchOptions } from "./types.js";
 
-/** The store validates the arguments, so a call adds no promise and no check of its own. */
+/** The store validates the arguments, so a call adds no check of its own. */
 export function createKeyValue(store: CoordinationStore): KeyValue {
   const { commands, queries } = store;
   return {
@@ -13,7 +13,11 @@ export function createKeyValue(store: CoordinationStore): KeyValue {
       return commands.kvPut({ key, value, lease }, rest);
     },
     delete: (key, options) => commands.kvDelete(key, options),
-    range: (range, options) => queries.kvRange(range ?? {}, options),
+    async range(range, options) {
+      const { keys, rows, cursor, revision } = await queries.kvRange(range ?? {}, options);
+      const entries = rows.map((row, index) => toEntry(keys[index] as string, row));
+      return { entries, cursor, revision };
+    },
     deleteRange: (range, options) => commands.kvDeleteRange(range, options),
     transaction: (transaction, options) => commands.kvTransaction(transaction, options),
     watch(options?: WatchOptions<boolean>) {

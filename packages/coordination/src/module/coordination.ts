@@ -73,6 +73,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
     queries: {
       kvGet: { input: key, run: getKey },
       kvRange: { input: toSchema<KeyRange>(checkRange), run: getRange },
+      kvKeys: { input: toSchema<KeyRange>(checkRange), run: ({ db }, range) => db.kv.keys(range) },
       lockClaim: {
         input: toSchema<ClaimKey>(aClaimKey),
         run: ({ db, revision }, place) => ({ claim: db.lockClaims.get(place), revision }),

@@ -3,11 +3,11 @@ import type {
   Comparison,
   CoordinationTables,
   EntryRow,
-  KeyPage,
   KeyRange,
   KeyValueEntry,
   LeaseNotFound,
   PutInput,
+  RowPage,
   Transaction,
   TransactionResult,
   Value,
@@ -31,9 +31,10 @@ export function getKey({ db }: ReadContext, key: string): KeyValueEntry | undefi
   return row && toEntry(key, row);
 }
 
-export function getRange({ db, revision }: ReadContext, range: KeyRange): KeyPage {
+export function getRange({ db, revision }: ReadContext, range: KeyRange): RowPage {
   const { entries, cursor } = db.kv.range(range);
-  return { entries: entries.map(({ key, value }) => toEntry(key, value)), cursor, revision };
+  const keys = entries.map(({ key }) => key);
+  return { keys, rows: entries.map(({ value }) => value), cursor, revision };
 }
 
 export function putKey(context: Context, input: PutInput): number | LeaseNotFound {
@@ -75,8 +76,7 @@ export function deleteKeys(context: Context, keys: readonly string[]): number {
 }
 
 export function deleteRange(context: Context, range: KeyRange): { deleted: number; more: boolean } {
-  const { entries, cursor } = context.db.kv.range(range);
-  const keys = entries.map(({ key }) => key);
+  const { keys, cursor } = context.db.kv.keys(range);
   const deleted = deleteKeys(context, keys);
   return { deleted, more: deleted < keys.length || cursor !== undefined };
 }

@@ -96,6 +96,12 @@ export type EntryRow = readonly [
   lease: number,
 ];
 
+/** A {@link KeyPage} as it is sent. Field names in each entry would cost more than its data. */
+export interface RowPage extends Omit<KeyPage, "entries"> {
+  readonly keys: string[];
+  readonly rows: EntryRow[];
+}
+
 /** A place in the queue of a lock: the lock's name and the revision at which it was requested. */
 export type ClaimKey = [name: string, position: number];
 
@@ -177,7 +183,8 @@ export interface CoordinationTypes {
   };
   readonly queries: {
     readonly kvGet: Signature<string, KeyValueEntry | undefined>;
-    readonly kvRange: Signature<KeyRange, KeyPage>;
+    readonly kvRange: Signature<KeyRange, RowPage>;
+    readonly kvKeys: Signature<KeyRange, Pick<RowPage, "keys" | "cursor">>;
     readonly lockClaim: Signature<ClaimKey, { claim: Claim | undefined; revision: number }>;
     readonly lockHolder: Signature<string, { claim: Claim | undefined; revision: number }>;
   };

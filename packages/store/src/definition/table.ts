@@ -41,6 +41,8 @@ export interface Page<Value, K extends Key = string> {
 export interface ReadonlyTable<Value, K extends Key = string> {
   get(key: K): Value | undefined;
   range(options?: RangeOptions<K>): Page<Value, K>;
+  /** Returns the keys of the page that {@link range} returns, without decoding its values. */
+  keys(options?: RangeOptions<K>): { readonly keys: K[]; readonly cursor: K | undefined };
 }
 
 /** An ordered table, as a command sees it. Reads include the command's own writes. */

@@ -68,22 +68,39 @@ export class RowTable<Value, K extends Key> implements Table<Value, K> {
   }
 
   range(options: RangeOptions<K> = {}): Page<Value, K> {
-    checkOptions("range()", options, rangeRules);
+    const { items: entries, cursor } = this.#readPage("range()", options, (key, value) => ({
+      key: decodeKey(key) as K,
+      value: decodeValue(value) as Value,
+    }));
+    return { entries, cursor };
+  }
+
+  keys(options: RangeOptions<K> = {}): { keys: K[]; cursor: K | undefined } {
+    const { items: keys, cursor } = this.#readPage("keys()", options, (key) => decodeKey(key) as K);
+    return { keys, cursor };
+  }
+
+  #readPage<Item>(
+    method: string,
+    options: RangeOptions<K>,
+    decode: (key: string, value: Uint8Array) => Item,
+  ): { items: Item[]; cursor: K | undefined } {
+    checkOptions(method, options, rangeRules);
     validateBounds(this.#name, options, boundNames);
     const { reverse = false, limit = defaultPageRows } = options;
     const [from, to] = getBounds(this.#name, options as RangeOptions<Key>);
     const { reader } = this.#access;
-    const entries: { key: K; value: Value }[] = [];
+    const items: Item[] = [];
     let bytes = 0;
     let lastKey = "";
     for (const [key, value] of from < to ? reader.range(from, to, reverse) : []) {
-      if (entries.length === limit || bytes >= maxPageBytes)
-        return { entries, cursor: decodeKey(lastKey) as K };
-      entries.push({ key: decodeKey(key) as K, value: decodeValue(value) as Value });
+      if (items.length === limit || bytes >= maxPageBytes)
+        return { items, cursor: decodeKey(lastKey) as K };
+      items.push(decode(key, value));
       bytes += key.length + value.length;
       lastKey = key;
     }
-    return { entries, cursor: undefined };
+    return { items, cursor: undefined };
   }
 }
 
