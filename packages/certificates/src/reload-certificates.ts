@@ -82,6 +82,7 @@ export function withCertificateReload(
     listen: transport.listen.bind(transport),
     connect: transport.connect.bind(transport),
     ...(transport.resolve && { resolve: transport.resolve.bind(transport) }),
+    ...(transport.tcp && { tcp: transport.tcp }),
     replaceCredentials,
     close: () => {
       watch.cancel();

@@ -117,6 +117,8 @@ export interface Transport {
    * counts as one server.
    */
   resolve?(address: string): Promise<readonly string[]>;
+  /** Present if this transport has both QUIC and TCP. Dials TCP only, and closes with this one. */
+  readonly tcp?: Transport;
   /**
    * Closes all listeners and connections and releases all handles. Repeated calls return the same
    * promise.

@@ -8,6 +8,7 @@ import {
   type BatchResponse,
   type Call,
   getCallSize,
+  getResponseSize,
   isFailure,
   maxBatchBytes,
   maxBatchCalls,
@@ -62,7 +63,8 @@ const maxPendingCalls = 100_000;
 const maxPendingBytes = 256 * 1024 * 1024;
 /**
  * Further batches wait here, so that one batcher's backlog cannot fill the RPC connection that it
- * shares with the others. The bytes are what the leader has in flight in the log.
+ * shares with the others. The bytes are what the leader has in flight in the log, or for queries
+ * the responses that a node has to queue.
  */
 const maxSendingBatches = 512;
 const maxSendingBytes = 4 * 1024 * 1024;
@@ -95,6 +97,8 @@ export class Batcher {
   #pendingBytes = 0;
   #sendingBatches = 0;
   #sendingBytes = 0;
+  /** The expected size of a response to queries. It rises at once and falls gradually. */
+  #responseBytes = 0;
   /** The store time minus the monotonic clock, as of the last response. */
   #timeOffset: number;
   #isClosed = false;
@@ -184,7 +188,8 @@ export class Batcher {
 
   #sendWaiting(): void {
     for (const group of this.#waiting) {
-      const { bytes } = group;
+      // Two batches are in flight even with the largest responses, so both sides stay busy.
+      const bytes = Math.max(group.bytes, Math.min(this.#responseBytes, this.#maxSendingBytes / 2));
       const isFull =
         this.#sendingBatches >= maxSendingBatches ||
         (this.#sendingBatches > 0 && this.#sendingBytes + bytes > this.#maxSendingBytes);
@@ -253,7 +258,13 @@ export class Batcher {
     };
   }
 
-  #receive(group: Group, { time, results }: BatchResponse): void {
+  #receive(group: Group, response: BatchResponse): void {
+    const { time, results } = response;
+    if (this.#isReadOnly) {
+      const bytes = results === null ? this.#maxSendingBytes : getResponseSize(response);
+      this.#responseBytes = Math.max(bytes, this.#responseBytes >> 1);
+      if (results === null) return this.#enqueue(group);
+    }
     this.#timeOffset = time - this.#clock.now();
     if (results === null) {
       if (group.retries.mayHaveRun) this.#end(group, createExpiredError(group.retries.lastError));

@@ -32,7 +32,7 @@ import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError, toStoreError } from "../definition/errors.js";
 import type { Store } from "../definition/store.js";
 import { watch } from "../feed/watch.js";
-import type { BatchResponse } from "../requests/batch.js";
+import { type BatchResponse, getResponseSize, largeResponseBytes } from "../requests/batch.js";
 import {
   type BatchRequest,
   commandMethod,
@@ -42,6 +42,7 @@ import {
 } from "../rpc/protocol.js";
 import type { CallerRelease } from "../schema/release.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
+import { BulkRoute } from "./bulk-route.js";
 import { Caller } from "./caller.js";
 import { isSmall, takeFitting } from "./input-limit.js";
 import { createRemoteFeed, toAttemptError } from "./remote-feed.js";
@@ -134,7 +135,7 @@ export function connect<D extends ModuleDefinition>(
     feed.close("The client is closed.");
     caller.close();
     return opening.then(
-      (client) => client.close(),
+      async ({ client, bulk }) => void (await Promise.all([bulk?.client.close(), client.close()])),
       () => undefined,
     );
   };
@@ -152,14 +153,21 @@ const pickGiven = ({ transport, logger }: Partial<ClientDependencies>) => ({
   ...(logger && { logger }),
 });
 
+interface Routes {
+  readonly client: Client;
+  readonly bulk: BulkRoute | undefined;
+}
+
 async function openClient(
   options: ConnectOptions,
-  dependencies: Partial<ClientDependencies>,
-): Promise<Client> {
+  dependencies: Partial<ClientDependencies> & { readonly clock: Clock },
+): Promise<Routes> {
   const { name, version, release, certificates, dev, credentials, transport: _, ...rest } = options;
   try {
     const transport = dependencies.transport ?? (await openTransport(options, dependencies));
-    return createClient(rest, { ...dependencies, transport });
+    const create = (transport: Transport) => createClient(rest, { ...dependencies, transport });
+    const bulk = transport.tcp && new BulkRoute(create(transport.tcp), dependencies.clock);
+    return { client: create(transport), bulk };
   } catch (cause) {
     const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
     throw new StoreError("OCTOPII_IDENTITY_REJECTED", message, { cause });
@@ -179,14 +187,14 @@ async function openTransport(
 }
 
 function createSender(
-  opening: Promise<Client>,
+  opening: Promise<Routes>,
   store: string | undefined,
   release: CallerRelease,
   clock: Clock,
 ) {
   let nodeLimit: number | null = null;
   return async (request: BatchRequest, timeoutMs: number): Promise<BatchResponse> => {
-    const client = await opening;
+    const { client, bulk } = await opening;
     let { calls } = request;
     const deadline = clock.now() + timeoutMs;
     try {
@@ -195,9 +203,13 @@ function createSender(
         calls = takeFitting(calls, nodeLimit);
       }
       const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false };
-      const method = request.consistency === undefined ? commandMethod : queryMethod;
       const sent = { ...request, calls, store, release };
-      return fromReply(await client.call(method, sent, limits));
+      if (request.consistency === undefined)
+        return fromReply(await client.call(commandMethod, sent, limits));
+      const query = (route: Client) => route.call(queryMethod, sent, limits);
+      const response = fromReply(await (bulk?.send(query) ?? query(client)));
+      if (getResponseSize(response) >= largeResponseBytes) bulk?.open();
+      return response;
     } catch (error) {
       // The next node may have another limit.
       nodeLimit = null;

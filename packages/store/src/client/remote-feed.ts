@@ -12,7 +12,7 @@ import { defaultRequestTimeoutMs } from "./caller.js";
 
 /** Creates the client's side of its watches. */
 export function createRemoteFeed(
-  opening: Promise<Client>,
+  opening: Promise<{ readonly client: Client }>,
   {
     name,
     requestTimeoutMs = defaultRequestTimeoutMs,
@@ -30,7 +30,7 @@ export function createRemoteFeed(
     timeoutMs: requestTimeoutMs,
     release,
     async *open(commands, signal) {
-      const client = await opening;
+      const { client } = await opening;
       const replies = client.stream(watchMethod, address(commands), { signal, retry: false });
       try {
         for await (const reply of replies) {

@@ -139,7 +139,7 @@ export function serveCalls(
       return null;
     },
   };
-  const gateway = new Gateway(local, parts.router);
+  const gateway = new Gateway(local, parts.router, parts.scheduler);
   serveFeed(parts.router, parts.feed.open, local);
   const { release } = admission;
   return new Caller(

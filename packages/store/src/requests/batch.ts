@@ -33,6 +33,7 @@ export interface BatchResponse {
   /**
    * The results of the first calls, at least one. The other calls will never run in this batch.
    * Null if the store keeps no records for the batch's time, and therefore did not run it now.
+   * For queries, null if the node is busy with the caller's other bulk reads.
    */
   readonly results: readonly Result[] | null;
 }
@@ -45,6 +46,8 @@ export const maxBatchBytes: number = 256 * 1024;
  * result that reaches this size.
  */
 export const safeBatchBytes: number = 32 * 1024;
+/** From this size, the response to a batch of queries is a bulk read. */
+export const largeResponseBytes: number = 32 * 1024;
 export const maxIdempotencyKeyChars = 256;
 
 /** @throws {StoreError} `INVALID_VALUE`. */
@@ -70,3 +73,6 @@ export function getSize(result: Result): number {
   const bytes = isFailure(result) ? result[0] : result;
   return 9 + (bytes instanceof Uint8Array ? bytes.length : 0);
 }
+
+export const getResponseSize = ({ results }: BatchResponse): number =>
+  results?.reduce<number>((sum, result) => sum + getSize(result), 0) ?? 0;

@@ -1,10 +1,12 @@
 import { type Consistency, CoreError, type Node } from "@octopii/core";
+import type { Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
 import { isStoreError, StoreError } from "../definition/errors.js";
 import {
   type BatchResponse,
   type Call,
   getSize,
+  largeResponseBytes,
   pack,
   type Result,
   unpack,
@@ -42,7 +44,10 @@ export interface LocalStore {
   getQueryRunner(caller: CallerRelease, isSuspect?: boolean): RunQuery | null;
 }
 
-/** The remaining queries of a batch are sent again once a response has this size. */
+/**
+ * Once a response has this size, the remaining queries of its batch are sent again. Once the bulk
+ * reads of a turn have it, other queries yield to the event loop, which also serves the writes.
+ */
 const maxQueryResponseBytes = 1024 * 1024;
 
 /**
@@ -51,9 +56,14 @@ const maxQueryResponseBytes = 1024 * 1024;
  */
 export class Gateway {
   readonly #local: LocalStore;
+  readonly #scheduler: Scheduler;
+  /** The bulk reads of this turn. A reader is a connection, or undefined for this node. */
+  #bulk: { bytes: number; readonly readers: Set<unknown>; readonly ended: Promise<void> } | null =
+    null;
 
-  constructor(local: LocalStore, router: RpcRouter) {
+  constructor(local: LocalStore, router: RpcRouter, scheduler: Scheduler) {
     this.#local = local;
+    this.#scheduler = scheduler;
     for (const method of [commandMethod, queryMethod])
       router.handle(method, (request, context) =>
         // An error that names the cause must reach the client before its own deadline.
@@ -79,9 +89,9 @@ export class Gateway {
       });
     }
     return (
-      (await this.#query(request, consistency, timeoutMs)) ??
+      (await this.#query(request, consistency, timeoutMs, context)) ??
       this.#runOnLeader(queryMethod, request, { timeoutMs, context }, (leftMs) =>
-        this.#query(request, consistency, leftMs),
+        this.#query(request, consistency, leftMs, context),
       )
     );
   }
@@ -116,8 +126,14 @@ export class Gateway {
     { calls, isSuspect, release = {} }: BatchRequest,
     consistency: Consistency,
     timeoutMs: number,
+    context: RpcContext | undefined,
   ): Promise<BatchResponse | null> {
     await this.#local.barrier(consistency, timeoutMs);
+    while (this.#bulk !== null && this.#bulk.bytes >= maxQueryResponseBytes) {
+      // A reader's backlog stays with it. Here, it would be answered faster than it can be sent.
+      if (this.#bulk.readers.has(context?.connection)) return { time: 0, results: null };
+      await this.#bulk.ended;
+    }
     const run = this.#local.getQueryRunner(release, isSuspect);
     if (run === null) return null;
     const results: Result[] = [];
@@ -125,11 +141,26 @@ export class Gateway {
     for (const call of calls) {
       const result = this.#runQuery(run, call);
       bytes += getSize(result);
-      if (results.length > 0 && bytes > Math.min(maxQueryResponseBytes, this.#local.maxEntryBytes))
-        break;
+      if (results.length > 0 && bytes > this.#local.maxEntryBytes) break;
       results.push(result);
+      if (bytes >= maxQueryResponseBytes) break;
     }
+    if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);
     return { time: 0, results };
+  }
+
+  #countBulkRead(reader: unknown, bytes: number): void {
+    if (this.#bulk === null) {
+      const ended = new Promise<void>((resolve) =>
+        this.#scheduler.nextTurn(() => {
+          this.#bulk = null;
+          resolve();
+        }),
+      );
+      this.#bulk = { bytes: 0, readers: new Set(), ended };
+    }
+    this.#bulk.bytes += bytes;
+    this.#bulk.readers.add(reader);
   }
 
   #runQuery(run: RunQuery, [name, input]: Call): Result {

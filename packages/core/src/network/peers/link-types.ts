@@ -13,7 +13,7 @@ import { type HandshakeError, handshakeErrors, type KnownPeers } from "./known-p
 /** The dependencies of `PeerLink`. */
 export interface LinkDependencies {
   /** If it has `tcp`, each member is watched through an idle TCP connection. */
-  readonly transport: Transport & { readonly tcp?: Transport };
+  readonly transport: Transport;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
