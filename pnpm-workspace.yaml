@@ -18,6 +18,7 @@ catalog:
   "@peculiar/x509": 2.2.0
   "@types/express": 5.0.6
   "@types/node": 20.19.43
+  "@types/pg": 8.23.1
   "@vitest/coverage-v8": 4.1.12
   cbor-x: 1.6.9
   commander: 14.0.3
@@ -27,10 +28,12 @@ catalog:
   express: 5.3.0
   fast-check: 4.10.2
   hono: 4.13.28
+  ioredis: 6.2.0
   knip: 6.44.2
   lmdb: 3.5.9
   oxlint: 1.94.0
   oxlint-tsgolint: 7.0.2007
+  pg: 8.23.1
   pino: 9.14.0
   piscina: 5.3.2
   playwright-core: 1.64.1

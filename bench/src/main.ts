@@ -2,8 +2,10 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { benchClusterBulk } from "./cluster/bulk.js";
+import { benchClusterDatabases } from "./cluster/databases/databases.js";
 import { benchClusterMemory } from "./cluster/memory.js";
 import { benchClusterMetrics } from "./cluster/metrics.js";
+import { benchQuiet } from "./cluster/quiet.js";
 import { benchClusterSpeed } from "./cluster/speed.js";
 import { benchClusterSweep } from "./cluster/sweep.js";
 import { benchClusterVariants } from "./cluster/variants.js";
@@ -22,6 +24,7 @@ import { benchWalrusSpeed } from "./walrus/walrus.js";
 
 /** A prefix such as `walrus` selects all benchmarks whose names start with `walrus-`. */
 const groups: Readonly<Record<string, (progress: (line: string) => void) => Promise<Row[]>>> = {
+  quiet: benchQuiet,
   failover: benchFailover,
   "raft-speed": benchRaft,
   transport: benchTransport,
@@ -33,6 +36,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "store-blocking": benchStoreBlocking,
   "cluster-speed": benchClusterSpeed,
   "cluster-sweep": benchClusterSweep,
+  "cluster-databases": benchClusterDatabases,
   "cluster-variants": benchClusterVariants,
   "cluster-metrics": benchClusterMetrics,
   "cluster-bulk": benchClusterBulk,

@@ -2,7 +2,7 @@ import { formatBytes } from "./format.js";
 
 /** The parts of row names that read badly without their hyphens, in order of application. */
 const phrases: readonly (readonly [RegExp, string])[] = [
-  [/-vs-(floor|fio|rust|page-cache|api|loop|tls)$/, ""],
+  [/-vs-(floor|redis|postgres|fio|rust|page-cache|api|loop|tls)$/, ""],
   [/^(auto|tcp|quic|etcd)-/, "$1/"],
   [/^(sigterm|rolling|sigkill|frozen|partitioned)-(auto|tcp|etcd)-/, "$2/$1/"],
   [/^auto\//, "default transport/"],
@@ -14,6 +14,8 @@ const phrases: readonly (readonly [RegExp, string])[] = [
   [/\/failed$/, "/failed calls"],
   [/\/unknown$/, "/calls with an unknown outcome"],
   [/\/failed-or-unknown$/, "/failed or unknown calls"],
+  [/\/(cold|warm|idle)-/, "/$1/"],
+  [/-(p50|p99)Ms$/, "/$1 latency"],
   [/perSecond$/, "throughput"],
   [/(p50|p99)Ms$/, "$1 latency"],
   [/256B-key-1KiB/, "1KiB with a 256B key"],

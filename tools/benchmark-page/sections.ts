@@ -9,6 +9,13 @@ export interface Section {
 
 export const sections: readonly Section[] = [
   {
+    title: "Quiet cluster",
+    benchmarks: /^quiet$/,
+    method: `Each round starts three new node processes and one client process, with mutual TLS and
+fsync. A cold cluster is new, and a warm one has had 5,000 puts of 256 bytes. The floor is a Node.js
+program that only copies, fsyncs and acknowledges bytes.`,
+  },
+  {
     title: "Cluster sweep",
     benchmarks: /^cluster-sweep$/,
     method: `Three node processes and one client process write to the key-value store of
@@ -17,9 +24,17 @@ before they acknowledge a put. Each caller waits for its previous put, so latenc
   },
   {
     title: "Cluster",
-    benchmarks: /^cluster-(?!sweep$|metrics$)/,
+    benchmarks: /^cluster-(?!sweep$|metrics$|databases$)/,
     method: `Three node processes and one client process, with mutual TLS and fsync. Gets are
-linearizable. The floor is a Node.js program that only copies, fsyncs and acknowledges bytes.`,
+linearizable.`,
+  },
+  {
+    title: "Redis and PostgreSQL",
+    benchmarks: /^cluster-databases$/,
+    method: `Each system has three servers and a Node.js client, and acknowledges a write when two
+have fsynced it. **Redis and PostgreSQL run without TLS or automatic failover**; Octopii has both.
+Redis has \`appendfsync always\` and one \`WAITAOF\` at a time. PostgreSQL has \`ANY 1\` of two standbys
+and 64 connections. A transfer reads and writes two rows in one transaction.`,
   },
   {
     title: "Failover",

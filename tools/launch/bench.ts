@@ -11,6 +11,7 @@ const { values, positionals } = parseCommandLine(
 Benchmarks Octopii and its reference implementations in one run. Use an otherwise idle machine.
 
 Benchmarks (default: all):
+  quiet               20 puts a second and idle CPU time, against etcd (7 minutes)
   failover            time without a successful write when the leader stops or fails, against etcd
   raft                proposals per second and heap size of three in-memory replicas
   transport           QUIC and TCP: bulk, echo, one stream per call, memory of 10,000 streams
@@ -23,6 +24,7 @@ Benchmarks (default: all):
   cluster             node processes and a client process, against etcd; needs Linux and Go
     cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
     cluster-sweep     throughput and latency by concurrency and by value size (4 minutes)
+    cluster-databases a put and a transfer, against Redis and PostgreSQL (5 minutes)
     cluster-variants  packets per put, an embedded caller, 1 to 5 nodes, a 5 ms round trip
     cluster-metrics   throughput with metrics on, against metrics off
     cluster-bulk      listing many keys, reading a large value, and how long they delay a write

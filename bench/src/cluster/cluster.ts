@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, readFileSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -52,6 +52,11 @@ export class Member {
     this.#logFile = logFile;
   }
 
+  /** The ID of the latest process, or 0 before the first start. */
+  get pid(): number {
+    return this.#child?.pid ?? 0;
+  }
+
   get isRunning(): boolean {
     return this.#child !== null && running.has(this.#child);
   }
@@ -83,12 +88,18 @@ export class Member {
   readLog(): string {
     return this.#child === null ? "" : readFileSync(this.#logFile, "utf8").slice(-1_000);
   }
+}
 
-  /** Returns the resident set size. Needs Linux. */
-  readMemoryMiB(): number {
-    const status = readFileSync(`/proc/${this.#child?.pid}/status`, "utf8");
-    return Number(/VmRSS:\s*(\d+)/.exec(status)?.[1]) / 1_024;
-  }
+/** Returns the resident set size of a process. Needs Linux. */
+export function readMemoryMiB(pid: number): number {
+  return Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1_024;
+}
+
+/** Returns the CPU time of a process's threads. `/proc/PID/stat` is too coarse for an idle one. */
+export function readCpuMs(pid: number): number {
+  const readThreadNs = (thread: string): number =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10);
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, id) => sum + readThreadNs(id), 0) / 1e6;
 }
 
 /** Polls `find` until it returns the leader. After 30 s, stops the members and throws. */

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { withDirectory } from "../store/cluster.js";
@@ -11,11 +11,13 @@ import type { ClientSetup } from "./octopii-client.js";
 import { getProfileFlags, startOctopiiCluster } from "./octopii-cluster.js";
 import { writeSelfSignedCertificate } from "./self-signed-certificate.js";
 
-export type ContenderName = "tcp" | "quic" | "quic-jumbo" | "etcd" | "floor";
+export type ContenderName = "tcp" | "quic" | "quic-jumbo" | "etcd" | "floor" | "redis" | "postgres";
 
 /** A running cluster and its client process. */
 export interface Contender {
   readonly members: readonly Member[];
+  /** Returns the process IDs of the nodes. Call it after the first round. */
+  listNodeProcesses(): number[];
   run(round: Round): Promise<RoundResult>;
   close(): Promise<void>;
 }
@@ -29,6 +31,8 @@ export interface Setup extends Omit<ClusterOptions, "directory"> {
   readonly etcdFlags?: EtcdOptions["flags"];
   /** Runs Octopii's leader in the client's process. */
   readonly isEmbedded?: boolean;
+  /** Runs a store that also has transfers, instead of the CLI's. */
+  readonly hasAccounts?: boolean;
   /** The ports on which Octopii's nodes serve metrics. */
   readonly httpPorts?: readonly number[];
 }
@@ -61,12 +65,14 @@ export function withContenders<Result>(
 async function startContender(
   name: ContenderName,
   directory: string,
-  { etcd, etcdFlags: flags, isEmbedded, ...shape }: Setup,
+  { etcd, etcdFlags: flags, isEmbedded, hasAccounts, ...shape }: Setup,
 ): Promise<Contender | null> {
   if (name === "floor") {
     writeSelfSignedCertificate(directory, ["127.0.0.1"]);
     return startClient(name, getScriptCommand("floor.ts", directory));
   }
+  if (name === "redis" || name === "postgres")
+    return startClient(name, getScriptCommand(`databases/${name}.ts`, directory));
   if (name === "etcd") {
     if (etcd === null) return null;
     const cluster = await startEtcdCluster(etcd, { ...shape, directory, flags });
@@ -75,7 +81,10 @@ async function startContender(
   const transport = name === "tcp" ? "tcp" : "quic";
   const transportOptions =
     name === "quic-jumbo" ? { udpPayloadBytes: jumboPayloadBytes } : undefined;
-  const options = { ...shape, directory, isFirstEmbedded: isEmbedded };
+  const getCommand = hasAccounts
+    ? (home: string) => getScriptCommand("databases/accounts-node.ts", home)
+    : undefined;
+  const options = { ...shape, directory, isFirstEmbedded: isEmbedded, getCommand };
   const cluster = await startOctopiiCluster({ ...options, transport, transportOptions });
   const leader = isEmbedded ? (cluster.members[0] as Member) : await cluster.findLeader();
   const addresses = [...new Set([leader, ...cluster.members])].map(({ address }) => address);
@@ -94,6 +103,14 @@ function getScriptCommand(script: string, argument: string, flags: string[] = []
   return [process.execPath, ...flags, ...process.execArgv, file, argument];
 }
 
+/** The floor's client starts its nodes. Its other child is the TypeScript compiler. */
+function listFloorNodes(pid: number | undefined): number[] {
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim().split(" ");
+  return children
+    .filter((child) => readFileSync(`/proc/${child}/cmdline`, "utf8").includes("floor.ts"))
+    .map(Number);
+}
+
 function startClient(name: string, command: readonly string[], cluster?: Cluster): Contender {
   const [program = "", ...args] = command;
   const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
@@ -103,6 +120,7 @@ function startClient(name: string, command: readonly string[], cluster?: Cluster
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
     members: cluster?.members ?? [],
+    listNodeProcesses: () => cluster?.members.map(({ pid }) => pid) ?? listFloorNodes(child.pid),
     async run(round) {
       child.stdin.write(`${JSON.stringify(round)}\n`);
       const line = await lines.next();

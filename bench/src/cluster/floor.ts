@@ -139,7 +139,6 @@ async function runClient(): Promise<void> {
       enqueue(message);
       return new Promise((resolve) => waiting.push(resolve));
     },
-    get: () => Promise.reject(new Error("The floor has no reads.")),
   });
   process.exit();
 }

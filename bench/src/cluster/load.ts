@@ -4,7 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 /** The calls of one round. `peers/etcd/round.go` implements the same load for etcd. */
 export interface Load {
-  readonly operation: "put" | "get";
+  /** A transfer reads and writes two rows in one transaction. etcd's client has none. */
+  readonly operation: "put" | "get" | "transfer";
   /** A key is eight digits, padded to this length. */
   readonly keyBytes: number;
   readonly valueBytes: number;
@@ -30,7 +31,8 @@ export interface RoundResult {
 
 interface Target {
   put(key: string, value: Uint8Array): Promise<unknown>;
-  get(key: string): Promise<unknown>;
+  get?(key: string): Promise<unknown>;
+  transfer?(from: string, to: string): Promise<unknown>;
 }
 
 type Send = (index: number) => Promise<unknown>;
@@ -56,8 +58,14 @@ async function prepareOperation(round: Round, target: Target): Promise<Send> {
   const getKey = (index: number): string => String(index % round.keys).padStart(8, "0") + padding;
   const put: Send = (index) => target.put(getKey(index), value);
   if (round.operation === "put") return put;
+  const { get, transfer } = target;
+  // Concurrent transfers use different rows, so that no system waits for locks.
+  if (round.operation === "transfer" && transfer !== undefined)
+    return (index) => transfer(getKey(2 * index), getKey(2 * index + 1));
+  if (round.operation !== "get" || get === undefined)
+    throw new Error(`This contender has no ${round.operation}.`);
   await Promise.all(Array.from({ length: round.keys }, (_, index) => put(index)));
-  return (index) => target.get(getKey(index));
+  return (index) => get.call(target, getKey(index));
 }
 
 async function runRound(round: Round, send: Send): Promise<RoundResult> {

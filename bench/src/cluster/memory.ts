@@ -1,5 +1,6 @@
 import { createRow, median, type Row } from "../row.js";
 import { readSize } from "../store/cluster.js";
+import { readMemoryMiB } from "./cluster.js";
 import { type Contender, withContenders } from "./contenders.js";
 import { readSettings } from "./settings.js";
 import { compareWithEtcd, createSmallPuts, defaultContenders } from "./workload.js";
@@ -17,7 +18,7 @@ export async function benchClusterMemory(progress: (line: string) => void): Prom
     let puts = 0;
     while (samples.length < steps) {
       puts += (await contender.run({ ...createSmallPuts(64), durationMs })).successes;
-      const memoryMiB = Math.max(...contender.members.map((member) => member.readMemoryMiB()));
+      const memoryMiB = Math.max(...contender.listNodeProcesses().map(readMemoryMiB));
       if (samples.push(memoryMiB) % 6 === 0)
         progress(`cluster: memory: ${name} has ${Math.round(memoryMiB)} MiB after ${puts} puts`);
     }

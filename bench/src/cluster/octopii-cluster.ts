@@ -25,6 +25,8 @@ export interface OctopiiOptions extends ClusterOptions {
   readonly transportOptions?: TransportOptions | undefined;
   /** Does not start node 1, so that the caller can run it from `node-1/config.json`. */
   readonly isFirstEmbedded?: boolean | undefined;
+  /** Returns the command of the node whose files are in `home`. Default: `octopii node`. */
+  readonly getCommand?: ((home: string) => string[]) | undefined;
   /** The port of each node's `--http`. Default: none, so the nodes record no metrics. */
   readonly httpPorts?: readonly number[] | undefined;
 }
@@ -74,9 +76,10 @@ export function getProfileFlags(name: string): string[] {
 }
 
 async function configureMembers(
-  { directory, size = 3, route, hosts, transport, transportOptions, httpPorts }: OctopiiOptions,
+  { directory, size = 3, route, hosts, httpPorts, getCommand, ...options }: OctopiiOptions,
   authority: IssuedCertificate,
 ): Promise<Member[]> {
+  const { transport, transportOptions } = options;
   const nodes = [];
   for (let id = 1; id <= size; id++) {
     const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
@@ -97,7 +100,8 @@ async function configureMembers(
       const configFile = join(home, "config.json");
       writeFileSync(configFile, JSON.stringify(config));
       const flags = getProfileFlags(`${basename(directory)}-${name}`);
-      const command = [process.execPath, ...flags, cli, "node", "--config", configFile];
+      const cliCommand = [process.execPath, ...flags, cli, "node", "--config", configFile];
+      const command = getCommand?.(home) ?? cliCommand;
       if (httpPorts !== undefined) command.push("--http", String(httpPorts[id - 1]));
       return new Member(listenAddress, [...commandPrefix, ...command], join(home, "log"));
     }),

@@ -14,9 +14,13 @@ export interface Settings {
   isRowSelected(name: string): boolean;
 }
 
-const allContenders = ["tcp", "quic", "quic-jumbo", "etcd", "floor"];
+const allContenders = ["tcp", "quic", "quic-jumbo", "etcd", "floor", "redis", "postgres"];
 
-export function readSettings(progress: (line: string) => void, defaultRoundMs = 1_500): Settings {
+export function readSettings(
+  progress: (line: string) => void,
+  defaultRoundMs = 1_500,
+  defaultRounds = 5,
+): Settings {
   const selected = process.env.OCTOPII_BENCH_CONTENDERS?.split(",") ?? allContenders;
   const unknown = selected.find((name) => !allContenders.includes(name));
   if (unknown !== undefined)
@@ -25,7 +29,7 @@ export function readSettings(progress: (line: string) => void, defaultRoundMs = 
     );
   const rows = new RegExp(process.env.OCTOPII_BENCH_WORKLOADS ?? "");
   return {
-    rounds: readSize("OCTOPII_BENCH_ROUNDS", 5),
+    rounds: readSize("OCTOPII_BENCH_ROUNDS", defaultRounds),
     roundMs: readSize("OCTOPII_BENCH_ROUND_MS", defaultRoundMs),
     etcd: selected.includes("etcd") ? buildEtcd(progress) : null,
     progress,

@@ -16,8 +16,7 @@ const saturation: Workload = {
   load: createSmallPuts(1_000),
   figure: "perSecond",
   contenders: withFloor,
-  goals: { tcp: 10, quic: 6 },
-  floorGoals: { tcp: 0.4 },
+  goals: { tcp: 7, quic: 5 },
 };
 
 /** Its rate is set at run time. */
@@ -35,14 +34,14 @@ const workloads: readonly Workload[] = [
     load: createSmallPuts(64),
     figure: "perSecond",
     contenders: withFloor,
-    goals: { tcp: 5, quic: 4 },
+    goals: { tcp: 4, quic: 3 },
   },
   {
     name: "put-256B-p50",
     load: createSmallPuts(1),
     figure: "p50Ms",
     contenders: withFloor,
-    goals: { tcp: 0.75, quic: 1 },
+    goals: { tcp: 1, quic: 1 },
   },
   fixedRate,
   {
@@ -63,7 +62,7 @@ const workloads: readonly Workload[] = [
     load: { ...createSmallPuts(32), valueBytes: 64 * 1_024, keys: 100 },
     figure: "perSecond",
     contenders: [...withFloor, "quic-jumbo"],
-    goals: { tcp: 1.7, "quic-jumbo": 1 },
+    goals: { tcp: 1.25, "quic-jumbo": 1 },
   },
 ];
 

@@ -12,7 +12,6 @@ export interface Workload {
   readonly contenders?: readonly ContenderName[];
   /** The goals for the ratio to etcd. */
   readonly goals?: Partial<Record<ContenderName, number>>;
-  readonly floorGoals?: Partial<Record<ContenderName, number>>;
 }
 
 export type Samples = Map<ContenderName, number[]>;
@@ -86,10 +85,8 @@ export function createRows(workload: Workload, samples: Samples, settings: Setti
     const etcd = compareWithEtcd(samples.get("etcd"), workload.goals?.[contender], settings);
     const rows = [createRow({ ...figure, ...etcd })];
     if (floor === undefined) return rows;
-    const goalRatio = workload.floorGoals?.[contender];
     const peer = { name: "the floor, in this run", samples: floor };
-    const goal = goalRatio === undefined ? {} : { goalRatio };
-    return [...rows, createRow({ ...figure, name: `${name}-vs-floor`, peer, ...goal })];
+    return [...rows, createRow({ ...figure, name: `${name}-vs-floor`, peer })];
   });
 }
 

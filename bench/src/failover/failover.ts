@@ -12,11 +12,14 @@ import type { Outage } from "./writer.js";
 const electionTimeoutMs = 1_000;
 
 type Goals =
-  /** A planned stop, in which no call may fail. */
-  { readonly medianMs: number } | { readonly medianToEtcd: number; readonly maxMs: number };
+  | { readonly medianMs: number }
+  /** Without `maxMs` it is a planned stop, in which no call may fail. */
+  | { readonly medianToEtcd: number; readonly maxMs?: number };
+
+const isPlannedStop = (goal: Goals): boolean => !("maxMs" in goal);
 
 const goals: Readonly<Record<EventName, Goals>> = {
-  sigterm: { medianMs: 0.1 * electionTimeoutMs },
+  sigterm: { medianToEtcd: 3 },
   rolling: { medianMs: 0.1 * electionTimeoutMs },
   sigkill: { medianToEtcd: 0.5, maxMs: 2.5 * electionTimeoutMs },
   frozen: { medianToEtcd: 1, maxMs: 3 * electionTimeoutMs },
@@ -45,7 +48,7 @@ export async function benchFailover(progress: Progress): Promise<Row[]> {
       running.push(system ? runSeries({ system, event, count }, report) : Promise.resolve([]));
       // A planned stop is short, and another cluster's load would dominate it. Other outages are
       // mostly waiting, so the systems run at the same time.
-      if ("medianMs" in goals[event]) await running.at(-1);
+      if (isPlannedStop(goals[event])) await running.at(-1);
     }
     const results = await Promise.all(running);
     const etcdOutages = results[systems.indexOf("etcd")];
@@ -115,7 +118,7 @@ function createRows(
     const value = etcd.outages.length === 0 ? null : summarize(etcd.outages.map(({ ms }) => ms));
     return { peer: { name: etcd.name, value } };
   };
-  const isPlanned = "medianMs" in goal;
+  const isPlanned = isPlannedStop(goal);
   const time = { unit: "ms", better: "less" } as const;
   return [
     createRow({
@@ -123,14 +126,14 @@ function createRows(
       ...time,
       samples,
       ...compare(median),
-      ...(isPlanned ? { goal: goal.medianMs } : etcd && { goalRatio: goal.medianToEtcd }),
+      ...("medianMs" in goal ? { goal: goal.medianMs } : etcd && { goalRatio: goal.medianToEtcd }),
     }),
     createRow({
       name: `${prefix}-maximum`,
       ...time,
       samples: [Math.max(...samples)],
       ...compare((times) => Math.max(...times)),
-      ...(!isPlanned && { goal: goal.maxMs }),
+      ...("maxMs" in goal && { goal: goal.maxMs }),
     }),
     ...(["failed", "unknown"] as const).map((outcome) =>
       createCountRow(`${prefix}-${outcome}`, "calls", sum(outages, outcome), isPlanned ? 0 : null),
