@@ -41,6 +41,8 @@ export const getStreamKind = (id: number): StreamKind => (id % 4 >= 2 ? 1 : 0);
  * and the remaining bits count the streams.
  */
 export abstract class BaseStreamTable<S extends BaseStream> {
+  /** Whether {@link nextCredit} or {@link openWaiting} may have work. The latter clears it. */
+  hasChanged = true;
   protected readonly streams: Map<number, S> = new Map();
   protected readonly outgoing: readonly [OutgoingStreams<S>, OutgoingStreams<S>];
   protected readonly incoming: readonly [IncomingStreams, IncomingStreams];
@@ -80,6 +82,7 @@ export abstract class BaseStreamTable<S extends BaseStream> {
   /** Queues a new local stream for an ID. */
   enqueue(stream: S, unidirectional: boolean): void {
     this.outgoing[unidirectional ? 1 : 0].waiting.add(stream);
+    this.hasChanged = true;
   }
 
   /** Removes a stream from the queue. Returns false if it was not queued. */
@@ -95,6 +98,7 @@ export abstract class BaseStreamTable<S extends BaseStream> {
 
   /** Assigns IDs to queued streams until the credit is used up. */
   openWaiting(onOpen: (stream: S) => void): void {
+    this.hasChanged = false;
     for (const kind of kinds) {
       const outgoing = this.outgoing[kind];
       if (outgoing.waiting.size === 0) continue;
@@ -113,6 +117,7 @@ export abstract class BaseStreamTable<S extends BaseStream> {
   addCredit(bidirectional: number, unidirectional: number): void {
     this.outgoing[0].credit = Math.max(this.outgoing[0].credit, bidirectional);
     this.outgoing[1].credit = Math.max(this.outgoing[1].credit, unidirectional);
+    this.hasChanged = true;
   }
 
   /**
@@ -129,6 +134,7 @@ export abstract class BaseStreamTable<S extends BaseStream> {
   remove(stream: S): void {
     if (!this.streams.delete(stream.id) || this.isLocal(stream.id)) return;
     this.incoming[getStreamKind(stream.id)].granted += 1;
+    this.hasChanged = true;
   }
 
   /**
@@ -145,6 +151,7 @@ export abstract class BaseStreamTable<S extends BaseStream> {
   addIncoming(id: number, stream: S): void {
     const incoming = this.incoming[getStreamKind(id)];
     incoming.next = Math.max(incoming.next, this.toSequence(id) + 1);
+    this.hasChanged = true;
     stream.id = id;
     this.streams.set(id, stream);
   }

@@ -101,7 +101,8 @@ export abstract class BaseStream<Host extends StreamOwner = StreamOwner> impleme
   }
 
   write(bytes: Uint8Array): boolean {
-    validateBytes(bytes);
+    // Other values, such as strings or wider typed arrays, would be sent as the wrong bytes.
+    if (!(bytes instanceof Uint8Array || types.isUint8Array(bytes))) throw createTypeError(bytes);
     if (this.sendState !== "open") throw this.#createClosedError();
     const { queue, owner } = this;
     if (queue.bytes > maxSendBufferBytes) {
@@ -208,10 +209,8 @@ export abstract class BaseStream<Host extends StreamOwner = StreamOwner> impleme
   }
 }
 
-/** Other values, such as strings or wider typed arrays, would be sent as the wrong bytes. */
-function validateBytes(bytes: unknown): void {
-  if (bytes instanceof Uint8Array || types.isUint8Array(bytes)) return;
-  throw new TypeError(
+function createTypeError(bytes: unknown): TypeError {
+  return new TypeError(
     `write() requires a Uint8Array, but got ${bytes === null ? "null" : `a value of type ${typeof bytes}`}. Encode text with TextEncoder.`,
   );
 }

@@ -2,21 +2,17 @@ const coalesceBelowBytes = 4_096;
 
 /** The unsent bytes of one stream, in order. */
 export class SendQueue {
+  /** The number of queued bytes. Only the queue may change it. */
+  bytes = 0;
   #chunks: Uint8Array[] = [];
   /** The first chunk with unsent bytes, and the offset of those bytes in it. */
   #head = 0;
   #headOffset = 0;
-  #bytes = 0;
-
-  /** The number of queued bytes. */
-  get bytes(): number {
-    return this.#bytes;
-  }
 
   /** Appends `chunk` and takes ownership of it. */
   push(chunk: Uint8Array): void {
     this.#chunks.push(chunk);
-    this.#bytes += chunk.length;
+    this.bytes += chunk.length;
   }
 
   /**
@@ -33,26 +29,25 @@ export class SendQueue {
         ? first
         : first.subarray(this.#headOffset, this.#headOffset + length);
     }
-    return scratch.subarray(0, this.#copyInto(scratch, 0, scratch.length));
+    return scratch.subarray(0, this.#copyInto(scratch));
   }
 
-  /** Removes the first `length` bytes and writes them to `out` at offset `at`. */
-  moveInto(out: Uint8Array, at: number, length: number): void {
-    this.consume(this.#copyInto(out, at, length));
-  }
-
-  /** Removes the first `count` bytes. `count` must not exceed {@link bytes}. */
-  consume(count: number): void {
-    this.#bytes -= count;
-    let rest = count + this.#headOffset;
-    while (this.#head < this.#chunks.length) {
-      const chunk = this.#chunks[this.#head];
-      if (chunk === undefined || rest < chunk.length) break;
-      rest -= chunk.length;
-      this.#head += 1;
+  /**
+   * Removes the first `count` bytes. `count` must not exceed {@link bytes}.
+   * @param out - receives the removed bytes, which are not copied.
+   */
+  consume(count: number, out?: Uint8Array[]): void {
+    this.bytes -= count;
+    for (let rest = count; rest > 0; ) {
+      const chunk = this.#chunks[this.#head] as Uint8Array;
+      const start = this.#headOffset;
+      const end = Math.min(chunk.length, start + rest);
+      out?.push(end - start === chunk.length ? chunk : chunk.subarray(start, end));
+      rest -= end - start;
+      this.#headOffset = end === chunk.length ? 0 : end;
+      if (end === chunk.length) this.#head += 1;
     }
-    this.#headOffset = rest;
-    if (this.#head === this.#chunks.length) this.clear();
+    if (this.bytes === 0) this.clear();
     else if (this.#head >= 64 && this.#head * 2 >= this.#chunks.length) {
       this.#chunks = this.#chunks.slice(this.#head);
       this.#head = 0;
@@ -63,20 +58,17 @@ export class SendQueue {
     this.#chunks = [];
     this.#head = 0;
     this.#headOffset = 0;
-    this.#bytes = 0;
+    this.bytes = 0;
   }
 
-  #copyInto(out: Uint8Array, at: number, maxBytes: number): number {
+  #copyInto(out: Uint8Array): number {
     let copied = 0;
     let offset = this.#headOffset;
-    for (let i = this.#head; i < this.#chunks.length && copied < maxBytes; i += 1) {
+    for (let i = this.#head; i < this.#chunks.length && copied < out.length; i += 1) {
       const chunk = this.#chunks[i];
       if (chunk === undefined) break;
-      const length = Math.min(chunk.length - offset, maxBytes - copied);
-      out.set(
-        length === chunk.length ? chunk : chunk.subarray(offset, offset + length),
-        at + copied,
-      );
+      const length = Math.min(chunk.length - offset, out.length - copied);
+      out.set(length === chunk.length ? chunk : chunk.subarray(offset, offset + length), copied);
       copied += length;
       offset = 0;
     }

@@ -60,14 +60,12 @@ export interface TlsSocket {
    */
   peerChain(): readonly Uint8Array[];
   /**
-   * Returns a buffer for frames, or null while too many writes are in flight; then wait for
-   * `onDrain`. Pass the buffer to {@link send} or {@link release}.
+   * Sends `chunks`, which total `length` bytes, as one write. The socket may keep them, so they
+   * must not change. An ended or closed socket drops them.
+   * @returns false if too many writes are now in flight. Then wait for `onDrain`.
    */
-  acquire(): Uint8Array | null;
-  /** Sends the first `length` bytes of an acquired buffer. An ended or closed socket drops them. */
-  send(buffer: Uint8Array, length: number): void;
-  release(buffer: Uint8Array): void;
-  /** Called when a buffer is available again after {@link acquire} returned null. */
+  send(chunks: readonly Uint8Array[], length: number): boolean;
+  /** Called when the socket accepts writes again after {@link send} returned false. */
   onDrain: (() => void) | null;
   /** Called with received bytes, never with an empty array. The callee owns them. */
   onData: ((bytes: Uint8Array) => void) | null;

@@ -21,9 +21,7 @@ function idleSocket(overrides: Partial<TlsSocket> = {}): TlsSocket {
     onData: null,
     onClose: null,
     peerChain: () => [new X509Certificate(options.credentials.certificate).raw],
-    acquire: () => new Uint8Array(1024),
-    send: () => undefined,
-    release: () => undefined,
+    send: () => true,
     end: () => undefined,
     destroy: () => undefined,
     ...overrides,
@@ -38,6 +36,7 @@ describe("an internal error", () => {
     const socket = idleSocket({
       send: () => {
         if (faulty) throw new Error("a fault");
+        return true;
       },
     });
     const sockets: TlsSockets = {

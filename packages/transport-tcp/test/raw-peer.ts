@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { parseSocketAddress } from "@octopii/transport-common";
-import { encodeHello, frameHeaderBytes, type Hello, writeHeader } from "../src/wire/frame.js";
+import { encodeHeader, encodeHello, frameHeaderBytes, type Hello } from "../src/wire/frame.js";
 import { type FrameHandler, FrameReader } from "../src/wire/frame-reader.js";
 import { until } from "./support.js";
 
@@ -24,7 +24,7 @@ export function frame(
   length: number = payload.length,
 ): Uint8Array {
   const out = new Uint8Array(frameHeaderBytes + payload.length);
-  writeHeader(out, 0, type, length, id);
+  out.set(encodeHeader(type, id, length));
   out.set(payload, frameHeaderBytes);
   return out;
 }

@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { createTcpTransport } from "../src/index.js";
 import { createCluster, getNodeOptions } from "./support.js";
 
-describe("a response written from onReadable", () => {
-  it("is sent in the same event loop turn", async () => {
+describe("a write", () => {
+  it("is sent in the same event loop turn, also from outside the stream's callbacks", async () => {
     let turns = 0;
     const scheduler: Scheduler = {
       setTimer: (delayMs, callback) => systemScheduler.setTimer(delayMs, callback),
@@ -40,7 +40,7 @@ describe("a response written from onReadable", () => {
           responses += 1;
           if (responses === 10) before = turns;
           if (responses === 110) resolve();
-          else stream.write(new Uint8Array(64));
+          else queueMicrotask(() => stream.write(new Uint8Array(64)));
         };
         stream.write(new Uint8Array(64));
       });

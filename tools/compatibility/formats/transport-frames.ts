@@ -52,7 +52,7 @@ function encodeStreamFrame(
   payload: Uint8Array = new Uint8Array(0),
 ): Uint8Array {
   const frame = new Uint8Array(tcp.frameHeaderBytes + payload.length);
-  tcp.writeHeader(frame, 0, type, payload.length, id);
+  frame.set(tcp.encodeHeader(type, id, payload.length));
   frame.set(payload, tcp.frameHeaderBytes);
   return frame;
 }

@@ -60,8 +60,19 @@ export class QueuedSocket extends Duplex {
     if (this.#isOpen) this.tcp.resume();
   }
 
-  override _write(bytes: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
-    this.tcp.write(bytes, done);
+  // TLS writes its records between cork() and uncork(). They bypass this stream's own write queue,
+  // which would pass them on one at a time, each with its own system call.
+
+  override cork(): void {
+    this.tcp.cork();
+  }
+
+  override write(bytes: Buffer, done?: unknown): boolean {
+    return this.tcp.write(bytes, done as (error?: Error | null) => void);
+  }
+
+  override uncork(): void {
+    this.tcp.uncork();
   }
 
   override _final(done: () => void): void {

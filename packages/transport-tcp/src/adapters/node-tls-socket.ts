@@ -6,17 +6,14 @@ import type { TlsFailure, TlsSocket } from "../dependencies.js";
 
 /** The most writes in flight: one in the kernel and a few queued behind it. */
 const maxWrites = 4;
-/** Writes up to this size are copied, which frees the pooled buffer immediately. */
-const copyBelowBytes = 4 * 1024;
-/** Writes up to this size are copied byte by byte. */
-const maxLoopCopyBytes = 256;
+/** Below this average size, joining chunks costs less than passing each one to Node.js. */
+const joinBelowBytes = 2 * 1024;
 const maxChain = 10;
 
 /** Constructor options of {@link NodeTlsSocket}. */
 export interface SocketOptions {
   readonly remoteAddress: string;
   readonly applicationProtocol: string;
-  readonly pool: BufferPool;
 }
 
 /**
@@ -90,33 +87,20 @@ export class NodeTlsSocket implements TlsSocket {
     return chain;
   }
 
-  acquire(): Uint8Array | null {
-    if (this.#writes < maxWrites) return this.#options.pool.acquire();
-    this.#needsDrain = true;
-    return null;
-  }
-
-  release(buffer: Uint8Array): void {
-    this.#options.pool.release(buffer);
-  }
-
-  send(buffer: Uint8Array, length: number): void {
-    const { pool } = this.#options;
+  send(chunks: readonly Uint8Array[], length: number): boolean {
     const tls = this.#tls;
-    if (tls === null || !tls.writable) {
-      pool.release(buffer);
-      return;
-    }
+    if (tls === null || !tls.writable) return true;
     this.#writes += 1;
-    if (length <= copyBelowBytes) {
-      tls.write(copyPrefix(buffer, length), this.#written);
-      pool.release(buffer);
-      return;
+    if (length < joinBelowBytes * chunks.length)
+      tls.write(Buffer.concat(chunks, length), this.#written);
+    else {
+      tls.cork();
+      for (const [i, chunk] of chunks.entries())
+        tls.write(chunk, i === chunks.length - 1 ? this.#written : undefined);
+      tls.uncork();
     }
-    tls.write(buffer.subarray(0, length), () => {
-      pool.release(buffer);
-      this.#written();
-    });
+    this.#needsDrain = this.#writes >= maxWrites;
+    return !this.#needsDrain;
   }
 
   readonly #written = (): void => {
@@ -142,37 +126,11 @@ export class NodeTlsSocket implements TlsSocket {
   }
 }
 
-/** Copies the first `length` bytes of `buffer`. */
-function copyPrefix(buffer: Uint8Array, length: number): Uint8Array {
-  const copy = Buffer.allocUnsafe(length);
-  // For a small message, creating a view costs more than copying.
-  if (length > maxLoopCopyBytes) copy.set(buffer.subarray(0, length));
-  else for (let i = 0; i < length; i += 1) copy[i] = buffer[i] ?? 0;
-  return copy;
-}
-
 /** Returns the peer's address, or an empty string if the socket is already closed. */
 export function getRemoteAddress(socket: Socket): string {
   const { remoteAddress, remotePort } = socket;
   if (remoteAddress === undefined || remotePort === undefined) return "";
   return formatAddress(remoteAddress.replace(/^::ffff:/, ""), remotePort);
-}
-
-/** The size of one write: several TLS records, to amortize the cost of the call. */
-const writeBufferBytes: number = 128 * 1024;
-const maxPooledBuffers = 32;
-
-/** Write buffers shared by all sockets, so that an idle socket holds none. */
-export class BufferPool {
-  readonly #free: Uint8Array[] = [];
-
-  acquire(): Uint8Array {
-    return this.#free.pop() ?? new Uint8Array(writeBufferBytes);
-  }
-
-  release(buffer: Uint8Array): void {
-    if (this.#free.length < maxPooledBuffers) this.#free.push(buffer);
-  }
 }
 
 const unknownAuthority = "unknown authority: the certificate is not signed by a trusted authority";

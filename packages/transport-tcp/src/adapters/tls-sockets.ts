@@ -18,7 +18,7 @@ import type {
   TlsSockets,
 } from "../dependencies.js";
 import { HandshakeQueue, QueuedSocket } from "./handshake-queue.js";
-import { BufferPool, getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
+import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 
 /**
  * The handshake timeout of Node.js. It is the maximum of `handshakeTimeoutMs`, so ours fires first.
@@ -69,8 +69,6 @@ function toNodeContext(context: TlsContext): NodeTlsContext {
 
 /** The sockets of one transport, based on `node:net` and `node:tls`. */
 export class NodeTlsSockets implements TlsSockets {
-  readonly #pool = new BufferPool();
-
   createContext(settings: TlsSettings): TlsContext {
     return new NodeTlsContext(settings);
   }
@@ -95,7 +93,6 @@ export class NodeTlsSockets implements TlsSockets {
     const socket = new NodeTlsSocket(tls, {
       remoteAddress: formatAddress(host, port),
       applicationProtocol,
-      pool: this.#pool,
     });
     tls.on("secureConnect", () => socket.completeHandshake(tls));
     return socket;
@@ -111,7 +108,7 @@ export class NodeTlsSockets implements TlsSockets {
         server.removeListener("error", reject);
         // An error such as EMFILE loses one connection. The listener keeps running.
         server.on("error", () => undefined);
-        resolve(new NodeTlsServer(server, listen, this.#pool));
+        resolve(new NodeTlsServer(server, listen));
       });
     });
   }
@@ -126,7 +123,6 @@ class NodeTlsServer implements TlsServer {
   readonly port: number;
   readonly #server: Server;
   readonly #listen: TlsListen;
-  readonly #pool: BufferPool;
   readonly #handshakes = new HandshakeQueue();
   /** The connection that each stream passed to TLS belongs to. */
   readonly #sockets = new WeakMap<QueuedSocket, NodeTlsSocket>();
@@ -134,13 +130,12 @@ class NodeTlsServer implements TlsServer {
   #context: NodeTlsContext;
   #closing: Promise<void> | null = null;
 
-  constructor(server: Server, listen: TlsListen, pool: BufferPool) {
+  constructor(server: Server, listen: TlsListen) {
     const { address, port } = server.address() as AddressInfo;
     this.host = address;
     this.port = port;
     this.#server = server;
     this.#listen = listen;
-    this.#pool = pool;
     this.#context = toNodeContext(listen.context());
     this.#tls = this.#createTls(this.#context);
     server.on("connection", (socket) => this.#accept(socket));
@@ -164,11 +159,7 @@ class NodeTlsServer implements TlsServer {
     }
     const remoteAddress = getRemoteAddress(tcp);
     const { applicationProtocol } = context.settings;
-    const socket = new NodeTlsSocket(tcp, {
-      remoteAddress,
-      applicationProtocol,
-      pool: this.#pool,
-    });
+    const socket = new NodeTlsSocket(tcp, { remoteAddress, applicationProtocol });
     if (remoteAddress === "") tcp.destroy();
     this.#listen.onSocket(socket);
     if (tcp.destroyed) return;

@@ -15,10 +15,12 @@ export interface TcpStreamsOwner extends StreamsOwner {
   readonly isClosedLocally: boolean;
   /** Requests a call of `emitEvents`. */
   scheduleEvents(): void;
-  /** The initial send limit of each stream, from the peer's hello. */
-  readonly peerStreamWindow: number;
-  /** Data of a stream was read or discarded. */
-  onConsumed(stream: TcpStream, bytes: number): void;
+  readonly receiver: {
+    /** The initial send limit of each stream, from the peer's hello. */
+    readonly peerStreamWindow: number;
+    /** Data of a stream was read or discarded. */
+    onConsumed(stream: TcpStream, bytes: number): void;
+  };
 }
 
 /** Opens and closes the streams of one connection, and runs their callbacks. */
@@ -55,10 +57,12 @@ export class ConnectionStreams
   /** Adds a stream that the peer opened within its credit. */
   createIncoming(id: number, protocol: string): void {
     const stream = new TcpStream(this, protocol, { send: getStreamKind(id) === 0, receive: true });
-    stream.sendLimit = this.owner.peerStreamWindow;
+    stream.sendLimit = this.owner.receiver.peerStreamWindow;
     this.table.addIncoming(id, stream);
     this.openCount += 1;
     stream.scheduleDelivery();
+    // The stream may have used up enough of the peer's credit for more to be due.
+    this.owner.wake();
   }
 
   /**
@@ -69,7 +73,7 @@ export class ConnectionStreams
     const credit = this.table.nextCredit();
     if (credit !== null) this.#push(encodeStreamCount(credit.bidirectional, credit.unidirectional));
     this.table.openWaiting((stream) => {
-      stream.sendLimit = this.owner.peerStreamWindow;
+      stream.sendLimit = this.owner.receiver.peerStreamWindow;
       this.#sender.push(encodeOpen(stream.id, stream.protocol));
       if (stream.pendingStopCode >= 0)
         this.#sender.push(encodeStop(stream.id, stream.pendingStopCode));
@@ -77,7 +81,7 @@ export class ConnectionStreams
     });
   }
 
-  /** Called when data of a stream, and with `isLast` also its end, has been written to a buffer. */
+  /** Called when data of a stream, and with `isLast` also its end, has been sent. */
   onSent(stream: TcpStream, isLast: boolean): void {
     stream.onSent(isLast);
     if (isLast) this.removeIfDone(stream);
@@ -140,7 +144,7 @@ export class ConnectionStreams
   }
 
   onConsumed(stream: TcpStream, bytes: number): void {
-    this.owner.onConsumed(stream, bytes);
+    this.owner.receiver.onConsumed(stream, bytes);
     if (this.#sender.controlBytes > 0) this.owner.wake();
   }
 

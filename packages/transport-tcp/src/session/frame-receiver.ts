@@ -100,10 +100,9 @@ export class FrameReceiver implements FrameHandler {
     if (stream === null) return `received data for stream ${id}, which is not open`;
     if (length > this.#maxFrameBytes)
       return `a data frame declares ${length} bytes (limit ${this.#maxFrameBytes})`;
-    if (!stream.received.allows(length)) return `stream ${id} exceeded its flow control limit`;
+    if (!stream.received.expect(length)) return `stream ${id} exceeded its flow control limit`;
     if (this.#received + length > this.#limit)
       return "the connection exceeded its flow control limit";
-    stream.received.expect(length);
     this.#received += length;
     return null;
   }
@@ -111,7 +110,10 @@ export class FrameReceiver implements FrameHandler {
   data(id: number, bytes: Uint8Array): void {
     const stream = this.#table.get(id);
     if (stream?.isReading === true) stream.receiveData(bytes);
-    else this.#consume(bytes.length);
+    else {
+      this.#consume(bytes.length);
+      if (this.#sender.controlBytes > 0) this.#owner.wake();
+    }
   }
 
   end(id: number): string | null {

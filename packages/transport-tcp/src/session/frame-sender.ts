@@ -1,8 +1,10 @@
 import type { TlsSocket } from "../dependencies.js";
-import { frameHeaderBytes, frameTypes, writeHeader } from "../wire/frame.js";
+import { encodeHeader, frameHeaderBytes, frameTypes } from "../wire/frame.js";
 import type { TcpStream } from "./tcp-stream.js";
 
-/** If a buffer has less space than this, the next data frame goes into a new buffer. */
+/** The size of one write: several TLS records, to amortize the cost of the call. */
+const maxWriteBytes = 128 * 1024;
+/** If a write has less space left than this, the next data frame goes into a new write. */
 const minDataBytes = 256;
 
 /**
@@ -13,6 +15,8 @@ export class FrameSender {
   bytesSent = 0;
   /** The total size of the queued control frames. */
   controlBytes = 0;
+  /** The socket accepts no writes until its `onDrain`. */
+  isBlocked = false;
   readonly #socket: TlsSocket;
   readonly #maxFrameBytes: number;
   readonly #onSent: (stream: TcpStream, ended: boolean) => void;
@@ -23,7 +27,7 @@ export class FrameSender {
   #dataSent = 0;
   #dataLimit = 0;
 
-  /** @param onSent - called after a stream's data or end has been written to a buffer. */
+  /** @param onSent - called after the end of a stream, or data of one that awaits a drain, was sent. */
   constructor(
     socket: TlsSocket,
     maxFrameBytes: number,
@@ -60,49 +64,40 @@ export class FrameSender {
   }
 
   /**
-   * Sends until nothing is left or the socket has no free buffer. Does not call the application.
+   * Sends until nothing is left or the socket is blocked. Does not call the application.
    * @returns whether all control frames were sent.
    */
   flush(): boolean {
-    while (this.#control.length > 0 || this.#hasData()) {
-      const buffer = this.#socket.acquire();
-      if (buffer === null) return this.#control.length === 0;
-      const length = this.#fillData(buffer, this.#fillControl(buffer));
-      if (length === 0) {
-        this.#socket.release(buffer);
-        break;
-      }
+    while (!this.isBlocked && (this.controlBytes > 0 || this.#ready.size > 0)) {
+      const chunks: Uint8Array[] = [];
+      let length = this.controlBytes > 0 ? this.#takeControl(chunks) : 0;
+      if (this.controlBytes === 0) length = this.#takeData(chunks, length);
+      if (length === 0) break;
       this.bytesSent += length;
-      this.#socket.send(buffer, length);
+      this.isBlocked = !this.#socket.send(chunks, length);
     }
-    return this.#control.length === 0;
+    return this.controlBytes === 0;
   }
 
-  #hasData(): boolean {
-    return this.#ready.size > 0 && this.#peerFrameBytes > 0;
-  }
-
-  #fillControl(buffer: Uint8Array): number {
-    if (this.#control.length === 0) return 0;
-    let at = 0;
-    let taken = 0;
+  /** Moves control frames to `chunks`, and returns their size. */
+  #takeControl(chunks: Uint8Array[]): number {
+    let length = 0;
     for (const frame of this.#control) {
-      if (at + frame.length > buffer.length) break;
-      buffer.set(frame, at);
-      at += frame.length;
-      taken += 1;
+      if (length + frame.length > maxWriteBytes) break;
+      chunks.push(frame);
+      length += frame.length;
     }
-    this.#control = taken === this.#control.length ? [] : this.#control.slice(taken);
-    this.controlBytes -= at;
-    return at;
+    this.#control = this.#control.slice(chunks.length);
+    this.controlBytes -= length;
+    return length;
   }
 
-  #fillData(buffer: Uint8Array, start: number): number {
-    if (this.#control.length > 0 || !this.#hasData()) return start;
+  /** Appends data frames to `chunks`, which hold `start` bytes, and returns their new size. */
+  #takeData(chunks: Uint8Array[], start: number): number {
     let at = start;
     let blocked: TcpStream[] | null = null;
     for (const stream of this.#ready) {
-      const room = buffer.length - at - frameHeaderBytes;
+      const room = maxWriteBytes - at - frameHeaderBytes;
       if (room < minDataBytes) break;
       this.#ready.delete(stream);
       const allowed = Math.min(
@@ -112,32 +107,28 @@ export class FrameSender {
         this.#peerFrameBytes,
       );
       const length = Math.min(allowed, this.#dataLimit - this.#dataSent, room);
-      if (length > 0) at = this.#writeDataFrame(buffer, at, stream, length);
-      const ends =
-        stream.queue.bytes === 0 && stream.isEnding && buffer.length - at >= frameHeaderBytes;
+      if (length > 0) {
+        chunks.push(encodeHeader(frameTypes.data, stream.id, length));
+        stream.queue.consume(length, chunks);
+        stream.sent += length;
+        this.#dataSent += length;
+        at += frameHeaderBytes + length;
+      }
+      const ends = stream.queue.bytes === 0 && stream.isEnding;
       if (ends) {
-        writeHeader(buffer, at, frameTypes.end, 0, stream.id);
+        chunks.push(encodeHeader(frameTypes.end, stream.id, 0));
         at += frameHeaderBytes;
       }
       // A stream that is out of its own credit is re-added when credit arrives. A stream that is
       // blocked by the connection's credit is retried at the next flush.
-      const hasMore =
-        stream.queue.bytes > 0 ? stream.sendLimit > stream.sent : stream.isEnding && !ends;
-      if (hasMore && length === 0 && stream.queue.bytes > 0) {
+      const hasMore = stream.queue.bytes > 0 && stream.sendLimit > stream.sent;
+      if (hasMore && length === 0) {
         blocked ??= [];
         blocked.push(stream);
       } else if (hasMore) this.#ready.add(stream);
-      this.#onSent(stream, ends);
+      if (ends || stream.needsDrain) this.#onSent(stream, ends);
     }
     if (blocked !== null) for (const stream of blocked) this.#ready.add(stream);
     return at;
-  }
-
-  #writeDataFrame(buffer: Uint8Array, at: number, stream: TcpStream, length: number): number {
-    writeHeader(buffer, at, frameTypes.data, length, stream.id);
-    stream.queue.moveInto(buffer, at + frameHeaderBytes, length);
-    stream.sent += length;
-    this.#dataSent += length;
-    return at + frameHeaderBytes + length;
   }
 }

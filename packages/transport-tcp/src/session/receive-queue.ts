@@ -31,14 +31,10 @@ export class ReceiveQueue {
     return this.#head === this.#chunks.length;
   }
 
-  /** Whether `bytes` more bytes fit in the peer's credit. */
-  allows(bytes: number): boolean {
-    return this.#received + bytes <= this.#limit;
-  }
-
-  /** Charges an announced data frame to the peer's credit. */
-  expect(bytes: number): void {
+  /** Charges an announced data frame to the peer's credit. Returns false if it does not fit. */
+  expect(bytes: number): boolean {
     this.#received += bytes;
+    return this.#received <= this.#limit;
   }
 
   push(bytes: Uint8Array): void {
@@ -72,7 +68,7 @@ export class ReceiveQueue {
     const chunk = this.#chunks[this.#head];
     if (chunk === undefined) return null;
     this.#head += 1;
-    if (this.isEmpty) {
+    if (this.#head === this.#chunks.length) {
       // The reader now owns the last chunk, so nothing may be appended to it.
       this.#tail = null;
       this.#chunks = [];

@@ -17,7 +17,6 @@ import { ConnectionStreams, StreamTable, type TcpStreamsOwner } from "./connecti
 import { FrameReceiver, type ReceiverOwner } from "./frame-receiver.js";
 import { FrameSender } from "./frame-sender.js";
 import { KeepAlive } from "./keep-alive.js";
-import type { TcpStream } from "./tcp-stream.js";
 
 /** The operations that a connection calls on its transport. */
 export interface TcpConnectionOwner extends ConnectionOwner<TcpTransportConfig> {
@@ -44,13 +43,13 @@ export class TcpConnection
   extends BaseConnection<TcpTransportConfig>
   implements TcpStreamsOwner, ReceiverOwner
 {
+  readonly receiver: FrameReceiver;
   readonly #socket: TlsSocket;
   readonly #owner: TcpConnectionOwner;
   readonly #table: StreamTable;
   readonly #streams: ConnectionStreams;
   readonly #sender: FrameSender;
   readonly #reader: FrameReader;
-  readonly #receiver: FrameReceiver;
   readonly #keepAlive: KeepAlive;
   /** The handshake timeout, and later the linger timeout. */
   #timer: Timer | null = null;
@@ -78,11 +77,14 @@ export class TcpConnection
       onInterval: () => this.enforceTrust(),
     });
     const parts = { table, sender, streams: this.#streams, keepAlive: this.#keepAlive };
-    this.#receiver = new FrameReceiver(this, parts, config);
-    this.#reader = new FrameReader(this.#receiver);
+    this.receiver = new FrameReceiver(this, parts, config);
+    this.#reader = new FrameReader(this.receiver);
     socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
     socket.onData = this.#onData;
-    socket.onDrain = () => this.wake();
+    socket.onDrain = () => {
+      sender.isBlocked = false;
+      this.wake();
+    };
     socket.onClose = (failure) => this.#guard(() => this.#onSocketClose(failure));
     // A dial has its own timeout, which includes the handshake.
     if (accepted)
@@ -149,7 +151,7 @@ export class TcpConnection
 
   readonly #onData = (bytes: Uint8Array): void => {
     this.#bytesReceived += bytes.length;
-    if (!this.acceptsFrames) return;
+    if (this.state !== "open" && this.state !== "confirming") return;
     this.#keepAlive.hasActivity = true;
     if (this.#runState === "idle") this.#runState = "due";
     try {
@@ -225,7 +227,7 @@ export class TcpConnection
 
   #send(): void {
     this.#hasOutput = false;
-    if (this.state === "open") this.#streams.openWaiting();
+    if (this.state === "open" && this.#table.hasChanged) this.#streams.openWaiting();
     // Discard anything that the application has written since the peer closed.
     if (this.state === "closing" && this.pendingClose !== null)
       this.#streams.closeAll(this.pendingClose.code);
@@ -253,14 +255,6 @@ export class TcpConnection
 
   get isClosedLocally(): boolean {
     return this.pendingClose?.by === "local";
-  }
-
-  get peerStreamWindow(): number {
-    return this.#receiver.peerStreamWindow;
-  }
-
-  onConsumed(stream: TcpStream, bytes: number): void {
-    this.#receiver.onConsumed(stream, bytes);
   }
 
   // ReceiverOwner

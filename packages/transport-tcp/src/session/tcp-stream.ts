@@ -98,9 +98,7 @@ export class TcpStream extends BaseStream<TcpStreamOwner> {
     if (this.needsDrain) this.#scheduleDrain();
   }
 
-  /**
-   * Called when queued data, and with `isLast` also the end frame, has been written to a buffer.
-   */
+  /** Called when queued data, and with `isLast` also the end frame, has been sent. */
   onSent(isLast: boolean): void {
     if (isLast) {
       this.isWireSendDone = true;

@@ -5,8 +5,7 @@ import {
   type Hello,
   helloVersion,
   maxControlPayloadBytes,
-  readUnsigned32,
-  readUnsigned48,
+  readUnsigned,
 } from "./frame.js";
 
 /** Receives parsed frames. Each method returns a description of a protocol violation, or null. */
@@ -26,7 +25,7 @@ export interface FrameHandler {
   ping(token: Uint8Array): string | null;
   pong(token: Uint8Array): string | null;
   close(code: number, reason: string): string | null;
-  /** True once a close frame was received or sent. The reader then stops. */
+  /** Whether the last control frame closed the connection. The reader then stops. */
   readonly isDone: boolean;
 }
 
@@ -54,6 +53,7 @@ export class FrameReader {
   #bufferedBytes = 0;
   #dataId = 0;
   #dataLeft = 0;
+  #isDone = false;
 
   constructor(handler: FrameHandler) {
     this.#handler = handler;
@@ -65,9 +65,12 @@ export class FrameReader {
    */
   push(bytes: Uint8Array): string | null {
     let at = 0;
-    while (at < bytes.length && !this.#handler.isDone) {
+    while (at < bytes.length && !this.#isDone) {
       if (this.#dataLeft > 0) {
-        at = this.#forwardData(bytes, at);
+        const length = Math.min(bytes.length - at, this.#dataLeft);
+        this.#dataLeft -= length;
+        this.#handler.data(this.#dataId, view(bytes, at, at + length));
+        at += length;
         continue;
       }
       if (this.#bufferedBytes === 0 && bytes.length - at >= frameHeaderBytes) {
@@ -88,13 +91,6 @@ export class FrameReader {
       if (problem !== null) return problem;
     }
     return null;
-  }
-
-  #forwardData(bytes: Uint8Array, at: number): number {
-    const end = Math.min(bytes.length, at + this.#dataLeft);
-    this.#dataLeft -= end - at;
-    this.#handler.data(this.#dataId, view(bytes, at, end));
-    return end;
   }
 
   /** Buffers the part of the current frame that starts at `at`, and returns the offset after it. */
@@ -124,18 +120,19 @@ export class FrameReader {
 
   #frame(bytes: Uint8Array, at: number, length: number): string | null {
     const type = bytes[at] ?? 0;
-    const id = readUnsigned48(bytes, at + 4);
+    const id = readUnsigned(bytes, at + 4, 6);
     if (type === frameTypes.data) {
       const problem = length === 0 ? "a data frame is empty" : this.#handler.dataBegins(id, length);
       this.#dataId = id;
       this.#dataLeft = length;
       return problem;
     }
-    const problem = findLengthProblem(type, length);
-    return (
-      problem ??
-      this.#control(type, id, view(bytes, at + frameHeaderBytes, at + frameHeaderBytes + length))
-    );
+    const start = at + frameHeaderBytes;
+    const problem =
+      findLengthProblem(type, length) ??
+      this.#control(type, id, view(bytes, start, start + length));
+    this.#isDone = this.#handler.isDone;
+    return problem;
   }
 
   #control(type: number, id: number, payload: Uint8Array): string | null {
@@ -152,21 +149,21 @@ export class FrameReader {
       case frameTypes.end:
         return handler.end(id);
       case frameTypes.reset:
-        return handler.reset(id, readUnsigned48(payload, 0));
+        return handler.reset(id, readUnsigned(payload, 0, 6));
       case frameTypes.stop:
-        return handler.stop(id, readUnsigned48(payload, 0));
+        return handler.stop(id, readUnsigned(payload, 0, 6));
       case frameTypes.streamLimit:
-        return handler.streamLimit(id, readUnsigned48(payload, 0));
+        return handler.streamLimit(id, readUnsigned(payload, 0, 6));
       case frameTypes.connectionLimit:
-        return handler.connectionLimit(readUnsigned48(payload, 0));
+        return handler.connectionLimit(readUnsigned(payload, 0, 6));
       case frameTypes.streamCount:
-        return handler.streamCount(readUnsigned48(payload, 0), readUnsigned48(payload, 6));
+        return handler.streamCount(readUnsigned(payload, 0, 6), readUnsigned(payload, 6, 6));
       case frameTypes.ping:
         return handler.ping(payload);
       case frameTypes.pong:
         return handler.pong(payload);
       default:
-        return handler.close(readUnsigned48(payload, 0), decoder.decode(payload.subarray(6)));
+        return handler.close(readUnsigned(payload, 0, 6), decoder.decode(payload.subarray(6)));
     }
   }
 
@@ -175,10 +172,10 @@ export class FrameReader {
     if (version !== helloVersion)
       return `unsupported frame format version ${version} (expected ${helloVersion})`;
     return this.#handler.hello({
-      maxFrameBytes: readUnsigned32(payload, 1),
-      streamWindowBytes: readUnsigned32(payload, 5),
-      connectionWindowBytes: readUnsigned32(payload, 9),
-      streams: readUnsigned32(payload, 13),
+      maxFrameBytes: readUnsigned(payload, 1, 4),
+      streamWindowBytes: readUnsigned(payload, 5, 4),
+      connectionWindowBytes: readUnsigned(payload, 9, 4),
+      streams: readUnsigned(payload, 13, 4),
     });
   }
 }

@@ -67,46 +67,26 @@ function writeUnsigned48(out: Uint8Array, at: number, value: number): void {
   out[at + 5] = value;
 }
 
-/** Reads an unsigned 48-bit integer. The caller must check the length. */
-export function readUnsigned48(bytes: Uint8Array, at: number): number {
-  return (
-    ((byteAt(bytes, at) << 8) | byteAt(bytes, at + 1)) * 2 ** 32 + readUnsigned32(bytes, at + 2)
-  );
+/** Reads an unsigned integer of up to six bytes. The caller must check the length. */
+export function readUnsigned(bytes: Uint8Array, at: number, count: number): number {
+  let value = 0;
+  for (let i = at; i < at + count; i += 1) value = value * 256 + (bytes[i] as number);
+  return value;
 }
 
-/** Reads an unsigned 32-bit integer. The caller must check the length. */
-export function readUnsigned32(bytes: Uint8Array, at: number): number {
-  return (
-    ((byteAt(bytes, at) << 24) |
-      (byteAt(bytes, at + 1) << 16) |
-      (byteAt(bytes, at + 2) << 8) |
-      byteAt(bytes, at + 3)) >>>
-    0
-  );
-}
-
-const byteAt = (bytes: Uint8Array, at: number): number => bytes[at] ?? 0;
-
-/** Writes a header at `at`. */
-export function writeHeader(
-  out: Uint8Array,
-  at: number,
-  type: number,
-  length: number,
-  id: number,
-): void {
-  out[at] = type;
-  out[at + 1] = length >>> 16;
-  out[at + 2] = length >>> 8;
-  out[at + 3] = length;
-  writeUnsigned48(out, at + 4, id);
-}
-
-function frame(type: number, id: number, payloadBytes: number): Uint8Array {
-  const out = new Uint8Array(frameHeaderBytes + payloadBytes);
-  writeHeader(out, 0, type, payloadBytes, id);
+/** Encodes the header of a frame whose payload has `length` bytes, followed by `room` zeros. */
+export function encodeHeader(type: number, id: number, length: number, room = 0): Uint8Array {
+  const out = new Uint8Array(frameHeaderBytes + room);
+  out[0] = type;
+  out[1] = length >>> 16;
+  out[2] = length >>> 8;
+  out[3] = length;
+  writeUnsigned48(out, 4, id);
   return out;
 }
+
+const frame = (type: number, id: number, payloadBytes: number): Uint8Array =>
+  encodeHeader(type, id, payloadBytes, payloadBytes);
 
 /** Encodes a frame whose payload is one or two 48-bit integers. */
 function numbers(type: number, id: number, ...values: readonly number[]): Uint8Array {

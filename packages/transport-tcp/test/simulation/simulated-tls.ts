@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { formatAddress } from "@octopii/common";
+import { concatBytes, formatAddress } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { SeededRandom } from "@octopii/testing";
 import type {
@@ -34,7 +34,6 @@ interface Machine {
   readonly scheduler: Scheduler;
 }
 
-const bufferBytes = 128 * 1024;
 const maxWrites = 4;
 const firstFreePort = 49_152;
 const resetFailure: TlsFailure = {
@@ -49,9 +48,6 @@ const refusedFailure: TlsFailure = {
   message: "connection refused",
   cause: new Error("refused"),
 };
-
-/** Shared by all connections, which is safe because `send` copies immediately. */
-const freeBuffers: Uint8Array[] = [];
 
 const certificates = new Map<string, Uint8Array>();
 
@@ -147,20 +143,9 @@ class SimulatedTlsSocket implements TlsSocket {
     return peer === null ? [] : [toDer(peer.#context.settings.certificate).slice()];
   }
 
-  acquire(): Uint8Array | null {
-    if (this.#writes < maxWrites) return freeBuffers.pop() ?? new Uint8Array(bufferBytes);
-    this.#needsDrain = true;
-    return null;
-  }
-
-  release(buffer: Uint8Array): void {
-    freeBuffers.push(buffer);
-  }
-
-  send(buffer: Uint8Array, length: number): void {
-    const bytes = buffer.slice(0, length);
-    freeBuffers.push(buffer);
-    if (this.#hasEnded || this.#isGone) return;
+  send(chunks: readonly Uint8Array[], length: number): boolean {
+    if (this.#hasEnded || this.#isGone) return true;
+    const bytes = concatBytes(chunks);
     this.#writes += 1;
     const cut =
       length > 1 && this.#random.chance(1, this.#conditions.cutOneIn)
@@ -170,6 +155,8 @@ class SimulatedTlsSocket implements TlsSocket {
       if (piece.length > 0) this.pipe.push(() => this.#peer?.receive(piece));
     }
     this.pipe.push(() => this.#written());
+    this.#needsDrain = this.#writes >= maxWrites;
+    return !this.#needsDrain;
   }
 
   end(): void {

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import {
   encodeClose,
   encodeConnectionLimit,
+  encodeHeader,
   encodeHello,
   encodeOpen,
   encodePing,
@@ -13,7 +14,6 @@ import {
   encodeStreamLimit,
   frameHeaderBytes,
   frameTypes,
-  writeHeader,
 } from "../../src/wire/frame.js";
 import { type FrameHandler, FrameReader } from "../../src/wire/frame-reader.js";
 
@@ -56,7 +56,7 @@ function recorder(): FrameHandler & { readonly seen: unknown[] } {
 
 function withHeader(type: number, id: number, payload: Uint8Array): Uint8Array {
   const out = new Uint8Array(frameHeaderBytes + payload.length);
-  writeHeader(out, 0, type, payload.length, id);
+  out.set(encodeHeader(type, id, payload.length));
   out.set(payload, frameHeaderBytes);
   return out;
 }
@@ -139,7 +139,7 @@ describe("frames", () => {
     "of type %i are rejected by their header if they declare too many bytes",
     (type) => {
       const header = new Uint8Array(frameHeaderBytes);
-      writeHeader(header, 0, type, 0xff_ff_ff, 0);
+      header.set(encodeHeader(type, 0, 0xff_ff_ff));
       for (const pieces of [[header], [header.subarray(0, 4), header.subarray(4)]]) {
         const reader = new FrameReader(recorder());
         expect(pieces.map((piece) => reader.push(piece)).at(-1)).toMatch(/declares 16777215 bytes/);
