@@ -94,13 +94,15 @@ export class FrameReader {
 
   /** Advances to the next frame. Returns false if it needs more bytes or a length is invalid. */
   next(): boolean {
-    if (this.invalidLength === null && this.#readLength() && this.#readBody()) {
+    const hasInput = this.#offset < this.#chunk.length && this.invalidLength === null;
+    if (hasInput && this.#readLength() && this.#readBody()) {
       this.#prefixFilled = 0;
       return true;
     }
     // An idle stream must not keep its last chunk or frame alive.
     this.bytes = empty;
-    this.push(empty);
+    this.#chunk = empty;
+    this.#offset = 0;
     return false;
   }
 

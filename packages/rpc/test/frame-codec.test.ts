@@ -33,7 +33,7 @@ class Recorder implements FrameSink {
 
 function encode(frame: PlainFrame): Uint8Array {
   const bytes = new Uint8Array(getPrefixSize(frame) + frame.payload.length);
-  bytes.set(frame.payload, encodePrefix(frame, bytes, new DataView(bytes.buffer), 0, 0));
+  bytes.set(frame.payload, encodePrefix(frame, bytes, 0, 0));
   return bytes;
 }
 

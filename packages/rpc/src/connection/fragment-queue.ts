@@ -69,10 +69,9 @@ export class FragmentQueue {
     const payload = frame.payload.subarray(this.#offset, this.#offset + fragmentBytes);
     const frameBytes = prefixBytes + payload.length;
     const head = new Uint8Array(fragmentHeaderBytes + prefixBytes);
-    const view = new DataView(head.buffer);
     const header = new PlainFrame({ frameType: frameTypes.fragment, callId: frameBytes });
-    encodePrefix(header, head, view, 0, now);
-    if (prefixBytes > 0) encodePrefix(frame, head, view, fragmentHeaderBytes, now);
+    encodePrefix(header, head, 0, now);
+    if (prefixBytes > 0) encodePrefix(frame, head, fragmentHeaderBytes, now);
     this.#offset += payload.length;
     const isLast = this.#offset === frame.payload.length;
     if (isLast) {

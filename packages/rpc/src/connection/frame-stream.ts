@@ -31,7 +31,9 @@ export class FrameStream implements FrameWriterOwner {
   readonly #owner: FrameStreamOwner;
   readonly decoder: FrameDecoder;
   readonly writer: FrameWriter;
-  #open = true;
+  open = true;
+  /** Whether `mayRead` stopped the last read, which may have left bytes in the stream. */
+  #isPaused = false;
   #reading = false;
   #ending = false;
   #peerEnded = false;
@@ -48,17 +50,13 @@ export class FrameStream implements FrameWriterOwner {
     stream.onClose = (close) => this.#markLost(describeClose(close), getAbortCode(close));
   }
 
-  get open(): boolean {
-    return this.#open;
-  }
-
   /** Whether the write queue is empty. */
   get idle(): boolean {
     return this.writer.queuedBytes === 0;
   }
 
   send(frame: OutgoingFrame): void {
-    if (this.#open && !this.#ending) this.writer.send(frame);
+    if (this.open && !this.#ending) this.writer.send(frame);
   }
 
   /** See {@link FrameWriter.grow}. */
@@ -72,17 +70,18 @@ export class FrameStream implements FrameWriterOwner {
   read(): void {
     if (this.#reading) return;
     this.#reading = true;
-    while (this.#open && this.#owner.mayRead?.() !== false) {
-      const bytes = this.#stream.read();
+    while (this.open) {
+      this.#isPaused = this.#owner.mayRead?.() === false;
+      const bytes = this.#isPaused ? null : this.#stream.read();
       if (bytes === null) break;
       this.#endpoint.counters.bytesReceived += bytes.length;
       const problem = this.decoder.push(bytes);
       if (problem !== null) this.#abortMalformed(problem);
     }
     this.#reading = false;
-    if (this.#open && this.#stream.ended && !this.#peerEnded) this.#endOfInput();
+    if (this.open && this.#stream.ended && !this.#peerEnded) this.#endOfInput();
     const { resetCode } = this.#stream;
-    if (this.#open && resetCode !== null) {
+    if (this.open && resetCode !== null) {
       const reason = describeClose({ error: { by: "reset", code: resetCode } });
       this.abort(rpcStreamCodes.closed, reason, resetCode);
     }
@@ -90,7 +89,7 @@ export class FrameStream implements FrameWriterOwner {
 
   /** Ends the sending side once the write queue is empty. */
   end(): void {
-    if (!this.#open || this.#ending) return;
+    if (!this.open || this.#ending) return;
     this.#ending = true;
     if (this.idle) this.#stream.end();
   }
@@ -98,8 +97,7 @@ export class FrameStream implements FrameWriterOwner {
   /** Like {@link end}, but also stops the receiving side. */
   finish(): void {
     this.end();
-    if (this.#open && !this.#peerEnded)
-      ignoreErrors(() => this.#stream.stop(rpcStreamCodes.closed));
+    if (this.open && !this.#peerEnded) ignoreErrors(() => this.#stream.stop(rpcStreamCodes.closed));
   }
 
   /**
@@ -107,7 +105,7 @@ export class FrameStream implements FrameWriterOwner {
    * @param causeCode - The code to report to the owner, if the peer aborted first.
    */
   abort(code: number, reason: string, causeCode: number = code): void {
-    if (!this.#open) return;
+    if (!this.open) return;
     this.#markLost(reason, causeCode);
     rejectStream(this.#stream, code);
   }
@@ -115,7 +113,7 @@ export class FrameStream implements FrameWriterOwner {
   onFlushed(): void {
     if (this.#ending) this.#stream.end();
     this.#owner.onFlushed();
-    this.read();
+    if (this.#isPaused) this.read();
   }
 
   onWriteFailed(error: unknown): void {
@@ -149,8 +147,8 @@ export class FrameStream implements FrameWriterOwner {
   }
 
   #markLost(reason: string, code: number | undefined): void {
-    if (!this.#open) return;
-    this.#open = false;
+    if (!this.open) return;
+    this.open = false;
     this.#stream.onReadable = null;
     this.#stream.onDrain = null;
     this.#stream.onClose = null;

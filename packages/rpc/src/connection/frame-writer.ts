@@ -32,6 +32,9 @@ export interface FrameWriterOwner {
  * and the client knows exactly which requests were never sent.
  */
 export class FrameWriter {
+  queuedBytes = 0;
+  /** Whether the stream is applying back-pressure. */
+  blocked = false;
   readonly #stream: Stream;
   readonly #endpoint: Endpoint;
   readonly #owner: FrameWriterOwner;
@@ -42,12 +45,10 @@ export class FrameWriter {
   readonly #fragments = new FragmentQueue();
   #isFragmentDue = false;
   #dropped = 0;
-  #queuedBytes = 0;
   /** A frame whose prefix has been written, and whose large payload is next. */
   #unfinished: OutgoingFrame | null = null;
   #hasMicrotask = false;
   #hasNextTurn = false;
-  #blocked = false;
   #lastWriteBytes = 0;
   #closed = false;
 
@@ -57,27 +58,18 @@ export class FrameWriter {
     this.#owner = owner;
   }
 
-  get queuedBytes(): number {
-    return this.#queuedBytes;
-  }
-
-  /** Whether the stream is applying back-pressure. */
-  get blocked(): boolean {
-    return this.#blocked;
-  }
-
   /** The memory used by the queue, and by the write that the stream has not drained yet. */
   get memoryBytes(): number {
     const overhead = frameOverheadBytes * (this.#queue.length - this.#head + this.#fragments.size);
-    return this.#queuedBytes + overhead + (this.#blocked ? this.#lastWriteBytes : 0);
+    return this.queuedBytes + overhead + (this.blocked ? this.#lastWriteBytes : 0);
   }
 
   /** Returns whether `bytes` more fit in the queue. Flushes first if they do not. */
   hasRoom(bytes: number): boolean {
     const { maxQueuedBytes } = this.#endpoint.config;
-    if (this.#queuedBytes + bytes <= maxQueuedBytes) return true;
+    if (this.queuedBytes + bytes <= maxQueuedBytes) return true;
     this.flush();
-    return this.#queuedBytes + bytes <= maxQueuedBytes;
+    return this.queuedBytes + bytes <= maxQueuedBytes;
   }
 
   /**
@@ -91,7 +83,7 @@ export class FrameWriter {
       this.#fragments.add(frame, this.#position + this.#queue.length - this.#head);
     else this.#queue.push(frame);
     this.#addQueuedBytes(getPrefixSize(frame) + frame.payload.length);
-    if (this.#hasMicrotask || this.#blocked) return;
+    if (this.#hasMicrotask || this.blocked) return;
     if (!isStreamFrame(frame.frameType)) {
       this.#hasMicrotask = true;
       queueMicrotask(this.#onMicrotask);
@@ -135,25 +127,25 @@ export class FrameWriter {
 
   /** Writes queued frames until the stream applies back-pressure. */
   flush(): void {
-    if (this.#closed || this.#blocked || this.#queuedBytes === 0) return;
+    if (this.#closed || this.blocked || this.queuedBytes === 0) return;
     try {
-      while (!this.#blocked && this.#queuedBytes > 0) this.#writeBatch();
+      while (!this.blocked && this.queuedBytes > 0) this.#writeBatch();
     } catch (error) {
       this.#owner.onWriteFailed(error);
       return;
     }
-    if (this.#queuedBytes === 0) this.#owner.onFlushed();
+    if (this.queuedBytes === 0) this.#owner.onFlushed();
   }
 
   onDrain(): void {
-    this.#blocked = false;
+    this.blocked = false;
     this.flush();
   }
 
   /** Discards all queued frames. */
   close(): void {
     this.#closed = true;
-    this.#addQueuedBytes(-this.#queuedBytes);
+    this.#addQueuedBytes(-this.queuedBytes);
     this.#queue = [];
     this.#head = 0;
     this.#unfinished = null;
@@ -224,13 +216,12 @@ export class FrameWriter {
 
   #encode(from: number, to: number, size: number): Uint8Array {
     const target = new Uint8Array(size);
-    const view = new DataView(target.buffer);
     const now = this.#endpoint.clock.now();
     let offset = 0;
     for (let index = from; index < to; index++) {
       const frame = this.#queue[index];
       if (frame === undefined || frame.frameState !== "queued") continue;
-      offset = encodePrefix(frame, target, view, offset, now);
+      offset = encodePrefix(frame, target, offset, now);
       if (frame.payload.length >= largePayloadBytes) break;
       target.set(frame.payload, offset);
       offset += frame.payload.length;
@@ -265,7 +256,7 @@ export class FrameWriter {
   }
 
   #write(bytes: Uint8Array): void {
-    this.#blocked = !this.#stream.write(bytes);
+    this.blocked = !this.#stream.write(bytes);
     this.#lastWriteBytes = bytes.length;
     const { counters } = this.#endpoint;
     counters.writes += 1;
@@ -274,7 +265,7 @@ export class FrameWriter {
   }
 
   #addQueuedBytes(bytes: number): void {
-    this.#queuedBytes += bytes;
+    this.queuedBytes += bytes;
     this.#endpoint.counters.queuedBytes += bytes;
   }
 }

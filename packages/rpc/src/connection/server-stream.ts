@@ -176,6 +176,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   }
 
   onFlushed(): void {
+    this.memory.update();
     this.#endIfDone();
     this.#server.onProgress();
   }

@@ -46,7 +46,8 @@ export class StreamMemory {
   update(): void {
     const frames = this.#frames;
     const bytes = frames.open ? frames.writer.memoryBytes + frames.decoder.allocatedBytes : 0;
-    if (this.bufferedBytes === 0 && bytes > 0) this.waitingSince = this.#endpoint.clock.now();
+    if (bytes === this.bufferedBytes) return;
+    if (this.bufferedBytes === 0) this.waitingSince = this.#endpoint.clock.now();
     this.add(bytes - this.bufferedBytes);
     this.bufferedBytes = bytes;
   }

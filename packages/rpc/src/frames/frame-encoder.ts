@@ -1,3 +1,4 @@
+import { writeU32 } from "@octopii/common";
 import {
   formatVersion,
   frameFlags,
@@ -49,20 +50,21 @@ export function getPrefixSize(frame: OutgoingFrame): number {
 export function encodePrefix(
   frame: OutgoingFrame,
   target: Uint8Array,
-  view: DataView,
   offset: number,
   now: number,
 ): number {
   const size = getPrefixSize(frame);
   const { methodBytes, metadataBytes } = frame;
-  view.setUint32(offset, size - lengthBytes + frame.payload.length, true);
+  writeU32(target, offset, size - lengthBytes + frame.payload.length);
   target[offset + 4] = (formatVersion << 4) | frame.frameType;
   target[offset + 5] = metadataBytes.length > 0 ? frame.flags | frameFlags.metadata : frame.flags;
-  view.setUint16(offset + 6, methodBytes.length > 0 ? methodBytes.length : frame.extra, true);
-  view.setUint32(offset + 8, frame.callId, true);
+  const extra = methodBytes.length > 0 ? methodBytes.length : frame.extra;
+  target[offset + 6] = extra;
+  target[offset + 7] = extra >>> 8;
+  writeU32(target, offset + 8, frame.callId);
   let at = offset + lengthBytes + headerBytes;
   if (frame.frameType === frameTypes.request) {
-    view.setUint32(at, Math.min(noTimeout, Math.max(0, Math.ceil(frame.deadline - now))), true);
+    writeU32(target, at, Math.min(noTimeout, Math.max(0, Math.ceil(frame.deadline - now))));
     at += timeoutFieldBytes;
   }
   target.set(methodBytes, at);

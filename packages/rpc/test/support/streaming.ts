@@ -62,6 +62,6 @@ export function createSource<T>(message: T, count: number = Number.POSITIVE_INFI
 export function encodeFrame(fields: PlainFrameFields, remainingMs = 0): Uint8Array {
   const frame = new PlainFrame(fields);
   const bytes = new Uint8Array(getPrefixSize(frame) + frame.payload.length);
-  bytes.set(frame.payload, encodePrefix(frame, bytes, new DataView(bytes.buffer), 0, -remainingMs));
+  bytes.set(frame.payload, encodePrefix(frame, bytes, 0, -remainingMs));
   return bytes;
 }
