@@ -4,7 +4,7 @@ import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { UdpSockets } from "../src/index.js";
-import { connectPair, createCluster, echo, text, until } from "./support.js";
+import { connectPair, createCluster, echo, until } from "./support.js";
 
 const cluster = await createCluster();
 
@@ -36,12 +36,14 @@ async function openEcho() {
   return { time, counter, stream, pair };
 }
 
-function exchange(stream: Stream): Promise<void> {
+function exchange(stream: Stream, length = 4): Promise<void> {
   return new Promise((resolve) => {
+    let left = length;
     stream.onReadable = () => {
-      while (stream.read() !== null) resolve();
+      for (let bytes = stream.read(); bytes !== null; bytes = stream.read()) left -= bytes.length;
+      if (left === 0) resolve();
     };
-    stream.write(text("ping"));
+    stream.write(new Uint8Array(length));
   });
 }
 
@@ -53,6 +55,14 @@ describe("an acknowledgement", () => {
       await new Promise((resolve) => setImmediate(resolve));
     }
     expect(counter.datagrams).toBe(100);
+    await pair.close();
+  });
+
+  it("is not sent alone for a message that fills less than two datagrams", async () => {
+    const { counter, stream, pair } = await openEcho();
+    await exchange(stream, 1_500);
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(counter.datagrams).toBe(4);
     await pair.close();
   });
 

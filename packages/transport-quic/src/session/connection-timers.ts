@@ -37,7 +37,7 @@ export class ConnectionTimers {
   constructor(
     { clock, scheduler, config }: TransportContext,
     accepted: boolean,
-    onTimer: () => void,
+    onTimer: (isDue: boolean) => void,
   ) {
     this.#clock = clock;
     this.#timer = new EarliestTimer(clock, scheduler, onTimer);
@@ -65,7 +65,7 @@ export class ConnectionTimers {
       engineTimeoutMs === null ? Number.POSITIVE_INFINITY : now + engineTimeoutMs + 1;
     const silenceAt = this.#getSilenceDeadline(now);
     const own = this.#closeDeadline ?? (isHandshaking ? this.#handshakeDeadline : silenceAt);
-    this.#timer.setBy(Math.min(engineAt, own, this.#ackAt));
+    this.#timer.setBy(Math.min(engineAt, own, this.#ackAt), now);
   }
 
   /** Starts the delay of an acknowledgement, unless it is running. Returns false once it is due. */
@@ -133,35 +133,40 @@ export class ConnectionTimers {
 
 /**
  * One timer for deadlines that move with every packet. It is rescheduled only for an earlier
- * deadline, so it can fire early and the callback must check what is due.
+ * deadline, so it can fire early. It then sets itself again, and `isDue` is false.
  */
 class EarliestTimer {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
-  readonly #onTimer: () => void;
+  readonly #onTimer: (isDue: boolean) => void;
   #timer: Timer | null = null;
-  #at = 0;
+  #firesAt = 0;
+  #dueAt = 0;
 
-  constructor(clock: Clock, scheduler: Scheduler, onTimer: () => void) {
+  constructor(clock: Clock, scheduler: Scheduler, onTimer: (isDue: boolean) => void) {
     this.#clock = clock;
     this.#scheduler = scheduler;
     this.#onTimer = onTimer;
   }
 
   /** Makes the timer fire no later than the clock time `at`. Infinity sets no timer. */
-  setBy(at: number): void {
-    if (this.#timer !== null) {
-      if (this.#at <= at) return;
-      this.#timer.cancel();
-      this.#timer = null;
-    }
+  setBy(at: number, now: number): void {
+    this.#dueAt = at;
+    if (this.#timer !== null && this.#firesAt <= at) return;
+    this.cancel();
     if (at === Number.POSITIVE_INFINITY) return;
-    this.#at = at;
-    this.#timer = this.#scheduler.setTimer(Math.max(0, at - this.#clock.now()), () => {
-      this.#timer = null;
-      this.#onTimer();
-    });
+    this.#firesAt = at;
+    this.#timer = this.#scheduler.setTimer(Math.max(0, Math.ceil(at - now)), this.#fire);
   }
+
+  readonly #fire = (): void => {
+    this.#timer = null;
+    const now = this.#clock.now();
+    // Node.js counts whole milliseconds, so its timers can fire up to one early.
+    const isDue = this.#dueAt - now < 1;
+    if (!isDue) this.setBy(this.#dueAt, now);
+    this.#onTimer(isDue);
+  };
 
   cancel(): void {
     this.#timer?.cancel();

@@ -74,8 +74,8 @@ export class QuicConnection
    * including the acknowledgements that would free the congestion window for CONNECTION_CLOSE.
    */
   #engineClose: "pending" | "blocked" | "issued" = "pending";
-  /** The datagrams received since the engine last had the chance to send. */
-  #unacknowledged = 0;
+  /** The bytes received since the engine last had the chance to send. */
+  #unacknowledgedBytes = 0;
   /** Whether the engine may have more to send than an acknowledgement of stream data. */
   #mustSend = true;
   #handshakeBytes = 0;
@@ -91,7 +91,7 @@ export class QuicConnection
     this.#engine = engine;
     this.route = route;
     this.#owner = owner;
-    this.#timers = new ConnectionTimers(owner.context, accepted, () => this.#onTimer());
+    this.#timers = new ConnectionTimers(owner.context, accepted, (isDue) => this.#onTimer(isDue));
     this.#packets = new PacketSender(engine, owner.socket, route);
     this.#streams = new ConnectionStreams(engine, this);
   }
@@ -191,11 +191,11 @@ export class QuicConnection
       }
     }
     this.#timers.recordActivity();
-    this.#unacknowledged += 1;
+    this.#unacknowledgedBytes += datagram.length;
     if (!this.#engine.receive(datagram)) this.#hasFatalError = true;
     // Without new data, the datagram may be out of order, be a probe or reveal a loss.
     const hasData = this.#engine.isReadable();
-    this.#mustSend ||= this.#unacknowledged > 1 || !hasData;
+    this.#mustSend ||= this.#unacknowledgedBytes >= 2 * fullDatagramBytes || !hasData;
     // Data that does not fill its datagram ends a burst. Otherwise, read the rest of it first.
     if (hasData && datagram.length < fullDatagramBytes) this.wake();
     else this.#wakeNextTurn();
@@ -237,10 +237,11 @@ export class QuicConnection
 
   /**
    * The engine acknowledges every packet at once, which doubles the packets of a request and its
-   * response. It is therefore not polled after a single datagram with data (RFC 9000 §13.2).
+   * response. It is therefore not polled until two full datagrams of data have arrived, as in TCP
+   * (RFC 5681 §4.2).
    */
   #canDelayAck(): boolean {
-    if (this.#mustSend || !this.isOpen || this.#unacknowledged === 0) return false;
+    if (this.#mustSend || !this.isOpen || this.#unacknowledgedBytes === 0) return false;
     return !this.#streams.sender.hasWritten && this.#timers.delayAck();
   }
 
@@ -329,7 +330,7 @@ export class QuicConnection
   }
 
   #sendPackets(): void {
-    this.#unacknowledged = 0;
+    this.#unacknowledgedBytes = 0;
     this.#streams.sender.hasWritten = false;
     this.#timers.clearAckDelay();
     this.#mustSend = this.#packets.sendBurst();
@@ -340,11 +341,12 @@ export class QuicConnection
     this.#timers.set(this.#engine.timeout(), this.isHandshaking);
   }
 
-  #onTimer(): void {
+  #onTimer(isDue: boolean): void {
     if (this.state === "closed") return;
-    this.#mustSend ||= this.#engine.timeout() === 0;
-    this.#engine.onTimeout();
     this.enforceTrust();
+    if (!isDue) return;
+    this.#mustSend = true;
+    this.#engine.onTimeout();
     const silence = this.isHandshaking ? null : this.#timers.checkSilence();
     if (this.isHandshaking && this.#timers.isHandshakeExpired)
       this.closeWith(closes.handshakeTimeout);

@@ -71,7 +71,11 @@ export class StreamReceiver {
   process(): void {
     if (!this.#engine.isReadable()) return;
     this.processControl();
-    if (this.#table.size <= maxPolledStreams) this.#poll();
+    if (this.#table.size <= maxPolledStreams) {
+      this.#pollKnown();
+      if (!this.#owner.isOpen || !this.#engine.isReadable()) return;
+      this.#pollNew();
+    }
     // Any remaining data is either unread by the application or on a stream that arrived out of
     // order.
     if (this.#owner.isOpen && this.#engine.isReadable()) this.#scan();
@@ -97,12 +101,15 @@ export class StreamReceiver {
     return null;
   }
 
-  #poll(): void {
+  #pollKnown(): void {
     for (const stream of this.#table.values()) {
       if (stream.isWireReceiveDone || !this.#engine.streamReadable(stream.id)) continue;
       this.#onReadable(stream);
       if (!this.#owner.isOpen) return;
     }
+  }
+
+  #pollNew(): void {
     for (const unidirectional of [false, true]) {
       for (;;) {
         const id = this.#table.nextIncoming(unidirectional);

@@ -91,12 +91,14 @@ export class StreamSender {
 
   /** Passes as much data to the engine as it accepts. Does not call the application. */
   flush(): void {
-    this.#announceCredit();
-    this.#flushControl();
-    this.#flushAborts();
-    this.#table.openWaiting((stream) => this.#open(stream));
-    this.#flushAborts();
-    this.#flushControl();
+    if (this.#table.hasChanged || this.#aborts.length > 0 || this.#control.bytes > 0) {
+      this.#announceCredit();
+      this.#flushControl();
+      this.#flushAborts();
+      this.#table.openWaiting((stream) => this.#open(stream));
+      this.#flushAborts();
+      this.#flushControl();
+    }
     for (const stream of this.#ready) {
       this.#ready.delete(stream);
       if (this.#flushStream(stream)) continue;
