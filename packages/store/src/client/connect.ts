@@ -192,9 +192,11 @@ function createSender(
   release: CallerRelease,
   clock: Clock,
 ) {
+  let opened: Awaited<typeof opening> | undefined;
   let nodeLimit: number | null = null;
   return async (request: BatchRequest, timeoutMs: number): Promise<BatchResponse> => {
-    const { client, bulk } = await opening;
+    opened ??= await opening;
+    const { client, bulk } = opened;
     let { calls } = request;
     const deadline = clock.now() + timeoutMs;
     try {

@@ -73,26 +73,24 @@ export class Gateway {
   }
 
   /** @param context - The RPC that carries the batch; undefined for this node's own calls. */
-  async send(
-    request: BatchRequest,
-    timeoutMs: number,
-    context?: RpcContext,
-  ): Promise<BatchResponse> {
+  send(request: BatchRequest, timeoutMs: number, context?: RpcContext): Promise<BatchResponse> {
     const local = this.#local;
-    checkStoreName(request.store, local.name);
     const { consistency } = request;
-    if (consistency === undefined) {
-      if (local.isExecuting()) return local.execute(request);
-      return this.#runOnLeader(commandMethod, request, { timeoutMs, context }, async (leftMs) => {
+    try {
+      checkStoreName(request.store, local.name);
+      if (consistency === undefined && local.isExecuting()) return local.execute(request);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const options = { timeoutMs, context };
+    if (consistency === undefined)
+      return this.#runOnLeader(commandMethod, request, options, async (leftMs) => {
         await local.waitUntilExecuting(leftMs);
         return local.execute(request);
       });
-    }
-    return (
-      (await this.#query(request, consistency, timeoutMs, context)) ??
-      this.#runOnLeader(queryMethod, request, { timeoutMs, context }, (leftMs) =>
-        this.#query(request, consistency, leftMs, context),
-      )
+    const query = (leftMs: number) => this.#query(request, consistency, leftMs, context);
+    return query(timeoutMs).then(
+      (response) => response ?? this.#runOnLeader(queryMethod, request, options, query),
     );
   }
 
