@@ -45,7 +45,9 @@ export function hashBytes(
       c = Math.imul((c << 13) | (c >>> 19), prime1);
       d = Math.imul((d << 13) | (d >>> 19), prime1);
     }
-    hash = hashWord(hashWord(hashWord(hashWord(hash, a), b), c), d);
+    // Each step is a bijection, so a difference in one lane remains.
+    const lanes = Math.imul(Math.imul(Math.imul(a, prime1) ^ b, prime1) ^ c, prime1) ^ d;
+    hash = hashWord(hash, lanes);
   }
   for (; at < end; at++) {
     hash = (hash + Math.imul(bytes[at] as number, prime2)) | 0;
