@@ -29,6 +29,8 @@ it("reuses buffers without changing values that were read or that a snapshot hol
         else if (action === "release") for (const [view] of views.splice(0)) view.release();
         for (const [reader, rows] of [[engine, model] as const, ...views])
           for (const one of "abc") reads.push([reader.get(one), rows.get(one)]);
+        for (const one of "abc")
+          expect(describeValue(engine.get(one, true))).toBe(describeValue(model.get(one)));
       }
       expect(reads.map(([read]) => describeValue(read))).toEqual(
         reads.map(([, written]) => describeValue(written)),

@@ -4,6 +4,7 @@ import { encodeKey } from "../src/encoding/keys.js";
 import { defineStore, type EngineReader, memoryEngine, table } from "../src/index.js";
 import { StoreMachine } from "../src/machine/store-machine.js";
 import { startCluster } from "./support/cluster.js";
+import { createManualLog } from "./support/manual-log.js";
 
 const dump = (engine: EngineReader) =>
   [...engine.range("", "\xff", false)].map(([key, value]) => key + value.join());
@@ -38,6 +39,25 @@ describe("snapshots", () => {
       expect(Math.min(source.turns.length, target.turns.length)).toBeGreaterThanOrEqual(5);
     },
   );
+
+  it("carry the head, which is not written for each entry", async () => {
+    const { machine, executor, drain, turn } = createManualLog();
+    const target = createMachine(0).machine;
+    for (const bytes of [7, 9]) {
+      void executor.submit((tx) => {
+        tx.table<number>("t").set("a", bytes);
+        tx.requests = [bytes, 5];
+      });
+      await drain();
+      const digest = machine.digest();
+      if (bytes === 7) expect(dump(machine.rows)).toHaveLength(1);
+      // The manual log's turns run only on demand.
+      const turns = setInterval(turn, 1);
+      await target.restore(machine.snapshot()).finally(() => clearInterval(turns));
+      expect(target.head).toEqual({ ...machine.head, requests: [bytes, 5] });
+      expect([machine.digest(), target.digest()]).toEqual([digest, digest]);
+    }
+  });
 
   it("leave the rows unchanged if the stream is truncated", async () => {
     const bytes = await collect(createMachine(5).machine.snapshot());

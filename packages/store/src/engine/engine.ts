@@ -9,7 +9,7 @@ import type { StatePersistence } from "@octopii/core";
  */
 export interface EngineReader {
   /**
-   * @param borrow - The caller needs the value only until its next call of the engine, or the next
+   * @param borrow - The caller needs the value only until its next call of any engine, or the next
    *   step of an iteration, so the engine may return its own memory instead of a copy.
    */
   get(key: string, borrow?: boolean): Uint8Array | undefined;

@@ -13,6 +13,8 @@ interface Row {
 }
 
 const maxStringBytes = 4_096;
+/** Holds the small value that was borrowed last. */
+const scratch = Buffer.alloc(maxStringBytes);
 const maxSpareBuffers = 8;
 const maxSpareBufferBytes = 1024 * 1024;
 
@@ -135,7 +137,11 @@ function* scan(
 function toBytes(row: Row | undefined, borrow?: boolean): Uint8Array | undefined {
   if (row === undefined) return undefined;
   const { value, length } = row;
-  if (borrow && typeof value !== "string") return value.subarray(0, length);
+  if (borrow) {
+    if (typeof value === "string") scratch.write(value, "latin1");
+    const { buffer, byteOffset } = typeof value === "string" ? scratch : value;
+    return new Uint8Array(buffer, byteOffset, length);
+  }
   const copy =
     typeof value === "string"
       ? Buffer.from(value, "latin1")
