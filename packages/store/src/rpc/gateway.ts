@@ -128,9 +128,11 @@ export class Gateway {
   ): Promise<BatchResponse | null> {
     await this.#local.barrier(consistency, timeoutMs);
     while (this.#bulk !== null && this.#bulk.bytes >= maxQueryResponseBytes) {
+      const { readers, ended } = this.#bulk;
+      // Every batch waits, or this node's own caller would resend its batch within the same turn.
+      await ended;
       // A reader's backlog stays with it. Here, it would be answered faster than it can be sent.
-      if (this.#bulk.readers.has(context?.connection)) return { time: 0, results: null };
-      await this.#bulk.ended;
+      if (readers.has(context?.connection)) return { time: 0, results: null };
     }
     const run = this.#local.getQueryRunner(release, isSuspect);
     if (run === null) return null;

@@ -52,6 +52,13 @@ describe("large reads", () => {
     expect(runsByTurn).toEqual([1, 1, 1, 1, 1, 1]);
   });
 
+  it("of the node itself run in separate turns, even without a read barrier", async () => {
+    const { run, runsByTurn, leader } = await startRecording();
+    const read = () => leader().queries.zeros(mebibyte, { consistency: "stale" });
+    await run(Promise.all([read(), read(), read()]));
+    expect(runsByTurn).toEqual([1, 1, 1]);
+  });
+
   it("in many batches run once each, in separate turns, and beyond the RPC queue", async () => {
     const { run, runsByTurn, connectClient } = await startRecording();
     const { queries } = connectClient("client");
