@@ -117,7 +117,7 @@ function trim(rows: CheckedRows, history: HistorySummary, table: string, addedBy
 
 /**
  * Reads the next changes of a table whose row keys start with `prefix`.
- * @returns A page that may be empty. Its position is the head's revision once it has reached the end.
+ * @returns A page that may be empty. At the end, its position is the head's revision.
  * @throws {StoreError} `REVISION_UNAVAILABLE`.
  */
 export function readChanges(
