@@ -3,7 +3,7 @@ import { maxTopicRecordBytes, RecordType, recordHeaderBytes } from "../format/fo
 import { encodeCursorName } from "../format/record-codec.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogState } from "../state/log-state.js";
-import type { BatchOperation, IndexRange } from "../types.js";
+import type { BatchOperation, IndexRange, Payload } from "../types.js";
 import { checkIndexesLeft, checkName, checkPayload, planBatch } from "./batch-plan.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { DiskBudget } from "./disk-budget.js";
@@ -33,14 +33,11 @@ function retainPayload(payload: Uint8Array): Uint8Array {
 }
 
 function retainPayloads(operations: readonly BatchOperation[]): BatchOperation[] {
+  const retain = (payload: Payload): Uint8Array =>
+    ArrayBuffer.isView(payload) ? retainPayload(payload) : Buffer.concat(payload);
   return operations.map((operation) =>
     "append" in operation
-      ? {
-          ...operation,
-          append: operation.append.map((payload) =>
-            ArrayBuffer.isView(payload) ? retainPayload(payload) : Buffer.concat(payload),
-          ),
-        }
+      ? { ...operation, append: operation.append.map(retain) }
       : { ...operation },
   );
 }

@@ -100,6 +100,7 @@ export class FrameBuilder {
     const at = this.#length;
     let end = at + recordHeaderBytes;
     let externalBytes = 0;
+    if (end > this.#bytes.length) this.#grow(end);
     if (!ArrayBuffer.isView(payload)) {
       for (const part of payload ?? []) {
         if (end + part.length > this.#bytes.length) this.#grow(end + part.length);
@@ -110,10 +111,9 @@ export class FrameBuilder {
       if (end + payload.length > this.#bytes.length) this.#grow(end + payload.length);
       this.#bytes.set(payload, end);
       end += payload.length;
-    } else externalBytes = payload.length;
-    if (end > this.#bytes.length) this.#grow(end);
-    if (externalBytes > 0) {
-      this.#external.push(payload as Uint8Array);
+    } else {
+      externalBytes = payload.length;
+      this.#external.push(payload);
       this.#externalAt.push(end);
     }
     const length = end - at - recordHeaderBytes + externalBytes;

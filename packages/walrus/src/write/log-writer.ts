@@ -174,7 +174,7 @@ export class LogWriter {
     const group = queue.take();
     if (group === undefined) return;
     this.#writing = true;
-    // This check protects a new owner's data. The one in `#settle` prevents a false acknowledgement.
+    // This check protects a new owner's data. That of `#settle` prevents a false acknowledgement.
     const error = this.#failure ?? this.findOwnershipError("failed");
     const { count, byteLength } = group.frame;
     const { used, end } = this.#active;
