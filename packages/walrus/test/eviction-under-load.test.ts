@@ -21,7 +21,7 @@ it("keeps an evicting log near its limit when appends outpace a rewrite", async 
   await log.truncateFront("consumed", 23);
   // The peak varies by a few MiB depending on when the writers start. If the rewrite did not stop,
   // it would be twice as high.
-  await Promise.resolve();
+  for (let step = 0; step < 4; step++) await Promise.resolve();
   let most = 0;
   const writers = Array.from({ length: 8 }, async () => {
     for (let i = 0; i < 12; i++) {
