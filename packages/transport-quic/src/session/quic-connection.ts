@@ -65,6 +65,8 @@ export class QuicConnection
   /** `#run` is running or scheduled, and will cover any work that is requested now. */
   #isQueued = false;
   #hasNextTurn = false;
+  /** Whether a datagram or a timer may have changed the engine since `#process` last ran. */
+  #hasInput = false;
   /** Whether work was left for the next turn since `#run` last started. */
   #needsNextTurn = false;
   /** The connection opened in this turn, so incoming streams are delivered in the next one. */
@@ -136,6 +138,7 @@ export class QuicConnection
 
   /** Leaves all further work, including new writes, for the next turn. */
   #defer(): void {
+    this.#hasInput = true;
     this.#isQueued = true;
     this.#wakeNextTurn();
   }
@@ -146,7 +149,7 @@ export class QuicConnection
     this.#isQueued = true;
     this.#needsNextTurn = false;
     try {
-      this.#process();
+      if (this.#hasInput) this.#process();
       this.#flush();
     } catch (error) {
       this.context.logger.error(
@@ -191,6 +194,7 @@ export class QuicConnection
       }
     }
     this.#timers.recordActivity();
+    this.#hasInput = true;
     this.#unacknowledgedBytes += datagram.length;
     if (!this.#engine.receive(datagram)) this.#hasFatalError = true;
     // Without new data, the datagram may be out of order, be a probe or reveal a loss.
@@ -203,6 +207,7 @@ export class QuicConnection
 
   /** Handles received data and calls the application. */
   #process(): void {
+    this.#hasInput = false;
     if (this.state === "handshake" && this.#engine.isEstablished()) this.#onEstablished();
     if (this.state === "confirming") this.#checkConfirmed();
     else if (this.state === "open") this.#streams.receiver.process();
@@ -345,6 +350,7 @@ export class QuicConnection
     if (this.state === "closed") return;
     this.enforceTrust();
     if (!isDue) return;
+    this.#hasInput = true;
     this.#mustSend = true;
     this.#engine.onTimeout();
     const silence = this.isHandshaking ? null : this.#timers.checkSilence();

@@ -27,7 +27,7 @@ export class FrameSender {
   #dataSent = 0;
   #dataLimit = 0;
 
-  /** @param onSent - called after the end of a stream, or data of one that awaits a drain, was sent. */
+  /** @param onSent - called after a stream sent its end, or sent data while it needs a drain. */
   constructor(
     socket: TlsSocket,
     maxFrameBytes: number,
