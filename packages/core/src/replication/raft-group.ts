@@ -1,3 +1,4 @@
+import type { PendingWork } from "@octopii/common";
 import type { Clock, Logger, PeerIdentity, Random, Scheduler } from "@octopii/interfaces";
 import {
   type GroupId,
@@ -8,6 +9,7 @@ import {
   type SnapshotStorage,
 } from "@octopii/raft";
 import type { Walrus } from "@octopii/walrus";
+import { toCallerError } from "../protocol/error-mapping.js";
 import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
@@ -166,6 +168,26 @@ export class RaftGroup {
   async propose(data: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     this.expectWorking();
     return unwrapResult(await this.raft.propose(data, options));
+  }
+
+  /**
+   * Like {@link propose}, without waiting for other proposals, and with errors for the caller.
+   * @param pending - Counts the proposal until it settles.
+   * @throws synchronously, as {@link expectWorking} does.
+   */
+  proposeBatch(data: Uint8Array, timeoutMs: number, pending: PendingWork): Promise<Uint8Array> {
+    this.expectWorking();
+    pending.begin();
+    return this.raft.propose(data, { timeoutMs, immediate: true }).then(
+      (result) => {
+        pending.end();
+        return unwrapResult(result);
+      },
+      (error: unknown) => {
+        pending.end();
+        throw toCallerError(error);
+      },
+    );
   }
 
   /** @throws {CoreError} `HALTED`, or `UNAVAILABLE` if the state or the log is unusable. */

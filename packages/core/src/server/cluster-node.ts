@@ -19,7 +19,6 @@ import { leaderMethod, statusMethod } from "../protocol/methods.js";
 import { type AttemptLimits, noOptions, RetryContext, RetryState } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
-import { unwrapResult } from "../replication/apply-result.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
@@ -164,18 +163,7 @@ class ClusterNode extends AdminBase implements Node {
     if (rejection !== null) return Promise.reject(rejection);
     try {
       const { group } = this.#expectRunning();
-      group.expectWorking();
-      this.#pending.begin();
-      return group.raft.propose(encodePlain(command), { timeoutMs, immediate: true }).then(
-        (result) => {
-          this.#pending.end();
-          return unwrapResult(result);
-        },
-        (error: unknown) => {
-          this.#pending.end();
-          throw toCallerError(error);
-        },
-      );
+      return group.proposeBatch(encodePlain(command), timeoutMs, this.#pending);
     } catch (error) {
       return Promise.reject(error);
     }
