@@ -62,9 +62,9 @@ export const raftMembershipMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/raft-core.ts",
     patches: [
       {
-        find: "sendDue(raft); confirmReadsOfStep(raft);",
+        find: "if (raft.barrierIndex !== 0) finishConfigChange(raft);",
         replace:
-          'applyConfigurations(raft, raft.log.submittedIndex < raft.log.lastIndex ? raft.log.cached(raft.log.submittedIndex + 1, raft.log.lastIndex, 1e9).filter(({ kind }) => kind === "configuration") : []); sendDue(raft); confirmReadsOfStep(raft);',
+          'applyConfigurations(raft, raft.log.submittedIndex < raft.log.lastIndex ? raft.log.cached(raft.log.submittedIndex + 1, raft.log.lastIndex, 1e9).filter(({ kind }) => kind === "configuration") : []); if (raft.barrierIndex !== 0) finishConfigChange(raft);',
       },
     ],
     tests: ["core", "property/membership"],

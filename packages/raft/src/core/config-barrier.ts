@@ -33,9 +33,9 @@ export function appendConfigBarrier(raft: RaftState, former: Configuration): voi
   broadcastAppend(raft);
 }
 
-/** Called at the end of a step. Confirms the change once its barrier is committed. */
+/** Called at the end of a step while a barrier is pending. Confirms the change on its commit. */
 export function finishConfigChange(raft: RaftState): void {
-  if (raft.barrierIndex === 0 || raft.log.committedIndex < raft.barrierIndex) return;
+  if (raft.log.committedIndex < raft.barrierIndex) return;
   raft.trace({ type: "changeConfirmed", index: raft.configurationIndex });
   if (raft.isLeaving) transferToSuccessor(raft);
   raft.barrierIndex = 0;

@@ -53,7 +53,7 @@ export function handleQuiesce(raft: RaftState, message: Quiesce): void {
  * timers run if the leader is gone.
  */
 export function wakeForInput(raft: RaftState, input: RaftInput): void {
-  if (raft.config.quiesceTicks === 0 || !needsWake(raft, input)) return;
+  if (!needsWake(raft, input)) return;
   if (raft.isQuiescent && raft.role !== "leader") wakeVoters(raft);
   wake(raft);
 }

@@ -27,7 +27,7 @@ import { takeOutput } from "./output.js";
 import { propose, proposeChange } from "./proposals.js";
 import { wakeForInput } from "./quiescence.js";
 import { RaftState } from "./raft-state.js";
-import { confirmReadsOfStep, requestRead } from "./read-index.js";
+import { requestRead, sendRound } from "./read-index.js";
 import { setRecovering } from "./recovery.js";
 import { handleFetched, handleOwnDurability } from "./replication.js";
 import {
@@ -103,12 +103,12 @@ export class RaftCore {
     raft.ticksToCount = input.ticks ?? 0;
     if (input.setRecovering !== undefined) setRecovering(raft, input.setRecovering);
     if (holdCommit) raft.commitBroadcastPending = false;
-    else broadcastCommitIndex(raft);
+    else if (raft.commitBroadcastPending) broadcastCommitIndex(raft);
     this.#handleStorageInput(input);
     if (input.messages !== undefined)
       for (const message of input.messages) this.#router.receive(message);
     for (let count = 0; count < (input.ticks ?? 0); count++) tick(raft);
-    wakeForInput(raft, input);
+    if (raft.config.quiesceTicks > 0) wakeForInput(raft, input);
     if (input.unreachable !== undefined)
       for (const id of input.unreachable) handleUnreachable(raft, id);
     if (input.refused !== undefined) for (const id of input.refused) handleRefused(raft, id);
@@ -121,9 +121,12 @@ export class RaftCore {
     if (input.abandonedReads !== undefined)
       for (const id of input.abandonedReads) raft.reads.takeForwarded(id);
     if (input.reads !== undefined) for (const read of input.reads) requestRead(raft, read);
-    finishConfigChange(raft);
-    sendDue(raft);
-    confirmReadsOfStep(raft);
+    if (raft.barrierIndex !== 0) finishConfigChange(raft);
+    if (raft.role === "leader") {
+      sendDue(raft);
+      // One heartbeat round confirms all reads of the step.
+      if (raft.reads.needsRound) sendRound(raft);
+    }
     const output = takeOutput(raft, this.#lastHardState, proposed, changed);
     if (output.write?.hardState != null) this.#lastHardState = output.write.hardState;
     return output;

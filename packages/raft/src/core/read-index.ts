@@ -56,11 +56,6 @@ export function releaseEarlyReads(raft: RaftState): void {
   for (const { from, id } of raft.reads.takeEarly()) readOnLeader(raft, from, id, false);
 }
 
-/** Ends a step by starting one heartbeat round for all of its reads. */
-export function confirmReadsOfStep(raft: RaftState): void {
-  if (raft.reads.needsRound) sendRound(raft);
-}
-
 /** Sends heartbeats whose responses can be distinguished from those to earlier ones. */
 export function sendRound(raft: RaftState): void {
   beginRound(raft);

@@ -33,7 +33,8 @@ export function sendDue(raft: RaftState): void {
     const { due } = progress;
     if (due === "nothing") continue;
     progress.due = "nothing";
-    if (sendAppend(raft, progress, due)) while (sendAppend(raft, progress, "entries"));
+    if (sendAppend(raft, progress, due))
+      while (progress.nextIndex <= raft.log.lastIndex && sendAppend(raft, progress, "entries"));
     else if (due === "commit" && progress.canBumpCommit(raft.log.committedIndex)) {
       // Under load the next step has entries, and the commit index can go with them.
       progress.due = "commit";
@@ -44,7 +45,6 @@ export function sendDue(raft: RaftState): void {
 
 /** Forces a deferred commit index out with the next {@link sendDue}. */
 export function broadcastCommitIndex(raft: RaftState): void {
-  if (!raft.commitBroadcastPending) return;
   raft.commitBroadcastPending = false;
   for (const progress of raft.progress) if (progress.due === "commit") progress.due = "commitNow";
 }
@@ -52,7 +52,7 @@ export function broadcastCommitIndex(raft: RaftState): void {
 /** Sends everything scheduled, including a deferred commit index. */
 export function sendAllDue(raft: RaftState): void {
   sendDue(raft);
-  broadcastCommitIndex(raft);
+  if (raft.commitBroadcastPending) broadcastCommitIndex(raft);
   sendDue(raft);
 }
 

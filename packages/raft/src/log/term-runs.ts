@@ -16,7 +16,10 @@ export class TermRuns {
 
   /** The term at `index`, which must be within the log. */
   termAt(index: Index): Term {
-    return this.#terms[this.#find(index)] as Term;
+    const newest = this.#firsts.length - 1;
+    // Nearly every lookup hits the newest run.
+    const run = index >= (this.#firsts[newest] as Index) ? newest : this.#find(index);
+    return this.#terms[run] as Term;
   }
 
   /** Records the term of the next entry. */
@@ -65,8 +68,6 @@ export class TermRuns {
   #find(index: Index): number {
     let low = 0;
     let high = this.#firsts.length - 1;
-    // Nearly every lookup hits the newest run.
-    if (index >= (this.#firsts[high] as Index)) return high;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if ((this.#firsts[middle] as Index) <= index) low = middle;

@@ -138,25 +138,23 @@ export class RaftNodeContext<Result> {
     return this.#defaultDeadline;
   }
 
-  /** The time in ticks. Only leases need it. */
-  #now(): number | undefined {
-    return this.config.leaseReads ? this.dependencies.clock.now() / this.config.tickMs : undefined;
-  }
-
   #createDriver(group: GroupId): Driver<Result> {
     const calls = this.calls;
     const callbacks: DriverCallbacks = {
       takeInput: () => {
         this.#defaultDeadline = null;
         if (this.config.quiesceTicks > 0) this.inbox.wake = !calls.isIdle;
-        return calls.takeInput(this.inbox, this.#now());
+        // Only leases need the time, in ticks.
+        const { leaseReads, tickMs } = this.config;
+        const now = leaseReads ? this.dependencies.clock.now() / tickMs : undefined;
+        return calls.takeInput(this.inbox, now);
       },
       proposed: (result) => calls.proposed(result),
       changed: (result) => calls.changed(result),
       read: (ready) => calls.read(ready, this.core.readableIndex),
       onApplierIdle: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
       onTurnEnd: () => {
-        if (this.core.isQuiescent) this.#defaultDeadline = null;
+        if (this.#defaultDeadline !== null && this.core.isQuiescent) this.#defaultDeadline = null;
         if (this.#tickTimer === null && !this.#stopped) this.#scheduleTick();
         if (calls.catchUp.count > 0)
           calls.catchUp.check(this.core.status(), this.dependencies.clock.now());
