@@ -14,7 +14,6 @@ import { createShippingLane } from "@octopii/shipping-lane";
 import type { AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
 import { encodePlain } from "../protocol/envelope.js";
-import { toCallerError } from "../protocol/error-mapping.js";
 import { leaderMethod, statusMethod } from "../protocol/methods.js";
 import { type AttemptLimits, noOptions, RetryContext, RetryState } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
