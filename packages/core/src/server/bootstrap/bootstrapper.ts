@@ -24,6 +24,8 @@ interface BootstrapperDependencies {
 
 /** The delay before the first warning of a waiting node, and the interval between warnings. */
 const warningDelayMs = { first: 5_000, next: 30_000 };
+const replayPollMs = 2;
+const loopback = /^(localhost|127(\.\d+){3}|\[::1\]):\d+$/;
 
 /**
  * Decides when a node with an empty data directory may vote. Such a directory may be new or wiped,
@@ -89,9 +91,11 @@ export class Bootstrapper {
       hasHistory,
     };
     // A single initial member has no reports to wait for. Members added since will dial it.
-    // They also dial a replica whose DNS server does not list them yet.
+    // They also dial a replica whose DNS server does not list them yet. A member with a loopback
+    // address serves development or tests, since no other machine can have joined it.
     this.#needsProbe = context.config.discovery !== null && backup === undefined;
-    const listenMs = this.#initialIds.length === 1 || this.#needsProbe ? twoElectionTimeoutsMs : 0;
+    const mayHaveGrown = members.length === 1 && !loopback.test(members[0]?.address ?? "");
+    const listenMs = (mayHaveGrown && !join) || this.#needsProbe ? twoElectionTimeoutsMs : 0;
     this.#listenUntil = context.dependencies.clock.now() + listenMs;
   }
 
@@ -223,6 +227,7 @@ export class Bootstrapper {
     const { clock, scheduler, logger } = dependencies;
     if (!this.#raft.isRecovering && !this.#isBusy) {
       this.#record({ hasHistory: true });
+      this.#campaignIfAlone();
       return this.#save(this.#directory.quarantine.markRepaired());
     }
     // A recovering node sends no Raft messages on its own, so nothing else redials.
@@ -241,6 +246,16 @@ export class Bootstrapper {
       logger.warn({ waitingFor: this.waitingFor }, this.describeWait());
     }
     this.#timer = scheduler.setTimer(config.tickMs, () => this.#poll());
+  }
+
+  /** The only voter has no leader to wait for. It must apply its log to know that it is alone. */
+  #campaignIfAlone(): void {
+    const { config, dependencies } = this.#context;
+    const { leaderId, commitIndex, appliedIndex, configuration } = this.#raft.status();
+    if (configuration.voters.join() !== `${config.id}` || leaderId !== 0) return;
+    if (this.#raft.stoppedBy !== null) return;
+    if (appliedIndex >= commitIndex) this.#raft.campaign();
+    else this.#timer = dependencies.scheduler.setTimer(replayPollMs, () => this.#campaignIfAlone());
   }
 
   #onReport(id: NodeId, report: StorageReport): void {
@@ -348,6 +363,7 @@ export class Bootstrapper {
     transition().then(
       () => {
         this.#isBusy = false;
+        if (!this.#raft.isRecovering) this.watch();
       },
       (error: unknown) => this.#raft.fail(error),
     );

@@ -12,8 +12,6 @@ const localNode = {
   id: 1,
   cluster: "development",
   members: [{ id: 1, address: localAddress }],
-  // A new node waits for three election timeouts, and this one has no network to allow for.
-  tickMs: 20,
 };
 
 /**
