@@ -87,9 +87,12 @@ export class LeaderTracker {
     this.#abandonedAt = never;
     const now = this.#clock.now();
     if (now < this.#checkAt) return;
+    // A client that stays active also connects to the other members, because a handshake takes
+    // longer than a leadership transfer.
+    const isBusy = now < this.#checkAt + checkIntervalMs;
     this.#checkAt = now + checkIntervalMs;
-    const member = this.#find(address);
-    if (member !== undefined) void this.#ping(member);
+    for (const member of this.#members)
+      if (isBusy || member.address === address) void this.#ping(member);
   }
 
   /** A call failed for a reason that another member may not have. */

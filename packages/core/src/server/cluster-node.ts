@@ -178,8 +178,11 @@ class ClusterNode extends AdminBase implements Node {
     const { context, idempotent, reserved, ...limits } = options;
     const onLeaderChange = idempotent ? "abandon" : "drain";
     const call = { method, request, runHere, context, onLeaderChange, reserved } as const;
+    // Rejecting a call during the transfer would only make its caller back off.
+    const isAccepted =
+      this.#isAccepting || (!!idempotent && !!this.#running?.forwarder.isResigning);
     return this.#createRetryContext({ ...limits, retry: false }).run(
-      (attempt) => this.#expectRunning().forwarder.run(call, attempt),
+      (attempt) => this.#expectRunning(isAccepted).forwarder.run(call, attempt),
       undefined,
       this.#pending,
     );
@@ -440,7 +443,9 @@ class ClusterNode extends AdminBase implements Node {
       const handover = new Handover(this.#context, this.#running);
       if (this.#context.dependencies.beforeClose !== null) await handover.drainApplication();
       this.#isAccepting = false;
+      this.#running.forwarder.isResigning = true;
       await handover.transferLeadership();
+      this.#running.forwarder.isResigning = false;
       await handover.drain(this.#pending.waitUntilIdle());
     }
     this.#retryTimers.close(closed());

@@ -38,6 +38,8 @@ export class Handover {
   readonly #running: Pick<RunningNode, "group" | "memberCalls" | "peers">;
   readonly #deadline: number;
   #leaderlessSince: number | null = null;
+  /** The result of a probe that {@link drainApplication} has made. */
+  #successor: NodeId | null | undefined;
 
   constructor(context: NodeContext, running: Pick<RunningNode, "group" | "memberCalls" | "peers">) {
     const { electionTimeoutMs, closeTimeoutMs } = context.config;
@@ -55,7 +57,9 @@ export class Handover {
     const finished = run().catch((error: unknown) => logger.error({ error }, "beforeClose failed"));
     // Leave time for the transfer, since this node's disk may be what the application waits for.
     const until = clock.now() + (this.#deadline - clock.now()) / 3;
-    await this.#wait(finished, () => clock.now() < until && this.#canCommit());
+    const isDrained = await this.#wait(finished, () => clock.now() < until && this.#canCommit());
+    // The application serves remote calls until the abort, so they do not wait for the probe.
+    if (isDrained && this.#canTransfer()) this.#successor = await this.#chooseSuccessor(new Set());
     controller.abort();
   }
 
@@ -69,8 +73,9 @@ export class Handover {
     const { raft } = this.#running.group;
     const { logger } = this.#context.dependencies;
     const tried = new Set<NodeId>();
-    while (raft.leaderId === this.#context.config.id && this.#hasQuorum()) {
-      const target = await this.#chooseSuccessor(tried);
+    while (this.#canTransfer()) {
+      const isChosen = tried.size === 0 && this.#successor !== undefined;
+      const target = isChosen ? (this.#successor ?? null) : await this.#chooseSuccessor(tried);
       if (target === null) break;
       tried.add(target);
       const transfer = raft.transferLeadership(target).then(
@@ -126,11 +131,17 @@ export class Handover {
     }
   }
 
-  async #wait(work: Promise<unknown>, canSucceed: () => boolean): Promise<void> {
+  /** Returns whether `work` has settled. */
+  async #wait(work: Promise<unknown>, canSucceed: () => boolean): Promise<boolean> {
     const { clock, scheduler } = this.#context.dependencies;
     const { raft } = this.#running.group;
     while (clock.now() < this.#deadline && raft.stoppedBy === null && canSucceed())
-      if (await settlesWithin(work, checkIntervalMs, scheduler)) return;
+      if (await settlesWithin(work, checkIntervalMs, scheduler)) return true;
+    return false;
+  }
+
+  #canTransfer(): boolean {
+    return this.#running.group.raft.leaderId === this.#context.config.id && this.#hasQuorum();
   }
 
   #canCommit(): boolean {

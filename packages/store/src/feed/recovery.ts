@@ -3,13 +3,17 @@ import { StoreError } from "../definition/errors.js";
 import { encodeKey } from "../encoding/keys.js";
 import { readValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
-import type { Transaction } from "../executor/transaction.js";
+import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 
 /** More than a store can commit. Revisions remain safe integers until the year 2255. */
 const revisionsPerMs = 1_000;
 /** More revisions than a survivor can plausibly have missed. It covers a clock that is behind. */
 const minSkippedRevisions = 2 ** 32;
 export const recoveryKey: string = encodeKey("$settings", "recoveryRevision");
+
+/** Whether {@link skipLostRevisions} has yet to commit in this cluster. */
+export const isOtherCluster = (view: ReadTransaction, node: Pick<Node, "clusterId">): boolean =>
+  view.table<number>("$settings").get("clusterId") !== node.clusterId;
 
 /**
  * After a forced recovery or a restore, skips every revision that the lost entries may have used.

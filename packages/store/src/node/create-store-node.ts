@@ -20,7 +20,7 @@ import { createNotLeaderError, Executor } from "../executor/executor.js";
 import { Reads } from "../executor/reads.js";
 import { StoreClock } from "../executor/store-clock.js";
 import { setHistoryLimit } from "../feed/history.js";
-import { skipLostRevisions } from "../feed/recovery.js";
+import { isOtherCluster, skipLostRevisions } from "../feed/recovery.js";
 import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
 import { sweepExpired } from "../requests/sweep-expired.js";
@@ -165,10 +165,10 @@ function createLeadership(
     logger,
     catchUp: () => reads.barrier(),
     async prepare(signal) {
-      await executor.submit((tx) => skipLostRevisions(tx, cluster));
-      await schema.prepare(signal);
-      if (signal.aborted) return;
-      const interruptions = await executor.submit((tx) => {
+      // Commands wait for each commit here, so an ordinary change of leader makes as few as it can.
+      if (reads.read((view) => isOtherCluster(view, cluster)))
+        await executor.submit((tx) => skipLostRevisions(tx, cluster));
+      const interruptions = await schema.prepare(signal, (tx) => {
         setHistoryLimit(tx, definition.maxHistoryBytes);
         return definition.onElected.length === 0 ? null : beginAttempt(tx, "onElected");
       });

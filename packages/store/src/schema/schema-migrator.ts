@@ -127,9 +127,12 @@ export class SchemaMigrator {
     return new StoreError("OCTOPII_UNAVAILABLE", message);
   }
 
-  /** Resolves when this new leader may run handlers, or when `signal` aborts. */
-  async prepare(signal: AbortSignal): Promise<void> {
-    const { engine, release } = this.#dependencies;
+  /**
+   * Resolves when this new leader may run handlers, or with null when `signal` aborts.
+   * @param onMatch - Runs in the transaction that finds the schema matching. Gives the result.
+   */
+  async prepare<T>(signal: AbortSignal, onMatch: (tx: Transaction) => T): Promise<T | null> {
+    const { engine, executor, release } = this.#dependencies;
     try {
       // Another voter may still have the last leader's code, on which clients depend.
       const last = readSchema(engine)?.leader;
@@ -137,8 +140,8 @@ export class SchemaMigrator {
         await this.#handOver(signal);
       for (let polls = 0; !signal.aborted; polls++) {
         // A transaction, because the predecessor check validates what it reads.
-        const stored = await this.#dependencies.executor.submit((tx) => this.#claim(tx));
-        if (stored === null) return;
+        const stored = await executor.submit((tx) => this.#claim(tx) ?? { result: onMatch(tx) });
+        if ("result" in stored) return stored.result;
         const reports = await this.#poll(signal);
         const leaders = this.#choose(stored, reports);
         if (leaders.some(({ id }) => id === this.#dependencies.cluster.id)) {
@@ -149,6 +152,7 @@ export class SchemaMigrator {
         else if (polls >= maxQuietPolls) this.#reportMismatch(stored, reports);
         await this.#sleep(signal);
       }
+      return null;
     } finally {
       this.#problem = null;
     }

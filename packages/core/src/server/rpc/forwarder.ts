@@ -79,6 +79,8 @@ interface ForwardedCall {
  * forwards a forwarded call, which could loop while the nodes disagree about the leader.
  */
 export class Forwarder {
+  /** Set while this node transfers its leadership in order to close. Calls wait for the successor. */
+  isResigning = false;
   readonly #context: NodeContext;
   readonly #running: RunningNode;
   readonly #inFlight = new Set<ForwardedCall>();
@@ -154,7 +156,7 @@ export class Forwarder {
 
   #isLeaderReachable(): boolean {
     const { leaderId } = this.#running.group.raft;
-    if (leaderId === this.#context.config.id) return true;
+    if (leaderId === this.#context.config.id) return !this.isResigning;
     return leaderId !== 0 && this.#running.peers.connectionTo(leaderId) !== null;
   }
 
