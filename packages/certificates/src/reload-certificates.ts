@@ -16,13 +16,14 @@ import type {
   Timer,
   TlsCredentials,
 } from "@octopii/interfaces";
-import { backgroundScheduler } from "@octopii/system";
+import { backgroundScheduler, nodeFileSystem } from "@octopii/system";
 import {
   type CertificateFiles,
   optionRules,
   type ReadCertificatesOptions,
   readCertificateDirectory,
   readCertificateFiles,
+  selectCertificateFiles,
 } from "./certificate-directory.js";
 
 /** Options of {@link watchCertificates} and {@link withCertificateReload}. */
@@ -49,7 +50,7 @@ const reloadRules = {
 };
 
 /**
- * Reads certificate files every two seconds until it is cancelled, and calls `replace` when they
+ * Checks certificate files every two seconds until it is cancelled, and calls `replace` when they
  * have changed. A failure is retried, because a pair of files may be only half replaced.
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if an option is invalid.
  */
@@ -91,6 +92,17 @@ export function withCertificateReload(
   };
 }
 
+/** Returns a value that changes with the files, at a fraction of the cost of reading them. */
+async function readVersion(options: ReloadOptions): Promise<string> {
+  const { certificates, nodeId, fileSystem = nodeFileSystem } = options;
+  const files =
+    typeof certificates === "string"
+      ? selectCertificateFiles(certificates, await fileSystem.readDirectory(certificates), nodeId)
+      : certificates;
+  const stats = await Promise.all(Object.values(files).map((path) => fileSystem.stat(path)));
+  return stats.map(({ version }) => version).join();
+}
+
 async function poll(
   replace: (credentials: TlsCredentials) => Promise<void>,
   options: ReloadOptions,
@@ -99,9 +111,15 @@ async function poll(
   const { certificates, credentials, scheduler, logger = noopLogger, ...readOptions } = options;
   let current = credentials;
   let lastError: string | null = null;
+  // The versions before the last two reads. A second change may not have got a new timestamp.
+  let versions: (string | null)[] = [null];
   for (;;) {
     await sleep(scheduler ?? backgroundScheduler, reloadIntervalMs, signal);
     if (signal.aborted) return;
+    const version = await readVersion(options).catch(() => null);
+    if (version !== null && lastError === null && versions.every((one) => one === version))
+      continue;
+    versions = [version, versions[0] ?? null];
     try {
       const next = await (typeof certificates === "string"
         ? readCertificateDirectory(certificates, readOptions)

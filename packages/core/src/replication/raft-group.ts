@@ -46,6 +46,7 @@ export interface RaftGroupDependencies {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
+  readonly onTick?: () => void;
   /**
    * Checks that the log has not shrunk, and durably records the WAL's ID in the data directory.
    * Awaited before the group can vote.
@@ -136,6 +137,7 @@ export class RaftGroup {
       checkpointer,
     );
     await (checkpointer?.open(deps.stateDirectory, logger) ?? replicated.initialize());
+    const { onTick = () => undefined } = deps;
     const stateMachine = { ...replicated.forRaft(), resume: () => loader.resumePoint };
     const onEvent = (event: NodeEvent): void => {
       observer.onEvent(event);
@@ -143,7 +145,7 @@ export class RaftGroup {
     };
     raft = await openRaftNode(
       { id: config.id, configuration: createInitialConfiguration(config), recoverIfEmpty: true },
-      { storage, snapshots, network, stateMachine, clock, scheduler, random, logger },
+      { storage, snapshots, network, stateMachine, clock, scheduler, random, logger, onTick },
       config.raft,
       onEvent,
     ).catch(async (error: unknown) => {

@@ -180,6 +180,16 @@ export class RaftCore {
     return this.#raft.isQuiescent;
   }
 
+  /**
+   * How many ticks can pass without any output, unless there is other input. A driver may report
+   * them late, with its next step. It is 0 with leases, which rely on ticks that follow a timer.
+   */
+  get silentTicks(): number {
+    const { role, leaderId, isQuiescent, config, electionElapsedTicks } = this.#raft;
+    if (role !== "follower" || leaderId === 0 || isQuiescent || config.leaseReads) return 0;
+    return config.electionTicks - 1 - electionElapsedTicks;
+  }
+
   get isRecovering(): boolean {
     return this.#raft.isRecovering;
   }

@@ -24,6 +24,11 @@ export interface RaftNodeDependencies<Result> {
   readonly logger?: Logger;
   /** Receives the node's metrics, labeled with `node` and `group`. Default: none. */
   readonly metrics?: Metrics;
+  /**
+   * Called when the node's timer has woken the process, so that other periodic work can run then.
+   * An idle follower wakes less often than once per tick. Must not throw. Default: none.
+   */
+  readonly onTick?: () => void;
 }
 
 /** {@link RaftNodeDependencies} with the defaults filled in. */

@@ -71,6 +71,7 @@ const dependencyRules = {
   snapshots: withMethods("a snapshot storage", "list", "create", "read", "removeBelow"),
   network: withMethods("a network", "send", "sendSnapshot", "attach"),
   stateMachine: withMethods("a state machine", "apply"),
+  onTick: aFunction,
   metrics: withMethods("a registry", "counter", "gauge", "histogram"),
 };
 

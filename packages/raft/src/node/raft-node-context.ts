@@ -41,6 +41,9 @@ export class RaftNodeContext<Result> {
   readonly #detach: () => void;
   readonly snapshotCalls: SnapshotCalls;
   #tickTimer: Timer | null = null;
+  /** The time of the last tick, and the number of ticks from then until the timer fires. */
+  #tickedAt = 0;
+  #ticksLeft = 1;
   /** Reset to null at the start of each turn. */
   #defaultDeadline: number | null = null;
   #stopped = false;
@@ -143,6 +146,7 @@ export class RaftNodeContext<Result> {
     const callbacks: DriverCallbacks = {
       takeInput: () => {
         this.#defaultDeadline = null;
+        if (this.#ticksLeft > 1) this.#countElapsedTicks();
         if (this.config.quiesceTicks > 0) this.inbox.wake = !calls.isIdle;
         // Only leases need the time, in ticks.
         const { leaseReads, tickMs } = this.config;
@@ -155,7 +159,9 @@ export class RaftNodeContext<Result> {
       onApplierIdle: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
       onTurnEnd: () => {
         if (this.#defaultDeadline !== null && this.core.isQuiescent) this.#defaultDeadline = null;
-        if (this.#tickTimer === null && !this.#stopped) this.#scheduleTick();
+        if (this.#tickTimer === null) this.#scheduleTick();
+        else if (this.#ticksLeft > 1 && this.#ticksLeft > this.#getSleepTicks())
+          this.#scheduleTick(this.dependencies.clock.now() - this.#tickedAt);
         if (calls.catchUp.count > 0)
           calls.catchUp.check(this.core.status(), this.dependencies.clock.now());
         // The core accepts one change per turn.
@@ -266,9 +272,36 @@ export class RaftNodeContext<Result> {
     });
   }
 
-  #scheduleTick(): void {
-    this.#tickTimer = this.dependencies.scheduler.setTimer(this.config.tickMs, () => {
-      const now = this.dependencies.clock.now();
+  /**
+   * Heartbeats wake an idle follower, which then counts its ticks from the clock. Its timer is only
+   * needed shortly before an election could be due. The deadlines of calls need every tick.
+   */
+  #getSleepTicks(): number {
+    const isIdle = this.calls.isIdle && this.snapshotCalls.count === 0 && this.#metrics === null;
+    return isIdle ? Math.max(1, this.core.silentTicks - this.inbox.ticks) : 1;
+  }
+
+  /** Leaves the last tick to the timer. */
+  #countElapsedTicks(): void {
+    const { tickMs } = this.config;
+    const elapsed = Math.floor((this.dependencies.clock.now() - this.#tickedAt) / tickMs);
+    const ticks = Math.min(elapsed, this.#ticksLeft - 1);
+    this.inbox.ticks += ticks;
+    this.#ticksLeft -= ticks;
+    this.#tickedAt += ticks * tickMs;
+  }
+
+  /** @param elapsedMs - The time since the last tick. */
+  #scheduleTick(elapsedMs = 0): void {
+    if (this.#stopped) return;
+    const { clock, scheduler, onTick } = this.dependencies;
+    this.#tickTimer?.cancel();
+    this.#tickedAt = clock.now() - elapsedMs;
+    this.#ticksLeft = this.#getSleepTicks();
+    const delayMs = Math.max(0, this.#ticksLeft * this.config.tickMs - elapsedMs);
+    this.#tickTimer = scheduler.setTimer(delayMs, () => {
+      onTick?.();
+      const now = clock.now();
       this.calls.expire(now);
       this.snapshotCalls.expire(now);
       this.#metrics?.sample(this.status());
@@ -281,7 +314,7 @@ export class RaftNodeContext<Result> {
         this.snapshotCalls.count === 0
       )
         return;
-      this.inbox.ticks++;
+      this.inbox.ticks += this.#ticksLeft;
       this.#scheduleTick();
       this.driver.wake();
     });

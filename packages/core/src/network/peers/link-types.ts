@@ -16,6 +16,8 @@ export interface LinkDependencies {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  /** Runs the periodic checks of connections. Default: `scheduler`. */
+  readonly polls?: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   /** How long dials to a peer must have failed before a warning is logged. Default: 0. */

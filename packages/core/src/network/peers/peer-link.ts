@@ -391,15 +391,10 @@ export class PeerLink {
     this.#reachability.connected(connection.remoteAddress);
     this.#self.knownPeers.record(this.peerId, message);
     this.#monitor?.stop();
-    this.#monitor = new SilenceMonitor(
-      connection,
-      this.#dependencies.scheduler,
-      this.#stallTimeoutMs / 2,
-      {
-        ping: this.#createPing(connection),
-        onSilent: () => this.#startAttempt(),
-      },
-    );
+    this.#monitor = new SilenceMonitor(connection, this.#dependencies, this.#stallTimeoutMs / 2, {
+      ping: this.#createPing(connection),
+      onSilent: () => this.#startAttempt(),
+    });
     this.#watch();
     const openedAt = this.#dependencies.clock.now();
     void connection.closed.then((close) => {

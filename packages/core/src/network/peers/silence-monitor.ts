@@ -1,4 +1,5 @@
-import type { Connection, Scheduler, Timer } from "@octopii/interfaces";
+import type { Connection, Timer } from "@octopii/interfaces";
+import type { LinkDependencies } from "./link-types.js";
 
 /** Sends a request on a connection, and calls `onDone` with whether the peer responded. */
 export type Ping = (onDone: (hasResponded: boolean) => void) => void;
@@ -15,24 +16,25 @@ export class SilenceMonitor {
 
   constructor(
     connection: Connection,
-    scheduler: Scheduler,
+    { scheduler, polls = scheduler }: Pick<LinkDependencies, "scheduler" | "polls">,
     intervalMs: number,
     { ping, onSilent }: { readonly ping: Ping; readonly onSilent: () => void },
   ) {
     this.#connection = connection;
     const check = (): void => {
-      this.#timer = scheduler.setTimer(intervalMs, check);
       const { bytesReceived } = connection.stats();
-      if (bytesReceived !== this.#bytesReceived) this.#bytesReceived = bytesReceived;
-      else if (this.#isPinging) onSilent();
-      else {
-        this.#isPinging = true;
-        ping(() => {
-          this.#isPinging = false;
-        });
-      }
+      const hasReceived = bytesReceived !== this.#bytesReceived;
+      this.#bytesReceived = bytesReceived;
+      // A poll may run early, but the peer gets the whole interval to respond.
+      this.#timer = (hasReceived ? polls : scheduler).setTimer(intervalMs, check);
+      if (hasReceived) return;
+      if (this.#isPinging) return onSilent();
+      this.#isPinging = true;
+      ping(() => {
+        this.#isPinging = false;
+      });
     };
-    this.#timer = scheduler.setTimer(intervalMs, check);
+    this.#timer = polls.setTimer(intervalMs, check);
   }
 
   /** Whether a ping is unanswered and nothing has arrived since the last check. */

@@ -14,6 +14,7 @@ import { reservedConnections } from "./connection-limit.js";
 import { createTransport } from "./create-transport.js";
 
 type Dependencies = WatchDependencies & {
+  readonly polls: WatchDependencies["scheduler"];
   readonly random: Random;
   readonly resolveHost: ResolveHost;
 };
@@ -46,7 +47,7 @@ export class ManagedTransport {
     this.#expiryWatch = watchExpiry(credentials.certificate, dependencies);
     const replace = (next: TlsCredentials): Promise<void> => this.replaceCredentials(next);
     const { certificates, id: nodeId } = config;
-    const { fileSystem, scheduler, logger } = dependencies;
+    const { fileSystem, polls: scheduler, logger } = dependencies;
     if (certificates !== null)
       this.#fileWatch = watchCertificates(replace, {
         certificates,

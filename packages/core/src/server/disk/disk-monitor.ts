@@ -15,6 +15,8 @@ import { SpaceReclaimer } from "./space-reclaimer.js";
 const roundMs = 1_000;
 /** A report expires, so that a voter that is down does not block writes. */
 const reportRounds = 5;
+/** How often the directory is listed while the log does not change. Only the status shows it. */
+const idleListingRounds = 60;
 const defaultMinFreeBytes = 256 * 1024 * 1024;
 /** Far more than a node creates in a round. At most a tenth of the file system's inodes. */
 const minFreeInodes = 1_000;
@@ -27,7 +29,7 @@ export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
 
 interface Context extends StorageContext {
   readonly dependencies: StorageContext["dependencies"] &
-    Pick<ResolvedDependencies, "stateMachine" | "measureMemory">;
+    Pick<ResolvedDependencies, "stateMachine" | "measureMemory" | "polls">;
 }
 
 interface Components {
@@ -50,6 +52,9 @@ export class DiskMonitor {
   /** The other voters that are low on space, with the rounds until their reports expire. */
   readonly #lowVoters = new Map<NodeId, number>();
   #isLow = false;
+  #logPosition = "";
+  /** The rounds since the log changed. */
+  #idleRounds = 0;
 
   constructor(context: Context, components: Components) {
     this.#context = context;
@@ -102,7 +107,7 @@ export class DiskMonitor {
 
   async #runRound(): Promise<void> {
     const { raft, alarms } = this.#components.group;
-    const { scheduler, logger, stateMachine, measureMemory } = this.#context.dependencies;
+    const { polls, logger, stateMachine, measureMemory } = this.#context.dependencies;
     if (raft.stoppedBy !== null) return;
     for (const [id, rounds] of this.#lowVoters) {
       if (rounds > 1) this.#lowVoters.set(id, rounds - 1);
@@ -111,20 +116,22 @@ export class DiskMonitor {
     try {
       if (this.#checkQuota(0) === null) alarms.clear("quotaExceeded");
       if (stateMachine.persistence === undefined && stateMachine.getDataBytes !== undefined)
-        this.#memory.check(stateMachine.getDataBytes(), measureMemory());
+        this.#memory.check(stateMachine.getDataBytes(), measureMemory);
       const { usage, totalInodes } = await this.#measure();
       this.usage = usage;
       if (raft.stoppedBy === null) this.#checkFreeSpace(usage, totalInodes);
     } catch (error) {
       logger.debug({ error }, "Failed to measure the disk");
     }
-    if (raft.stoppedBy === null) scheduler.setTimer(roundMs, () => void this.#runRound());
+    if (raft.stoppedBy === null) polls.setTimer(roundMs, () => void this.#runRound());
   }
 
   async #measure(): Promise<{ usage: DiskUsage; totalInodes: number }> {
     const { directory, maxDataBytes } = this.#context.config;
     const { fileSystem, stateMachine } = this.#context.dependencies;
-    const directoryBytes = await measureDirectory(fileSystem, directory);
+    const directoryBytes =
+      (this.#isListingDue() ? undefined : this.usage?.directoryBytes) ??
+      (await measureDirectory(fileSystem, directory));
     const space = await fileSystem.getSpace?.(directory).catch(() => undefined);
     // Some network file systems report a size of 0.
     const { freeBytes = null, totalBytes = null } = space?.totalBytes ? space : {};
@@ -133,6 +140,15 @@ export class DiskMonitor {
     const freeInodes = totalInodes > 0 && reported >= 0 ? reported : null;
     const usage = { directoryBytes, freeBytes, totalBytes, freeInodes, dataBytes, maxDataBytes };
     return { usage, totalInodes };
+  }
+
+  #isListingDue(): boolean {
+    const { durableIndex, snapshotIndex, compactedIndex } = this.#components.group.raft.status();
+    const position = `${durableIndex} ${snapshotIndex} ${compactedIndex}`;
+    this.#idleRounds = position === this.#logPosition ? this.#idleRounds + 1 : 0;
+    this.#logPosition = position;
+    // Checkpoints and the removal of files follow a change of the log, hence the second round.
+    return this.#isLow || this.#idleRounds <= 1 || this.#idleRounds % idleListingRounds === 0;
   }
 
   #checkFreeSpace(usage: DiskUsage, totalInodes: number): void {

@@ -17,13 +17,18 @@ const limits = [
 export class MemoryMonitor {
   readonly #alarms: Alarms;
   #roundsLeft = 0;
+  /** Less data cannot raise the alarm. */
+  #minDataBytes = 0;
 
   constructor(alarms: Alarms) {
     this.#alarms = alarms;
   }
 
   /** Call it once per round. */
-  check(dataBytes: number, usage: MemoryUsage): void {
+  check(dataBytes: number, measure: () => MemoryUsage): void {
+    if (dataBytes < this.#minDataBytes && this.#roundsLeft === 0) return;
+    const usage = measure();
+    this.#minDataBytes = Math.min(usage.heap.limitBytes, usage.resident.limitBytes) * minDataShare;
     for (const [kind, name, setting] of limits) {
       const { usedBytes, limitBytes } = usage[kind];
       if (usedBytes < limitBytes * maxUsedShare || dataBytes < limitBytes * minDataShare) continue;

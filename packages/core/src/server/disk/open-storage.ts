@@ -110,7 +110,7 @@ const appliedIndexIntervalMs = 1_000;
 
 /** Periodically records the applied index in the data directory, until Raft stops. */
 export function trackAppliedIndex(
-  { dependencies: { scheduler, logger } }: StorageContext,
+  { polls, logger }: Pick<ResolvedDependencies, "polls" | "logger">,
   directory: DataDirectory,
   raft: RaftNode<unknown>,
 ): void {
@@ -126,7 +126,7 @@ export function trackAppliedIndex(
         .recordAppliedIndex(index)
         .catch((error: unknown) => logger.debug({ error }, "Failed to record the applied index"));
     }
-    if (raft.stoppedBy === null) scheduler.setTimer(appliedIndexIntervalMs, () => void run());
+    if (raft.stoppedBy === null) polls.setTimer(appliedIndexIntervalMs, () => void run());
   };
-  scheduler.setTimer(appliedIndexIntervalMs, () => void run());
+  polls.setTimer(appliedIndexIntervalMs, () => void run());
 }

@@ -81,7 +81,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const parts = { rpc, memberCalls, peers: { connectionTo }, wal, group, snapshots };
     const repairer = new StateRepairer(context, parts);
     const reports = exchangeReports(context, parts, repairer);
-    trackAppliedIndex(context, directory, group.raft);
+    trackAppliedIndex(dependencies, directory, group.raft);
     const links = [peers, managedTransport ?? transport];
     const closeOrder = [
       bootstrapper,
@@ -207,6 +207,7 @@ async function openGroup(
     scheduler,
     random,
     logger,
+    onTick: () => dependencies.polls.runDue(),
     stateDirectory: `${config.directory}/state`,
     getLogScope: () => directory.logScope,
     recordLog: async (lastIndex: number) => {
@@ -268,6 +269,7 @@ function openPeers(
     transport,
     clock,
     scheduler,
+    polls: dependencies.polls,
     random: random.fork("reconnect"),
     logger,
     // Wait before warning, because members start and close at slightly different times.

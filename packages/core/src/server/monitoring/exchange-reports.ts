@@ -32,7 +32,7 @@ export function exchangeReports(
 ): Pick<RunningNode, "isStateConfirmed" | "timekeeper" | "removal"> {
   const { config, dependencies } = context;
   const { id, cluster } = config;
-  const { scheduler } = dependencies;
+  const { polls } = dependencies;
   const { raft, stateMachine, alarms } = group;
   const { detector } = repairer;
   const send = (member: NodeId, time: TimeReport, hashes: HashReport | null = null): void =>
@@ -51,7 +51,7 @@ export function exchangeReports(
   });
   const runRound = (): void => {
     if (raft.stoppedBy !== null) return;
-    scheduler.setTimer(roundMs, runRound);
+    polls.setTimer(roundMs, runRound);
     repairer.runRound();
     removal.runRound(roundMs);
     const failure = stateMachine.sampleDigest();
@@ -70,7 +70,7 @@ export function exchangeReports(
       send(member, timekeeper.createReport(member), hashes);
     }
   };
-  scheduler.setTimer(roundMs, runRound);
+  polls.setTimer(roundMs, runRound);
   const isStateConfirmed = (index: number): boolean => {
     const own = stateMachine.getHashes();
     if (own === null) return false;

@@ -31,6 +31,7 @@ import {
   systemScheduler,
 } from "@octopii/system";
 import type { MessageTap, NetworkFaults } from "../../network/raft/network-faults.js";
+import { PollScheduler } from "../../runtime/poll-scheduler.js";
 import { createRuntime, type Runtime } from "../../runtime/runtime.js";
 import type { TaskGroup } from "../../runtime/task-group.js";
 import { configurationError } from "../../types/errors.js";
@@ -70,7 +71,7 @@ export interface NodeDependencies {
   readonly random?: Random;
   /** Resolves host names, also in the default transport. Default: the system's name resolver. */
   readonly resolveHost?: ResolveHost;
-  /** Called about once a second, for the alarm `memoryLow`. Default: measures this process. */
+  /** Called up to once a second, for the alarm `memoryLow`. Default: measures this process. */
   readonly measureMemory?: () => MemoryUsage;
   /** A pino logger works unchanged. Default: writes warnings and errors to stderr. */
   readonly logger?: Logger;
@@ -142,6 +143,7 @@ export interface ResolvedDependencies {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly polls: PollScheduler;
   readonly random: Random;
   readonly resolveHost: ResolveHost;
   readonly measureMemory: () => MemoryUsage;
@@ -250,6 +252,7 @@ export function resolveDependencies(
     fileSystem: provided.fileSystem ?? nodeFileSystem,
     clock: runtime.clock,
     scheduler: tasks.scheduler,
+    polls: new PollScheduler(runtime.clock, tasks.scheduler),
     random: provided.random ?? systemRandom,
     resolveHost: provided.resolveHost ?? systemResolveHost,
     measureMemory: provided.measureMemory ?? systemMeasureMemory,

@@ -1,0 +1,44 @@
+import { createSimulation, type TraceRecord } from "@octopii/testing";
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, expect, it } from "vitest";
+import { createStoreNode } from "../src/index.js";
+import { asNode, defineCounter, getSystem } from "./remote/support.js";
+import { members } from "./support/cluster.js";
+
+beforeAll(() => prepareWalrus());
+
+/**
+ * Events per second. Each wakes the process, which is most of an idle node's CPU time. The leader
+ * ticks and receives a response from each follower ten times a second. Every member receives two
+ * reports and reads the free space once a second, and followers ping each other.
+ */
+const budgets = {
+  leader: { timer: 11.5, disk: 1.5, net: 23 },
+  follower: { timer: 7.5, disk: 1.5, net: 16.5 },
+};
+
+it("keeps the timers, file operations and messages of an idle cluster within budget", async () => {
+  let records: TraceRecord[] = [];
+  const world = createSimulation({ seed: 1, traceSink: (record) => void records.push(record) });
+  const nodes = members.map(({ id }) => {
+    const process = world.process(`n${id}`, { identity: asNode(id) });
+    const dependencies = { ...getSystem(process), fileSystem: process.fileSystem };
+    const options = { id, cluster: "test", directory: "/data", members };
+    return createStoreNode(defineCounter(), options, dependencies);
+  });
+  await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
+  await world.runUntil(() => nodes.some((node) => node.isExecuting));
+  await world.runFor(15_000);
+  records = [];
+  await world.runFor(60_000);
+  for (const node of nodes) {
+    const own = records.filter((record) => record.node === `n${node.cluster.id}`);
+    for (const [prefix, budget] of Object.entries(
+      node.isExecuting ? budgets.leader : budgets.follower,
+    )) {
+      const perSecond = own.filter(({ kind }) => kind.startsWith(prefix)).length / 60;
+      expect(perSecond, prefix).toBeGreaterThan(0);
+      expect(perSecond, prefix).toBeLessThanOrEqual(budget);
+    }
+  }
+});
