@@ -66,13 +66,14 @@ describe("a client that connects to a follower first", () => {
     const { world, leader, followers, dials, servedBy } = await createHarness();
     world.network.partition(["client"], [`n${leader.id}`]);
     expect(await servedBy(10)).toBe(followers[0].id);
-    expect(dials).toEqual([followers[0], leader, leader, leader].map(({ id }) => `n${id}:7000`));
+    const dialed = [followers[0], leader, followers[1], leader, leader];
+    expect(dials).toEqual(dialed.map(({ id }) => `n${id}:7000`));
   });
 
   it("dials only the configured addresses", async () => {
     const { followers, dials, servedBy } = await createHarness({ listsLeader: false });
     expect(await servedBy(3)).toBe(followers[0].id);
-    expect(dials).toHaveLength(1);
+    expect(dials).toEqual(followers.map(({ id }) => `n${id}:7000`));
   });
 });
 
