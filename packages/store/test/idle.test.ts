@@ -14,7 +14,7 @@ beforeAll(() => prepareWalrus());
  */
 const budgets = {
   leader: { timer: 11.5, disk: 1.5, net: 23 },
-  follower: { timer: 7.5, disk: 1.5, net: 16.5 },
+  follower: { timer: 8, disk: 1.5, net: 16.5 },
 };
 
 it("keeps the timers, file operations and messages of an idle cluster within budget", async () => {

@@ -42,7 +42,7 @@ export interface PeerProgress {
   readonly recentlyActive: boolean;
 }
 
-/** A node's storage, measured about once a second. */
+/** A node's storage, measured about once a second; `directoryBytes` once a minute while idle. */
 export interface DiskUsage {
   /** The size of the files in the data directory: the log, snapshots and on-disk state. */
   readonly directoryBytes: number;
