@@ -35,7 +35,7 @@ import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
 import { NodeBackups } from "./backup/node-backups.js";
 import { startJoining } from "./bootstrap/start-joining.js";
-import { Handover, serveHandover } from "./handover.js";
+import { handOver, serveHandover } from "./handover.js";
 import { openNode } from "./lifecycle/start.js";
 import { CommitTimer } from "./monitoring/commit-timer.js";
 import { instrumentNode } from "./monitoring/instrument-node.js";
@@ -178,11 +178,9 @@ class ClusterNode extends AdminBase implements Node {
     const { context, idempotent, reserved, ...limits } = options;
     const onLeaderChange = idempotent ? "abandon" : "drain";
     const call = { method, request, runHere, context, onLeaderChange, reserved } as const;
-    // Rejecting a call during the transfer would only make its caller back off.
-    const isAccepted =
-      this.#isAccepting || (!!idempotent && !!this.#running?.forwarder.isResigning);
+    const isAccepted = this.#isAccepting || (idempotent && this.#running?.forwarder.isResigning);
     return this.#createRetryContext({ ...limits, retry: false }).run(
-      (attempt) => this.#expectRunning(isAccepted).forwarder.run(call, attempt),
+      (attempt) => this.#expectRunning(!!isAccepted).forwarder.run(call, attempt),
       undefined,
       this.#pending,
     );
@@ -438,16 +436,9 @@ class ClusterNode extends AdminBase implements Node {
   async #shutDown(): Promise<void> {
     this.#leaderPolls.close();
     this.#backups.stop();
-    if (this.#running === null) this.#isAccepting = false;
-    else {
-      const handover = new Handover(this.#context, this.#running);
-      if (this.#context.dependencies.beforeClose !== null) await handover.drainApplication();
-      this.#isAccepting = false;
-      this.#running.forwarder.isResigning = true;
-      await handover.transferLeadership();
-      this.#running.forwarder.isResigning = false;
-      await handover.drain(this.#pending.waitUntilIdle());
-    }
+    const stopAccepting = (): boolean => (this.#isAccepting = false);
+    if (this.#running === null) stopAccepting();
+    else await handOver(this.#context, this.#running, this.#pending, stopAccepting);
     this.#retryTimers.close(closed());
     this.#running?.forwarder.close(closed("unknown"));
     // Let a start in progress finish, or fail and clean up, before closing anything.

@@ -1,7 +1,8 @@
-import { settlesWithin } from "@octopii/common";
+import { type PendingWork, settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
 import type { NodeContext, RunningNode } from "./node-context.js";
+import type { StartedNode } from "./rpc/forwarder.js";
 
 /** Returns whether the receiving member can take over from a closing leader. */
 export const handoverMethod: Method<void, boolean> = defineMethod("octopii.handover", {
@@ -26,6 +27,22 @@ export function serveHandover({ rpc, group }: RunningNode, isWilling: () => bool
       stateMachine.halt === null &&
       !alarms.get("stateDamaged"),
   );
+}
+
+/** Runs the steps of {@link Handover} for a node that closes. */
+export async function handOver(
+  context: NodeContext,
+  running: StartedNode,
+  pending: PendingWork,
+  stopAccepting: () => void,
+): Promise<void> {
+  const handover = new Handover(context, running);
+  if (context.dependencies.beforeClose !== null) await handover.drainApplication();
+  stopAccepting();
+  running.forwarder.isResigning = true;
+  await handover.transferLeadership();
+  running.forwarder.isResigning = false;
+  await handover.drain(pending.waitUntilIdle());
 }
 
 /**

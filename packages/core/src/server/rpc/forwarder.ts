@@ -79,7 +79,10 @@ interface ForwardedCall {
  * forwards a forwarded call, which could loop while the nodes disagree about the leader.
  */
 export class Forwarder {
-  /** Set while this node transfers its leadership in order to close. Calls wait for the successor. */
+  /**
+   * Set while this node transfers its leadership in order to close. Idempotent calls then wait for
+   * the successor, because a rejection would make their callers back off.
+   */
   isResigning = false;
   readonly #context: NodeContext;
   readonly #running: RunningNode;
