@@ -10,11 +10,12 @@ beforeAll(() => prepareWalrus());
 /**
  * Events per second. Each wakes the process, which is most of an idle node's CPU time. The leader
  * ticks and receives a response from each follower ten times a second. Every member receives two
- * reports and reads the free space once a second, and followers ping each other.
+ * reports and reads the free space once a second, and followers ping each other. The followers'
+ * budgets allow for the worst phase of those pings.
  */
 const budgets = {
   leader: { timer: 11.5, disk: 1.5, net: 23 },
-  follower: { timer: 8, disk: 1.5, net: 16.5 },
+  follower: { timer: 9.5, disk: 1.5, net: 19 },
 };
 
 it("keeps the timers, file operations and messages of an idle cluster within budget", async () => {
