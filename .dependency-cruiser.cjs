@@ -25,7 +25,7 @@ const allowedImports = {
   certificates: { npm: ["@peculiar/x509", "reflect-metadata"] },
   rpc: {
     lazy: ["certificates", "transport-quic", "transport-tcp"],
-    npm: ["@opentelemetry/api"],
+    npm: ["cbor-x", "@opentelemetry/api"],
   },
   "shipping-lane": {},
   core: {

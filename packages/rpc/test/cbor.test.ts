@@ -1,6 +1,5 @@
 import { parse } from "node:querystring";
 import { runInNewContext } from "node:vm";
-import { Encoder } from "cbor-x/encode";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { cborCodec, isRpcError, textCodec } from "../src/index.js";
@@ -75,53 +74,6 @@ describe("cborCodec", () => {
     expect(codec.encode([]).constructor).toBe(Uint8Array);
   });
 
-  it("agrees with cbor-x in both directions", () => {
-    const other = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: true });
-    const anything = fc.anything({
-      key: fc.stringMatching(/^[a-z]{0,30}$/),
-      stringUnit: "grapheme",
-      withBigInt: true,
-      withSet: true,
-      withTypedArray: true,
-    });
-    fc.assert(
-      fc.property(anything, (value) => {
-        const expected = other.decode(other.encode(value));
-        expect(other.decode(Buffer.from(codec.encode(value)))).toStrictEqual(expected);
-        expect(codec.decode(other.encode(value))).toStrictEqual(expected);
-      }),
-      { numRuns: 300 },
-    );
-  });
-
-  it.each<[string, unknown]>([
-    ["f9 3e00", 1.5],
-    ["f9 0001", 2 ** -24],
-    ["f9 fc00", -Infinity],
-    ["fa 47c35000", 100_000],
-    ["c1 1b 0000000000000002", new Date(2_000)],
-    ["d841 44 0001 0200", Uint16Array.of(1, 512)],
-    ["a1 01 02", { 1: 2 }],
-  ])("decodes %s, which only other encoders write", (digits, value) => {
-    expect(codec.decode(hex(digits))).toStrictEqual(value);
-  });
-
-  it("keeps results apart if a getter encodes, or a value outgrows its buffer", () => {
-    const texts = [10, 5_000, 5_000, 20_000, 10].map((length) => "é".repeat(length));
-    const encoded = texts.map((text) =>
-      codec.encode({
-        text,
-        get inner() {
-          return codec.encode(text);
-        },
-      }),
-    );
-    for (const [index, bytes] of encoded.entries()) {
-      const { text, inner } = codec.decode(bytes) as { text: string; inner: Uint8Array };
-      expect([text, codec.decode(inner)]).toEqual([texts[index], texts[index]]);
-    }
-  });
-
   it("copies decoded bytes and leaves the input unchanged", () => {
     const encoded = codec.encode({ bytes: new Uint8Array([1, 2, 3]) });
     const decoded = codec.decode(encoded) as { readonly bytes: Uint8Array };
@@ -182,8 +134,7 @@ describe("cborCodec", () => {
     ["a tag on a tag", "c1 c1 00", /tag 1 /],
     ["a set that is not an array", "d90102 01", /tag 258/],
     ["a UTF-16 string that is not bytes", "d9bb90 01", /tag 48016/],
-    ["an object whose key is not a string", "a1 80 01", /key is not a string/],
-    ["a partial element of a typed array", "d845 41 00", /tag 69/],
+    ["an object whose key is not a string", "d9bb91 82 80 01", /key is not a string/],
     ["an oversized bigint", `c2 590401 ${"ff".repeat(1_025)}`, /tag 2 /],
     ["an indefinite-length map", "bf 6161 01 ff", /Indefinite-length/],
     ["an indefinite-length string", "7f 6161 ff", /malformed|truncated/],

@@ -1,7 +1,16 @@
-import { aFunction, aUint8Array, checkArgument, checkOptions, integer } from "@octopii/common";
-import { CborDecoder } from "./cbor-decoder.js";
-import { CborEncoder } from "./cbor-encoder.js";
+import {
+  aFunction,
+  aUint8Array,
+  checkArgument,
+  checkOptions,
+  describeCause,
+  integer,
+} from "@octopii/common";
+import { addExtension, Encoder } from "cbor-x/encode";
+import { RpcError } from "../errors.js";
+import { findCborProblem, objectEntriesTag, utf16StringTag } from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
+import { ObjectEntries, toEncodable, Utf16String } from "./to-encodable.js";
 
 /** Options of {@link cborCodec}. */
 export interface CborCodecOptions<T> {
@@ -23,6 +32,48 @@ export interface CborCodecOptions<T> {
 export const defaultCborDepth = 64;
 const defaultMaxItems = 250_000;
 
+// Produces standard CBOR: no record extension and shortest map headers. A Buffer is a byte string
+// and a Uint8Array has tag 64 (RFC 8746), so each keeps its type. Decoded bytes are copied, so that
+// a small value does not retain a large buffer. The instance is shared, because it keeps no state
+// between calls.
+const cbor = new Encoder({
+  useRecords: false,
+  mapsAsObjects: true,
+  variableMapSize: true,
+  tagUint8Array: true,
+  copyBuffers: true,
+});
+
+// cbor-x would copy a Uint8Array twice. Its argument is already a copy, with a buffer of its own.
+const decodeUint8Array = (copy: Uint8Array): Uint8Array =>
+  new Uint8Array(copy.buffer, copy.byteOffset, copy.length);
+addExtension({ tag: 64, decode: decodeUint8Array } as Parameters<typeof addExtension>[0]);
+
+addExtension<Utf16String, Buffer>({
+  Class: Utf16String,
+  tag: utf16StringTag,
+  encode: ({ bytes }, encode) => encode(bytes),
+  decode: (bytes) => bytes.toString("utf16le") as never,
+});
+
+addExtension<ObjectEntries, unknown[]>({
+  Class: ObjectEntries,
+  tag: objectEntriesTag,
+  encode: ({ items }, encode) => encode(items),
+  decode: decodeObjectEntries as never,
+});
+
+/** Like `JSON.parse`, makes `__proto__` an own property and leaves the prototype alone. */
+function decodeObjectEntries(items: readonly unknown[]): object {
+  const entries: [string, unknown][] = [];
+  for (let at = 0; at < items.length; at += 2) {
+    const key = items[at];
+    if (typeof key !== "string") throw new TypeError("an object's key is not a string");
+    entries.push([key, items[at + 1]]);
+  }
+  return Object.fromEntries(entries);
+}
+
 /**
  * Encodes a value as CBOR.
  * @throws {TypeError} if the value is not plain data, or exceeds a limit.
@@ -32,7 +83,11 @@ export function encodeCbor(
   maxDepth: number,
   maxItems: number = defaultMaxItems,
 ): Uint8Array {
-  return new CborEncoder(maxDepth, maxItems).encode(value);
+  const encoded = cbor.encode(toEncodable(value, maxDepth));
+  // Each item takes at least one byte, so a shorter message cannot exceed the limit.
+  const problem = encoded.length > maxItems ? findCborProblem(encoded, maxDepth, maxItems) : null;
+  if (problem !== null) throw new TypeError(problem);
+  return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
 
 /**
@@ -46,7 +101,18 @@ export function decodeCbor(
   maxDepth: number,
   maxItems: number = defaultMaxItems,
 ): unknown {
-  return new CborDecoder(bytes, maxDepth, maxItems).decode();
+  const problem = findCborProblem(bytes, maxDepth, maxItems);
+  if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem);
+  try {
+    // Pass a new view: the decoder adds a property to its input, and slices it for byte strings.
+    return cbor.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+  } catch (cause) {
+    throw new RpcError(
+      "INVALID_ARGUMENT",
+      `Failed to decode the CBOR item: ${describeCause(cause)}.`,
+      { cause },
+    );
+  }
 }
 
 /**

@@ -1,0 +1,180 @@
+// Validates CBOR (RFC 8949) without building values, so that cbor-x sees only input that is
+// well-formed, limited in depth, and free of unsafe tags. Otherwise a peer could reach its
+// extensions for regular expressions, errors, shared and cyclic references, packed values and
+// record definitions.
+
+/** 8,192 bits. Converting a byte string to a bigint takes quadratic time. */
+export const maxBigIntegerBytes = 1_024;
+
+const majorTypes = { bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
+
+/** The RFC 8746 tags of JavaScript's typed arrays: big-endian, then little-endian. */
+const typedArrayTags = new Set([
+  64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 77, 78, 79, 81, 82, 85, 86,
+]);
+const dateTag = 1;
+const bigIntegerTags = new Set([2, 3]);
+const setTag = 258;
+const mapTag = 259;
+/** Two unregistered tags, for the rare strings and objects that standard CBOR would change. */
+export const utf16StringTag = 48_016;
+export const objectEntriesTag = 48_017;
+
+/**
+ * Returns null if `bytes` is exactly one supported item, and an error message otherwise.
+ * @param maxDepth - The nesting limit for arrays, maps and tags.
+ */
+export function findCborProblem(
+  bytes: Uint8Array,
+  maxDepth: number,
+  maxItems: number,
+): string | null {
+  return new CborValidator(bytes, maxDepth, maxItems).run();
+}
+
+class CborValidator {
+  readonly #bytes: Uint8Array;
+  readonly #maxDepth: number;
+  readonly #maxItems: number;
+  #items = 0;
+  /**
+   * The items remaining in each open array, map or tag, innermost last. Infinity for an
+   * indefinite-length array.
+   */
+  readonly #remaining: number[] = [];
+  #position = 0;
+  /**
+   * Set by `#readHead`: the major type, the additional information and the argument (RFC 8949 §3).
+   */
+  #major = 0;
+  #info = 0;
+  #argument = 0;
+
+  constructor(bytes: Uint8Array, maxDepth: number, maxItems: number) {
+    this.#bytes = bytes;
+    this.#maxDepth = maxDepth;
+    this.#maxItems = maxItems;
+  }
+
+  run(): string | null {
+    do {
+      if (!this.#atBreak()) {
+        const problem = this.#readItem();
+        if (problem !== null) return problem;
+      }
+      this.#closeFinished();
+    } while (this.#remaining.length > 0);
+    return this.#position === this.#bytes.length
+      ? null
+      : "The CBOR item is followed by trailing bytes.";
+  }
+
+  #readItem(): string | null {
+    if (++this.#items > this.#maxItems)
+      return `The CBOR message has more than ${this.#maxItems} items (maxItems). Split it.`;
+    if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
+    switch (this.#major) {
+      case majorTypes.bytes:
+      case majorTypes.text:
+        return this.#skipString();
+      case majorTypes.array:
+        return this.#open(this.#info === 31 ? Number.POSITIVE_INFINITY : this.#argument);
+      case majorTypes.map:
+        return this.#info === 31
+          ? "Indefinite-length CBOR maps are not supported."
+          : this.#open(2 * this.#argument);
+      case majorTypes.tag:
+        return this.#readTag();
+      case majorTypes.simple:
+        return this.#info < 20 || this.#info === 24
+          ? "The CBOR item has an unknown simple value."
+          : null;
+      default:
+        return null;
+    }
+  }
+
+  /** Reads an item's head, but not the content of a string. Returns false if it is invalid. */
+  #readHead(): boolean {
+    const first = this.#bytes[this.#position];
+    if (first === undefined) return false;
+    this.#position += 1;
+    this.#major = first >> 5;
+    this.#info = first & 0x1f;
+    this.#argument = this.#info;
+    if (this.#info < 24) return true;
+    if (this.#info === 31)
+      return this.#major === majorTypes.array || this.#major === majorTypes.map;
+    if (this.#info > 27) return false;
+    const size = 1 << (this.#info - 24);
+    if (this.#bytes.length - this.#position < size) return false;
+    let argument = 0;
+    for (let index = 0; index < size; index++)
+      argument = argument * 256 + (this.#bytes[this.#position + index] ?? 0);
+    this.#argument = argument;
+    this.#position += size;
+    return true;
+  }
+
+  #skipString(): string | null {
+    if (this.#info === 31 || this.#argument > this.#bytes.length - this.#position)
+      return "A CBOR string is truncated.";
+    this.#position += this.#argument;
+    return null;
+  }
+
+  #open(items: number): string | null {
+    if (items === 0) return null;
+    // Each item takes at least one byte. Reject a larger count before the decoder allocates for it.
+    if (items !== Number.POSITIVE_INFINITY && items > this.#bytes.length - this.#position)
+      return "A CBOR array or map is truncated.";
+    if (this.#remaining.length >= this.#maxDepth)
+      return `The CBOR item nests deeper than ${this.#maxDepth} levels.`;
+    this.#remaining.push(items + 1);
+    return null;
+  }
+
+  /**
+   * Checks a tag against the head of its content, then rewinds so that the content is read as an
+   * item.
+   */
+  #readTag(): string | null {
+    const tag = this.#argument;
+    const contentAt = this.#position;
+    if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
+    if (!this.#isValidContent(tag)) return `CBOR tag ${tag} is unsupported or has invalid content.`;
+    this.#position = contentAt;
+    return this.#open(1);
+  }
+
+  #isValidContent(tag: number): boolean {
+    if (typedArrayTags.has(tag) || tag === utf16StringTag) return this.#major === majorTypes.bytes;
+    if (bigIntegerTags.has(tag))
+      return this.#major === majorTypes.bytes && this.#argument <= maxBigIntegerBytes;
+    if (tag === dateTag)
+      return (
+        this.#major < majorTypes.bytes || (this.#major === majorTypes.simple && this.#info > 24)
+      );
+    if (tag === setTag || tag === objectEntriesTag) return this.#major === majorTypes.array;
+    return tag === mapTag && this.#major === majorTypes.map;
+  }
+
+  #atBreak(): boolean {
+    if (this.#remaining.at(-1) !== Number.POSITIVE_INFINITY || this.#bytes[this.#position] !== 0xff)
+      return false;
+    this.#position += 1;
+    this.#remaining[this.#remaining.length - 1] = 1;
+    return true;
+  }
+
+  /** Counts the item just read, and closes every container that it completes. */
+  #closeFinished(): void {
+    const remaining = this.#remaining;
+    for (let top = remaining.length - 1; top >= 0; top--) {
+      const left = (remaining[top] ?? 0) - 1;
+      remaining[top] = left;
+      if (left > 0) return;
+      remaining.pop();
+    }
+  }
+}
