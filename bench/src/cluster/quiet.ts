@@ -44,7 +44,7 @@ export async function benchQuiet(progress: (line: string) => void): Promise<Row[
 
 async function measure(contender: Contender, roundMs: number): Promise<Figures> {
   // One put opens the client's connection.
-  await contender.run({ ...oneAtATime, durationMs: 0.001 });
+  await contender.run({ ...oneAtATime, ratePerSecond: 1, durationMs: 1 });
   const pids = contender.listNodeProcesses();
   const readAllCpuMs = (): number => pids.reduce((sum, pid) => sum + readCpuMs(pid), 0);
   const paced: Round = { ...oneAtATime, ratePerSecond: 20, durationMs: roundMs };
