@@ -26,6 +26,8 @@ import { WriteQueue } from "./write-queue.js";
 
 /** The maximum number of extra steps per turn for work that completed synchronously. */
 const maxStepsPerTurn = 16;
+/** The most turns in a row that run without waiting for the event loop. */
+const maxDirectTurns = 64;
 /** Applying this many entries may take a while, so the turn's messages are sent first. */
 const longApply = 256;
 const nothing: readonly never[] = [];
@@ -64,9 +66,11 @@ export class Driver<Result> {
   readonly #commitDelay: CommitDelay;
   readonly #outbox = new Outbox();
   #turnPending = false;
+  #directTurns = 0;
   /** Shared by all turns to avoid an allocation. */
   readonly #onTurn = (): void => {
     this.#turnPending = false;
+    this.#directTurns = 0;
     if (!this.#stopped) this.#turn();
   };
   /** Starts at the beginning of the next turn. */
@@ -125,10 +129,12 @@ export class Driver<Result> {
 
   /**
    * Processes the input now, unless a turn is pending anyway. Queued calls always have one, so they
-   * stay in one batch, and a chain of completions and calls cannot starve the event loop.
+   * stay in one batch. Immediate proposals that complete without I/O could follow each other in
+   * microtasks forever, hence the limit.
    */
   run(): void {
     if (this.#turnPending || this.#inTurn || this.#stopped) this.wake();
+    else if (++this.#directTurns > maxDirectTurns) this.wake();
     else this.#turn();
   }
 

@@ -162,6 +162,21 @@ describe("an immediate proposal", () => {
     expect(group.member(2).sent.flatMap(({ messages }) => messages)).toHaveLength(1);
     await group.close();
   });
+
+  it("does not starve the event loop when each one completes without I/O", async () => {
+    const group = await Group.open({ voters: [1] });
+    const { node } = await group.elect();
+    await group.advance(1);
+    let count = 0;
+    const inARow = async (): Promise<void> => {
+      for (; count < 200; count++) await node.propose(set("a"), { immediate: true });
+    };
+    const finished = inARow();
+    await new Promise(setImmediate);
+    expect(count).toBeLessThan(100);
+    await group.waitFor(finished);
+    await group.close();
+  });
 });
 
 describe("commit index propagation", () => {
