@@ -152,6 +152,21 @@ describe("a TCP listener under attack", () => {
     await until(() => accepted.length === 1);
   });
 
+  it("does not lift the handshake's limits for an untrusted peer", async () => {
+    // Each record may be a key update, which takes time and delivers no data.
+    const { address } = await listening({}, holdTimers(1_000).scheduler);
+    const tcp = connectTcp({ ...parseTarget(address), allowHalfOpen: true });
+    tcp.on("error", () => undefined);
+    const options = { socket: tcp, ALPNProtocols: ["octopii-tcp/1"], rejectUnauthorized: false };
+    const socket = connectTls(options).on("error", () => undefined);
+    toClose.push(() => socket.destroy());
+    await once(socket, "secureConnect");
+    await until(() => {
+      if (socket.bytesWritten < mebibyte) socket.write(new Uint8Array(16_384));
+      return socket.destroyed;
+    });
+  });
+
   it("accepts more data than a handshake may have right behind the handshake", async () => {
     const { address, accepted } = await listening();
     const { credentials } = await getNodeOptions(cluster, 9);

@@ -33,7 +33,7 @@ export class QueuedSocket extends Duplex {
     });
   }
 
-  /** Lifts the limits, once the handshake is complete. */
+  /** Lifts the limits, once the peer has proved that it has a trusted certificate. */
   open(): void {
     const { tcp } = this;
     this.#isOpen = true;
@@ -45,9 +45,9 @@ export class QueuedSocket extends Duplex {
 
   /** Passes the waiting bytes to TLS, which processes them synchronously. */
   advance(): void {
-    const bytes: Buffer | null = this.tcp.read(
-      Math.min(this.tcp.readableLength, this.#remainingBytes),
-    );
+    // A read of exactly the buffered size would not report an end that has already arrived.
+    const size = this.tcp.readableLength > this.#remainingBytes ? this.#remainingBytes : undefined;
+    const bytes: Buffer | null = this.tcp.read(size);
     if (bytes === null) return;
     this.#remainingBytes -= bytes.length;
     this.push(bytes);
@@ -91,6 +91,8 @@ export class HandshakeQueue {
   current: QueuedSocket | null = null;
   readonly #waiting = new Set<QueuedSocket>();
   #isRunning = false;
+  /** How much longer handshakes have run out of order than those that they overtook. */
+  #overtakenMs = 0;
 
   add(socket: QueuedSocket): void {
     this.#waiting.add(socket);
@@ -110,16 +112,20 @@ export class HandshakeQueue {
       setTimeout(() => this.#run(performance.now()), spentMs).unref();
       return;
     }
-    // Expensive chains are long, so the shortest handshake goes first.
-    let next: QueuedSocket | null = null;
-    for (const socket of this.#waiting) {
-      if (next === null || socket.tcp.bytesRead < next.tcp.bytesRead) next = socket;
-    }
-    this.#isRunning = next !== null;
-    if (next === null) return;
+    const [oldest] = this.#waiting;
+    this.#isRunning = oldest !== undefined;
+    if (oldest === undefined) return;
+    // Expensive chains are long, so the shortest handshake goes first. The oldest gets an equal
+    // share of the time, or a flood of first messages would keep every handshake from finishing.
+    let shortest = oldest;
+    for (const socket of this.#waiting)
+      if (socket.tcp.bytesRead < shortest.tcp.bytesRead) shortest = socket;
+    const next = this.#overtakenMs < sliceMs ? shortest : oldest;
     this.#waiting.delete(next);
     this.current = next;
     next.advance();
+    const costMs = performance.now() - startedAtMs - spentMs;
+    if (shortest !== oldest) this.#overtakenMs += next === shortest ? costMs : -costMs;
     // TLS reports a failed handshake in a tick that it has just queued, so before this one.
     process.nextTick(() => this.#run(startedAtMs));
   }

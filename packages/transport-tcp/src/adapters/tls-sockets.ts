@@ -185,7 +185,8 @@ class NodeTlsServer implements TlsServer {
       handshakeTimeout: handshakeLimitMs,
     });
     tls.on("secureConnection", (socket) => {
-      this.#handshakes.current?.open();
+      // An untrusted peer stays limited until it is closed, because key updates take time too.
+      if (socket.authorized) this.#handshakes.current?.open();
       this.#getCurrent()?.completeHandshake(socket);
     });
     tls.on("tlsClientError", (error, socket) => {
