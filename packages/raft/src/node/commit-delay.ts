@@ -4,13 +4,18 @@ import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 const maxDelayMs = 5;
 /** A shorter series of commands gains too little, so its watchers are not delayed. */
 const minSeriesLength = 4;
+/**
+ * Applying more than this costs a follower more than a message. It should do so while the caller
+ * prepares the next proposal, because doing it afterwards delays the response to that proposal.
+ */
+const maxSeriesBytes = 8 * 1024;
 /** How long the delay stays off after a follower has requested a read index. */
 const suspensionMs = 1_000;
 
 /**
  * Decides whether the leader's new commit index waits for the next entries. A separate message and
  * its response would double the traffic of a caller that proposes one command at a time. The index
- * waits only while proposals closely follow commits, so an isolated command is not delayed.
+ * waits only while small proposals closely follow commits, so an isolated command is not delayed.
  */
 export class CommitDelay {
   /** Whether the core should keep the commit index until it has entries to send. */
@@ -19,7 +24,7 @@ export class CommitDelay {
   readonly #scheduler: Scheduler;
   readonly #wake: () => void;
   #committedAt = Number.NEGATIVE_INFINITY;
-  /** How many consecutive proposals have closely followed a commit. */
+  /** How many consecutive small proposals have closely followed a commit. */
   #seriesLength = 0;
   #suspendedUntil = Number.NEGATIVE_INFINITY;
   /** Shared by consecutive commits, so it can fire before the latest one is due. */
@@ -33,10 +38,13 @@ export class CommitDelay {
   }
 
   /** @param isPending - whether the step left a commit index unsent. */
-  recordStep(hadProposals: boolean, isPending: boolean): void {
-    if (hadProposals)
-      this.#seriesLength =
-        this.#clock.now() - this.#committedAt < maxDelayMs ? this.#seriesLength + 1 : 0;
+  recordStep(proposals: readonly Uint8Array[] | undefined, isPending: boolean): void {
+    if (proposals !== undefined && proposals.length > 0) {
+      let bytes = 0;
+      for (const { length } of proposals) bytes += length;
+      const isClose = this.#clock.now() - this.#committedAt < maxDelayMs;
+      this.#seriesLength = isClose && bytes <= maxSeriesBytes ? this.#seriesLength + 1 : 0;
+    }
     if (!isPending) this.isHolding = false;
     if (!isPending || this.isHolding) return;
     this.#committedAt = this.#clock.now();

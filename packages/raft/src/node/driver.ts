@@ -287,7 +287,7 @@ export class Driver<Result> {
     // An event listener closed the node during this step. Discard the output, as a crash would,
     // because close() would not wait for its write.
     if (this.#stopped) return;
-    this.#commitDelay.recordStep(output.proposed !== null, output.commitBroadcastPending);
+    this.#commitDelay.recordStep(input.proposals, output.commitBroadcastPending);
     // These arrays are usually empty, and a length check is cheaper than an iterator.
     if (output.messages.length > 0) for (const message of output.messages) this.#enqueue(message);
     // The followers' writes finish last, so new entries are sent before the local write starts.
