@@ -198,18 +198,21 @@ function createSender(
     opened ??= await opening;
     const { client, bulk } = opened;
     let { calls } = request;
+    const isQuery = request.consistency !== undefined;
     const deadline = clock.now() + timeoutMs;
     try {
+      // A query is repeated only once, and the idle route may still lead to the node that was lost.
+      const needsProbe = bulk !== undefined && isQuery && request.isSuspect === true;
+      if (needsProbe) nodeLimit = await fetchInputLimit(client, timeoutMs);
       if (!isSmall(calls)) {
         nodeLimit ??= await fetchInputLimit(client, timeoutMs);
         calls = takeFitting(calls, nodeLimit);
       }
       const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false };
       const sent = { ...request, calls, store, release };
-      if (request.consistency === undefined)
-        return fromReply(await client.call(commandMethod, sent, limits));
+      if (!isQuery) return fromReply(await client.call(commandMethod, sent, limits));
       const query = (route: Client) => route.call(queryMethod, sent, limits);
-      const response = fromReply(await (bulk?.send(query) ?? query(client)));
+      const response = fromReply(await ((needsProbe ? null : bulk?.send(query)) ?? query(client)));
       if (getResponseSize(response) >= largeResponseBytes) bulk?.open();
       return response;
     } catch (error) {

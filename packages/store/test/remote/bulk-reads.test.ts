@@ -72,8 +72,8 @@ describe("large reads", () => {
 });
 
 describe("a client with both transports", () => {
-  async function start() {
-    const cluster = await startCounter(1);
+  async function start(seed = 1, knowsAll = false) {
+    const cluster = await startCounter(seed);
     const host = cluster.createHost(asClient());
     const second = host.createTransport({});
     const tcp = { dials: 0, isBlocked: false, open: new Set<Connection>() };
@@ -90,7 +90,7 @@ describe("a client with both transports", () => {
       connect,
     });
     const client = connect<Counter>(
-      { addresses: [`n${cluster.leader.id}:7000`] },
+      { addresses: (knowsAll ? [1, 2, 3] : [cluster.leader.id]).map((id) => `n${id}:7000`) },
       { ...getSystem(host), transport: { ...wrap(host.transport), tcp: wrap(second, dial) } },
     );
     const read = async (bytes: number) => {
@@ -108,6 +108,13 @@ describe("a client with both transports", () => {
     await read(100_000);
     const received = [...tcp.open].map((connection) => connection.stats().bytesReceived);
     expect(received.map((bytes) => Math.floor(bytes / 100_000))).toEqual([1]);
+  });
+
+  it.each([1, 2, 3])("repeats a query on the next leader (seed %i)", async (seed) => {
+    const { leader, read } = await start(seed, true);
+    for (let i = 0; i < 5; i++) await read(100_000);
+    leader.process.crash();
+    await read(100_000);
   });
 
   it("reads without TCP while it is blocked, and dials it again later", async () => {
