@@ -45,8 +45,9 @@ export type CallErrorCode =
  * The codes of {@link CoreError}: those of {@link CallErrorCode}, and
  * - `CONFIGURATION_INVALID`: an option or the credentials are invalid. `details.problems` lists
  *   every problem.
- * - `DATA_DIRECTORY_MISMATCH`: the data directory belongs to another node or cluster. It was not
- *   modified.
+ * - `DATA_DIRECTORY_MISMATCH`: the data directory belongs to another node or cluster. A start
+ *   that fails with it modifies nothing. A wiped founder that created a second cluster stops with
+ *   it.
  * - `DIRECTORY_UNUSABLE`: the data directory cannot be created, read or written. `cause` is the
  *   system error.
  * - `LOG_MISSING`: cluster recovery found that the node's log is missing, was replaced or is

@@ -1,7 +1,8 @@
+import type { Transport } from "@octopii/interfaces";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { keyValueClient } from "../../src/index.js";
-import { bytes, members } from "../support/cluster.js";
+import { keyValueClient, keyValueStore } from "../../src/index.js";
+import { bytes, createIdentity, createTestNode, members } from "../support/cluster.js";
 import { RestartableCluster } from "../support/restartable-cluster.js";
 
 beforeAll(prepareWalrus);
@@ -118,5 +119,59 @@ describe("bootstrap", () => {
     await cluster.start(1);
     await cluster.expectAllWrites(1);
     expect(cluster.node(1).membership()).toHaveLength(3);
+  });
+});
+
+describe("the wiped founder of a cluster that has grown on one machine", () => {
+  /** Returns the world, and a function that starts the founder again. */
+  async function growAndWipe(seed: number, listenAddress = "localhost:7000") {
+    const { world } = new RestartableCluster(seed);
+    let process = world.process("n1", createIdentity(1));
+    const options = { members: [{ id: 1, address: "localhost:7000" }], tickMs: 100, listenAddress };
+    const founder = createTestNode(process, 1, keyValueStore(), [], options);
+    await world.runUntilSettled(founder.start());
+    await world.runUntilSettled(keyValueClient(founder).put("k", bytes("old")));
+    for (const { id, address } of members.slice(1)) {
+      const own = { join: "localhost:7000", members: [{ id, address }], tickMs: 100 };
+      const host = world.process(`n${id}`, createIdentity(id));
+      // Each simulated process has its own loopback interface.
+      const transport: Transport = {
+        listen: (listening) => host.transport.listen(listening),
+        connect: (to, dialing) => host.transport.connect(to.replace("localhost", "n1"), dialing),
+        close: () => host.transport.close(),
+      };
+      const node = createTestNode(host, id, keyValueStore(), [], own, { transport });
+      await world.runUntilSettled(node.start());
+      await world.runFor(1_000);
+      await world.runUntilSettled(founder.promote(id));
+    }
+    process.crash();
+    process.disk.restore(new Map());
+    await world.runFor(5_000 + 7 * seed);
+    const restart = () => {
+      process.crash();
+      process = process.restart();
+      return createTestNode(process, 1, keyValueStore(), [], options);
+    };
+    return { world, restart };
+  }
+
+  it.each([1, 2, 3, 4])("stops, and is repaired at its next start (seed %i)", async (seed) => {
+    const { world, restart } = await growAndWipe(seed);
+    let node = restart();
+    await world.runUntilSettled(node.start());
+    await world.runFor(1_000);
+    expect(node.status().role).toBe("stopped");
+    node = restart();
+    await world.runUntilSettled(node.start());
+    expect(await world.runUntilSettled(keyValueClient(node).get("k"))).toEqual(bytes("old"));
+    expect(node.membership()).toHaveLength(3);
+  });
+
+  it("waits for the members if it listens on other interfaces too", async () => {
+    const { world, restart } = await growAndWipe(1, "0.0.0.0:7000");
+    const node = restart();
+    await world.runUntilSettled(node.start());
+    expect(await world.runUntilSettled(keyValueClient(node).get("k"))).toEqual(bytes("old"));
   });
 });

@@ -29,6 +29,8 @@ export interface KnownPeersDependencies {
   onReport(id: NodeId, report: StorageReport): void;
   /** Called when this node rejects a peer that was restored and waits for its bootstrap. */
   onRestoringPeerRejected(): void;
+  /** Called for a peer whose cluster ID this node does not have, before it is accepted or not. */
+  onOtherCluster?(id: NodeId): void;
   /** Called with all records after each change. */
   save(records: readonly PeerRecord[]): void;
 }
@@ -71,6 +73,7 @@ export class KnownPeers {
       this.#host.onRestoringPeerRejected();
       return "clusterIdMismatch";
     }
+    if (peer.clusterId !== 0 && peer.clusterId !== own.clusterId) this.#host.onOtherCluster?.(id);
     const field = own.clusterId === 0 && peer.clusterId === 0 ? "membersHash" : "clusterId";
     if (own[field] !== 0 && peer[field] !== 0 && own[field] !== peer[field])
       return "clusterIdMismatch";

@@ -8,7 +8,7 @@ import {
 import type { Peers } from "../../network/peers/peers.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import type { DataDirectory, DirectoryState } from "../../storage/directory/data-directory.js";
-import { hashFnv1a } from "../../storage/directory/identity-file.js";
+import { hashFnv1a, mismatchError } from "../../storage/directory/identity-file.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
@@ -58,6 +58,8 @@ export class Bootstrapper {
   #listenUntil: number;
   /** Whether discovery cannot rule out that a replica has data. */
   #needsProbe: boolean;
+  /** Until then, a member of an earlier cluster ends the one that this node has created alone. */
+  #provisionalUntil = Number.NEGATIVE_INFINITY;
   #warnAt = 0;
   /** A bootstrap or a change of the storage ID is in progress. */
   #isBusy = false;
@@ -70,7 +72,7 @@ export class Bootstrapper {
     peers: Peers,
     group: RaftGroup,
   ) {
-    const { join, members, electionTimeoutMs } = context.config;
+    const { join, members, listenAddress, electionTimeoutMs } = context.config;
     const twoElectionTimeoutsMs = 2 * electionTimeoutMs;
     this.#context = context;
     this.#directory = directory;
@@ -91,11 +93,12 @@ export class Bootstrapper {
       hasHistory,
     };
     // A single initial member has no reports to wait for. Members added since will dial it.
-    // They also dial a replica whose DNS server does not list them yet. A member with a loopback
-    // address serves development or tests, since no other machine can have joined it.
+    // They also dial a replica whose DNS server does not list them yet. A member that only its own
+    // machine can reach serves development or tests, and relies on `#retractCluster` instead.
     this.#needsProbe = context.config.discovery !== null && backup === undefined;
-    const mayHaveGrown = members.length === 1 && !loopback.test(members[0]?.address ?? "");
-    const listenMs = (mayHaveGrown && !join) || this.#needsProbe ? twoElectionTimeoutsMs : 0;
+    const isLocal = loopback.test(members[0]?.address ?? "") && loopback.test(listenAddress);
+    const mayHaveGrown = this.#initialIds.length === 1 && !isLocal;
+    const listenMs = mayHaveGrown || this.#needsProbe ? twoElectionTimeoutsMs : 0;
     this.#listenUntil = context.dependencies.clock.now() + listenMs;
   }
 
@@ -126,6 +129,7 @@ export class Bootstrapper {
         getBootstrapStorageId: (id) => this.#getBootstrapStorageId(id),
         onReport: (id, report) => this.#onReport(id, report),
         onRestoringPeerRejected: () => this.#postponeBootstrap(),
+        onOtherCluster: (id) => this.#retractCluster(id),
         save: (peers) => this.#save(directory.update({ peers })),
       }),
     );
@@ -221,6 +225,22 @@ export class Bootstrapper {
       dependencies.clock.now() + 2 * (config.reconnectMaxMs + config.electionTimeoutMs);
   }
 
+  /**
+   * Stops a node that turns out to be the wiped founder of the peer's cluster. It cannot recover in
+   * place: both logs start alike, and its state machine may have applied commands.
+   */
+  #retractCluster(peer: NodeId): void {
+    const { config, dependencies } = this.#context;
+    if (this.#isClosed || dependencies.clock.now() >= this.#provisionalUntil) return;
+    this.close();
+    this.#save(this.#directory.disownLog());
+    this.#raft.fail(
+      mismatchError(
+        `Node ${config.id} created a new cluster because ${config.directory} was empty, but node ${peer} belongs to an earlier one. Start the node again: it moves what it has written since to the quarantine, and recovers from that cluster.`,
+      ),
+    );
+  }
+
   #poll(): void {
     if (this.#isClosed || this.#raft.stoppedBy !== null) return;
     const { config, dependencies } = this.#context;
@@ -312,19 +332,24 @@ export class Bootstrapper {
   }
 
   async #createCluster(): Promise<void> {
+    const { config, dependencies } = this.#context;
+    const isAlone = this.#initialIds.length === 1 && !this.isRestored;
+    if (isAlone) this.#provisionalUntil = Number.POSITIVE_INFINITY;
     const { storageId } = this.#identity;
     const bootstrapStorageIds = this.#initialIds.map(
       (id) => [id, this.#reports.get(id)?.storageId ?? storageId] as const,
     );
     // Copies of restored directories have the same storage IDs, but each set is another cluster.
-    const salt = this.isRestored ? ` ${this.#context.dependencies.clock.wallTime()}` : "";
+    const salt = this.isRestored ? ` ${dependencies.clock.wallTime()}` : "";
     const clusterId = hashFnv1a(bootstrapStorageIds.join(" ") + salt);
     await this.#directory.update({
       clusterId,
       bootstrapStorageIds,
       bootstrapSize: this.#initialIds.length,
     });
+    if (this.#isClosed) return;
     this.#identity = { ...this.#identity, clusterId };
+    if (isAlone) this.#provisionalUntil = dependencies.clock.now() + 2 * config.electionTimeoutMs;
     await this.#bootstrap();
   }
 

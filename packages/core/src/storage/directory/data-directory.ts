@@ -12,6 +12,9 @@ import {
 } from "./identity-file.js";
 import { Quarantine } from "./quarantine.js";
 
+/** A valid ID that no log has. */
+const noLogId = "0".repeat(32);
+
 /** The node that opens a data directory. */
 export interface DirectoryOwner {
   readonly cluster: string;
@@ -189,6 +192,11 @@ export class DataDirectory {
   startNewCluster(): Promise<void> {
     const clusterId = this.#owner.newStorageId;
     return this.update({ clusterId, hasHistory: true, peers: [], bootstrapStorageIds: [] });
+  }
+
+  /** Makes the next start quarantine the files, and recover from whichever cluster dials it. */
+  disownLog(): Promise<void> {
+    return this.#write({ log: noLogId, clusterId: 0, hasHistory: true });
   }
 
   /** Claims a directory whose log and snapshot come from the backup with this checksum. */
