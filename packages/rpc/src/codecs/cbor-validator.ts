@@ -57,13 +57,21 @@ class CborValidator {
   }
 
   run(): string | null {
+    const remaining = this.#remaining;
     do {
-      if (!this.#atBreak()) {
+      const isBreak =
+        this.#bytes[this.#position] === 0xff && remaining.at(-1) === Number.POSITIVE_INFINITY;
+      if (isBreak) {
+        this.#position += 1;
+        remaining.pop();
+      } else {
         const problem = this.#readItem();
         if (problem !== null) return problem;
       }
-      this.#closeFinished();
-    } while (this.#remaining.length > 0);
+      // Counts the item just read, and closes every container that it completes.
+      while (remaining.length > 0 && --(remaining[remaining.length - 1] as number) === 0)
+        remaining.pop();
+    } while (remaining.length > 0);
     return this.#position === this.#bytes.length
       ? null
       : "The CBOR item is followed by trailing bytes.";
@@ -157,24 +165,5 @@ class CborValidator {
       );
     if (tag === setTag || tag === objectEntriesTag) return this.#major === majorTypes.array;
     return tag === mapTag && this.#major === majorTypes.map;
-  }
-
-  #atBreak(): boolean {
-    if (this.#remaining.at(-1) !== Number.POSITIVE_INFINITY || this.#bytes[this.#position] !== 0xff)
-      return false;
-    this.#position += 1;
-    this.#remaining[this.#remaining.length - 1] = 1;
-    return true;
-  }
-
-  /** Counts the item just read, and closes every container that it completes. */
-  #closeFinished(): void {
-    const remaining = this.#remaining;
-    for (let top = remaining.length - 1; top >= 0; top--) {
-      const left = (remaining[top] ?? 0) - 1;
-      remaining[top] = left;
-      if (left > 0) return;
-      remaining.pop();
-    }
   }
 }

@@ -154,6 +154,11 @@ class Converter {
   }
 
   #convertChild(key: string | number, value: unknown, depth: number): unknown {
+    const isPlain =
+      typeof value === "number" || typeof value === "boolean" || value === null
+        ? true
+        : typeof value === "string" && isText(value);
+    if (isPlain && depth <= this.#maxDepth) return value;
     this.#path.push(key);
     const copy = this.convert(value, depth);
     this.#path.pop();
