@@ -96,8 +96,11 @@ describe("scheduled backups on a full volume", () => {
     const { cluster, world, leaveFree, list, awaitBackups } = await start({ backup });
     await awaitBackups(2);
     const before = await list();
-    await leaveFree(minFreeBytes - dataBytes * (before.length - 1.5));
-    await world.runFor(backup.intervalMs * 2);
+    // Take back the space that the node frees by compacting its log.
+    for (let ms = 0; ms < backup.intervalMs * 2; ms += 100) {
+      await leaveFree(minFreeBytes - dataBytes * (before.length - 1.5));
+      await world.runFor(100);
+    }
     expect(cluster.logs).toContain(failure);
     expect(await list()).toEqual(before);
   });
