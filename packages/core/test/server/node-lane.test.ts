@@ -121,7 +121,7 @@ describe("a node's shipping lane", () => {
     { bytesPerSecond: 1_000_000, minDelayMs: 1, transfers: 16 },
     { bytesPerSecond: 300_000, minDelayMs: 10, transfers: 1 },
   ])("lets Raft traffic go first on a slow link: %o", async ({ transfers, ...link }) => {
-    const { world, nodes, wait } = await start(8);
+    const { world, nodes, wait } = await start(3);
     world.network.configure(link);
     const leader = nodes.find((one) => one.status().role === "leader") as Node;
     const { term } = leader.status();
