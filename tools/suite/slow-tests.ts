@@ -100,4 +100,5 @@ export const slowTests: readonly string[] = [
   "tools/mutation/test/simulator",
   "tools/release/test/",
   "tools/suite/test/",
+  "tools/write-cost/test/",
 ];

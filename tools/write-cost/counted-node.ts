@@ -1,0 +1,72 @@
+/**
+ * A node of the built packages that counts its work. Its argument is its options as JSON. It
+ * sends a message when it has started and when it has stored a value, and answers every message
+ * with a {@link Report}. The message "stop time" also stops its clock.
+ */
+import type { Clock, Scheduler } from "../../packages/interfaces/src/index.js";
+import { type Counts, countCalls, startCounting } from "./counters.js";
+
+export interface Report {
+  readonly isLeader: boolean;
+  readonly counts: Counts;
+}
+
+const takeCounts = await startCounting();
+const built = new URL("../../packages/store/dist/index.js", import.meta.url).href;
+const {
+  defineStore,
+  memoryEngine,
+  startNode,
+  table,
+}: typeof import("../../packages/store/src/index.js") = await import(built);
+
+const definition = defineStore({
+  name: "counted",
+  tables: { values: table<Uint8Array>() },
+  commands: {
+    put({ db }, { key, value }: { key: string; value: Uint8Array }) {
+      db.values.set(key, value);
+      return "ok";
+    },
+  },
+});
+export type CountedStore = typeof definition;
+
+/** Once it is set, time stands still and periodic work stops, so only commands are counted. */
+let stoppedAtMs: number | null = null;
+const epochMs = Date.now() - performance.now();
+const now = (): number => stoppedAtMs ?? performance.now();
+const clock: Clock = { now, wallTime: () => Math.round(epochMs + now()) };
+const scheduler: Scheduler = {
+  nextTurn: (callback) => void setImmediate(callback),
+  setTimer(delayMs, callback) {
+    const handle = setTimeout(() => {
+      // Shorter timers are part of a write, such as the one that delays a commit announcement.
+      if (stoppedAtMs !== null && delayMs > 10) return;
+      if (stoppedAtMs !== null) stoppedAtMs += Math.max(0, delayMs);
+      callback();
+    }, delayMs);
+    return { cancel: () => clearTimeout(handle) };
+  },
+};
+
+const engine = memoryEngine();
+countCalls("rows", engine, "delete");
+countCalls("rows", engine, "put", (_result, key) => {
+  if (String(key).startsWith("values")) process.send?.("stored");
+  return true;
+});
+const options = { ...JSON.parse(process.argv[2] ?? ""), engine };
+const node = await startNode(definition, options, { clock, scheduler });
+
+process.on("message", (message) => {
+  // Commands are 50 ms apart on the stopped clock.
+  if (message === "stop time" || stoppedAtMs !== null) stoppedAtMs = now() + 50;
+  void takeCounts().then((counts) => {
+    const report: Report = { isLeader: node.isExecuting, counts };
+    // The hook that counts promises is enabled in a timer.
+    setTimeout(() => process.send?.(report));
+  });
+});
+process.once("disconnect", () => process.exit());
+process.send?.("started");

@@ -1,0 +1,90 @@
+import { createHook } from "node:async_hooks";
+import fs from "node:fs";
+import { Session } from "node:inspector/promises";
+import { syncBuiltinESMExports } from "node:module";
+
+/** The work of one process. It does not depend on the machine's speed. */
+export interface Counts {
+  /** Calls of functions in the built packages, which include cbor-x. */
+  calls: number;
+  promises: number;
+  immediates: number;
+  /** Copies of a byte array that is about as long as the payload. */
+  copies: number;
+  stats: number;
+  /** Rows that the store wrote to its engine. */
+  rows: number;
+}
+
+export const payloadBytes = 1_500;
+
+const createCounts = (): Counts => ({
+  calls: 0,
+  promises: 0,
+  immediates: 0,
+  copies: 0,
+  stats: 0,
+  rows: 0,
+});
+
+let counts = createCounts();
+
+/** Counts each call of `owner[name]` for which `isCounted` returns true. */
+export function countCalls(
+  kind: keyof Counts,
+  owner: object,
+  name: string,
+  isCounted: (result: unknown, argument: unknown) => boolean = () => true,
+): void {
+  const original = Reflect.get(owner, name);
+  Reflect.set(owner, name, function (this: unknown, ...args: unknown[]) {
+    const result = original.apply(this, args);
+    if (isCounted(result, args[0])) counts[kind] += 1;
+    return result;
+  });
+}
+
+/**
+ * Starts counting. Call it before importing the packages, because V8 counts only the functions that
+ * it compiles afterwards.
+ * @returns A function that returns the counts since its previous call.
+ */
+export async function startCounting(): Promise<() => Promise<Counts>> {
+  const session = new Session();
+  session.connect();
+  await session.post("Profiler.enable");
+  await session.post("Profiler.startPreciseCoverage", { callCount: true });
+  const hook = createHook({
+    init(_id, type) {
+      if (type === "PROMISE") counts.promises += 1;
+      else if (type === "Immediate") counts.immediates += 1;
+    },
+  });
+  const isPayload = (length: number): boolean => length >= 0.6 * payloadBytes;
+  const hasPayload = (bytes: unknown): boolean => isPayload((bytes as Uint8Array).length);
+  const typedArray = Object.getPrototypeOf(Uint8Array.prototype);
+  countCalls("copies", typedArray, "set", (_result, source) => hasPayload(source));
+  countCalls("copies", typedArray, "slice", hasPayload);
+  countCalls("copies", Buffer, "concat", hasPayload);
+  countCalls("copies", Buffer.prototype, "copy", (length) => isPayload(length as number));
+  for (const name of ["latin1Slice", "utf8Slice"])
+    countCalls("copies", Buffer.prototype, name, hasPayload);
+  for (const name of ["latin1Write", "utf8Write"])
+    countCalls("copies", Buffer.prototype, name, (length) => isPayload(length as number));
+  for (const name of ["statSync", "fstatSync", "lstatSync"]) countCalls("stats", fs, name);
+  syncBuiltinESMExports();
+
+  return async () => {
+    // Reading the calls creates promises.
+    hook.disable();
+    const taken = { ...counts };
+    const { result } = await session.post("Profiler.takePreciseCoverage");
+    for (const { url, functions } of result) {
+      if (!/\/packages\/[^/]+\/dist\//.test(url)) continue;
+      for (const { ranges } of functions) taken.calls += ranges[0]?.count ?? 0;
+    }
+    counts = createCounts();
+    setTimeout(() => hook.enable());
+    return taken;
+  };
+}

@@ -1,0 +1,97 @@
+import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, it, onTestFinished } from "vitest";
+import {
+  createAuthority,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "../../../packages/certificates/src/index.js";
+import { connect } from "../../../packages/store/src/index.js";
+import { reservePorts } from "../../suite/reserve-ports.js";
+import type { CountedStore, Report } from "../counted-node.js";
+import { type Counts, payloadBytes } from "../counters.js";
+
+/**
+ * Every user pays for this work on every write. If a change exceeds a limit, remove other work from
+ * the path instead of raising the limit.
+ */
+const limits: Record<"leader" | "follower", Counts> = {
+  leader: { calls: 1_800, promises: 13, immediates: 5, copies: 9, stats: 2, rows: 3 },
+  follower: { calls: 830, promises: 6, immediates: 2, copies: 4, stats: 2, rows: 3 },
+};
+
+const cluster = "counted";
+const commands = 21;
+
+async function startCluster() {
+  const directory = mkdtempSync(join(tmpdir(), "octopii-write-cost-"));
+  const authority = await createAuthority({ cluster });
+  const authorities = authority.certificate;
+  const ports = await reservePorts(3);
+  const members = ports.map((port, i) => ({ id: i + 1, address: `127.0.0.1:${port}` }));
+  const nodes: ChildProcess[] = [];
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.kill("SIGKILL") && once(node, "exit")));
+    rmSync(directory, { recursive: true, force: true });
+  });
+  await Promise.all(
+    members.map(async ({ id }) => {
+      const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `n${id}` });
+      // With slow ticks, a busy machine causes no election before time stops.
+      const options = { id, cluster, members, transport: "tcp", tickMs: 500 };
+      const files = {
+        directory: join(directory, `${id}`),
+        credentials: { ...issued, authorities },
+      };
+      const script = join(import.meta.dirname, "../counted-node.ts");
+      const argument = JSON.stringify({ ...options, ...files });
+      const node = fork(script, [argument], { execArgv: ["--import", "tsx"], stdio: "ignore" });
+      nodes[id - 1] = node;
+      await once(node, "message");
+    }),
+  );
+  const issued = await issueClientCertificate(authority, { cluster, name: "client" });
+  return { nodes, members, credentials: { ...issued, authorities } };
+}
+
+function readReport(node: ChildProcess, message = "report"): Promise<Report> {
+  node.send(message);
+  return once(node, "message").then(([report]) => report);
+}
+
+it("does no more work for one remote command than its budget allows", async () => {
+  const { nodes, members, credentials } = await startCluster();
+  const readReports = () => Promise.all(nodes.map((node) => readReport(node)));
+  let leader = -1;
+  for (; leader < 0; await sleep(200))
+    leader = (await readReports()).findIndex(({ isLeader }) => isLeader);
+  const addresses = [members[leader]?.address ?? ""];
+  const client = connect<CountedStore>({ addresses, credentials, transport: "tcp" });
+  onTestFinished(() => client.close());
+
+  const samples: Record<keyof typeof limits, Counts[]> = { leader: [], follower: [] };
+  for (let i = 0; i < commands; i++) {
+    if (i === 1) await Promise.all(nodes.map((node) => readReport(node, "stop time")));
+    const stored = nodes.map((node) => once(node, "message"));
+    await client.commands.put({ key: `key-${i}`, value: new Uint8Array(payloadBytes).fill(7) });
+    await Promise.all(stored);
+    // The slower follower's acknowledgement may still be on its way.
+    await sleep(10);
+    for (const { isLeader, counts } of await readReports())
+      samples[isLeader ? "leader" : "follower"].push(counts);
+  }
+
+  // The median ignores the first commands, and an unusual order of acknowledgements.
+  for (const role of ["leader", "follower"] as const) {
+    for (const kind of Object.keys(limits[role]) as (keyof Counts)[]) {
+      const sorted = samples[role].map((counts) => counts[kind]).sort((a, b) => a - b);
+      const median = sorted[sorted.length >> 1];
+      expect.soft(median, `${kind} on the ${role}`).toBeLessThanOrEqual(limits[role][kind]);
+      if (kind !== "immediates") expect(median, `${kind} are counted`).toBeGreaterThan(0);
+    }
+  }
+}, 120_000);
