@@ -124,16 +124,26 @@ describe("bootstrap", () => {
 
 describe("the wiped founder of a cluster that has grown on one machine", () => {
   /** Returns the world, and a function that starts the founder again. */
-  async function growAndWipe(seed: number, listenAddress = "localhost:7000") {
+  async function growAndWipe(
+    seed: number,
+    listenAddress = "localhost:7000",
+    cluster = "development",
+  ) {
+    const identify = (id: number) => ({ identity: { ...createIdentity(id).identity, cluster } });
     const { world } = new RestartableCluster(seed);
-    let process = world.process("n1", createIdentity(1));
-    const options = { members: [{ id: 1, address: "localhost:7000" }], tickMs: 100, listenAddress };
+    let process = world.process("n1", identify(1));
+    const options = {
+      cluster,
+      members: [{ id: 1, address: "localhost:7000" }],
+      tickMs: 100,
+      listenAddress,
+    };
     const founder = createTestNode(process, 1, keyValueStore(), [], options);
     await world.runUntilSettled(founder.start());
     await world.runUntilSettled(keyValueClient(founder).put("k", bytes("old")));
     for (const { id, address } of members.slice(1)) {
-      const own = { join: "localhost:7000", members: [{ id, address }], tickMs: 100 };
-      const host = world.process(`n${id}`, createIdentity(id));
+      const own = { cluster, join: "localhost:7000", members: [{ id, address }], tickMs: 100 };
+      const host = world.process(`n${id}`, identify(id));
       // Each simulated process has its own loopback interface.
       const transport: Transport = {
         listen: (listening) => host.transport.listen(listening),
@@ -168,8 +178,11 @@ describe("the wiped founder of a cluster that has grown on one machine", () => {
     expect(node.membership()).toHaveLength(3);
   });
 
-  it("waits for the members if it listens on other interfaces too", async () => {
-    const { world, restart } = await growAndWipe(1, "0.0.0.0:7000");
+  it.each([
+    ["0.0.0.0:7000", "development"],
+    ["localhost:7000", "test"],
+  ])("waits for the members if it listens on %s in the cluster %s", async (address, cluster) => {
+    const { world, restart } = await growAndWipe(1, address, cluster);
     const node = restart();
     await world.runUntilSettled(node.start());
     expect(await world.runUntilSettled(keyValueClient(node).get("k"))).toEqual(bytes("old"));

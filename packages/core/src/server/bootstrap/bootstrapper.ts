@@ -28,6 +28,16 @@ const replayPollMs = 2;
 const loopback = /^(localhost|127(\.\d+){3}|\[::1\]):\d+$/;
 
 /**
+ * Whether a single initial member need not listen for members that were added later. None can dial
+ * a port that the system chooses. A local development cluster, whose name the development
+ * certificates fix, accepts the risk and relies on `#retractCluster`.
+ */
+function startsAtOnce({ cluster, members, listenAddress }: NodeConfig): boolean {
+  const isLocal = loopback.test(members[0]?.address ?? "") && loopback.test(listenAddress);
+  return listenAddress.endsWith(":0") || (isLocal && cluster === "development");
+}
+
+/**
  * Decides when a node with an empty data directory may vote. Such a directory may be new or wiped,
  * so Raft opens it in the recovering state. The node leaves that state when a leader has repaired
  * it, or when the cluster bootstraps:
@@ -72,7 +82,7 @@ export class Bootstrapper {
     peers: Peers,
     group: RaftGroup,
   ) {
-    const { join, members, listenAddress, electionTimeoutMs } = context.config;
+    const { join, members, electionTimeoutMs } = context.config;
     const twoElectionTimeoutsMs = 2 * electionTimeoutMs;
     this.#context = context;
     this.#directory = directory;
@@ -93,11 +103,9 @@ export class Bootstrapper {
       hasHistory,
     };
     // A single initial member has no reports to wait for. Members added since will dial it.
-    // They also dial a replica whose DNS server does not list them yet. A member that only its own
-    // machine can reach serves development or tests, and relies on `#retractCluster` instead.
+    // They also dial a replica whose DNS server does not list them yet.
     this.#needsProbe = context.config.discovery !== null && backup === undefined;
-    const isLocal = loopback.test(members[0]?.address ?? "") && loopback.test(listenAddress);
-    const mayHaveGrown = this.#initialIds.length === 1 && !isLocal;
+    const mayHaveGrown = this.#initialIds.length === 1 && !startsAtOnce(context.config);
     const listenMs = mayHaveGrown || this.#needsProbe ? twoElectionTimeoutsMs : 0;
     this.#listenUntil = context.dependencies.clock.now() + listenMs;
   }
