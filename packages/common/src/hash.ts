@@ -31,7 +31,7 @@ export function hashBytes(
   if (end >= minStripedBytes) {
     // Four independent lanes let the processor overlap their multiplications.
     const view = new DataView(bytes.buffer, bytes.byteOffset, end);
-    let a = 1;
+    let a = seed;
     let b = 2;
     let c = 3;
     let d = 4;
@@ -47,7 +47,7 @@ export function hashBytes(
     }
     // Each step is a bijection, so a difference in one lane remains.
     const lanes = Math.imul(Math.imul(Math.imul(a, prime1) ^ b, prime1) ^ c, prime1) ^ d;
-    hash = hashWord(hash, lanes);
+    hash = hashWord(0, lanes);
   }
   for (; at < end; at++) {
     hash = (hash + Math.imul(bytes[at] as number, prime2)) | 0;
