@@ -35,7 +35,8 @@ async function startCluster() {
   const members = ports.map((port, i) => ({ id: i + 1, address: `127.0.0.1:${port}` }));
   const nodes: ChildProcess[] = [];
   onTestFinished(async () => {
-    await Promise.all(nodes.map((node) => node.kill("SIGKILL") && once(node, "exit")));
+    const killed = nodes.filter((node) => node.kill("SIGKILL"));
+    await Promise.all(killed.map((node) => once(node, "exit")));
     rmSync(directory, { recursive: true, force: true });
   });
   await Promise.all(
