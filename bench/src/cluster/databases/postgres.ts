@@ -11,15 +11,15 @@ import { serveRounds } from "../load.js";
 import { findPostgresProgram, waitUntilReady } from "./programs.js";
 
 const directory = process.argv[2] ?? "";
-const nobody = 65_534;
+const unprivilegedId = 65_534;
 // PostgreSQL refuses to run as root.
 const isRoot = process.getuid?.() === 0;
 if (isRoot) {
   chmodSync(dirname(directory), 0o711);
-  chownSync(directory, nobody, nobody);
+  chownSync(directory, unprivilegedId, unprivilegedId);
 }
 const prefix = isRoot
-  ? ["setpriv", `--reuid=${nobody}`, `--regid=${nobody}`, "--clear-groups"]
+  ? ["setpriv", `--reuid=${unprivilegedId}`, `--regid=${unprivilegedId}`, "--clear-groups"]
   : [];
 
 function run(name: string, ...args: string[]): void {

@@ -46,8 +46,7 @@ export type CallErrorCode =
  * - `CONFIGURATION_INVALID`: an option or the credentials are invalid. `details.problems` lists
  *   every problem.
  * - `DATA_DIRECTORY_MISMATCH`: the data directory belongs to another node or cluster. A start
- *   that fails with it modifies nothing. A wiped founder that created a second cluster stops with
- *   it.
+ *   that fails with it modifies nothing. A wiped node that created a second cluster stops with it.
  * - `DIRECTORY_UNUSABLE`: the data directory cannot be created, read or written. `cause` is the
  *   system error.
  * - `LOG_MISSING`: cluster recovery found that the node's log is missing, was replaced or is

@@ -122,8 +122,8 @@ describe("bootstrap", () => {
   });
 });
 
-describe("the wiped founder of a cluster that has grown on one machine", () => {
-  /** Returns the world, and a function that starts the founder again. */
+describe("the wiped first member of a cluster that has grown on one machine", () => {
+  /** Returns the world, and a function that starts the first member again. */
   async function growAndWipe(
     seed: number,
     listenAddress = "localhost:7000",
@@ -138,9 +138,9 @@ describe("the wiped founder of a cluster that has grown on one machine", () => {
       tickMs: 100,
       listenAddress,
     };
-    const founder = createTestNode(process, 1, keyValueStore(), [], options);
-    await world.runUntilSettled(founder.start());
-    await world.runUntilSettled(keyValueClient(founder).put("k", bytes("old")));
+    const first = createTestNode(process, 1, keyValueStore(), [], options);
+    await world.runUntilSettled(first.start());
+    await world.runUntilSettled(keyValueClient(first).put("k", bytes("old")));
     for (const { id, address } of members.slice(1)) {
       const own = { cluster, join: "localhost:7000", members: [{ id, address }], tickMs: 100 };
       const host = world.process(`n${id}`, identify(id));
@@ -153,7 +153,7 @@ describe("the wiped founder of a cluster that has grown on one machine", () => {
       const node = createTestNode(host, id, keyValueStore(), [], own, { transport });
       await world.runUntilSettled(node.start());
       await world.runFor(1_000);
-      await world.runUntilSettled(founder.promote(id));
+      await world.runUntilSettled(first.promote(id));
     }
     process.crash();
     process.disk.restore(new Map());

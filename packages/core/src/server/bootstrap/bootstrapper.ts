@@ -234,8 +234,8 @@ export class Bootstrapper {
   }
 
   /**
-   * Stops a node that turns out to be the wiped founder of the peer's cluster. It cannot recover in
-   * place: both logs start alike, and its state machine may have applied commands.
+   * Stops a node that turns out to be the wiped first member of the peer's cluster. It cannot
+   * recover in place: both logs start alike, and its state machine may have applied commands.
    */
   #retractCluster(peer: NodeId): void {
     const { config, dependencies } = this.#context;
