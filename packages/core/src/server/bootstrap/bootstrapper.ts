@@ -357,7 +357,9 @@ export class Bootstrapper {
     });
     if (this.#isClosed) return;
     this.#identity = { ...this.#identity, clusterId };
-    if (isAlone) this.#provisionalUntil = dependencies.clock.now() + 2 * config.electionTimeoutMs;
+    // A node that has listened keeps its cluster, and the writes that it acknowledges from now on.
+    const provisionalMs = isAlone && startsAtOnce(config) ? 2 * config.electionTimeoutMs : 0;
+    this.#provisionalUntil = dependencies.clock.now() + provisionalMs;
     await this.#bootstrap();
   }
 
