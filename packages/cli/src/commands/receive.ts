@@ -3,7 +3,7 @@ import { createShippingLane } from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
-import { describeError } from "../errors.js";
+import { CliError, describeError } from "../errors.js";
 import { Interruption } from "../interruption.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
 import { type InboxEvent, openInbox, pipeFirstOffer } from "../lane/inbox.js";
@@ -115,7 +115,8 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
       ]);
     // Incomplete output must not exit with 0.
     else if (stdout) interruption.signal.throwIfAborted();
-    if (pipeError !== null) throw pipeError;
+    // The sender's invalid input is a failure here.
+    if (pipeError !== null) throw new CliError("OCTOPII_CLI_FAILED", describeError(pipeError));
   } finally {
     interruption.release();
     await lane.close();
