@@ -226,9 +226,18 @@ export class FaultyCluster {
    */
   async waitForApplied(): Promise<void> {
     await this.leader();
-    await this.run(
-      Promise.all(this.nodes.map((node) => keyValueClient(node).get("any", { timeoutMs: 60_000 }))),
-    );
+    const read = async (node: Node): Promise<boolean> => {
+      try {
+        await keyValueClient(node).get("any", { timeoutMs: 60_000 });
+        return true;
+      } catch (error) {
+        // A disk operation that began before the faults ended can still stop its node.
+        if (this.#isRestartScheduled && node.status().role === "stopped") return false;
+        throw error;
+      }
+    };
+    if ((await this.run(Promise.all(this.nodes.map(read)))).includes(false))
+      await this.waitForApplied();
   }
 
   async #startNode(
