@@ -8,6 +8,10 @@ export interface Counts {
   /** Calls of functions in the built packages, which include cbor-x. */
   calls: number;
   promises: number;
+  /**
+   * Calls of `setImmediate`. Node.js adds one of its own for each write to an accepted TCP
+   * connection. Those are left out, because their number depends on which node dialed first.
+   */
   immediates: number;
   /** Copies of a byte array that is about as long as the payload. */
   copies: number;
@@ -57,7 +61,6 @@ export async function startCounting(): Promise<() => Promise<Counts>> {
   const hook = createHook({
     init(_id, type) {
       if (type === "PROMISE") counts.promises += 1;
-      else if (type === "Immediate") counts.immediates += 1;
     },
   });
   const isPayload = (length: number): boolean => length >= 0.6 * payloadBytes;
@@ -72,6 +75,7 @@ export async function startCounting(): Promise<() => Promise<Counts>> {
   for (const name of ["latin1Write", "utf8Write"])
     countCalls("copies", Buffer.prototype, name, (length) => isPayload(length as number));
   for (const name of ["statSync", "fstatSync", "lstatSync"]) countCalls("stats", fs, name);
+  countCalls("immediates", globalThis, "setImmediate");
   syncBuiltinESMExports();
 
   return async () => {
