@@ -37,7 +37,6 @@ export type { AppendEntries, InstallSnapshot, Message, MessageType } from "./mes
 export type {
   ChangeOptions,
   LearnerOptions,
-  ProposeOptions,
   ReadOptions,
   WaitOptions,
 } from "./node/calls/waiter.js";

@@ -173,14 +173,15 @@ export class RaftGroup {
   }
 
   /**
-   * Like {@link propose}, without waiting for other proposals, and with errors for the caller.
+   * Like {@link propose}, with errors for the caller. The entry leaves in the next turn, so a
+   * process that dies of an unhandled rejection in the code that built it never commits it.
    * @param pending - Counts the proposal until it settles.
    * @throws synchronously, as {@link expectWorking} does.
    */
   proposeBatch(data: Uint8Array, timeoutMs: number, pending: PendingWork): Promise<Uint8Array> {
     this.expectWorking();
     pending.begin();
-    return this.raft.propose(data, { timeoutMs, immediate: true }).then(
+    return this.raft.propose(data, { timeoutMs }).then(
       (result) => {
         pending.end();
         return unwrapResult(result);

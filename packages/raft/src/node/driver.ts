@@ -129,7 +129,7 @@ export class Driver<Result> {
 
   /**
    * Processes the input now, unless a turn is pending anyway. Queued calls always have one, so they
-   * stay in one batch. Immediate proposals that complete without I/O could follow each other in
+   * stay in one batch. Writes and messages that complete without I/O could follow each other in
    * microtasks forever, hence the limit.
    */
   run(): void {

@@ -24,7 +24,6 @@ import {
   type ChangeOptions,
   findCallOptionsError,
   type LearnerOptions,
-  type ProposeOptions,
   type ReadOptions,
   timeLeft,
   type Waiter,
@@ -54,7 +53,7 @@ export class RaftNode<Result> {
    *   command may still be committed.
    * @throws TypeError or RangeError for invalid arguments.
    */
-  propose(command: Uint8Array, options: ProposeOptions = byDefault): Promise<Result> {
+  propose(command: Uint8Array, options: WaitOptions = byDefault): Promise<Result> {
     return new Promise<Result>((resolve, reject) => {
       const waiter = this.#context.waiter(options, resolve, reject);
       if (waiter === null) return;
@@ -70,8 +69,7 @@ export class RaftNode<Result> {
       if (calls.proposals.queuedCount >= config.maxQueuedProposals)
         return calls.rejectProposal(waiter, "busy", busy("proposals"));
       calls.proposals.enqueue(command, waiter);
-      if (options.immediate === true) driver.run();
-      else driver.wake();
+      driver.wake();
     });
   }
 

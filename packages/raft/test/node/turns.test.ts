@@ -135,8 +135,8 @@ describe("a turn", () => {
   });
 });
 
-describe("an immediate proposal", () => {
-  it("is committed without waiting for a turn, and only its announcement takes one", async () => {
+describe("a proposal", () => {
+  it("takes one turn to be committed, and one for its announcement", async () => {
     const turns: number[] = [];
     const group = await Group.open({
       writeMs: 1,
@@ -155,10 +155,10 @@ describe("an immediate proposal", () => {
     await group.advance(20);
     turns.length = 0;
     group.member(2).sent.length = 0;
-    await group.waitFor(leader.node.propose(set("a"), { immediate: true }));
+    await group.waitFor(leader.node.propose(set("a")));
     await group.advance(20);
     expect(group.member(2).machine.get("a")).toBe("a");
-    expect(turns).toEqual([1]);
+    expect(turns).toEqual([1, 1]);
     expect(group.member(2).sent.flatMap(({ messages }) => messages)).toHaveLength(1);
     await group.close();
   });
@@ -169,7 +169,7 @@ describe("an immediate proposal", () => {
     await group.advance(1);
     let count = 0;
     const inARow = async (): Promise<void> => {
-      for (; count < 200; count++) await node.propose(set("a"), { immediate: true });
+      for (; count < 200; count++) await node.propose(set("a"));
     };
     const finished = inARow();
     await new Promise(setImmediate);

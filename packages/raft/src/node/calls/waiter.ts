@@ -11,10 +11,9 @@ import type { Clock } from "@octopii/interfaces";
 import type { Index, Term } from "../../types.js";
 import { findTimeoutError } from "../call-errors.js";
 
-const callRules: Rules<ProposeOptions & ReadOptions & LearnerOptions> = {
+const callRules: Rules<ReadOptions & LearnerOptions> = {
   signal: aSignal,
   timeoutMs: anything,
-  immediate: boolean,
   lease: boolean,
   force: boolean,
   membersOnly: boolean,
@@ -33,15 +32,6 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
   /** The timeout in milliseconds, checked once per tick. Default: the node's `requestTimeoutMs`. */
   readonly timeoutMs?: number;
-}
-
-/** Options of a proposal. */
-export interface ProposeOptions extends WaitOptions {
-  /**
-   * Append the command now instead of gathering proposals until the next event loop turn. For a
-   * caller that already proposes one batch per turn. Default false.
-   */
-  readonly immediate?: boolean;
 }
 
 /** Options of a linearizable read. */
