@@ -162,7 +162,7 @@ const coreRules = [
 ];
 
 /** The data layer of packages/store/src, lowest first. The features build on it. */
-const storeLayers = ["definition", "encoding", "engine", "machine", "executor"];
+const storeLayers = ["definition", "encoding", "engine", "machine", "tables", "executor"];
 
 const storeRules = storeLayers.map((folder, index) => ({
   name: "store-layer",

@@ -36,6 +36,9 @@ catalogs:
     '@peculiar/x509':
       specifier: 2.2.0
       version: 2.2.0
+    '@trpc/server':
+      specifier: 11.37.2
+      version: 11.37.2
     '@types/express':
       specifier: 5.0.6
       version: 5.0.6
@@ -342,6 +345,9 @@ importers:
       '@octopii/walrus':
         specifier: workspace:*
         version: link:../packages/walrus
+      '@trpc/server':
+        specifier: 'catalog:'
+        version: 11.37.2(@types/express@5.0.6)(typescript@6.0.3)
       '@types/express':
         specifier: 'catalog:'
         version: 5.0.6
@@ -2987,6 +2993,27 @@ packages:
 
   '@standard-schema/spec@1.1.0':
     resolution: {integrity: sha512-l2aFy5jALhniG5HgqrD6jXLi/rUWrKvqN/qJx6yoJsgKhblVd+iqqU4RCXavm/jPityDo5TCvKMnpjKnOriy0w==}
+
+  '@trpc/server@11.37.2':
+    resolution: {integrity: sha512-JiDQhI5lFWBf2x0uBEVFrKCLaaBGMSCBgM92SCOWH11SHcfw57Uh8GUpV9veYQ7r7y17lrIxOachtxE3kPZt5A==}
+    peerDependencies:
+      '@types/aws-lambda': '*'
+      '@types/express': '*'
+      '@types/ws': '*'
+      fastify: '*'
+      next: '*'
+      typescript: '>=5.7.2'
+    peerDependenciesMeta:
+      '@types/aws-lambda':
+        optional: true
+      '@types/express':
+        optional: true
+      '@types/ws':
+        optional: true
+      fastify:
+        optional: true
+      next:
+        optional: true
 
   '@turbo/darwin-64@2.11.11':
     resolution: {integrity: sha512-HMMeUIEAsmyIbSYn1ySvF/4gGMa0joiTMq4dQDuloIAnOpbtFT3JEiVsYnASdTWDXvplbRbZlqjU1EBeSR9G1A==}
@@ -6883,6 +6910,12 @@ snapshots:
   '@sindresorhus/is@4.6.0': {}
 
   '@standard-schema/spec@1.1.0': {}
+
+  '@trpc/server@11.37.2(@types/express@5.0.6)(typescript@6.0.3)':
+    dependencies:
+      typescript: 6.0.3
+    optionalDependencies:
+      '@types/express': 5.0.6
 
   '@turbo/darwin-64@2.11.11':
     optional: true

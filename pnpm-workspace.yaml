@@ -16,6 +16,7 @@ catalog:
   "@opentelemetry/api": 1.9.1
   "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 2.2.0
+  "@trpc/server": 11.37.2
   "@types/express": 5.0.6
   "@types/node": 20.19.43
   "@types/pg": 8.23.1

@@ -249,6 +249,17 @@ groups:
           runbook_url: >-
             https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiibackupoverdue
 
+      - alert: OctopiiIndexFailed
+        expr: max by (cluster) (octopii_store_failed_indexes) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            An index of {{ $labels.cluster }} cannot be built.
+          runbook_url: >-
+            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiiindexfailed
+
       - alert: OctopiiDeadLetters
         expr: max by (cluster) (octopii_store_dead_letters) > 0
         for: 5m

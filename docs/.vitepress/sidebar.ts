@@ -20,7 +20,16 @@ function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
 }
 
 const tutorial = listFolder("tutorial", "first-store", "http-api", "test-under-faults", "deploy");
-const guides = listFolder("guides", "locks", "cron", "outbox", "schema-changes", "large-data");
+const guides = listFolder(
+  "guides",
+  "modeling-data",
+  "live-queries",
+  "locks",
+  "cron",
+  "outbox",
+  "schema-changes",
+  "large-data",
+);
 
 export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Start", items: linkTo("index", "install", ...tutorial) },

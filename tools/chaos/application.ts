@@ -34,8 +34,8 @@ export function defineApplication(version: number) {
       },
     },
     queries: {
-      runs: ({ db }, after: number) => db.runs.range({ gt: after, limit: 1_000 }).entries,
-      migrated: ({ db }) => ({ version, rows: db.migrated.range({ limit: 1_000 }).entries }),
+      runs: ({ db }, after: number) => db.runs.range({ gt: after, limit: 1_000 }),
+      migrated: ({ db }) => ({ version, rows: db.migrated.range({ limit: 1_000 }) }),
     },
   });
   return withCron(store, { count: { schedule: "* * * * * *", missed: "all" } });

@@ -38,7 +38,7 @@ export function defineLedger(deliver: (text: string) => Promise<void>) {
     },
     queries: {
       total: ({ db }, name: string) => db.totals.get(name),
-      values: ({ db }) => db.values.range().entries,
+      values: ({ db }) => db.values.range(),
       deadLetters: ({ deadLetters }) => deadLetters.list().entries.map(({ value }) => value),
     },
   });

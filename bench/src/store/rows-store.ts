@@ -22,7 +22,7 @@ const rowsStore = defineStore({
   queries: {
     has: ({ db }, key: string) => db.rows.get(key) !== undefined,
     page({ db }, after: string) {
-      const { entries } = db.rows.range({ gt: after, limit: pageRows });
+      const entries = db.rows.range({ gt: after, limit: pageRows });
       return { count: entries.length, last: entries.at(-1)?.key ?? null };
     },
   },

@@ -14,7 +14,7 @@ test("neither creates nor loses money under crashes, partitions and disk faults"
     },
     // Runs on every node after every commit.
     invariant({ db }) {
-      const accounts = db.accounts.range().entries.map(({ value }) => value);
+      const accounts = db.accounts.range().map(({ value }) => value);
       const sum = (field: "deposited" | "balance") => accounts.reduce((n, a) => n + a[field], 0);
       expect(sum("balance")).toBe(sum("deposited"));
       for (const { balance } of accounts) expect(balance).toBeGreaterThanOrEqual(0);

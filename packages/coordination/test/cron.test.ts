@@ -19,7 +19,7 @@ const app = defineStore({
       if (scheduledAt === epoch + 2_000) throw new Error("bug");
     },
   },
-  queries: { runs: ({ db }) => db.runs.range().entries.map(({ value }) => value) },
+  queries: { runs: ({ db }) => db.runs.range().map(({ value }) => value) },
   effects: { notify: (time: number, { id }) => void effects.add(`${time} ${id}`) },
 });
 
@@ -54,7 +54,7 @@ it("runs a command whose schema has no scheduledAt", async () => {
     name: "app",
     tables: { runs: table<number, number>() },
     commands: { job: { input, run: ({ db, revision }) => db.runs.set(revision, 7) } },
-    queries: { runs: ({ db }) => db.runs.range().entries.map(({ value }) => value) },
+    queries: { runs: ({ db }) => db.runs.range().map(({ value }) => value) },
   });
   const jobs = { job: { schedule: "*/2 * * * * *" } };
   const { world, run, leader } = await startCluster(withCron(definition, jobs), epoch);

@@ -51,7 +51,7 @@ it("runs a cron job that only deletes at the quota, and keeps the schedule of on
       record: ({ db }, { scheduledAt }: CronRun) =>
         db.runs.set((scheduledAt - epoch) / 1_000, true),
     },
-    queries: { runs: ({ db }) => db.runs.range().entries.map(({ key }) => key) },
+    queries: { runs: ({ db }) => db.runs.range().map(({ key }) => key) },
   });
   const schedule = "* * * * * *";
   const { run, world, leader, restart } = await startCluster(

@@ -36,6 +36,14 @@ export {
   type ModuleOptions,
   type StoreOptions,
 } from "./definition/define-store.js";
+export {
+  type FieldPath,
+  type IndexDefinition,
+  type IndexValue,
+  type TableBuilder,
+  type TableDefinition,
+  table,
+} from "./definition/define-table.js";
 export type {
   Effect,
   Handler,
@@ -49,26 +57,34 @@ export {
   StoreError,
   type StoreErrorCode,
   StoreRejection,
+  type UniqueViolation,
 } from "./definition/errors.js";
+export type { LiveOptions, LiveResult } from "./definition/live.js";
 export {
   type Callers,
   type CallOptions,
   type CommandOptions,
   isStoreRejection,
+  type LiveQueries,
   type QueryOptions,
   type RejectionOf,
   type Store,
   type TypesOf,
 } from "./definition/store.js";
-export {
-  type Key,
-  type KeyPrefix,
-  type Page,
-  type RangeOptions,
-  type ReadonlyTable,
-  type Table,
-  type TableDefinition,
-  table,
+export type {
+  Entry,
+  ExpiryOptions,
+  Index,
+  IndexOptions,
+  IndexStatus,
+  Key,
+  KeyPrefix,
+  OrderedRows,
+  Page,
+  RangeOptions,
+  ReadonlyTable,
+  Selection,
+  Table,
 } from "./definition/table.js";
 export type {
   DeadLetter,

@@ -37,7 +37,7 @@ const store = defineStore({
     },
   },
   queries: {
-    keys: ({ db }) => db.rows.range().entries.map(({ key }) => key),
+    keys: ({ db }) => db.rows.range().map(({ key }) => key),
     write: ({ db }): unknown => {
       expectTypeOf(db.rows).not.toHaveProperty("set");
       return (db.rows as unknown as Map<string, number>).set("query", 1);

@@ -4,9 +4,10 @@ import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
 import { Overlay } from "../src/executor/overlay.js";
 import { OverlayTransaction } from "../src/executor/transaction.js";
-import { defineStore, memoryEngine, type StoreError, table } from "../src/index.js";
+import { defineStore, type StoreError, table } from "../src/index.js";
 import { createHandlers } from "../src/node/create-handlers.js";
 import { startCluster } from "./support/cluster.js";
+import { createManualLog } from "./support/manual-log.js";
 
 it("rolls back a command that calls reject() without returning it", async () => {
   const store = defineStore({
@@ -88,7 +89,7 @@ it("fails a command that writes in an async callback, and keeps the process", as
         void items.map(async (item) => db.lines.set(item, await Promise.resolve(1)));
       },
     },
-    queries: { lines: ({ db }) => db.lines.range().entries },
+    queries: { lines: ({ db }) => db.lines.range() },
   });
   const { run, leader } = await startCluster(store);
   await expect(run(leader().commands.fill(["tea"]))).rejects.toThrow(/created a promise/);
@@ -108,7 +109,7 @@ it("stops a guarded handler that loops over its tables at an access, not inside 
   });
   const clock = { now: () => now, wallTime: () => 0 };
   const handlers = createHandlers(store, createRandom(1), { clock, runContained: (run) => run() });
-  const tx = new OverlayTransaction(new Overlay(memoryEngine()), 0, 1, 2 ** 24);
+  const tx = new OverlayTransaction(new Overlay(createManualLog().machine), 0, 1, 2 ** 24);
   const run = () => handlers.guard(() => handlers.runCommand(tx, "loop", undefined));
   expect(run).toThrow(/did not return within 1000 ms/);
 });

@@ -73,7 +73,7 @@ describe("snapshots", () => {
       name: "notes",
       tables: { notes: table<string, number>() },
       commands: { add: ({ db, revision }, text: string) => db.notes.set(revision, text) },
-      queries: { all: ({ db }) => db.notes.range().entries.map(({ value }) => value) },
+      queries: { all: ({ db }) => db.notes.range().map(({ value }) => value) },
     });
     const { run, leader, follower, restart } = await startCluster(notes);
     await run(leader().commands.add("a"));

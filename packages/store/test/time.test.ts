@@ -16,7 +16,7 @@ const definition = defineStore({
   },
   queries: {
     now: ({ now }) => now,
-    counts: ({ db }) => db.counts.range().entries.map(({ key, value }) => `${key} ${value}`),
+    counts: ({ db }) => db.counts.range().map(({ key, value }) => `${key} ${value}`),
   },
 });
 

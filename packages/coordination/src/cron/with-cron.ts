@@ -134,15 +134,10 @@ const includes = ([from, to]: Period, time: number): boolean => from <= time && 
 /** Makes the stored jobs match the new leader's code. Every deploy includes an election. */
 function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
   const { db, now } = context;
-  let cursor: string | undefined;
-  do {
-    const page = db.cronJobs.range({ cursor });
-    for (const { key } of page.entries.filter(({ key }) => !jobs.has(key))) {
-      db.cronJobs.delete(key);
-      context.cancel(getTimerKey(key));
-    }
-    cursor = page.cursor;
-  } while (cursor !== undefined);
+  for (const key of db.cronJobs.keys().filter((key) => !jobs.has(key))) {
+    db.cronJobs.delete(key);
+    context.cancel(getTimerKey(key));
+  }
   for (const job of jobs.values()) {
     const initial = { source: "", next: null, startedAt: now, missed: nothingMissed };
     const row = rewind(db.cronJobs.get(job.name) ?? initial, job, now);

@@ -73,7 +73,10 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
     queries: {
       kvGet: { input: key, run: getKey },
       kvRange: { input: toSchema<KeyRange>(checkRange), run: getRange },
-      kvKeys: { input: toSchema<KeyRange>(checkRange), run: ({ db }, range) => db.kv.keys(range) },
+      kvKeys: {
+        input: toSchema<KeyRange>(checkRange),
+        run: ({ db }, range) => db.kv.keyPage(range),
+      },
       lockClaim: {
         input: toSchema<ClaimKey>(aClaimKey),
         run: ({ db, revision }, place) => ({ claim: db.lockClaims.get(place), revision }),

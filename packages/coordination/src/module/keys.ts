@@ -32,7 +32,7 @@ export function getKey({ db }: ReadContext, key: string): KeyValueEntry | undefi
 }
 
 export function getRange({ db, revision }: ReadContext, range: KeyRange): RowPage {
-  const { entries, cursor } = db.kv.range(range);
+  const { entries, cursor } = db.kv.page(range);
   const keys = entries.map(({ key }) => key);
   return { keys, rows: entries.map(({ value }) => value), cursor, revision };
 }
@@ -76,7 +76,7 @@ export function deleteKeys(context: Context, keys: readonly string[]): number {
 }
 
 export function deleteRange(context: Context, range: KeyRange): { deleted: number; more: boolean } {
-  const { keys, cursor } = context.db.kv.keys(range);
+  const { keys, cursor } = context.db.kv.keyPage(range);
   const deleted = deleteKeys(context, keys);
   return { deleted, more: deleted < keys.length || cursor !== undefined };
 }

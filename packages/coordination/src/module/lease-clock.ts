@@ -39,7 +39,7 @@ export function resumeLeaseTime(context: Context): void {
   writeCheckpoint(context, downtimeMs + context.now - checkpointAt, intervalMs);
 }
 
-const hasLeases = ({ db }: Context): boolean => db.leases.range({ limit: 1 }).entries.length > 0;
+const hasLeases = ({ db }: Context): boolean => db.leases.range({ limit: 1 }).length > 0;
 
 function writeCheckpoint(context: Context, downtimeMs: number, nextMs: number): void {
   const intervalMs = Math.ceil(nextMs);

@@ -45,7 +45,7 @@ export function revokeLease(context: Context, lease: number): { more: boolean } 
   const row = db.leases.get(lease);
   if (row === undefined) return { more: false };
   if (row.claim !== undefined) removeClaim(context, row.claim);
-  const { entries, cursor } = db.leaseKeys.range({ prefix: [lease] });
+  const { entries, cursor } = db.leaseKeys.page({ prefix: [lease] });
   const keys = entries.map(({ key }) => key[1]);
   const more = deleteKeys(context, keys) < keys.length || cursor !== undefined;
   if (more) {

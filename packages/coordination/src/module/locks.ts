@@ -29,7 +29,7 @@ export function removeClaim({ db, revision }: Context, key: ClaimKey): void {
   const claim = db.lockClaims.get(key);
   db.lockClaims.delete(key);
   if (claim === undefined || claim.token === 0) return;
-  const [next] = db.lockClaims.range({ prefix: [name], limit: 1 }).entries;
+  const [next] = db.lockClaims.range({ prefix: [name], limit: 1 });
   if (next === undefined) {
     db.lockHolders.delete([name]);
     return;

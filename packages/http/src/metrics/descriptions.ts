@@ -81,6 +81,8 @@ export const descriptions: Readonly<Record<string, string>> = {
   octopii_store_executing: "1 while this node leads and accepts commands.",
   octopii_store_queued_transactions: "Transactions that wait to run on this leader.",
   octopii_store_revision: "The last applied revision.",
+  octopii_store_building_indexes: "Indexes that are being built.",
+  octopii_store_failed_indexes: "Indexes that duplicates or invalid rows keep from becoming ready.",
   octopii_store_dead_letters: "Timers and effects that failed permanently, up to 100.",
   octopii_disk_used_bytes: "The size of the files in the data directory.",
   octopii_disk_free_bytes: "The space left on the data directory's file system.",

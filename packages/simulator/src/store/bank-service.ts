@@ -125,7 +125,7 @@ function migrate(
   cursor: number | undefined,
 ): number | undefined {
   sometimes("migration step");
-  const page = db.accounts.range({ limit: 1, cursor });
+  const page = db.accounts.page({ limit: 1, cursor });
   for (const { key, value } of page.entries)
     db.accounts.set(key, { ...value, version: value.version + 1 });
   return page.cursor;
@@ -133,7 +133,7 @@ function migrate(
 
 /** Detects a handler on the wrong code, and a migration step that was skipped or repeated. */
 function findMismatch(rows: ReadonlyTable<Account, number>, version: number): string | null {
-  const row = rows.range().entries.find(({ value }) => value.version !== version);
+  const row = rows.range().find(({ value }) => value.version !== version);
   if (row === undefined) return null;
   return `a handler of version ${version} read account ${row.key} of version ${row.value.version}`;
 }
@@ -192,7 +192,7 @@ export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, 
     },
     findUnfinished: (db, node) => {
       feeds.check();
-      const [timer] = db.timers.range({ limit: 1 }).entries;
+      const [timer] = db.timers.range({ limit: 1 });
       if (timer !== undefined) return `timer ${timer.key}`;
       return feeds.findLag(node, db.journal.get("second") ?? 0) ?? audit.findUndelivered(db);
     },
@@ -200,9 +200,9 @@ export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, 
 }
 
 function checkInvariants(db: TablesOf<Bank>): void {
-  const [violation] = db.violations.range().entries;
+  const [violation] = db.violations.range();
   if (violation !== undefined) throw new OracleViolation(violation.key, violation.value);
-  const { entries } = db.accounts.range();
+  const entries = db.accounts.range();
   const surplus = entries.reduce((sum, { value }) => sum + value.balance - initialBalance, 0);
   if (surplus !== 0) throw new OracleViolation("bank total", `the total is off by ${surplus}`);
 }

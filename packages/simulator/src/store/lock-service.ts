@@ -91,7 +91,7 @@ export function lockService(): SimulatedService<Attempt, number> {
       if (checkpoint !== undefined) checkTime(checkpoint.checkpointAt);
       const cron = db.violations.get("cron");
       if (cron !== undefined) throw new OracleViolation("cron", cron);
-      for (const { key, value } of db.lockHolders.range().entries)
+      for (const { key, value } of db.lockHolders.range())
         stored.add(key[0], String(value.value), value.token, stored.getHighest(key[0]));
     },
     checkFinalState: check,
@@ -99,7 +99,7 @@ export function lockService(): SimulatedService<Attempt, number> {
       const lastRun = db.lastRun.get("at") ?? 0;
       runAtHealing ??= lastRun;
       if (lastRun <= runAtHealing) return "the next run of the cron job";
-      return db.lockClaims.range().entries.length > 0 ? "leases to expire" : null;
+      return db.lockClaims.range().length > 0 ? "leases to expire" : null;
     },
   });
 }

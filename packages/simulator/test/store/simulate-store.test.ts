@@ -26,8 +26,7 @@ const options: SimulateStoreOptions<ReturnType<typeof defineBank>> = {
     await commands.transfer(random.pick(["ann", "bob", "closed"]));
     await queries.balance("ann");
   },
-  invariant: ({ db }) =>
-    db.balances.range().entries.reduce((sum, { value }) => sum + value, 0) === 0,
+  invariant: ({ db }) => db.balances.range().reduce((sum, { value }) => sum + value, 0) === 0,
   seed: 2,
   plan: { nodes: 3, operations: 30, remoteClients: 1, meanMsBetweenFaults: 100 },
 };

@@ -31,7 +31,7 @@ import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError, toStoreError } from "../definition/errors.js";
 import type { Store } from "../definition/store.js";
-import { watch } from "../feed/watch.js";
+import { subscribe, watch } from "../feed/iterators.js";
 import { type BatchResponse, getResponseSize, largeResponseBytes } from "../requests/batch.js";
 import {
   type BatchRequest,
@@ -130,9 +130,10 @@ export function connect<D extends ModuleDefinition>(
   const { version = 1 } = options;
   const release = { version: version === "any" ? undefined : version, number: options.release };
   const caller = new Caller(createSender(opening, options.name, release, clock), options, system);
-  const feed = createRemoteFeed(opening, options, system, release);
+  const watches = createRemoteFeed(opening, options, system, release);
+  const live = createRemoteFeed(opening, options, system, release);
   const close = (): Promise<void> => {
-    feed.close("The client is closed.");
+    for (const feed of [watches, live]) feed.close("The client is closed.");
     caller.close();
     return opening.then(
       async ({ client, bulk }) => void (await Promise.all([bulk?.client.close(), client.close()])),
@@ -142,7 +143,8 @@ export function connect<D extends ModuleDefinition>(
   return {
     commands: createCallers(caller.command.bind(caller)),
     queries: createCallers(caller.query.bind(caller)),
-    watch: watch.bind(null, feed) as Store<D>["watch"],
+    live: createCallers(subscribe.bind(null, live)),
+    watch: watch.bind(null, watches) as Store<D>["watch"],
     close,
     [Symbol.asyncDispose]: close,
   } as Store<D>;

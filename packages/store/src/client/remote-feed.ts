@@ -10,7 +10,7 @@ import { type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
 import type { CallerRelease } from "../schema/release.js";
 import { defaultRequestTimeoutMs } from "./caller.js";
 
-/** Creates the client's side of its watches. */
+/** Creates the client's side of its watches, or of its live queries. */
 export function createRemoteFeed(
   opening: Promise<{ readonly client: Client }>,
   {
@@ -22,7 +22,7 @@ export function createRemoteFeed(
 ): FeedClient {
   async function* address(commands: AsyncIterable<FeedCommand>): AsyncGenerator<WatchRequest> {
     for await (const command of commands)
-      yield command.type === "open" ? { ...command, store: name } : command;
+      yield "release" in command ? { ...command, store: name } : command;
   }
   return new FeedClient({
     clock,

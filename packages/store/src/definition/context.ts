@@ -1,5 +1,6 @@
+import type { TableDefinition } from "./define-table.js";
 import type { StoreRejection } from "./errors.js";
-import type { ReadonlyTable, Table, TableDefinition } from "./table.js";
+import type { ReadonlyTable, Table } from "./table.js";
 import type { DeadLetters, ReadonlyDeadLetters, TimerOptions } from "./tasks.js";
 
 /** Table definitions by name. */
@@ -7,15 +8,15 @@ export type Tables = Readonly<Record<string, TableDefinition>>;
 
 /** The tables of a command. */
 export type Database<T> = {
-  readonly [Name in keyof T]: T[Name] extends TableDefinition<infer V, infer K>
-    ? Table<V, K>
+  readonly [Name in keyof T]: T[Name] extends TableDefinition<infer V, infer K, infer Indexes>
+    ? Table<V, K, Indexes>
     : never;
 };
 
 /** The tables of a query. */
 export type ReadonlyDatabase<T> = {
-  readonly [Name in keyof T]: T[Name] extends TableDefinition<infer V, infer K>
-    ? ReadonlyTable<V, K>
+  readonly [Name in keyof T]: T[Name] extends TableDefinition<infer V, infer K, infer Indexes>
+    ? ReadonlyTable<V, K, Indexes>
     : never;
 };
 

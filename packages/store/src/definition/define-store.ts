@@ -210,7 +210,8 @@ export function defineStore(options: object): StoreDefinition {
 
 const checks = {
   tables(path: string, value: unknown): void {
-    if (Object(value).kind !== "table") throw invalid(`${path} must be created by table()`);
+    if (Object(value).kind !== "table" || !Array.isArray(Object(value).indexes))
+      throw invalid(`${path} must be created by table()`);
   },
   commands: checkHandler,
   queries: checkHandler,

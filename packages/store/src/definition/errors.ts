@@ -1,6 +1,7 @@
 import { defineError, defineErrorGuard, getErrorMessage } from "@octopii/common";
 import { type CallErrorCode, isCallErrorCode } from "@octopii/core/client";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
+import type { Key } from "./table.js";
 
 /**
  * The codes of {@link StoreError}: those of `CallErrorCode`, such as `OCTOPII_TIMEOUT`, and
@@ -8,8 +9,10 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  *   or a schema returned a promise.
  * - `INVALID_INPUT`: the input does not match the handler's schema, or has a field that the
  *   schema does not know. See `details.issues`.
- * - `INVALID_VALUE`: a key is not a string, a number or a tuple of those; or a value, an input or a
- *   result cannot be encoded as CBOR.
+ * - `INVALID_VALUE`: a key is not a string, a number or a tuple of those; a value, an input or a
+ *   result cannot be encoded as CBOR; or a row does not fit its table's schema or an index.
+ * - `INDEX_NOT_READY`: a handler read an index whose `details.state` is `building`, `failed` or
+ *   `missing`. `details` also has the `table`, the `index` and the rest of its `IndexStatus`.
  * - `UNKNOWN_NAME`: the node's code has no command, query, effect or table with that name.
  * - `HANDLER_FAILED`: a handler threw the error in `cause`, and its writes were rolled back; or its
  *   context was used after it had returned.
@@ -25,6 +28,7 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_INVALID_DEFINITION"
   | "OCTOPII_STORE_INVALID_INPUT"
   | "OCTOPII_STORE_INVALID_VALUE"
+  | "OCTOPII_STORE_INDEX_NOT_READY"
   | "OCTOPII_STORE_UNKNOWN_NAME"
   | "OCTOPII_STORE_HANDLER_FAILED"
   | "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED"
@@ -48,6 +52,10 @@ export const StoreError: CodedErrorClass<StoreError> = defineError("StoreError",
 /** Tests for a {@link StoreError}, optionally with a given code. Works across package copies. */
 export const isStoreError: CodedErrorGuard<StoreError> = defineErrorGuard("StoreError");
 
+/** Whether a handler failed on an index that will become ready by itself. */
+export const isIndexBuilding = (error: unknown): boolean =>
+  isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "building";
+
 /**
  * Converts the error that ends a call or a watch. An error of core keeps its code, if the store
  * shares it.
@@ -68,15 +76,27 @@ export function toStoreError(cause: unknown, outcome: Outcome): StoreError {
   );
 }
 
-/** A handler's refusal, created by `reject(code, data)`. The command changed nothing. */
+/** The data of the rejection `UNIQUE_VIOLATION`. */
+export interface UniqueViolation<Table = string, Index = string> {
+  readonly table: Table;
+  readonly index: Index;
+  /** The values of the index's fields. */
+  readonly values: readonly (string | number | boolean | Date)[];
+  /** The key of the row that already has them. */
+  readonly key: Key;
+}
+
+/**
+ * A refusal by a handler's `reject(code, data)`, or by a unique index. The command changed nothing.
+ */
 export class StoreRejection<Code extends string = string, Data = unknown> extends Error {
   override readonly name = "StoreRejection" as const;
   readonly outcome = "failed" as const;
   readonly code: Code;
   readonly data: Data;
 
-  constructor(code: Code, data: Data) {
-    super(`The handler rejected the request with ${code}.`);
+  constructor(code: Code, data: Data, message = `The handler rejected the request with ${code}.`) {
+    super(message);
     this.code = code;
     this.data = data;
   }

@@ -1,7 +1,10 @@
 import type { Consistency } from "@octopii/core";
 import type { StandardSchema } from "@octopii/rpc";
+import type { TableDefinition } from "./define-table.js";
 import type { ModuleDefinition } from "./definition.js";
-import type { StoreRejection } from "./errors.js";
+import type { StoreRejection, UniqueViolation } from "./errors.js";
+import type { LiveOptions, LiveResult } from "./live.js";
+import type { Key } from "./table.js";
 import type { Watch } from "./watch.js";
 
 /** The deadline and cancellation of one call. */
@@ -56,12 +59,30 @@ export type Callers<Handlers, Options> = {
   ) => Promise<Exclude<ReturnOf<Handlers[Name]>, StoreRejection>>;
 };
 
+/** For each query, a function that subscribes to it. */
+export type LiveQueries<Handlers> = {
+  readonly [Name in keyof Handlers]: (
+    ...args: [...InputOf<Handlers[Name]>, options?: LiveOptions]
+  ) => AsyncGenerator<LiveResult<Exclude<ReturnOf<Handlers[Name]>, StoreRejection>>, void, void>;
+};
+
+type ViolationsIn<T> = {
+  [Table in keyof T]: T[Table] extends TableDefinition<unknown, Key, infer Indexes>
+    ? {
+        [Name in keyof Indexes]: Indexes[Name] extends { isUnique: true }
+          ? StoreRejection<"UNIQUE_VIOLATION", UniqueViolation<Table, Name>>
+          : never;
+      }[keyof Indexes]
+    : never;
+}[keyof T];
+
 type RejectionsIn<Handlers> = {
   [Name in keyof Handlers]: Extract<ReturnOf<Handlers[Name]>, StoreRejection>;
 }[keyof Handlers];
 
-/** The union of the rejections that the handlers of a definition return. */
+/** The union of the rejections of a definition's handlers and unique indexes. */
 export type RejectionOf<D extends ModuleDefinition> =
+  | ViolationsIn<TypesOf<D>["tables"]>
   | RejectionsIn<TypesOf<D>["commands"]>
   | RejectionsIn<TypesOf<D>["queries"]>;
 
@@ -70,6 +91,14 @@ export interface Store<D extends ModuleDefinition = ModuleDefinition> {
   /** Each runs a command as a transaction, and resolves when a quorum has persisted its writes. */
   readonly commands: Callers<TypesOf<D>["commands"], CommandOptions>;
   readonly queries: Callers<TypesOf<D>["queries"], QueryOptions>;
+  /**
+   * Each yields the result of a query, and again whenever that changes. The first result is
+   * linearizable, and a slow consumer skips to the newest. It starts with the first call of
+   * `next()`, continues across failover, and waits for an index that is being built. The input may
+   * have 16 KiB.
+   * @throws the query's rejection or error, or as {@link watch}.
+   */
+  readonly live: LiveQueries<TypesOf<D>["queries"]>;
   /**
    * Iterates over the committed changes of a table, in order, with no gap or duplicate. It starts
    * with the first call of `next()`, and continues across failover.

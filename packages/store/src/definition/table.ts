@@ -11,59 +11,132 @@ export type KeyPrefix<K extends Key> = K extends string
     ? Readonly<Partial<K>>
     : never;
 
-/**
- * Selects the rows of {@link ReadonlyTable.range}. A row must meet every condition. A tuple bound
- * compares only as many elements as it has, so `lte: [a]` includes `[a, b]`. A prefix or a bound
- * that is present but undefined is an error.
- */
-export interface RangeOptions<K extends Key = string> {
-  readonly prefix?: KeyPrefix<K>;
-  readonly gt?: K | KeyPrefix<K>;
-  readonly gte?: K | KeyPrefix<K>;
-  readonly lt?: K | KeyPrefix<K>;
-  readonly lte?: K | KeyPrefix<K>;
-  /** Whether to return the highest key first. Default: false. */
-  readonly reverse?: boolean | undefined;
-  /** The most rows in the page, from 1 to 1,000. Default: 100. A page also ends after 1 MiB. */
-  readonly limit?: number | undefined;
-  /** The `cursor` of the previous page. */
-  readonly cursor?: K | undefined;
+/** A row. Its value is a new copy. */
+export interface Entry<Value, K extends Key = string> {
+  readonly key: K;
+  readonly value: Value;
 }
 
-/** One page of a range scan. */
-export interface Page<Value, K extends Key = string> {
-  readonly entries: { readonly key: K; readonly value: Value }[];
+/**
+ * Selects rows of a table or an index. A row must meet every condition. A tuple bound compares only
+ * as many elements as it has, so `lte: [a]` includes `[a, b]`. A prefix or a bound that is present
+ * but undefined is an error.
+ */
+export interface Selection<Prefix, Bound, Cursor> {
+  readonly prefix?: Prefix;
+  readonly gt?: Bound;
+  readonly gte?: Bound;
+  readonly lt?: Bound;
+  readonly lte?: Bound;
+  /** Whether to start with the highest key. Default: false. */
+  readonly reverse?: boolean | undefined;
+  /** The most rows. Default: all. For a page, it is from 1 to 1,000, and the default is 100. */
+  readonly limit?: number | undefined;
+  /** Continues after the page that had this cursor. */
+  readonly cursor?: Cursor | undefined;
+}
+
+/** Selects rows of a table by their keys. A cursor is the last key of its page. */
+export type RangeOptions<K extends Key = string> = Selection<KeyPrefix<K>, K | KeyPrefix<K>, K>;
+
+/** A part of a range, for a caller that reads it in several calls. */
+export interface Page<Value, K extends Key = string, Cursor = K> {
+  readonly entries: Entry<Value, K>[];
   /** Pass it with the same options to get the next page. Undefined on the last page. */
-  readonly cursor: K | undefined;
+  readonly cursor: Cursor | undefined;
+}
+
+/**
+ * The rows of a table, in the order of its keys or of an index. Expired rows are left out.
+ *
+ * One call of a handler may read 20,000 rows. Each KiB of a value counts as another row, up to
+ * 2,000, and a row that is not decoded as a tenth. Further reads throw a StoreError `TOO_LARGE`.
+ */
+export interface OrderedRows<Value, K extends Key, Options, Cursor> {
+  /** Returns all selected rows. */
+  range(options?: Options): Entry<Value, K>[];
+  /** Like {@link range}, but reads only as far as the loop gets, and sees the loop's own writes. */
+  iterate(options?: Options): IterableIterator<Entry<Value, K>>;
+  /** Returns the first `limit` selected rows. A page also ends after 1 MiB. */
+  page(options?: Options): Page<Value, K, Cursor>;
+  /** Returns the keys of all selected rows, without decoding their values. */
+  keys(options?: Options): K[];
+  /** Like {@link page}, without decoding the values. */
+  keyPage(options?: Options): { readonly keys: K[]; readonly cursor: Cursor | undefined };
+  /** Counts the selected rows, without decoding them. */
+  count(options?: Options): number;
+}
+
+/** The leading elements of a tuple. */
+type Leading<Values> = Values extends readonly [...infer Rest, unknown]
+  ? Readonly<Values> | Leading<Rest>
+  : readonly [];
+
+/** Selects rows by the values of an index's leading fields. Null stands for a missing field. */
+export type IndexOptions<Values> = Selection<Leading<Values>, Leading<Values>, string>;
+
+/** The state of an index. */
+export interface IndexStatus {
+  /** Only a `ready` index can be read. A `failed` one becomes ready when its rows are fixed. */
+  readonly state: "building" | "ready" | "failed";
+  /** The rows that the build has passed so far. 0 once the index is ready. */
+  readonly scannedRows: number;
+  /** Up to ten of the rows that keep the index from becoming ready. */
+  readonly problems: readonly {
+    readonly key: Key;
+    /** The row that has the same values, in a unique index. */
+    readonly duplicateOf?: Key;
+    readonly message: string;
+  }[];
+}
+
+/**
+ * The rows of a table in the order of some of their fields, and then of their keys. A cursor is an
+ * opaque string that is safe in a URL. Until the index is ready, every method but `status` throws a
+ * StoreError `INDEX_NOT_READY`.
+ */
+export interface Index<Value, K extends Key, Values>
+  extends OrderedRows<Value, K, IndexOptions<Values>, string> {
+  /** Returns the first row that has these values, one for each field of the index. */
+  find(values: Readonly<Values>): Entry<Value, K> | undefined;
+  status(): IndexStatus;
 }
 
 /** An ordered table, as a query sees it. Every value that it returns is a new copy. */
-export interface ReadonlyTable<Value, K extends Key = string> {
+export interface ReadonlyTable<Value, K extends Key = string, Indexes = unknown>
+  extends OrderedRows<Value, K, RangeOptions<K>, K> {
   get(key: K): Value | undefined;
-  range(options?: RangeOptions<K>): Page<Value, K>;
-  /** Returns the keys of the page that {@link range} returns, without decoding its values. */
-  keys(options?: RangeOptions<K>): { readonly keys: K[]; readonly cursor: K | undefined };
+  /**
+   * Returns when a row expires, on the scale of the context's `now`. It is Infinity for a row
+   * without a TTL, and undefined if the row does not exist.
+   */
+  getExpiry(key: K): number | undefined;
+  /** The indexes, by name. */
+  readonly by: {
+    readonly [Name in keyof Indexes]: Indexes[Name] extends { readonly values: infer Values }
+      ? Index<Value, K, Values>
+      : never;
+  };
+}
+
+/** Options of a table, or of one write. */
+export interface ExpiryOptions {
+  /** The time from a write until its row expires. It is positive; Infinity means never. */
+  readonly ttlMs?: number | undefined;
 }
 
 /** An ordered table, as a command sees it. Reads include the command's own writes. */
-export interface Table<Value, K extends Key = string> extends ReadonlyTable<Value, K> {
+export interface Table<Value, K extends Key = string, Indexes = unknown>
+  extends ReadonlyTable<Value, K, Indexes> {
   /**
-   * Stores a copy of `value`, which must not be undefined.
+   * Stores a copy of `value`, which must not be undefined. If it throws, it has changed nothing.
+   * The row gets the TTL of `options`, or else the table's. Without either, it keeps its expiry.
+   * @throws {StoreRejection} `UNIQUE_VIOLATION` if another row has its values of a unique index.
    * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
    */
-  set(key: K, value: Value): void;
+  set(key: K, value: Value, options?: ExpiryOptions): void;
+  /** Lets a row expire `ttlMs` from now, or never if that is Infinity. Returns whether it exists. */
+  expire(key: K, ttlMs: number): boolean;
   /** Deletes a row, and returns whether it existed. */
   delete(key: K): boolean;
-}
-
-/** The result of {@link table}. */
-export interface TableDefinition<Value = unknown, K extends Key = Key> {
-  readonly kind: "table";
-  /** Carries the types. It does not exist at run time. */
-  readonly types?: { readonly value: Value; readonly key: K };
-}
-
-/** Declares a table with the given types of values and keys. */
-export function table<Value, K extends Key = string>(): TableDefinition<Value, K> {
-  return { kind: "table" };
 }

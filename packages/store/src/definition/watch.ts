@@ -1,11 +1,12 @@
-import type { Key, KeyPrefix, TableDefinition } from "./table.js";
+import type { TableDefinition } from "./define-table.js";
+import type { Key, KeyPrefix } from "./table.js";
 
 /** One row that a command wrote. */
 export interface Change<Value = unknown, K extends Key = Key> {
   /** The revision of the command. Its changes arrive together, in key order. */
   readonly revision: number;
   readonly key: K;
-  /** Undefined if the row was deleted. */
+  /** Undefined if the row was deleted, or has expired. */
   readonly value: Value | undefined;
 }
 

@@ -70,7 +70,8 @@ export function validateBounds(table: string, options: object, names: readonly s
   }
 }
 
-function encodePart(table: string, part: unknown): string {
+/** @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`. */
+export function encodePart(table: string, part: unknown): string {
   if (typeof part === "number" && !Number.isNaN(part)) return encodeNumber(part);
   if (typeof part === "string" && part.length > maxKeyBytes) throw createTooLargeError(table);
   if (typeof part === "string" && isPlain(part)) return `${stringTag}${part}\0`;

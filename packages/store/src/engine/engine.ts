@@ -25,6 +25,8 @@ export interface EngineReader {
     reverse: boolean,
     borrow?: boolean,
   ): Iterable<[string, Uint8Array]>;
+  /** A cheaper way to count the rows of a range, up to a positive `limit`. */
+  count?(from: string, to: string, limit: number): number;
 }
 
 /** A point-in-time view of an engine. */

@@ -102,6 +102,10 @@ export function memoryEngine(): Engine {
     get: (key, borrow) => toBytes(rows.get(key), borrow),
     peek: (key) => toBytes(rows.get(key), true),
     range: (from, to, reverse, borrow) => scan(rows.tree, from, to, reverse, borrow),
+    count: (from, to, limit) =>
+      rows.tree.forRange(from, to, false, (_key, _row, before) =>
+        before + 1 < limit ? undefined : { break: limit },
+      ),
     put: (key, value) => rows.set(key, value, snapshots.size > 0),
     delete: (key) => rows.delete(key, snapshots.size > 0),
     snapshot() {

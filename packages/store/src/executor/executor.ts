@@ -88,7 +88,7 @@ export class Executor implements Submitter {
 
   constructor(dependencies: ExecutorDependencies) {
     this.#dependencies = dependencies;
-    this.#overlay = new Overlay(dependencies.machine.rows);
+    this.#overlay = new Overlay(dependencies.machine);
     dependencies.machine.subscribe({
       onApplied: (entry) => this.#onApplied(entry),
       onRestored: () => this.#abandon(0, "unknown", "the node installed a snapshot"),

@@ -1,8 +1,7 @@
-import { describeCause, runDetached, sanitizeText } from "@octopii/common";
+import { describeCause, runDetached } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext } from "../definition/context.js";
-import { createAsyncError } from "../definition/define-store.js";
+import type { TableDefinition } from "../definition/define-table.js";
 import type { Handler, ModuleDefinition } from "../definition/definition.js";
 import {
   isStoreError,
@@ -11,8 +10,9 @@ import {
   StoreRejection,
 } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
+import { expectSynchronous, isThenable, shorten, validate } from "../definition/validate.js";
+import { maxReadRows } from "../tables/row-range.js";
 import { onPromiseCreated } from "./adapters/on-promise-created.js";
-import { findDroppedField } from "./find-dropped-field.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
 /** The members of a context that higher layers provide. */
@@ -32,10 +32,6 @@ type BaseContext = Pick<QueryContext, "db" | "now" | "revision" | "reject">;
 
 /** How long a guarded handler may run. A longer one would cost a leader its leadership. */
 export const maxGuardedMs = 1_000;
-const maxIssues = 10;
-/** Stripping the field would lose it silently if newer code sent it (invariant: no older code). */
-const unknownFieldMessage = "Unknown field. Remove it, or deploy a schema that has it";
-const maxIssueChars = 200;
 const transactionOf = Symbol("transaction");
 
 /** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
@@ -48,10 +44,9 @@ export class Handlers {
   /** Whether a handler is checked for promises on every call. The check slows down all promises. */
   readonly #mayBeAsync = new Map<object, boolean>();
   #isGuarding = false;
-  /** Has a getter for each table, so that a command pays only for the tables that it uses. */
-  readonly #database: new (
-    tx: ReadTransaction,
-  ) => object;
+  readonly #database: DatabaseClass;
+  /** Validates no row. */
+  readonly #uncheckedDatabase: DatabaseClass;
 
   constructor(
     definition: ModuleDefinition,
@@ -61,21 +56,11 @@ export class Handlers {
     this.#dependencies = dependencies;
     this.#definition = definition;
     this.#features = features;
-    class Database {
-      readonly [transactionOf]: ReadTransaction;
-      constructor(tx: ReadTransaction) {
-        this[transactionOf] = tx;
-      }
-    }
-    for (const name of Object.keys(definition.tables)) {
-      Object.defineProperty(Database.prototype, name, {
-        enumerable: true,
-        get(this: Database) {
-          return this[transactionOf].table(name);
-        },
-      });
-    }
-    this.#database = Database;
+    const tables = Object.entries(definition.tables);
+    this.#database = defineDatabase(tables);
+    this.#uncheckedDatabase = defineDatabase(
+      tables.map(([name, table]) => [name, { ...table, schema: undefined }]),
+    );
   }
 
   /**
@@ -115,11 +100,25 @@ export class Handlers {
     return this.#call(tx, subject, handler, this.#features.forCommand(tx), input);
   }
 
-  runQuery(tx: ReadTransaction, name: string, input: unknown): unknown {
+  /** @param isLast - If not, the step writes rows of an older version, which no schema describes. */
+  runMigration(
+    tx: Transaction,
+    subject: string,
+    step: Handler<CommandContext>,
+    cursor: unknown,
+    isLast: boolean,
+  ): unknown {
+    const features = this.#features.forCommand(tx);
+    const db = new (isLast ? this.#database : this.#uncheckedDatabase)(tx);
+    return this.#call(tx, subject, step, { ...features, db } as typeof features, cursor);
+  }
+
+  /** @param onVolatile - Called if the query reads `now` or `revision`, which no row holds. */
+  runQuery(tx: ReadTransaction, name: string, input: unknown, onVolatile?: () => void): unknown {
     const handler = this.#definition.queries[name];
     if (handler === undefined) throw createUnknownError("query", name);
     this.queryCount++;
-    return this.#call(tx, `Query ${name}`, handler, this.#features.forQuery(tx), input);
+    return this.#call(tx, `Query ${name}`, handler, this.#features.forQuery(tx), input, onVolatile);
   }
 
   #call<Context extends BaseContext>(
@@ -128,6 +127,7 @@ export class Handlers {
     handler: Handler<Context>,
     features: Omit<Context, keyof BaseContext>,
     input: unknown,
+    onVolatile?: () => void,
   ): unknown {
     let rejection: StoreRejection | undefined;
     const reject = (code: string, data: unknown): StoreRejection => {
@@ -140,6 +140,7 @@ export class Handlers {
     const now = tx.now - tx.timeOffsetMs;
     const base = { db: new this.#database(tx), now, revision: tx.revision, reject };
     const context = Object.assign(base, features) as never;
+    if (onVolatile !== undefined) observeReads(base, ["now", "revision"], onVolatile);
     const run = (): unknown =>
       typeof handler === "function"
         ? handler(context, input as never)
@@ -149,10 +150,15 @@ export class Handlers {
       this.#isGuarding || this.#looksAsync(handler)
         ? () => this.#forbidPromises(subject, handler, contained)
         : run;
-    const result = runDetached(call, subject, checked);
-    // The handler called reject(), but neither returned nor threw the rejection.
-    if (rejection !== undefined) throw rejection;
-    return result;
+    tx.rowsLeft = maxReadRows;
+    try {
+      const result = runDetached(call, subject, checked);
+      // The handler called reject(), but neither returned nor threw the rejection.
+      if (rejection !== undefined) throw rejection;
+      return result;
+    } finally {
+      tx.rowsLeft = Infinity;
+    }
   }
 
   #contain(tx: ReadTransaction, run: () => unknown): unknown {
@@ -196,6 +202,39 @@ export class Handlers {
   }
 }
 
+type DatabaseClass = new (tx: ReadTransaction) => object;
+
+/** The class has a getter for each table, so that a command pays only for the tables it uses. */
+function defineDatabase(tables: readonly [string, TableDefinition][]): DatabaseClass {
+  class Database {
+    readonly [transactionOf]: ReadTransaction;
+    constructor(tx: ReadTransaction) {
+      this[transactionOf] = tx;
+    }
+  }
+  for (const [name, definition] of tables) {
+    Object.defineProperty(Database.prototype, name, {
+      enumerable: true,
+      get(this: Database) {
+        return this[transactionOf].table(name, definition);
+      },
+    });
+  }
+  return Database;
+}
+
+function observeReads<T>(context: T, names: readonly (keyof T)[], onRead: () => void): void {
+  for (const name of names) {
+    const value = context[name];
+    Object.defineProperty(context, name, {
+      get() {
+        onRead();
+        return value;
+      },
+    });
+  }
+}
+
 function call(subject: string, run: () => unknown): unknown {
   try {
     const result = run();
@@ -214,39 +253,11 @@ const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_STORE_INVALID_DEFINITION",
   "OCTOPII_STORE_INVALID_INPUT",
   "OCTOPII_STORE_INVALID_VALUE",
+  "OCTOPII_STORE_INDEX_NOT_READY",
   "OCTOPII_STORE_UNKNOWN_NAME",
   "OCTOPII_STORE_HANDLER_FAILED",
   "OCTOPII_TOO_LARGE",
 ]);
-
-const isThenable = (value: unknown): boolean =>
-  typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
-
-function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
-  if (!isThenable(result)) return result as T;
-  // The rest of the handler fails on its closed context, which must not end the process.
-  Promise.resolve(result).catch(() => undefined);
-  throw createAsyncError(subject);
-}
-
-export function validate(subject: string, schema: StandardSchema, input: unknown): unknown {
-  const pending = schema["~standard"].validate(input);
-  const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
-  const dropped = result.issues ? undefined : findDroppedField(schema, input, result.value);
-  if (!result.issues && dropped === undefined) return result.value;
-  const found = result.issues ?? [{ path: dropped, message: unknownFieldMessage }];
-  const issues = found.slice(0, maxIssues).map(({ message, path = [] }) => ({
-    path: shorten(path.map((at) => String(typeof at === "object" ? at.key : at)).join(".")),
-    message: shorten(message),
-  }));
-  const list = issues.map(({ path, message }) => (path ? `${path}: ${message}` : message));
-  const message = `${subject} got invalid input: ${list.slice(0, 3).join("; ")}`;
-  throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message, { details: { issues } });
-}
-
-/** Truncation may split a surrogate pair, which CBOR cannot encode. */
-const shorten = (text: string): string =>
-  sanitizeText(text, maxIssueChars).replace(/\p{Surrogate}/gu, "");
 
 const createUnknownError = (kind: "command" | "query", name: string): StoreError =>
   new StoreError(

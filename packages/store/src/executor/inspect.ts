@@ -3,20 +3,33 @@ import type { ReadonlyDatabase } from "../definition/context.js";
 import type { ModuleDefinition } from "../definition/definition.js";
 import type { TypesOf } from "../definition/store.js";
 import type { Key } from "../definition/table.js";
+import { decodeStored } from "../encoding/expiry.js";
 import { decodeKey, getTableName } from "../encoding/keys.js";
-import { decodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
+import { catalogKey, decodeCatalog } from "../machine/catalog.js";
 import { ReadView } from "./transaction.js";
 
-/** Returns a live, read-only view of the tables in an engine, for tests and tools. */
+/**
+ * Returns a live, read-only view of the tables in an engine, for tests and tools. It has no limit
+ * on reads and no clock, so it shows expired rows until the leader has deleted them.
+ */
 export function readTables<D extends ModuleDefinition>(
   definition: D,
   engine: EngineReader,
 ): ReadonlyDatabase<TypesOf<D>["tables"]> {
   checkArgument("readTables()", "definition.tables", definition?.tables, anObject);
   checkArgument("readTables()", "engine", engine, withMethods("an engine", "get", "range"));
-  const view = new ReadView(engine, 0, 0);
-  const tables = Object.keys(definition.tables).map((name) => [name, view.table(name)]);
+  const source = {
+    rows: engine,
+    get catalog() {
+      return decodeCatalog(engine.get(catalogKey));
+    },
+  };
+  const view = new ReadView(source, 0, 0);
+  const tables = Object.entries(definition.tables).map(([name, one]) => [
+    name,
+    view.table(name, one),
+  ]);
   return Object.fromEntries(tables);
 }
 
@@ -27,5 +40,5 @@ export function decodeRow(
 ): { table: string; key: Key; value: unknown } {
   checkArgument("decodeRow()", "rowKey", rowKey, aString);
   checkArgument("decodeRow()", "value", value, aUint8Array);
-  return { table: getTableName(rowKey), key: decodeKey(rowKey), value: decodeValue(value) };
+  return { table: getTableName(rowKey), key: decodeKey(rowKey), value: decodeStored(value) };
 }

@@ -1,18 +1,42 @@
 import { getPrefixRange, getTableName } from "../encoding/keys.js";
 import type { Write } from "../encoding/rows.js";
+import { countRows } from "../engine/count-rows.js";
 import type { EngineReader } from "../engine/engine.js";
 import { createTree, scanTree, type Tree } from "../engine/tree.js";
+import { type Catalog, catalogKey, decodeCatalog } from "../machine/catalog.js";
+
+/** Rows, and the decoded catalog among them. */
+export interface RowSource {
+  readonly rows: EngineReader;
+  readonly catalog: Catalog;
+}
 
 /** The committed rows, with the leader's writes that have not been applied yet on top. */
-export class Overlay implements EngineReader {
+export class Overlay implements EngineReader, RowSource {
   readonly #engine: EngineReader;
   /** The latest write of each key. */
   readonly #writes = new Map<string, Write>();
   /** The same writes in key order, only for the tables that a transaction has ever scanned. */
   readonly #indexes: { readonly prefix: string; readonly tree: Tree<Write> }[] = [];
 
-  constructor(engine: EngineReader) {
-    this.#engine = engine;
+  readonly #source: RowSource;
+  #pendingCatalog: { readonly write: Write; readonly catalog: Catalog } | undefined;
+
+  constructor(source: RowSource) {
+    this.#source = source;
+    this.#engine = source.rows;
+  }
+
+  get rows(): EngineReader {
+    return this;
+  }
+
+  get catalog(): Catalog {
+    const write = this.#writes.get(catalogKey);
+    if (write === undefined) return this.#source.catalog;
+    if (this.#pendingCatalog?.write !== write)
+      this.#pendingCatalog = { write, catalog: decodeCatalog(write.value) };
+    return this.#pendingCatalog.catalog;
   }
 
   get(key: string, borrow?: boolean): Uint8Array | undefined {
@@ -27,7 +51,7 @@ export class Overlay implements EngineReader {
 
   /** The range must lie within one table. */
   *range(from: string, to: string, reverse: boolean): Generator<[string, Uint8Array], void, void> {
-    const writes = scanTree(this.#findIndex(from) ?? this.#createIndex(from), from, to, reverse);
+    const writes = this.#scanWrites(from, to, reverse);
     let write = writes.next().value?.[1];
     for (const row of this.#engine.range(from, to, reverse)) {
       let isReplaced = false;
@@ -40,6 +64,15 @@ export class Overlay implements EngineReader {
     }
     for (; write !== undefined; write = writes.next().value?.[1])
       if (write.value !== undefined) yield [write.key, write.value];
+  }
+
+  /** The range must lie within one table. */
+  count(from: string, to: string, limit: number): number {
+    let change = 0;
+    for (const [key, { value }] of this.#scanWrites(from, to, false))
+      change += Number(value !== undefined) - Number(this.#engine.get(key, true) !== undefined);
+    const stored = countRows(this.#engine, from, to, limit + Math.max(0, -change));
+    return Math.min(stored + change, limit);
   }
 
   /** Returns the write that this one hides. */
@@ -60,6 +93,10 @@ export class Overlay implements EngineReader {
   clear(): void {
     this.#writes.clear();
     for (const { tree } of this.#indexes) tree.clear();
+  }
+
+  #scanWrites(from: string, to: string, reverse: boolean): Generator<[string, Write], void, void> {
+    return scanTree(this.#findIndex(from) ?? this.#createIndex(from), from, to, reverse);
   }
 
   #findIndex(key: string): Tree<Write> | undefined {

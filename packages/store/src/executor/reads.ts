@@ -1,5 +1,6 @@
 import type { Node, QueryOptions } from "@octopii/core";
 import type { StoreMachine } from "../machine/store-machine.js";
+import type { RowSource } from "./overlay.js";
 import type { StoreClock } from "./store-clock.js";
 import { type ReadTransaction, ReadView } from "./transaction.js";
 
@@ -29,11 +30,12 @@ export class Reads {
 
   /**
    * Runs `work` on the rows that this node has applied so far.
+   * @param source - Passes the reads on to those rows.
    * @throws {StoreError} `UNAVAILABLE` if the rows are damaged, even if `work` caught that error.
    */
-  read<T>(work: (tx: ReadTransaction) => T): T {
+  read<T>(work: (tx: ReadTransaction) => T, source: RowSource = this.#machine): T {
     const { rows, head } = this.#machine;
-    const view = new ReadView(rows, this.#clock.now(), head.revision);
+    const view = new ReadView(source, this.#clock.now(), head.revision);
     try {
       return work(view);
     } finally {

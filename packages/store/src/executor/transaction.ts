@@ -1,30 +1,37 @@
+import type { TableDefinition } from "../definition/define-table.js";
 import { StoreError } from "../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../definition/table.js";
 import { encodeKey } from "../encoding/keys.js";
 import { measureRow, type Write } from "../encoding/rows.js";
 import { encodeValue, readValue } from "../encoding/values.js";
+import { countRows } from "../engine/count-rows.js";
 import type { EngineReader } from "../engine/engine.js";
+import type { Catalog } from "../machine/catalog.js";
 import { measureGrowth } from "../machine/data-size.js";
 import {
   type EntryTransaction,
   type RequestSummary,
   transactionHeaderBytes,
 } from "../machine/entry.js";
-import type { Overlay } from "./overlay.js";
-import { type RowAccess, RowTable } from "./row-table.js";
+import type { RowAccess } from "../tables/row-access.js";
+import { RowTable } from "../tables/row-table.js";
+import type { Overlay, RowSource } from "./overlay.js";
 
 /** The row that holds {@link ReadTransaction.timeOffsetMs}. */
 export const timeOffsetKey: string = encodeKey("$settings", "timeOffset");
 
 /** A consistent view of all tables. It and its tables are valid only until the work returns. */
-export interface ReadTransaction {
+export interface ReadTransaction extends RowAccess {
   /** The log time, in milliseconds. It never decreases. */
   readonly now: number;
   /** The log time minus the store time, which handlers see. It is 0 until the time is reset. */
   readonly timeOffsetMs: number;
   readonly revision: number;
   /** Returns any table. The names of system tables start with `$`. */
-  table<Value, K extends Key = string>(name: string): ReadonlyTable<Value, K>;
+  table<Value, K extends Key = string>(
+    name: string,
+    definition?: TableDefinition,
+  ): ReadonlyTable<Value, K>;
   /** @throws {StoreError} `HANDLER_FAILED` if the work has returned. */
   checkOpen(): void;
   /** Runs `work`, and calls `onAccess` before each read or write, with its key or its bounds. */
@@ -37,13 +44,15 @@ export interface Transaction extends ReadTransaction {
   readonly revision: number;
   /** The writes so far, in order. */
   readonly writes: readonly Write[];
+  /** The encoded size of the writes. */
+  readonly bytes: number;
+  /** Whether background work should leave the rest to its next transaction. */
+  readonly isLarge: boolean;
   /** By how much the writes change the size of the data. 0 if space cannot be short. */
   readonly growthBytes: number;
   /** A change is committed with the writes, so it needs at least one. */
   requests: RequestSummary;
-  table<Value, K extends Key = string>(name: string): Table<Value, K>;
-  /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
-  attempt<T>(work: () => T): T;
+  table<Value, K extends Key = string>(name: string, definition?: TableDefinition): Table<Value, K>;
   /**
    * Like {@link attempt}, for work that is subject to the quota and to low disk space.
    * @throws {StoreError} `NO_SPACE` if space is short and the writes of `work` grow the data.
@@ -62,6 +71,8 @@ export interface Transaction extends ReadTransaction {
 /** The lane of reserved commands. At the quota, it has its own allowance for small growth. */
 export const reservedLane = "reservedCalls";
 
+const largeTransactionBytes = 128 * 1024;
+
 /** Runs transactions on the leader. */
 export interface Submitter {
   /**
@@ -75,15 +86,20 @@ export interface Submitter {
 }
 
 /** Reads rows until it is closed. */
-export class ReadView implements ReadTransaction, RowAccess {
+export class ReadView implements ReadTransaction {
   readonly now: number;
   revision: number;
+  writeCount = 0;
+  rowsLeft = Infinity;
+  validUntil = Infinity;
+  readonly #source: RowSource;
   #reader: EngineReader;
   protected onAccess: ((key: string) => void) | undefined;
   #isOpen = true;
 
-  constructor(reader: EngineReader, now: number, revision: number) {
-    this.#reader = reader;
+  constructor(source: RowSource, now: number, revision: number) {
+    this.#source = source;
+    this.#reader = source.rows;
     this.now = now;
     this.revision = revision;
   }
@@ -93,12 +109,20 @@ export class ReadView implements ReadTransaction, RowAccess {
     return this.#reader;
   }
 
+  get catalog(): Catalog {
+    this.checkOpen();
+    return this.#source.catalog;
+  }
+
   get timeOffsetMs(): number {
     return readValue<number>(this.reader, timeOffsetKey) ?? 0;
   }
 
-  table<Value, K extends Key = string>(name: string): Table<Value, K> {
-    return new RowTable(name, this);
+  table<Value, K extends Key = string>(
+    name: string,
+    definition?: TableDefinition,
+  ): Table<Value, K> {
+    return new RowTable(name, this, definition);
   }
 
   observe<T>(onAccess: (key: string) => void, work: () => T): T {
@@ -108,13 +132,17 @@ export class ReadView implements ReadTransaction, RowAccess {
       outer?.(key);
     };
     this.#reader = {
-      get(key) {
+      get(key, borrow) {
         onAccess(key);
-        return reader.get(key);
+        return reader.get(key, borrow);
       },
-      range(from, to, reverse) {
+      range(from, to, reverse, borrow) {
         onAccess(from + to);
-        return reader.range(from, to, reverse);
+        return reader.range(from, to, reverse, borrow);
+      },
+      count(from, to, limit) {
+        onAccess(from + to);
+        return countRows(reader, from, to, limit);
       },
     };
     try {
@@ -126,6 +154,10 @@ export class ReadView implements ReadTransaction, RowAccess {
 
   write(_key: string, _value: Uint8Array | undefined): void {
     throw new TypeError("A query cannot write. Use a command.");
+  }
+
+  attempt<T>(work: () => T): T {
+    return work();
   }
 
   checkOpen(): void {
@@ -147,7 +179,6 @@ export type GetNoSpaceReason = (growthBytes: number, stepBytes: number) => strin
 /** Writes directly to the overlay, and keeps an undo log. */
 export class OverlayTransaction extends ReadView implements Transaction {
   readonly writes: Write[] = [];
-  /** The encoded size of the writes. */
   bytes = 0;
   requests: RequestSummary = [0, 0];
   /** Whether a timeout terminated a write halfway, which leaves the undo log incomplete. */
@@ -180,6 +211,10 @@ export class OverlayTransaction extends ReadView implements Transaction {
     return this.#growth.at(-1) ?? 0;
   }
 
+  get isLarge(): boolean {
+    return this.bytes >= Math.min(largeTransactionBytes, this.#maxBytes / 4);
+  }
+
   override write(key: string, value: Uint8Array | undefined): void {
     this.checkOpen();
     this.onAccess?.(key);
@@ -195,13 +230,14 @@ export class OverlayTransaction extends ReadView implements Transaction {
     const wasTorn = this.isTorn;
     this.isTorn = true;
     this.bytes = bytes;
+    this.writeCount++;
     if (growthBytes !== null) this.#growth.push(this.growthBytes + growthBytes);
     this.writes.push(write);
     this.#hidden.push(this.#overlay.add(write));
     this.isTorn = wasTorn;
   }
 
-  attempt<T>(work: () => T): T {
+  override attempt<T>(work: () => T): T {
     const savepoint = this.writes.length;
     const { requests } = this;
     try {

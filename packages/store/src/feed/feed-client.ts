@@ -2,6 +2,7 @@ import { getErrorMessage, onAbort, sleep } from "@octopii/common";
 import { isRetryable } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { StoreError, toStoreError } from "../definition/errors.js";
+import { isStoreRejection } from "../definition/store.js";
 import type { CallerRelease } from "../schema/release.js";
 import type { Position, RawChange } from "./history.js";
 import {
@@ -11,8 +12,10 @@ import {
   type FeedRequest,
   type Heartbeat,
   heartbeatMs,
+  type LiveRequest,
   maxSessionWatches,
   type OpenSession,
+  type RawResult,
 } from "./messages.js";
 
 /** The dependencies of a {@link FeedClient}. */
@@ -28,12 +31,14 @@ export interface FeedClientDependencies {
 
 interface OpenWatch {
   readonly id: number;
-  readonly request: FeedRequest;
+  readonly request: FeedRequest | LiveRequest;
   readonly reportsProgress: boolean;
   /** The position after `pages`, at which the next session resumes. */
   after: Position | undefined;
   /** The pages that the consumer has not finished. */
   readonly pages: RawChange[][];
+  /** The newest result of a live query, until the consumer takes it. */
+  result: RawResult | null;
   failure: { readonly error: unknown } | null;
   failingSince: number | undefined;
   /** Set while the consumer waits. */
@@ -47,8 +52,8 @@ const retryDelayMs = 100;
 const maxPages = 4;
 
 /**
- * Runs the watches of a node or client over one session, which exists while any watch does. After a
- * transient failure, it opens each of them again at its position.
+ * Runs the watches or the live queries of a node or client over one session, which exists while any
+ * of them does. After a transient failure, it opens each of them again at its position.
  */
 export class FeedClient {
   readonly #dependencies: FeedClientDependencies;
@@ -101,12 +106,7 @@ export class FeedClient {
         else if (reportsProgress && isWhole(after) && after.revision > reported) {
           reported = after.revision;
           yield reported;
-        } else {
-          await new Promise<void>((resolve) => {
-            watch.wake = resolve;
-          });
-          watch.wake = undefined;
-        }
+        } else await waitForMessage(watch);
       }
     } finally {
       stopListening();
@@ -114,9 +114,35 @@ export class FeedClient {
     }
   }
 
-  #add(request: FeedRequest, reportsProgress: boolean): OpenWatch {
+  /**
+   * Yields each result of a live query that is the newest, and differs from the one before it.
+   * @throws the reason of `signal`, or as `Store.live`.
+   */
+  async *follow(request: LiveRequest, signal: AbortSignal): AsyncGenerator<RawResult> {
+    signal.throwIfAborted();
+    const watch = this.#add(request, false);
+    const stopListening = onAbort(signal, (reason) => this.#end(watch, reason));
+    let previous: Uint8Array | undefined;
+    try {
+      for (;;) {
+        signal.throwIfAborted();
+        const { result: next, failure } = watch;
+        watch.result = null;
+        if (next !== null) {
+          if (previous === undefined || Buffer.compare(previous, next.result) !== 0) yield next;
+          previous = next.result;
+        } else if (failure !== null) throw failure.error;
+        else await waitForMessage(watch);
+      }
+    } finally {
+      stopListening();
+      this.#end(watch, undefined);
+    }
+  }
+
+  #add(request: OpenWatch["request"], reportsProgress: boolean): OpenWatch {
     if (this.#watches.size >= maxSessionWatches) {
-      const message = `${maxSessionWatches} watches are open. End some, or use a shorter prefix for several.`;
+      const message = `${maxSessionWatches} watches or live queries are open. End some, or let one serve several consumers.`;
       throw new StoreError("OCTOPII_BUSY", message);
     }
     const watch: OpenWatch = {
@@ -125,6 +151,7 @@ export class FeedClient {
       reportsProgress,
       after: request.after,
       pages: [],
+      result: null,
       failure: null,
       failingSince: undefined,
       wake: undefined,
@@ -186,12 +213,21 @@ export class FeedClient {
     if (message.type === "heartbeat") return this.#advance(message);
     const watch = this.#watches.get(message.id);
     if (watch === undefined) return;
-    if (message.type === "error") return this.#end(watch, toStoreError(message.error, "failed"));
-    const { changes, revision, rowKey } = message;
-    watch.after = { revision, rowKey };
-    if (changes.length > 0) {
-      watch.pages.push(changes);
+    if (message.type === "error") {
+      const { error } = message;
+      return this.#end(watch, isStoreRejection(error) ? error : toStoreError(error, "failed"));
+    }
+    if (message.type === "result") {
+      watch.after = { revision: message.revision };
+      watch.result = message;
       watch.failingSince = undefined;
+    } else {
+      const { changes, revision, rowKey } = message;
+      watch.after = { revision, rowKey };
+      if (changes.length > 0) {
+        watch.pages.push(changes);
+        watch.failingSince = undefined;
+      }
     }
     watch.wake?.();
   }
@@ -201,7 +237,7 @@ export class FeedClient {
     const position = { revision };
     for (const watch of this.#watches.values()) {
       watch.failingSince = undefined;
-      if (watch.id > lastId || skipped.has(watch.id)) continue;
+      if (watch.id > lastId || skipped.has(watch.id) || "name" in watch.request) continue;
       if (watch.after === undefined || watch.after.revision > revision) continue;
       watch.after = position;
       if (watch.reportsProgress) watch.wake?.();
@@ -215,7 +251,12 @@ export class FeedClient {
     if (watch.wake === undefined) return;
     watch.failingSince ??= clock.now();
     if (clock.now() - watch.failingSince < timeoutMs) return;
-    const message = `The watch of table ${watch.request.table} failed for ${timeoutMs} ms. Check that a majority of the nodes is reachable, then resume after the last change. Cause: ${getErrorMessage(cause)}`;
+    const { request } = watch;
+    const [subject, remedy] =
+      "name" in request
+        ? [`live query ${request.name}`, "subscribe again"]
+        : [`watch of table ${request.table}`, "resume after the last change"];
+    const message = `The ${subject} failed for ${timeoutMs} ms. Check that a majority of the nodes is reachable, then ${remedy}. Cause: ${getErrorMessage(cause)}`;
     this.#end(watch, new StoreError("OCTOPII_UNAVAILABLE", message, { cause }));
   }
 }
@@ -223,13 +264,17 @@ export class FeedClient {
 const isWhole = (position: Position | undefined): position is Position =>
   position !== undefined && position.rowKey === undefined;
 
-const toOpenCommand = ({ id, request, after, pages }: OpenWatch): FeedCommand => ({
-  type: "open",
-  id,
-  credit: maxPages - pages.length,
-  ...request,
-  after,
-});
+const toOpenCommand = ({ id, request, after, pages }: OpenWatch): FeedCommand =>
+  "name" in request
+    ? { type: "subscribe", id, ...request, after }
+    : { type: "open", id, credit: maxPages - pages.length, ...request, after };
+
+async function waitForMessage(watch: OpenWatch): Promise<void> {
+  await new Promise<void>((resolve) => {
+    watch.wake = resolve;
+  });
+  watch.wake = undefined;
+}
 
 /** The commands that a session has not sent yet. */
 class CommandQueue {

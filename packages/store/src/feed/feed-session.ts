@@ -1,20 +1,32 @@
-import { onAbort } from "@octopii/common";
+import { getErrorCode, onAbort } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../definition/errors.js";
-import type { Feed, Subscription } from "./feed.js";
+import { isStoreRejection } from "../definition/store.js";
+import type { Feed } from "./feed.js";
+import type { LiveQueryRunner } from "./live-queries.js";
 import {
   type FeedCommand,
   type FeedMessage,
+  type FeedRequest,
   type Heartbeat,
   heartbeatMs,
+  type LiveRequest,
   maxSessionWatches,
 } from "./messages.js";
 
+/** Produces the messages of a watch or a live query. */
+interface Source {
+  isBehind(): boolean;
+  read(): FeedMessage;
+  close(): void;
+}
+
 interface ServedWatch {
   readonly id: number;
+  readonly isLive: boolean;
   credit: number;
   /** Null until the start is known. */
-  subscription: Subscription | null;
+  source: Source | null;
   /** The error that is waiting to be sent. */
   error?: unknown;
 }
@@ -22,9 +34,10 @@ interface ServedWatch {
 /** Reading the history for many watches must not block the event loop. */
 const maxTurnMs = 5;
 
-/** Serves the watches of one node or client. */
+/** Serves the watches or the live queries of one node or client. */
 export class FeedSession {
   readonly #feed: Feed;
+  readonly #live: LiveQueryRunner;
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #watches = new Map<number, ServedWatch>();
@@ -37,8 +50,13 @@ export class FeedSession {
   #failure: { readonly error: unknown } | null = null;
   #wake: (() => void) | undefined;
 
-  constructor(feed: Feed, { clock, scheduler }: { clock: Clock; scheduler: Scheduler }) {
+  constructor(
+    feed: Feed,
+    live: LiveQueryRunner,
+    { clock, scheduler }: { clock: Clock; scheduler: Scheduler },
+  ) {
     this.#feed = feed;
+    this.#live = live;
     this.#clock = clock;
     this.#scheduler = scheduler;
   }
@@ -96,7 +114,7 @@ export class FeedSession {
     for await (const command of commands) {
       if (this.#isEnded) return;
       const watch = this.#watches.get(command.id);
-      if (command.type === "open") this.#open(command);
+      if (command.type === "open" || command.type === "subscribe") this.#open(command);
       else if (watch !== undefined && command.type === "close") this.#close(watch);
       else if (watch !== undefined) {
         watch.credit++;
@@ -105,32 +123,57 @@ export class FeedSession {
     }
   }
 
-  #open(request: FeedCommand & { type: "open" }): void {
-    const { id, credit } = request;
+  #open(request: FeedCommand & { type: "open" | "subscribe" }): void {
+    const { id } = request;
     if (id <= this.#lastId || this.#watches.size >= maxSessionWatches) {
       const message = `Cannot open watch ${id}: its ID is used, or ${maxSessionWatches} watches are open.`;
       throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message);
     }
-    const watch: ServedWatch = { id, credit, subscription: null };
+    const isLive = request.type === "subscribe";
+    // A result needs no credit, because the caller keeps only the newest.
+    const watch: ServedWatch = { id, isLive, credit: isLive ? 1 : request.credit, source: null };
     this.#lastId = id;
     this.#watches.set(id, watch);
     const wake = (): void => this.#schedule(watch);
-    this.#feed.findStart(request).then(
-      (position) => {
-        const memory = this.#memory;
-        watch.subscription = { request, memory, wake, position, changes: [], bytes: 0 };
-        wake();
+    const opened = isLive
+      ? this.#subscribe(watch, request, wake)
+      : this.#watch(watch, request, wake);
+    opened.then(wake, (error: unknown) => {
+      if (!concernsOnly(watch, error)) return this.#fail(error);
+      watch.error = error;
+      wake();
+    });
+  }
+
+  async #watch(watch: ServedWatch, request: FeedRequest, wake: () => void): Promise<void> {
+    const feed = this.#feed;
+    const position = await feed.findStart(request);
+    const subscription = { request, memory: this.#memory, wake, position, changes: [], bytes: 0 };
+    watch.source = {
+      isBehind: () => feed.isBehind(subscription),
+      read() {
+        const page = feed.read(subscription);
+        if (page.changes.length > 0) watch.credit--;
+        return { type: "page", id: watch.id, ...page };
       },
-      (error: unknown) => {
-        if (!concernsOneWatch(error)) return this.#fail(error);
-        watch.error = error;
-        wake();
-      },
-    );
+      close: () => feed.remove(subscription),
+    };
+  }
+
+  async #subscribe(watch: ServedWatch, request: LiveRequest, wake: () => void): Promise<void> {
+    const live = this.#live;
+    await this.#feed.catchUp();
+    if (!this.#watches.has(watch.id)) return;
+    const subscription = live.add(request, wake);
+    watch.source = {
+      isBehind: () => subscription.state === "unread",
+      read: () => ({ type: "result", id: watch.id, ...live.read(subscription) }),
+      close: () => live.remove(subscription),
+    };
   }
 
   #close(watch: ServedWatch): void {
-    if (watch.subscription !== null) this.#feed.remove(watch.subscription);
+    watch.source?.close();
     this.#watches.delete(watch.id);
     this.#ready.delete(watch);
   }
@@ -141,24 +184,23 @@ export class FeedSession {
   }
 
   #schedule(watch: ServedWatch): void {
-    const { id, credit, subscription, error } = watch;
-    const hasPage = credit > 0 && subscription !== null && this.#feed.isBehind(subscription);
-    if (!this.#watches.has(id) || (!hasPage && error === undefined)) return;
+    const { id, credit, source, error } = watch;
+    const hasMessage = error !== undefined || (credit > 0 && source?.isBehind());
+    if (!hasMessage || !this.#watches.has(id)) return;
     this.#ready.add(watch);
     this.#wake?.();
   }
 
   #read(watch: ServedWatch): FeedMessage {
-    const { id, subscription } = watch;
+    const { id, source } = watch;
     try {
-      if (subscription === null) throw watch.error;
-      const page = this.#feed.read(subscription);
-      if (page.changes.length > 0) watch.credit--;
+      if (source === null) throw watch.error;
+      const message = source.read();
       this.#ready.delete(watch);
       this.#schedule(watch);
-      return { type: "page", id, ...page };
+      return message;
     } catch (error) {
-      if (!concernsOneWatch(error)) throw error;
+      if (!concernsOnly(watch, error)) throw error;
       this.#close(watch);
       return { type: "error", id, error };
     }
@@ -166,13 +208,16 @@ export class FeedSession {
 
   #createHeartbeat(): Heartbeat {
     const behind: number[] = [];
-    for (const { id, subscription } of this.#watches.values())
-      if (subscription === null || this.#feed.isBehind(subscription)) behind.push(id);
+    for (const { id, source, isLive } of this.#watches.values())
+      if (!isLive && (source === null || source.isBehind())) behind.push(id);
     return { type: "heartbeat", revision: this.#feed.revision, lastId: this.#lastId, behind };
   }
 }
 
 /** Any other error ends the session, and a client then tries another node. */
-const concernsOneWatch = (error: unknown): boolean =>
-  isStoreError(error, "OCTOPII_STORE_REVISION_UNAVAILABLE") ||
-  isStoreError(error, "OCTOPII_STORE_UNKNOWN_NAME");
+const concernsOnly = ({ isLive }: ServedWatch, error: unknown): boolean =>
+  isLive
+    ? !["OCTOPII_UNAVAILABLE", "OCTOPII_CLOSED"].includes(String(getErrorCode(error))) ||
+      isStoreRejection(error)
+    : isStoreError(error, "OCTOPII_STORE_REVISION_UNAVAILABLE") ||
+      isStoreError(error, "OCTOPII_STORE_UNKNOWN_NAME");

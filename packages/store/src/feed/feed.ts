@@ -61,6 +61,7 @@ export class Feed {
   /** When this node last had evidence that it is connected to a quorum. */
   #confirmedAt = Number.NEGATIVE_INFINITY;
   #confirming: Promise<void> | null = null;
+  #nextConfirmation: Promise<void> | null = null;
   #hasCaughtUp = false;
 
   constructor(dependencies: FeedDependencies) {
@@ -149,8 +150,7 @@ export class Feed {
       admission.checkWatch(release, table, revision);
       return { revision };
     }
-    // A shared confirmation may have started before the revision was committed.
-    if (after.revision > this.#dependencies.getHead().revision) await this.#catchUp();
+    if (after.revision > this.#dependencies.getHead().revision) await this.catchUp();
     const currentRevision = this.#dependencies.getHead().revision;
     if (after.revision <= currentRevision) return after;
     const message = `Revision ${after.revision} does not exist: the store is at revision ${currentRevision}. Read the table again and watch from the revision of that read.`;
@@ -161,6 +161,20 @@ export class Feed {
   /** @throws {StoreError} `UNAVAILABLE` unless the node has had a quorum in the last second. */
   async checkQuorum(): Promise<void> {
     if (this.#dependencies.clock.now() - this.#confirmedAt >= heartbeatMs) await this.#confirm();
+  }
+
+  /**
+   * Resolves when this node has applied every entry that was committed before the call.
+   * @throws {StoreError} `UNAVAILABLE` without a quorum.
+   */
+  catchUp(): Promise<void> {
+    // A running confirmation may have started before such an entry was committed.
+    this.#nextConfirmation ??= (this.#confirming ?? Promise.resolve())
+      .finally(() => {
+        this.#nextConfirmation = null;
+      })
+      .then(() => this.#confirm());
+    return this.#nextConfirmation;
   }
 
   #dispatch({ revision, writes }: Commit): void {
@@ -214,13 +228,13 @@ export class Feed {
   }
 
   #confirm(): Promise<void> {
-    this.#confirming ??= this.#catchUp().finally(() => {
+    this.#confirming ??= this.#awaitBarrier().finally(() => {
       this.#confirming = null;
     });
     return this.#confirming;
   }
 
-  async #catchUp(): Promise<void> {
+  async #awaitBarrier(): Promise<void> {
     try {
       await this.#dependencies.catchUp(catchUpTimeoutMs);
     } catch (cause) {

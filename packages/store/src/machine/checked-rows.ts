@@ -1,6 +1,7 @@
 import { describeCause, hashBytes, hashText } from "@octopii/common";
 import { StoreError } from "../definition/errors.js";
 import { endOfKeys } from "../encoding/keys.js";
+import { countRows } from "../engine/count-rows.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
 
 type Row = [string, Uint8Array];
@@ -117,6 +118,15 @@ export class CheckedRows implements EngineReader {
       yield* this.#engine.range(from, to, reverse, borrow);
     } catch (error) {
       this.#fail(error);
+    }
+  }
+
+  count(from: string, to: string, limit: number): number {
+    this.expectReadable();
+    try {
+      return countRows(this.#engine, from, to, limit);
+    } catch (error) {
+      return this.#fail(error);
     }
   }
 

@@ -9,6 +9,7 @@ import type { Logger, Scheduler } from "@octopii/interfaces";
 import { encodeKey } from "../encoding/keys.js";
 import { encodeValue, readValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
+import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
 import { CheckedRows, hashRow } from "./checked-rows.js";
 import { measureChange } from "./data-size.js";
 import { decodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
@@ -73,6 +74,8 @@ export class StoreMachine implements StateMachine {
   #savedHead = this.#head;
   #headRow: Uint8Array | undefined;
   #isRestoring = false;
+  /** Null until it is read, and again after a change. */
+  #catalog: Catalog | null = null;
 
   /** @param storeName - The name of the store's definition. */
   constructor(storeName: string, engine: Engine, scheduler: Scheduler) {
@@ -106,6 +109,13 @@ export class StoreMachine implements StateMachine {
     return this.rows.readIfIntact(() => readHead(this.rows)) ?? this.#head;
   }
 
+  /** The committed catalog. It is the same object until its row changes. */
+  get catalog(): Catalog {
+    if (this.#isRestoring) return decodeCatalog(this.rows.get(catalogKey));
+    this.#catalog ??= decodeCatalog(this.rows.get(catalogKey));
+    return this.#catalog;
+  }
+
   /** Returns a function that removes the listener. */
   subscribe(listener: MachineListener): () => void {
     this.#listeners.add(listener);
@@ -124,8 +134,10 @@ export class StoreMachine implements StateMachine {
     let { revision, dataBytes } = head;
     for (const transaction of entry.transactions) {
       revision = Math.max(revision, transaction.revision);
-      for (const write of transaction.writes)
+      for (const write of transaction.writes) {
+        if (write.key === catalogKey) this.#catalog = null;
         dataBytes += measureChange(write, rows.write(write.key, write.value));
+      }
     }
     const { id, requests } = entry;
     const time = Math.max(head.time, entry.time);
@@ -162,6 +174,7 @@ export class StoreMachine implements StateMachine {
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#saveHead();
     this.#isRestoring = true;
+    this.#catalog = null;
     try {
       await this.rows.restore(readSnapshot(chunks, this.#scheduler));
     } finally {
@@ -204,6 +217,7 @@ export class StoreMachine implements StateMachine {
   /** Continues with the rows of an engine that has opened, and returns core's checkpoint. */
   #resume(stored: Uint8Array | null, logger: Logger | undefined): Uint8Array | null {
     const { rows } = this;
+    this.#catalog = null;
     this.#head = createEmptyHead();
     this.#savedHead = this.#head;
     try {

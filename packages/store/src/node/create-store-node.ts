@@ -20,19 +20,20 @@ import { createNotLeaderError, Executor } from "../executor/executor.js";
 import { Reads } from "../executor/reads.js";
 import { StoreClock } from "../executor/store-clock.js";
 import { setHistoryLimit } from "../feed/history.js";
+import { subscribe, watch } from "../feed/iterators.js";
 import { isOtherCluster, skipLostRevisions } from "../feed/recovery.js";
-import { watch } from "../feed/watch.js";
 import { StoreMachine } from "../machine/store-machine.js";
-import { sweepExpired } from "../requests/sweep-expired.js";
 import { addServices } from "../rpc/add-services.js";
 import { commandMethod, queryMethod } from "../rpc/protocol.js";
 import { watchMethod } from "../rpc/serve-feed.js";
 import { Admission } from "../schema/admission.js";
+import { IndexBuilder, type IndexBuilderDependencies } from "../schema/index-builder.js";
 import { getRelease } from "../schema/release.js";
 import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
 import { resolveTaskOptions } from "../tasks/options.js";
 import { TaskRunner } from "../tasks/task-runner.js";
 import { createHandlers } from "./create-handlers.js";
+import { createFailureLog } from "./failure-log.js";
 import { Leadership } from "./leadership.js";
 import { createLocalFeed } from "./local-feed.js";
 import { runOnElected } from "./run-on-elected.js";
@@ -40,6 +41,7 @@ import { serveCalls } from "./serve-calls.js";
 import { Shutdown } from "./shutdown.js";
 import { StoreMetrics } from "./store-metrics.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
+import { sweepExpired } from "./sweep-expired.js";
 
 /** The permission that each of the store's RPC methods needs. */
 const serviceOperations = [
@@ -72,7 +74,8 @@ export function createStoreNode<D extends StoreDefinition>(
     },
     commands: bindAll(definition.commands, caller.command.bind(caller)),
     queries: bindAll(definition.queries, caller.query.bind(caller)),
-    watch: watch.bind(null, parts.feed.client) as StoreNode<D>["watch"],
+    live: bindAll(definition.queries, subscribe.bind(null, parts.feed.live)),
+    watch: watch.bind(null, parts.feed.watches) as StoreNode<D>["watch"],
     instrument: (metrics) => storeMetrics.instrument(metrics),
     start: () => cluster.start(),
     backup: (target, limits) => cluster.backup(target, limits),
@@ -137,9 +140,9 @@ function createParts(
   const reads = new Reads(machine, cluster, storeClock);
   const release = getRelease(definition);
   const admission = new Admission(release, machine.rows);
-  const system = { clock, scheduler, random, logger };
+  const system = { clock, scheduler, random, logger, logFailure: createFailureLog(clock, logger) };
   const taskHost = { ...system, definition, admission, machine, executor, handlers, reads };
-  const feed = createLocalFeed(definition, machine, cluster, taskHost, options.requestTimeoutMs);
+  const feed = createLocalFeed(definition, cluster, taskHost, options);
   const schema: SchemaMigrator = new SchemaMigrator(
     { ...taskHost, release, cluster, engine: machine.rows },
     router,
@@ -150,15 +153,13 @@ function createParts(
 
 /** Defines what a new leader does before its first command, and in the background afterwards. */
 function createLeadership(
-  host: ConstructorParameters<typeof TaskRunner>[0] & {
-    definition: StoreDefinition;
-    executor: Executor;
-  },
+  host: ConstructorParameters<typeof TaskRunner>[0] & IndexBuilderDependencies,
   taskOptions: ReturnType<typeof resolveTaskOptions>,
   schema: SchemaMigrator,
   cluster: Node,
 ): Leadership {
   const { definition, executor, reads, scheduler, logger } = host;
+  const indexes = new IndexBuilder(host);
   return new Leadership({
     executor,
     scheduler,
@@ -170,6 +171,7 @@ function createLeadership(
         await executor.submit((tx) => skipLostRevisions(tx, cluster));
       const interruptions = await schema.prepare(signal, (tx) => {
         setHistoryLimit(tx, definition.maxHistoryBytes);
+        indexes.prepare(tx);
         return definition.onElected.length === 0 ? null : beginAttempt(tx, "onElected");
       });
       if (interruptions === null || signal.aborted) return;
@@ -180,6 +182,7 @@ function createLeadership(
       tasks.start();
       sweepExpired(host, signal);
       schema.lead(signal);
+      void indexes.lead(signal);
       return () => tasks.stop();
     },
   });
@@ -200,7 +203,7 @@ async function resetTime(
 
 function bindAll(
   handlers: object,
-  call: (name: string, input: unknown, options?: never) => Promise<unknown>,
+  call: (name: string, input: unknown, options?: never) => unknown,
 ): never {
   const entries = Object.keys(handlers).map((name) => [name, call.bind(null, name)]);
   return Object.fromEntries(entries) as never;

@@ -1,32 +1,34 @@
+import { defaultMaxEntryBytes } from "@octopii/common";
 import type { Node } from "@octopii/core";
-import { defaultRequestTimeoutMs } from "../client/caller.js";
+import { type CallerOptions, defaultRequestTimeoutMs } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { Feed, type FeedDependencies } from "../feed/feed.js";
+import { Feed } from "../feed/feed.js";
 import { FeedClient } from "../feed/feed-client.js";
 import { FeedSession } from "../feed/feed-session.js";
 import { recordChanges } from "../feed/history.js";
+import { type LiveQueryDependencies, LiveQueryRunner } from "../feed/live-queries.js";
 import type { OpenSession } from "../feed/messages.js";
 import { recoveryKey } from "../feed/recovery.js";
 import { writesAny } from "../machine/entry.js";
-import type { StoreMachine } from "../machine/store-machine.js";
 import { schemaKey } from "../schema/stored-schema.js";
 
-/** Serves the watches of a node and of its clients. */
+/** Serves the watches and live queries of a node and of its clients. */
 export interface LocalFeed {
   readonly open: OpenSession;
-  /** Runs the node's own watches. */
-  readonly client: FeedClient;
+  /** These run the node's own. */
+  readonly watches: FeedClient;
+  readonly live: FeedClient;
   close(): void;
 }
 
-/** Records the history of a node's tables, and serves watches from it. */
+/** Records the history of a node's tables, and serves watches and live queries. */
 export function createLocalFeed(
   definition: StoreDefinition,
-  machine: StoreMachine,
   cluster: Node,
-  { clock, scheduler, admission }: Pick<FeedDependencies, "clock" | "scheduler" | "admission">,
-  timeoutMs: number = defaultRequestTimeoutMs,
+  parts: Omit<LiveQueryDependencies, "maxResultBytes">,
+  options: CallerOptions,
 ): LocalFeed {
+  const { machine, clock, scheduler, admission } = parts;
   const engine = machine.rows;
   const feed = new Feed({
     engine,
@@ -46,11 +48,19 @@ export function createLocalFeed(
     },
     onRestored: () => feed.reset(),
   });
+  const maxResultBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
+  const runner = new LiveQueryRunner({ ...parts, maxResultBytes });
   const open: OpenSession = async function* (commands, signal) {
-    client.closed.throwIfAborted();
-    yield* new FeedSession(feed, { clock, scheduler }).run(commands, signal);
+    watches.closed.throwIfAborted();
+    yield* new FeedSession(feed, runner, { clock, scheduler }).run(commands, signal);
   };
   const { release } = admission;
-  const client: FeedClient = new FeedClient({ clock, scheduler, timeoutMs, open, release });
-  return { open, client, close: () => client.close("The node is closed.") };
+  const { requestTimeoutMs: timeoutMs = defaultRequestTimeoutMs } = options;
+  const createClient = () => new FeedClient({ clock, scheduler, timeoutMs, open, release });
+  const watches: FeedClient = createClient();
+  const live = createClient();
+  const close = (): void => {
+    for (const client of [watches, live]) client.close("The node is closed.");
+  };
+  return { open, watches, live, close };
 }

@@ -1,11 +1,10 @@
 import { defaultMaxEntryBytes } from "@octopii/common";
 import type { Node } from "@octopii/core";
-import type { Logger } from "@octopii/interfaces";
 import type { RpcRouter } from "@octopii/rpc";
 import type { BatcherDependencies } from "../client/batcher.js";
 import { Caller, type CallerOptions } from "../client/caller.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { isStoreError, StoreError } from "../definition/errors.js";
+import { StoreError } from "../definition/errors.js";
 import { createNotLeaderError } from "../executor/executor.js";
 import { type Handlers, maxGuardedMs } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
@@ -18,6 +17,7 @@ import { Gateway, type LocalStore, type RunQuery } from "../rpc/gateway.js";
 import type { BatchRequest } from "../rpc/protocol.js";
 import { serveFeed } from "../rpc/serve-feed.js";
 import type { Admission } from "../schema/admission.js";
+import { hasIndexes } from "../schema/declare-indexes.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Leadership } from "./leadership.js";
 import type { LocalFeed } from "./local-feed.js";
@@ -25,7 +25,7 @@ import type { StoreMetrics } from "./store-metrics.js";
 
 interface Parts extends BatcherDependencies {
   readonly cluster: Node;
-  readonly logger: Logger;
+  readonly logFailure: (error: unknown, handler: string) => unknown;
   readonly router: RpcRouter;
   readonly executor: Submitter;
   readonly machine: StoreMachine;
@@ -36,24 +36,6 @@ interface Parts extends BatcherDependencies {
   readonly admission: Admission;
   readonly feed: LocalFeed;
   readonly metrics: StoreMetrics;
-}
-
-/** Any caller can make a handler fail, so each handler's failures are logged at most this often. */
-const failureLogIntervalMs = 10_000;
-
-/**
- * Returns a function that logs a handler's exception with its stack, which a remote caller does not
- * receive, and returns the error.
- */
-function createFailureLog({ clock, logger }: Parts): (error: unknown, handler: string) => unknown {
-  const loggedAt = new Map<string, number>();
-  return (error, handler) => {
-    if (!isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED")) return error;
-    if (clock.now() - (loggedAt.get(handler) ?? -Infinity) < failureLogIntervalMs) return error;
-    loggedAt.set(handler, clock.now());
-    logger.warn({ handler, error, stack: Object(error.cause ?? error).stack }, "Handler failed");
-    return error;
-  };
 }
 
 /** Returns the runner for one suspect batch, whose queries share the time limit. */
@@ -88,18 +70,18 @@ function refuseBatch(parts: Parts, batch: BatchRequest): Promise<BatchResponse> 
 
 /** Serves the calls of clients and other members, and returns the caller for this node's own. */
 export function serveCalls(
-  { name }: StoreDefinition,
+  { name, tables }: StoreDefinition,
   options: CallerOptions,
   parts: Parts,
 ): Caller {
   const { cluster, executor, handlers, reads, leadership, schema, admission, clock } = parts;
-  const logFailure = createFailureLog(parts);
+  const { machine, logFailure } = parts;
   const runCommand: RunCommand = (tx, command, input) => {
     try {
       return handlers.runCommand(tx, command, input);
     } catch (error) {
       // Damaged rows are not the handler's failure. Core rejects the entry, and the caller retries.
-      parts.machine.rows.expectReadable();
+      machine.rows.expectReadable();
       throw logFailure(error, `commands.${command}`);
     }
   };
@@ -133,13 +115,15 @@ export function serveCalls(
       (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand)),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner(caller, isSuspect) {
-      if (admission.canQuery(caller)) return isSuspect ? guardQueries(runQuery, parts) : runQuery;
+      // The code of a deploy may declare an index that the leader has not added, or has removed.
+      if (admission.canQuery(caller) && hasIndexes(machine.catalog, tables))
+        return isSuspect ? guardQueries(runQuery, parts) : runQuery;
       if (cluster.isLeader)
         throw schema.explain() ?? admission.findNewerError(caller) ?? createNotLeaderError();
       return null;
     },
   };
-  const gateway = new Gateway(local, parts.router, parts.scheduler);
+  const gateway = new Gateway(local, parts.router, parts);
   serveFeed(parts.router, parts.feed.open, local);
   const { release } = admission;
   return new Caller(

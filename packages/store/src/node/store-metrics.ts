@@ -4,6 +4,7 @@ import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import { type BatchResponse, isFailure } from "../requests/batch.js";
+import { listUnready } from "../schema/build-indexes.js";
 import { deadLettersTable } from "../tasks/queue.js";
 import type { Leadership } from "./leadership.js";
 
@@ -79,10 +80,13 @@ export class StoreMetrics {
     // The engine is open only while the node runs.
     if (cluster.status().role === "stopped") return;
     const samples = reads.readIfIntact((tx): MetricSample[] => {
-      const { entries } = tx.table(deadLettersTable).range({ limit: maxCountedDeadLetters });
+      const deadLetters = tx.table(deadLettersTable).count({ limit: maxCountedDeadLetters });
+      const states = listUnready(tx.catalog).map(([, { state }]) => state);
       return [
         ["octopii_store_revision", tx.revision],
-        ["octopii_store_dead_letters", entries.length],
+        ["octopii_store_dead_letters", deadLetters],
+        ["octopii_store_building_indexes", states.filter((one) => one === "building").length],
+        ["octopii_store_failed_indexes", states.filter((one) => one === "failed").length],
       ];
     });
     yield* samples ?? [];

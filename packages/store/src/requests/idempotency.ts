@@ -47,12 +47,11 @@ function storeResult(tx: Transaction, key: string, fingerprint: string, result: 
 
 /** Returns when the first key expires, or Infinity if there is none. */
 export const findKeyExpiry = (view: ReadTransaction): number =>
-  view.table<true, [number, string]>(expiriesTable).range({ limit: 1 }).entries[0]?.key[0] ??
-  Infinity;
+  view.table<true, [number, string]>(expiriesTable).keys({ limit: 1 })[0]?.[0] ?? Infinity;
 
 /** Deletes up to `limit` expired keys. Returns whether there are more. */
 export function deleteExpiredKeys(tx: Transaction, limit: number): boolean {
-  const { entries, cursor } = getExpiries(tx).range({ lt: [tx.now], limit });
+  const { entries, cursor } = getExpiries(tx).page({ lt: [tx.now], limit });
   for (const { key } of entries) {
     getExpiries(tx).delete(key);
     getRecords(tx).delete(key[1]);

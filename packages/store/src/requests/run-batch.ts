@@ -120,8 +120,8 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
 
 /** Returns when the first record expires, or Infinity if there is none. */
 export function findRecordExpiry(view: ReadTransaction): number {
-  const [first] = view.table<Result[], [number, string]>(recordsTable).range({ limit: 1 }).entries;
-  return first === undefined ? Infinity : first.key[0] + recordRetentionMs;
+  const [first] = view.table<Result[], [number, string]>(recordsTable).keys({ limit: 1 });
+  return first === undefined ? Infinity : first[0] + recordRetentionMs;
 }
 
 /** Deletes up to `limit` expired records. Returns whether there are more. */
@@ -129,7 +129,7 @@ export function deleteExpiredRecords(tx: Transaction, limit: number): boolean {
   let [bytes, keptFrom] = tx.requests;
   const records = getRecords(tx);
   const lt: [number] = [bytes > maxRecordBytes ? tx.now : tx.now - recordRetentionMs];
-  const { entries, cursor } = records.range({ lt, limit });
+  const { entries, cursor } = records.page({ lt, limit });
   for (const { key, value } of entries) {
     records.delete(key);
     bytes -= getRecordSize(value);

@@ -29,8 +29,8 @@ const builtInErrors: Readonly<Record<string, ErrorConstructor>> = {
 export function encodeError(error: unknown): Uint8Array {
   try {
     if (!isStoreRejection(error)) return encodeValue(toWireError(error, maxCauses));
-    const { name, code, data } = error;
-    return encodeValue({ name, message: "", code, data }, "The data of the rejection");
+    const { name, message, code, data } = error;
+    return encodeValue({ name, message: toText(message), code, data }, "The data of the rejection");
   } catch (failure) {
     return encodeValue(toWireError(failure, 0));
   }
@@ -55,7 +55,8 @@ function toWireError(error: unknown, causes: number): WireError {
 }
 
 function fromWireError({ name, message, cause: wireCause, ...fields }: WireError): Error {
-  if (name === "StoreRejection") return new StoreRejection(fields.code as string, fields.data);
+  if (name === "StoreRejection")
+    return new StoreRejection(fields.code as string, fields.data, message);
   const cause = wireCause && { cause: fromWireError(wireCause) };
   if (name === "StoreError")
     return new StoreError(fields.code as StoreErrorCode, message, { ...fields, ...cause });

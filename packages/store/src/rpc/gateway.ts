@@ -1,5 +1,5 @@
 import { type Consistency, CoreError, type Node } from "@octopii/core";
-import type { Scheduler } from "@octopii/interfaces";
+import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
 import { isStoreError, StoreError } from "../definition/errors.js";
 import {
@@ -49,6 +49,8 @@ export interface LocalStore {
  * reads of a turn have it, other queries yield to the event loop, which also serves the writes.
  */
 const maxQueryResponseBytes = 1024 * 1024;
+/** Queries that have run for this long count like a response of that size. */
+const maxQueryRunMs = 20;
 
 /**
  * Runs a batch on this node or has core forward it to the leader, once. The node or client that
@@ -57,13 +59,19 @@ const maxQueryResponseBytes = 1024 * 1024;
 export class Gateway {
   readonly #local: LocalStore;
   readonly #scheduler: Scheduler;
+  readonly #clock: Clock;
   /** The bulk reads of this turn. A reader is a connection, or undefined for this node. */
   #bulk: { bytes: number; readonly readers: Set<unknown>; readonly ended: Promise<void> } | null =
     null;
 
-  constructor(local: LocalStore, router: RpcRouter, scheduler: Scheduler) {
+  constructor(
+    local: LocalStore,
+    router: RpcRouter,
+    { clock, scheduler }: { clock: Clock; scheduler: Scheduler },
+  ) {
     this.#local = local;
     this.#scheduler = scheduler;
+    this.#clock = clock;
     for (const method of [commandMethod, queryMethod])
       router.handle(method, (request, context) =>
         // An error that names the cause must reach the client before its own deadline.
@@ -137,12 +145,14 @@ export class Gateway {
     const run = this.#local.getQueryRunner(release, isSuspect);
     if (run === null) return null;
     const results: Result[] = [];
+    const deadline = this.#clock.now() + maxQueryRunMs;
     let bytes = 0;
     for (const call of calls) {
       const result = this.#runQuery(run, call);
       bytes += getSize(result);
       if (results.length > 0 && bytes > this.#local.maxEntryBytes) break;
       results.push(result);
+      if (this.#clock.now() >= deadline) bytes += maxQueryResponseBytes;
       if (bytes >= maxQueryResponseBytes) break;
     }
     if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);

@@ -1,7 +1,12 @@
 import type { Node } from "@octopii/core";
 import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
 import { maxKeyBytes } from "../encoding/keys.js";
-import type { FeedCommand, FeedMessage, OpenSession } from "../feed/messages.js";
+import {
+  type FeedCommand,
+  type FeedMessage,
+  maxLiveInputBytes,
+  type OpenSession,
+} from "../feed/messages.js";
 import { encodeError } from "../requests/wire-error.js";
 import { isCallerRelease } from "../schema/release.js";
 import { checkStoreName, toErrorReply } from "./protocol.js";
@@ -9,7 +14,7 @@ import { checkStoreName, toErrorReply } from "./protocol.js";
 /** A command on the wire. One that opens a watch names the store that the caller expects. */
 export type WatchRequest = FeedCommand & { readonly store?: string | undefined };
 
-/** Carries all watches of a client. Bytes are an encoded error, which ends the stream. */
+/** Carries all watches, or all live queries, of a client. Bytes are an encoded error, which ends the stream. */
 export const watchMethod: StreamMethod<WatchRequest, FeedMessage | Uint8Array> = defineStream(
   "octopii-store.v1.watch",
   {
@@ -19,7 +24,7 @@ export const watchMethod: StreamMethod<WatchRequest, FeedMessage | Uint8Array> =
   },
 );
 
-/** Serves remote watches. */
+/** Serves remote watches and live queries. */
 export function serveFeed(
   router: RpcRouter,
   open: OpenSession,
@@ -50,21 +55,26 @@ const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (val
 const isKey = (text: unknown): boolean => typeof text === "string" && text.length <= maxKeyBytes;
 
 function checkRequest(value: unknown): WatchRequest {
-  const { type, id, credit, table, prefix, after, store, release } = Object(value);
+  const { type, id, credit, table, prefix, name, input, after, store, release } = Object(value);
   const isOpen =
     type === "open" &&
     isCount(credit) &&
-    isCallerRelease(release) &&
     typeof table === "string" &&
     table.length <= 64 &&
     isKey(prefix) &&
-    prefix.startsWith(`${table}\0`) &&
-    (after === undefined ||
-      (isCount(after?.revision) && (after.rowKey === undefined || isKey(after.rowKey))));
+    prefix.startsWith(`${table}\0`);
+  const isSubscribe =
+    type === "subscribe" &&
+    isKey(name) &&
+    input instanceof Uint8Array &&
+    input.length <= maxLiveInputBytes;
   const isValid =
     isCount(id) &&
+    isCallerRelease(release) &&
     (store === undefined || isKey(store)) &&
-    (isOpen || type === "credit" || type === "close");
+    (after === undefined ||
+      (isCount(after?.revision) && (after.rowKey === undefined || isKey(after.rowKey)))) &&
+    (isOpen || isSubscribe || type === "credit" || type === "close");
   if (!isValid) throw new TypeError("The watch request is malformed.");
   return value as WatchRequest;
 }

@@ -1,10 +1,12 @@
 import { createHash } from "node:crypto";
 import { formatValue } from "@octopii/common";
-import type { Migration } from "../definition/definition.js";
+import type { Migration, StoreDefinition } from "../definition/definition.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
 import { beginAttempt, endAttempt, maxInterruptions } from "../executor/attempts.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Transaction } from "../executor/transaction.js";
+import { updateCatalog } from "../tables/row-access.js";
+import { removeUndeclared } from "./declare-indexes.js";
 
 /** So many steps in a row on exactly the same rows make no progress. A few may be phases. */
 const maxRepeatedSteps = 16;
@@ -32,13 +34,16 @@ const rollBack = Symbol("roll back");
 /** Runs the steps of one migration on one leader, and fails those that would repeat without end. */
 export class MigrationRun {
   readonly version: number;
+  readonly #definition: StoreDefinition;
   readonly #migration: Migration;
   readonly #handlers: Handlers;
   #interruptions: number;
 
   /** Commit `tx` before the first step. A step that ends a leader is the next leader's first. */
-  constructor(tx: Transaction, version: number, migration: Migration, handlers: Handlers) {
+  constructor(tx: Transaction, version: number, definition: StoreDefinition, handlers: Handlers) {
+    const migration = definition.migrations[version] as Migration;
     this.version = version;
+    this.#definition = definition;
     this.#migration = migration;
     this.#handlers = handlers;
     this.#interruptions = beginAttempt(tx, attemptName, hash(`${version} ${migration}`));
@@ -63,6 +68,8 @@ export class MigrationRun {
   }
 
   #runChecked(tx: Transaction, cursor: unknown): unknown {
+    // An index of the old version may reject the new rows.
+    updateCatalog(tx, (catalog) => removeUndeclared(catalog, this.#definition.tables));
     const next = this.#run(tx, cursor);
     const progress = getProgress(tx).get("");
     if (progress?.steps === 1 || progress?.repeats === 2) this.#lookAhead(tx, next);
@@ -72,11 +79,13 @@ export class MigrationRun {
   #run(tx: Transaction, previous: unknown): unknown {
     // Hash it first, because the step may modify its cursor and return it.
     const previousHash = hashCursor(previous);
+    const subject = `Migration ${this.version}`;
+    const isLast = this.version === this.#definition.version;
     const keys: string[] = [];
     const cursor = tx.observe(
       // The keys of new timers and effects are random.
       (key) => key[0] !== "$" && keys.push(key),
-      () => this.#handlers.run(tx, `Migration ${this.version}`, this.#migration, previous),
+      () => this.#handlers.runMigration(tx, subject, this.#migration, previous, isLast),
     );
     if (cursor === undefined || cursor === null) return void getProgress(tx).delete("");
     const before = getProgress(tx).get("") ?? { steps: 0, cursors: [], rows: "", repeats: 0 };
@@ -89,7 +98,7 @@ export class MigrationRun {
     const repeats = keys.length > 0 && rows === before.rows ? before.repeats + 1 : 1;
     if (repeats >= maxRepeatedSteps)
       throw new NoProgressError(
-        `${repeats} steps in a row use exactly the same rows, so the migration makes no progress. Pass the cursor to range(), and return nothing when the migration is done.`,
+        `${repeats} steps in a row use exactly the same rows, so the migration makes no progress. Pass the cursor to page(), and return nothing when the migration is done.`,
       );
     const steps = before.steps + 1;
     const isCheckpoint = Number.isInteger(Math.log2(steps));

@@ -10,6 +10,8 @@ import type { CallerRelease, Release } from "./release.js";
  */
 export type ReleaseHistory = readonly (readonly [fingerprint: string, handovers: number])[];
 
+/** A release that leads for this long has not failed. */
+export const stableLeaderMs: number = 10 * 60_000;
 const maxReleases = 64;
 const rowKey = encodeKey("$settings", "releases");
 

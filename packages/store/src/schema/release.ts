@@ -23,7 +23,7 @@ export function isCallerRelease(value: unknown): boolean {
   );
 }
 
-/** Hashes the names, handler sources and input schemas of a definition and its modules. */
+/** Hashes the tables, handler sources and schemas of a definition and its modules. */
 export function getRelease(definition: StoreDefinition): Release {
   const { version, release: number, tables, commands, queries, effects, migrations } = definition;
   const handlers = [commands, queries, effects, migrations].map((part) =>
@@ -33,7 +33,15 @@ export function getRelease(definition: StoreDefinition): Release {
   );
   const settings = [version, number, definition.minCallerVersion];
   const onElected = definition.onElected.map(String);
-  const text = JSON.stringify([settings, Object.keys(tables).sort(), handlers, onElected]);
+  const declarations = Object.entries(tables)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, { schema, ttlMs, indexes }]) => [
+      name,
+      schema && describeSchema(schema),
+      ttlMs,
+      indexes,
+    ]);
+  const text = JSON.stringify([settings, declarations, handlers, onElected]);
   const fingerprint = createHash("sha256").update(text).digest("hex").slice(0, 16);
   return { version, number, fingerprint };
 }

@@ -18,6 +18,7 @@ import {
   isNewer,
   readReleases,
   setHandovers,
+  stableLeaderMs,
 } from "./release-history.js";
 import {
   getSchema,
@@ -60,8 +61,6 @@ const maxQuietPolls = 4;
 const transferBackoffMs = 5_000;
 /** How often older code hands over to a release that keeps losing the leadership. */
 const maxHandovers = 5;
-/** A release that leads for this long has not failed. */
-const stableLeaderMs = 10 * 60_000;
 
 /**
  * Moves leadership to the newest code that can use the stored data, and runs migrations. Every node
@@ -275,9 +274,8 @@ export class SchemaMigrator {
     const { definition, handlers } = this.#dependencies;
     const stored = getSchema(tx) as StoredSchema;
     const target = stored.version + 1;
-    const migration = definition.migrations[target];
-    if (migration === undefined) return "done";
-    if (run?.version !== target) return new MigrationRun(tx, target, migration, handlers);
+    if (definition.migrations[target] === undefined) return "done";
+    if (run?.version !== target) return new MigrationRun(tx, target, definition, handlers);
     try {
       run.step(tx, stored.cursor, (cursor) => {
         const progress =

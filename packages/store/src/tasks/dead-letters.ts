@@ -25,7 +25,7 @@ export class DeadLetterReader implements ReadonlyDeadLetters {
 
   list(options?: Parameters<ReadonlyDeadLetters["list"]>[0]): Page<DeadLetter> {
     checkOptions("deadLetters.list()", options, { limit: aNumber, cursor: aString });
-    const page = this.#view.table<DeadLetterRow>(deadLettersTable).range(options);
+    const page = this.#view.table<DeadLetterRow>(deadLettersTable).page(options);
     const entries: Page<DeadLetter>["entries"] = [];
     let bytes = 0;
     for (const { key: id, value } of page.entries) {

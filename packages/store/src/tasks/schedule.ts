@@ -13,8 +13,8 @@ import type { EffectContext } from "../definition/context.js";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import type { TimerOptions } from "../definition/tasks.js";
+import { validate } from "../definition/validate.js";
 import { encodeValue } from "../encoding/values.js";
-import { validate } from "../executor/handlers.js";
 import type { Transaction } from "../executor/transaction.js";
 import { maxReservedInputBytes, reservedIdSuffix } from "../machine/data-size.js";
 import {
@@ -117,7 +117,7 @@ export function bindEffect(
 }
 
 const isEmpty = (tx: Transaction, queue: string): boolean =>
-  tx.table<Task, TaskKey>(tasksTable).range({ prefix: [queue], limit: 1 }).entries.length === 0;
+  tx.table<Task, TaskKey>(tasksTable).keys({ prefix: [queue], limit: 1 }).length === 0;
 
 const encodeInput = ({ name }: Task, input: unknown): Uint8Array =>
   encodeValue(input, `The input of ${name}`);

@@ -1,7 +1,7 @@
 import { onAbort, PendingWork, runDetached, settlesWithin, sleep } from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
-import { isStoreError, StoreError } from "../definition/errors.js";
+import { isIndexBuilding, isStoreError, StoreError } from "../definition/errors.js";
 import type { ReadonlyTable } from "../definition/table.js";
 import type { TaskOptions } from "../definition/tasks.js";
 import type { Write } from "../encoding/rows.js";
@@ -39,13 +39,12 @@ const initialCostMs = 2.5;
 /** A scheduler's timer is monotonic, so it misses a forward step of the clocks. */
 const maxSleepMs = 10_000;
 const resubmitDelayMs = 250;
-/** How long a timer waits if its command would grow the data while space is short. */
-const noSpaceDelayMs = 5_000;
+/** How long a timer waits if its command lacks space, or needs an index that is being built. */
+const blockedDelayMs = 5_000;
 /** How long a task waits if only a newer release may be able to run it. */
 const newerCodeDelayMs = 10_000;
 /** A leader without a quorum cannot return its attempts, and must still close. */
 const maxStopMs = 500;
-const maxPageRows = 1_000;
 
 /** The dependencies of a {@link TaskRunner}. */
 interface TaskDependencies {
@@ -171,7 +170,7 @@ export class TaskRunner {
 
   #scan(tasks: ReadonlyTable<Task, TaskKey>): void {
     const now = this.#dependencies.executor.now();
-    const findFirst = (gt: TaskKey) => tasks.range({ gt, limit: 1 }).entries[0];
+    const findFirst = (gt: TaskKey) => tasks.range({ gt, limit: 1 })[0];
     const findNextQueue = (queue: string) => findFirst([queue, Infinity, "~"]);
     const due: Row[] = [];
     let nextDueAt = Infinity;
@@ -211,7 +210,7 @@ export class TaskRunner {
     if (running.size >= limit || (!isTimer && this.#paused !== null)) return [];
     const [queue] = head.key;
     const taken: Row[] = [];
-    for (const row of tasks.range({ prefix: [queue], lt: [queue, now + 1], limit }).entries) {
+    for (const row of tasks.range({ prefix: [queue], lt: [queue, now + 1], limit })) {
       if (running.has(row.key[2])) continue;
       const needsClaim = this.#needsClaim(row);
       // A timer without a claim would overtake the earlier ones that wait for theirs.
@@ -312,10 +311,10 @@ export class TaskRunner {
       });
       return undefined;
     } catch (error) {
-      if (!isStoreError(error, "OCTOPII_NO_SPACE"))
+      if (!isStoreError(error, "OCTOPII_NO_SPACE") && !isIndexBuilding(error))
         return this.#fail(tx, key, countAttempt(task), error);
       // Not an attempt, because the command is not at fault.
-      moveTask(tx, key, [getQueue(task), tx.now + noSpaceDelayMs, key[2]], task);
+      moveTask(tx, key, [getQueue(task), tx.now + blockedDelayMs, key[2]], task);
       return undefined;
     } finally {
       const state = this.#getState(task);
@@ -390,16 +389,8 @@ const countAttempt = ({ isSuspect, ...task }: Task): Task => ({
   attempts: task.attempts + 1,
 });
 
-function readStarted(tasks: ReadonlyTable<Task, TaskKey>): Row[] {
-  const rows: Row[] = [];
-  let cursor: TaskKey | undefined;
-  do {
-    const page = tasks.range({ prefix: [startedQueue], limit: maxPageRows, cursor });
-    rows.push(...page.entries);
-    cursor = page.cursor;
-  } while (cursor !== undefined);
-  return rows;
-}
+const readStarted = (tasks: ReadonlyTable<Task, TaskKey>): Row[] =>
+  tasks.range({ prefix: [startedQueue] });
 
 const createInterruptedError = (): StoreError =>
   new StoreError(

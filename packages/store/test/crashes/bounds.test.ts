@@ -20,7 +20,7 @@ async function start(tasks: TaskOptions = {}) {
         },
         append({ db }, key: string) {
           if (faults.crashes-- > 0) host.abort();
-          db.notes.set(`${db.notes.range().entries.length} ${key}`, true);
+          db.notes.set(`${db.notes.range().length} ${key}`, true);
         },
         slow: () => host.spend(10),
         later({ schedule }, timers: [command: string, input: unknown, afterMs: number][]) {
@@ -33,7 +33,7 @@ async function start(tasks: TaskOptions = {}) {
       },
       queries: {
         die: (_, how: Death) => host[how](),
-        notes: ({ db }) => db.notes.range().entries.map(({ key }) => key),
+        notes: ({ db }) => db.notes.range().map(({ key }) => key),
         dead: ({ deadLetters }) => deadLetters.list().entries.map(({ value }) => value),
       },
       effects: {

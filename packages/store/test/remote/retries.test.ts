@@ -6,6 +6,7 @@ import { OverlayTransaction } from "../../src/executor/transaction.js";
 import { memoryEngine } from "../../src/index.js";
 import type { RequestSummary } from "../../src/machine/entry.js";
 import { runBatch } from "../../src/requests/run-batch.js";
+import { createManualLog } from "../support/manual-log.js";
 import { asClient, startCounter } from "./support.js";
 
 beforeAll(() => prepareWalrus());
@@ -107,7 +108,7 @@ describe("retries", () => {
   });
 
   it("deletes the oldest records early beyond the size limit, and never runs their batches again", () => {
-    const overlay = new Overlay(memoryEngine());
+    const overlay = new Overlay(createManualLog().machine);
     let requests: RequestSummary = [0, 0];
     let runs = 0;
     const run = () => {

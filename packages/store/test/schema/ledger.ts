@@ -14,7 +14,7 @@ export function scale(
   onStep: (cursor: string | undefined) => void = () => undefined,
 ): Migration<typeof tables> {
   return ({ db }, cursor: string | undefined) => {
-    const page = db.rows.range({ limit: 5, cursor });
+    const page = db.rows.page({ limit: 5, cursor });
     for (const { key, value } of page.entries)
       db.rows.set(key, {
         amount: value.amount * 10,
@@ -52,9 +52,7 @@ export function defineLedger(
     queries: {
       total: ({ db }) => ({
         version,
-        total: db.rows
-          .range({ limit: 1_000 })
-          .entries.reduce((sum, { value }) => sum + check(value), 0),
+        total: db.rows.range({ limit: 1_000 }).reduce((sum, { value }) => sum + check(value), 0),
       }),
     },
   });

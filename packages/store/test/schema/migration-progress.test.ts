@@ -60,13 +60,13 @@ describe("a migration step", () => {
         version,
         tables: { prices: table<number, number>() },
         commands: { set: ({ db }, key: number) => db.prices.set(key, 4) },
-        queries: { all: ({ db }) => db.prices.range().entries.map(({ value }) => value) },
+        queries: { all: ({ db }) => db.prices.range().map(({ value }) => value) },
         migrations:
           version === 1
             ? {}
             : {
                 2({ db }, cursor) {
-                  const page = db.prices.range({ cursor, limit: 1 });
+                  const page = db.prices.page({ cursor, limit: 1 });
                   for (const { key, value } of page.entries) db.prices.set(key, value * 100);
                   return page.cursor ?? -1;
                 },
@@ -82,7 +82,7 @@ describe("a migration step", () => {
     await expect(run(Promise.all(nodes.map(({ queries }) => queries.all())))).rejects.toMatchObject(
       failed,
     );
-    const { entries } = readTables(define(2), engines[1] as Engine).prices.range();
+    const entries = readTables(define(2), engines[1] as Engine).prices.range();
     expect(entries.map(({ value }) => value)).toEqual([400, 400, 400]);
   });
 

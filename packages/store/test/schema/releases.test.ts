@@ -1,6 +1,6 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { validate } from "../../src/executor/handlers.js";
+import { validate } from "../../src/definition/validate.js";
 import {
   type ConnectOptions,
   connect,

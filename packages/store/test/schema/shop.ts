@@ -55,7 +55,7 @@ export const shops = {
         let total = 0;
         let cursor: string | undefined;
         do {
-          const page = db.orders.range({ cursor });
+          const page = db.orders.page({ cursor });
           for (const { value } of page.entries) total += value.amount;
           cursor = page.cursor;
         } while (cursor !== undefined);
@@ -64,7 +64,7 @@ export const shops = {
     },
     migrations: {
       2({ db }, cursor?: string) {
-        const page = db.orders.range({ limit: 50, cursor });
+        const page = db.orders.page({ limit: 50, cursor });
         for (const { key, value } of page.entries)
           db.orders.set(key, { ...value, amount: 100 * value.amount });
         return page.cursor;

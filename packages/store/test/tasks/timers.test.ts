@@ -54,7 +54,7 @@ async function start(options: TaskOptions = {}, seed = 1) {
       discard: ({ deadLetters }, id: string) => deadLetters.delete(id),
     },
     queries: {
-      fired: ({ db }) => db.fired.range({ gte: 0, limit: 1_000 }).entries.map((row) => row.value),
+      fired: ({ db }) => db.fired.range({ gte: 0, limit: 1_000 }).map((row) => row.value),
       dead: ({ deadLetters }, page?: { limit: number; cursor?: string | undefined }) =>
         deadLetters.list(page),
     },

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeKey, encodeKey } from "../src/encoding/keys.js";
-import type { Key, RangeOptions, ReadonlyTable } from "../src/index.js";
-import { createManualLog } from "./support/manual-log.js";
+import { decodeKey, encodeKey } from "../../src/encoding/keys.js";
+import type { Key, RangeOptions, ReadonlyTable } from "../../src/index.js";
+import { createManualLog } from "../support/manual-log.js";
 
 type Part = string | number;
 
@@ -59,11 +59,14 @@ describe("keys", () => {
 });
 
 function readAll<K extends Key>(table: ReadonlyTable<unknown, K>, options: RangeOptions<K>) {
-  let page = table.range(options);
+  let page = table.page(options);
   const entries = [...page.entries];
-  expect(table.keys(options)).toEqual({ keys: entries.map(({ key }) => key), cursor: page.cursor });
+  expect(table.keyPage(options)).toEqual({
+    keys: entries.map(({ key }) => key),
+    cursor: page.cursor,
+  });
   while (page.cursor !== undefined) {
-    page = table.range({ ...options, cursor: page.cursor });
+    page = table.page({ ...options, cursor: page.cursor });
     entries.push(...page.entries);
   }
   return entries;
@@ -131,9 +134,10 @@ describe("range", () => {
       const table = tx.table("t");
       for (let i = 0; i < 150; i++) table.set(`a${i}`, i);
       for (const key of ["b", "b\0", "b😀", "c"]) table.set(key, new Uint8Array(600_000));
-      expect(table.range().entries).toHaveLength(100);
-      expect(table.range({ prefix: "b" }).entries).toHaveLength(2);
-      expect(() => table.range({ limit: 1_001 })).toThrow("limit");
+      expect(table.range({ prefix: "a" })).toHaveLength(150);
+      expect(table.page().entries).toHaveLength(100);
+      expect(table.page({ prefix: "b" }).entries).toHaveLength(2);
+      expect(() => table.page({ limit: 1_001 })).toThrow("limit");
       return readAll(table, { prefix: "b" }).map(({ key }) => key);
     });
     await log.drain();
@@ -151,7 +155,7 @@ describe("values", () => {
     void log.executor.submit((tx) => {
       const [table, value] = [tx.table<ReturnType<typeof create>>("t"), create()];
       table.set("a", value);
-      for (const one of [value, table.get("a"), table.range().entries[0]?.value]) mutate(one);
+      for (const one of [value, table.get("a"), table.range()[0]?.value]) mutate(one);
     });
     await log.drain();
     const read = () => log.reads.read((tx) => tx.table<ReturnType<typeof create>>("t").get("a"));

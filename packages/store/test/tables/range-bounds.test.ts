@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { defineStore, type RangeOptions, table } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
+import { defineStore, type RangeOptions, table } from "../../src/index.js";
+import { startCluster } from "../support/cluster.js";
 
 type DayKey = [tenant: string, day: number, order: string];
 
@@ -14,7 +14,7 @@ const store = defineStore({
   },
   queries: {
     days: ({ db }, options: RangeOptions<DayKey>) =>
-      db.orders.range(options).entries.map(({ key }) => key[1]),
+      db.orders.range(options).map(({ key }) => key[1]),
   },
 });
 

@@ -1,0 +1,129 @@
+import { arrayOf, checkArgument, checkOptions, type Rule, rule, text } from "@octopii/common";
+import type { StandardSchema } from "@octopii/rpc";
+import type { ExpiryOptions, Key } from "./table.js";
+
+/** The values that an indexed field may have. Null and a missing field are equal, and sort first. */
+export type IndexValue = string | number | boolean | Date | null | undefined;
+
+/** An index, as data. The cluster stores it, so that any leader can maintain the index. */
+export interface IndexDefinition {
+  readonly name: string;
+  /** Property names, with dots for nested ones. */
+  readonly fields: readonly string[];
+  readonly isUnique: boolean;
+}
+
+/** The result of {@link table}. */
+export interface TableDefinition<Value = unknown, K extends Key = Key, Indexes = unknown> {
+  readonly kind: "table";
+  readonly schema: StandardSchema | undefined;
+  readonly ttlMs: number | undefined;
+  readonly indexes: readonly IndexDefinition[];
+  /** Carries the types. It does not exist at run time. */
+  readonly types?: { readonly value: Value; readonly key: K; readonly indexes: Indexes };
+}
+
+type Opaque = IndexValue | bigint | ArrayBufferView | Iterable<unknown>;
+
+/** The paths of the fields that can be indexed, up to four levels deep. */
+export type FieldPath<Value, Depth extends unknown[] = []> = Depth["length"] extends 4
+  ? never
+  : Value extends Opaque
+    ? never
+    : {
+        [Name in Exclude<
+          keyof Value & string,
+          `${string}.${string}`
+        >]: Value[Name] extends IndexValue
+          ? Name
+          : `${Name}.${FieldPath<Value[Name], [...Depth, 0]>}`;
+      }[Exclude<keyof Value & string, `${string}.${string}`>];
+
+/** The type of a field, with null in place of a missing one. */
+type FieldValue<Value, Path> = Value extends Opaque
+  ? null
+  : Path extends `${infer Name extends keyof Value & string}.${infer Rest}`
+    ? FieldValue<Value[Name], Rest>
+    : Path extends keyof Value
+      ? Exclude<Value[Path], undefined> | (undefined extends Value[Path] ? null : never)
+      : null;
+
+type FieldValues<Value, Paths extends readonly unknown[]> = {
+  -readonly [Position in keyof Paths]: FieldValue<Value, Paths[Position]>;
+};
+
+/** A table definition that indexes can be added to. Each method returns a new definition. */
+export interface TableBuilder<Value, K extends Key = string, Indexes = unknown>
+  extends TableDefinition<Value, K, Indexes> {
+  /**
+   * Adds an index, which handlers use as `db.TABLE.by.NAME`.
+   * @param fields - One to eight fields of the value, such as `["tenant", "address.city"]`. Their
+   *   values and the row's key must fit in about 1,000 bytes.
+   * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
+   */
+  index<Name extends string, Paths extends readonly [FieldPath<Value>, ...FieldPath<Value>[]]>(
+    name: Name,
+    fields: Paths,
+  ): TableBuilder<Value, K, Indexes & Record<Name, { values: FieldValues<Value, Paths> }>>;
+  /**
+   * Like {@link index}, and no two rows may have the same values. As in SQL, a row in which one of
+   * the fields is null or missing is exempt.
+   */
+  unique<Name extends string, Paths extends readonly [FieldPath<Value>, ...FieldPath<Value>[]]>(
+    name: Name,
+    fields: Paths,
+  ): TableBuilder<
+    Value,
+    K,
+    Indexes & Record<Name, { values: FieldValues<Value, Paths>; isUnique: true }>
+  >;
+}
+
+export const aTtl: Rule = rule(
+  "a positive number of milliseconds, or Infinity",
+  (value) => typeof value === "number" && value > 0,
+);
+const aPathList = arrayOf(text("a field", /^[^.]+(\.[^.]+)*$/));
+const someFields = rule(
+  'an array of one to eight fields, such as ["address.city"]',
+  (value) => aPathList.accepts(value) && Object(value).length >= 1 && Object(value).length <= 8,
+);
+const aName = text("a letter and up to 63 letters, digits and _.-", /^[a-zA-Z][\w.-]{0,63}$/);
+
+/**
+ * Declares a table with the given types of values and keys.
+ * @param options - `ttlMs` applies to every write that has no TTL of its own. Default: none.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
+ */
+export function table<Value, K extends Key = string>(
+  options?: ExpiryOptions,
+): TableBuilder<Value, K>;
+/**
+ * Declares a table whose writes a Standard Schema validates. It stores the schema's output, so the
+ * schema must accept its own output. For another key type, write `table<Row, Key>(schema)`.
+ */
+export function table<Value, K extends Key = string>(
+  schema: StandardSchema<unknown, Value>,
+  options?: ExpiryOptions,
+): TableBuilder<Value, K>;
+export function table(first?: object, second?: ExpiryOptions): TableDefinition {
+  const hasSchema = typeof Object(first)["~standard"]?.validate === "function";
+  const options: ExpiryOptions | undefined = hasSchema ? second : first;
+  checkOptions("table()", options, { ttlMs: aTtl });
+  const schema = hasSchema ? (first as StandardSchema) : undefined;
+  return withMethods({ kind: "table", schema, ttlMs: options?.ttlMs, indexes: [] });
+}
+
+function withMethods(definition: TableDefinition): TableDefinition {
+  const isUnused = rule("a name that no other index of the table has", (name) =>
+    definition.indexes.every((index) => index.name !== name),
+  );
+  const add = (call: string, isUnique: boolean) => (name: string, fields: readonly string[]) => {
+    for (const expected of [aName, isUnused]) checkArgument(call, "name", name, expected);
+    checkArgument(call, "fields", fields, someFields);
+    const indexes = [...definition.indexes, { name, fields: [...fields], isUnique }];
+    return withMethods({ ...definition, indexes });
+  };
+  const methods = { index: add("index()", false), unique: add("unique()", true) };
+  return { ...definition, ...methods };
+}

@@ -1,0 +1,260 @@
+import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import { isIndexBuilding, isStoreError, StoreError } from "../definition/errors.js";
+import { asBuffer } from "../encoding/rows.js";
+import { decodeValue, encodeValue } from "../encoding/values.js";
+import type { Handlers } from "../executor/handlers.js";
+import type { Reads } from "../executor/reads.js";
+import { catalogKey } from "../machine/catalog.js";
+import { type StoreEntry, writesAny } from "../machine/entry.js";
+import type { StoreMachine } from "../machine/store-machine.js";
+import type { Admission } from "../schema/admission.js";
+import { schemaKey } from "../schema/stored-schema.js";
+import type { LiveRequest, RawResult } from "./messages.js";
+import { RangeIndex } from "./range-index.js";
+import { ReadSet } from "./read-set.js";
+
+/** The dependencies of {@link LiveQueryRunner}. */
+export interface LiveQueryDependencies {
+  readonly machine: StoreMachine;
+  readonly reads: Reads;
+  readonly handlers: Handlers;
+  readonly admission: Admission;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly maxResultBytes: number;
+  /** Logs a handler's exception, and returns the error. */
+  readonly logFailure: (error: unknown, handler: string) => unknown;
+}
+
+/** One caller's interest in a query. */
+export interface LiveSubscription {
+  readonly query: SharedQuery;
+  readonly request: LiveRequest;
+  /** Called when {@link LiveQueryRunner.read} has something to return. */
+  readonly wake: () => void;
+  /** `new` until a run that started after the subscription has ended. */
+  state: "new" | "unread" | "read";
+}
+
+/** The subscriptions that have the same name and input. */
+interface SharedQuery {
+  readonly id: string;
+  readonly name: string;
+  readonly input: Uint8Array;
+  readonly subscriptions: Set<LiveSubscription>;
+  /** For each range that the last run read, the function that removes it from the index. */
+  ranges: Map<string, () => void>;
+  revision: number;
+  outcome: { readonly result: Uint8Array } | { readonly error: unknown } | null;
+  /** The runs in a row that have lacked an index. */
+  misses: number;
+}
+
+/** After running queries for this long, the node rests as long, so they take half of its time. */
+const maxBusyMs = 5;
+/** How often results that depend on the time are checked. */
+const tickMs = 1_000;
+/** Long enough for a new release to take the leadership and declare its indexes. */
+const maxMisses = 10;
+/** These rows affect a query without being read by it. */
+const globalKeys = [catalogKey, schemaKey];
+
+/** Runs each distinct live query of a node again when a row that it has read changes. */
+export class LiveQueryRunner {
+  readonly #dependencies: LiveQueryDependencies;
+  readonly #queries = new Map<string, SharedQuery>();
+  readonly #index = new RangeIndex<SharedQuery>();
+  /** The queries that must run, in the order of their turns. */
+  readonly #stale = new Set<SharedQuery>();
+  /** The log time at which a result ends without any write, for the queries that have one. */
+  readonly #deadlines = new Map<SharedQuery, number>();
+  #ticker: Timer | null = null;
+  #isScheduled = false;
+
+  constructor(dependencies: LiveQueryDependencies) {
+    this.#dependencies = dependencies;
+    dependencies.machine.subscribe({
+      onApplied: (entry) => this.#queries.size > 0 && this.#onApplied(entry),
+      onRestored: () => this.#onGlobalChange(),
+    });
+  }
+
+  /**
+   * Starts a subscription, whose first result reads the rows that this node has applied by now.
+   * @throws as {@link read}.
+   */
+  add(request: LiveRequest, wake: () => void): LiveSubscription {
+    const { name, input } = request;
+    this.#checkCaller(request);
+    const id = `${name}\u0100${asBuffer(input).toString("latin1")}`;
+    const query: SharedQuery = this.#queries.get(id) ?? {
+      id,
+      name,
+      input,
+      subscriptions: new Set(),
+      ranges: new Map(),
+      revision: 0,
+      outcome: null,
+      misses: 0,
+    };
+    const subscription: LiveSubscription = { query, request, wake, state: "new" };
+    this.#queries.set(id, query);
+    query.subscriptions.add(subscription);
+    this.#markStale(query);
+    return subscription;
+  }
+
+  remove(subscription: LiveSubscription): void {
+    const { query } = subscription;
+    if (!query.subscriptions.delete(subscription) || query.subscriptions.size > 0) return;
+    this.#queries.delete(query.id);
+    this.#stale.delete(query);
+    this.#track(query, [], Infinity);
+  }
+
+  /**
+   * Returns the newest result.
+   * @throws the query's error, or `UNAVAILABLE` if the caller needs another node.
+   */
+  read(subscription: LiveSubscription): RawResult {
+    const { request, query } = subscription;
+    const { revision, outcome } = query;
+    this.#checkCaller(request);
+    subscription.state = "read";
+    if (outcome === null || "error" in outcome) throw outcome?.error;
+    if (revision < (request.after?.revision ?? 0)) throw createBehindError();
+    return { revision, result: outcome.result };
+  }
+
+  #checkCaller({ release = {} }: Pick<LiveRequest, "release">): void {
+    if (this.#dependencies.admission.canQuery(release)) return;
+    const message = "This node's code cannot run the live query. Finish the deploy.";
+    throw new StoreError("OCTOPII_UNAVAILABLE", message);
+  }
+
+  #onApplied(entry: StoreEntry): void {
+    if (writesAny(entry, globalKeys)) return this.#onGlobalChange();
+    for (const { writes } of entry.transactions)
+      for (const { key } of writes)
+        for (const query of this.#index.find(key)) this.#markStale(query);
+  }
+
+  /** Sends every result again, so that each caller is checked. Callers drop equal results. */
+  #onGlobalChange(): void {
+    for (const query of this.#queries.values()) {
+      for (const subscription of query.subscriptions) subscription.state = "new";
+      this.#markStale(query);
+    }
+  }
+
+  #markStale(query: SharedQuery): void {
+    this.#stale.add(query);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#dependencies.scheduler.nextTurn(() => this.#runStale());
+  }
+
+  #runStale(): void {
+    const { clock, scheduler } = this.#dependencies;
+    const startedAt = clock.now();
+    for (const query of this.#stale) {
+      this.#stale.delete(query);
+      this.#run(query);
+      const busyMs = clock.now() - startedAt;
+      if (busyMs >= maxBusyMs) return void scheduler.setTimer(busyMs, () => this.#runStale());
+    }
+    this.#isScheduled = false;
+  }
+
+  #run(query: SharedQuery): void {
+    const previous = query.outcome;
+    const rows = new ReadSet(this.#dependencies.machine.rows);
+    let outcome: SharedQuery["outcome"];
+    try {
+      outcome = { result: this.#execute(query, rows) };
+      query.misses = 0;
+    } catch (error) {
+      const isMissing =
+        isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "missing";
+      // A change of the catalog ends the wait for a build.
+      if (isIndexBuilding(error)) return this.#track(query, [], Infinity);
+      if (isMissing && ++query.misses <= maxMisses) return this.#track(query, [], 0);
+      outcome = { error: this.#dependencies.logFailure(error, `queries.${query.name}`) };
+    }
+    query.outcome = outcome;
+    const isSame =
+      previous !== null &&
+      "result" in previous &&
+      "result" in outcome &&
+      Buffer.compare(previous.result, outcome.result) === 0;
+    for (const subscription of query.subscriptions) {
+      if (isSame && subscription.state !== "new") continue;
+      subscription.state = "unread";
+      subscription.wake();
+    }
+  }
+
+  #execute(query: SharedQuery, rows: ReadSet): Uint8Array {
+    const { machine, reads, handlers, admission, maxResultBytes } = this.#dependencies;
+    const { name } = query;
+    this.#checkCaller(admission);
+    const result = reads.read(
+      (view) => {
+        // A node that rebuilds its rows passes through old revisions.
+        if (view.revision < query.revision) throw createBehindError();
+        const onVolatile = (): void => {
+          view.validUntil = 0;
+        };
+        // One write reruns a query on several nodes, so a handler that loops would stop them all.
+        const value = handlers.guard(() =>
+          handlers.runQuery(view, name, decodeValue(query.input), onVolatile),
+        );
+        const encoded = encodeValue(value, "The result");
+        if (encoded.length > maxResultBytes) {
+          const message = `The result of ${name} is ${encoded.length} bytes, which exceeds maxEntryBytes (${maxResultBytes}). Read it in pages.`;
+          throw new StoreError("OCTOPII_TOO_LARGE", message);
+        }
+        query.revision = view.revision;
+        this.#track(query, rows.ranges, view.validUntil);
+        return encoded;
+      },
+      { rows, catalog: machine.catalog },
+    );
+    // A view would keep the encoder's whole buffer alive.
+    return result.slice();
+  }
+
+  /** Replaces what makes a query stale: a write to one of `ranges`, or the log time `deadline`. */
+  #track(query: SharedQuery, ranges: readonly [string, string][], deadline: number): void {
+    const tracked = new Map<string, () => void>();
+    for (const [from, to] of ranges) {
+      // The code units of a row key are below 0x100.
+      const id = `${from}\u0100${to}`;
+      if (!tracked.has(id))
+        tracked.set(id, query.ranges.get(id) ?? this.#index.add(from, to, query));
+    }
+    for (const [id, remove] of query.ranges) if (!tracked.has(id)) remove();
+    query.ranges = tracked;
+    if (deadline < Infinity) this.#deadlines.set(query, deadline);
+    else this.#deadlines.delete(query);
+    this.#updateTicker();
+  }
+
+  #updateTicker(): void {
+    if (this.#deadlines.size === 0) {
+      this.#ticker?.cancel();
+      this.#ticker = null;
+    } else this.#ticker ??= this.#dependencies.scheduler.setTimer(tickMs, () => this.#tick());
+  }
+
+  /** The deletion of an expired row usually comes first, but the leader may have a backlog. */
+  #tick(): void {
+    const now = this.#dependencies.reads.readIfIntact((view) => view.now) ?? Infinity;
+    for (const [query, deadline] of this.#deadlines) if (deadline <= now) this.#markStale(query);
+    this.#ticker = null;
+    this.#updateTicker();
+  }
+}
+
+const createBehindError = (): StoreError =>
+  new StoreError("OCTOPII_UNAVAILABLE", "This node is behind the live query's last result.");

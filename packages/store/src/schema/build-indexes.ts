@@ -1,0 +1,153 @@
+import { isStoreError } from "../definition/errors.js";
+import { decodeStored, getExpiry } from "../encoding/expiry.js";
+import { getPrefixRange } from "../encoding/keys.js";
+import { encodeValue, readValue } from "../encoding/values.js";
+import type { Transaction } from "../executor/transaction.js";
+import { type Catalog, findIndex, type StoredIndex } from "../machine/catalog.js";
+import {
+  type BuildProgress,
+  findProblem,
+  getIndexTable,
+  getProblemPrefix,
+  getProgressKey,
+  listProblems,
+  toIndexEntry,
+  toPointer,
+} from "../tables/index-entries.js";
+import { type RowAccess, updateCatalog } from "../tables/row-access.js";
+import { addEntry, writeRow } from "../tables/write-row.js";
+
+/** One step takes a few milliseconds on every node. */
+const maxStepRows = 1_000;
+const maxStepReadBytes = 1024 * 1024;
+
+/** Lists the indexes that are not ready. */
+export const listUnready = ({ tables }: Catalog): [table: string, index: StoredIndex][] =>
+  [...tables].flatMap(([table, { indexes }]) =>
+    indexes
+      .filter(({ state }) => state !== "ready")
+      .map((index): [string, StoredIndex] => [table, index]),
+  );
+
+/** Whether {@link buildIndexes} would change anything. */
+export function hasIndexWork(access: RowAccess): boolean {
+  const { catalog } = access;
+  if (catalog.dropped.length > 0) return true;
+  return listUnready(catalog).some(([table, index]) => {
+    if (index.state === "building") return true;
+    const [first] = listProblems(access, table, index.id, 1);
+    return first === undefined || findProblem(access, table, index, first) === null;
+  });
+}
+
+/**
+ * Does a bounded part of the work on removed and unfinished indexes. Writes maintain an index from
+ * its declaration on, so the build needs one pass over the table, and never blocks them.
+ * @returns Why the build has to wait for space, or null.
+ */
+export function buildIndexes(tx: Transaction): string | null {
+  const [dropped] = tx.catalog.dropped;
+  if (dropped !== undefined) deleteIndexRows(tx, dropped);
+  const budget = { rows: maxStepRows, bytes: maxStepReadBytes };
+  let noSpaceReason: string | null = null;
+  for (const [table, index] of listUnready(tx.catalog)) {
+    try {
+      const isScanned =
+        index.state === "failed" || tx.attemptIfSpace(() => scanRows(tx, table, index, budget));
+      if (isScanned) setState(tx, table, index, retryProblems(tx, table, index));
+    } catch (error) {
+      if (!isStoreError(error, "OCTOPII_NO_SPACE")) throw error;
+      noSpaceReason = error.message;
+    }
+  }
+  return noSpaceReason;
+}
+
+function deleteIndexRows(tx: Transaction, id: number): void {
+  const keys: string[] = [];
+  for (const [key] of tx.reader.range(...getPrefixRange(getIndexTable(id)), false))
+    if (keys.push(key) === maxStepRows) break;
+  for (const key of keys) {
+    tx.write(key, undefined);
+    if (tx.isLarge) return;
+  }
+  if (keys.length < maxStepRows) updateCatalog(tx, (catalog) => void catalog.dropped.shift());
+}
+
+/** Indexes the next rows of a table. Returns whether it has reached the end. */
+function scanRows(
+  tx: Transaction,
+  table: string,
+  index: StoredIndex,
+  budget: { rows: number; bytes: number },
+): boolean {
+  const progressKey = getProgressKey(index.id);
+  const [start, end] = getPrefixRange(table);
+  const before = readValue<BuildProgress>(tx.reader, progressKey);
+  let { scannedRows, from } = before ?? { scannedRows: 0, from: start };
+  const rows: [string, Uint8Array][] = [];
+  let isAtEnd = true;
+  for (const row of tx.reader.range(from, end, false)) {
+    isAtEnd = budget.rows > 0 && budget.bytes > 0;
+    if (!isAtEnd) break;
+    rows.push(row);
+    budget.rows--;
+    budget.bytes -= row[1].length;
+  }
+  for (const [rowKey, stored] of rows) {
+    if (tx.isLarge) {
+      isAtEnd = false;
+      break;
+    }
+    if (!indexRow(tx, table, index, rowKey, stored)) {
+      const pointer = toPointer(table, rowKey);
+      tx.write(getProblemPrefix(index.id) + pointer, Buffer.from(pointer, "latin1"));
+    }
+    scannedRows++;
+    from = `${rowKey}\0`;
+  }
+  if (scannedRows > (before?.scannedRows ?? 0))
+    tx.write(progressKey, encodeValue({ scannedRows, from } satisfies BuildProgress));
+  return isAtEnd;
+}
+
+/** Returns false if the row is a duplicate, or has a value that cannot be indexed. */
+function indexRow(
+  tx: Transaction,
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  stored: Uint8Array | undefined,
+): boolean {
+  if (stored === undefined) return true;
+  if (getExpiry(stored) <= tx.now) {
+    writeRow(tx, table, rowKey, undefined);
+    return true;
+  }
+  const entry = toIndexEntry(table, index, rowKey, decodeStored(stored));
+  return !(entry instanceof Error) && addEntry(tx, table, index, rowKey, entry) === null;
+}
+
+/** Indexes the rows that have been fixed, up to the first that has not. Returns the new state. */
+function retryProblems(tx: Transaction, table: string, index: StoredIndex): StoredIndex["state"] {
+  const rowKeys = listProblems(tx, table, index.id, maxStepRows);
+  for (const rowKey of rowKeys) {
+    if (tx.isLarge) return index.state;
+    if (!indexRow(tx, table, index, rowKey, tx.reader.get(rowKey))) return "failed";
+    tx.write(getProblemPrefix(index.id) + toPointer(table, rowKey), undefined);
+  }
+  return rowKeys.length < maxStepRows ? "ready" : index.state;
+}
+
+function setState(
+  tx: Transaction,
+  table: string,
+  index: StoredIndex,
+  state: StoredIndex["state"],
+): void {
+  if (state === index.state) return;
+  if (state === "ready") tx.write(getProgressKey(index.id), undefined);
+  updateCatalog(tx, (catalog) => {
+    (findIndex(catalog, table, index) as StoredIndex).state = state;
+  });
+}

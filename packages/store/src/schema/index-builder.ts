@@ -1,0 +1,122 @@
+import { sleep } from "@octopii/common";
+import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
+import type { StoreDefinition } from "../definition/definition.js";
+import type { Reads } from "../executor/reads.js";
+import type { Submitter, Transaction } from "../executor/transaction.js";
+import type { StoreMachine } from "../machine/store-machine.js";
+import { getIndexStatus } from "../tables/index-entries.js";
+import { buildIndexes, hasIndexWork, listUnready } from "./build-indexes.js";
+import { declareIndexes, isCatalogNewer } from "./declare-indexes.js";
+import type { Release } from "./release.js";
+import { stableLeaderMs } from "./release-history.js";
+
+/** The dependencies of an {@link IndexBuilder}. */
+export interface IndexBuilderDependencies {
+  readonly definition: StoreDefinition;
+  readonly admission: { readonly release: Release };
+  readonly machine: StoreMachine;
+  readonly executor: Submitter;
+  readonly reads: Reads;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+}
+
+/** How often a failed index, or a build that lacks space, is checked. */
+const retryMs = 1_000;
+const progressLogMs = 10_000;
+/** Every node applies a step, so the leader rests for longer than it has worked. */
+const restPerStepMs = 2;
+
+/** Makes the cluster's indexes follow the leader's code. */
+export class IndexBuilder {
+  readonly #dependencies: IndexBuilderDependencies;
+  /** What was last logged about each unfinished index, by its ID. */
+  readonly #logged = new Map<
+    number,
+    { fields: Record<string, string>; state: string; at: number }
+  >();
+  /** The leadership for which a build loop is in progress. */
+  #running: AbortSignal | null = null;
+
+  constructor(dependencies: IndexBuilderDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Runs before a leader's first command, which then finds a small table's indexes ready. */
+  prepare(tx: Transaction): void {
+    const { definition, admission, machine } = this.#dependencies;
+    const isOlder = isCatalogNewer(tx.catalog, admission.release, machine.rows);
+    declareIndexes(tx, definition.tables, isOlder ? null : admission.release);
+    // An index that this step finishes is logged as ready too.
+    for (const [table, { id, name }] of listUnready(tx.catalog))
+      this.#logged.set(id, { fields: { table, index: name }, state: "", at: 0 });
+    buildIndexes(tx);
+  }
+
+  /** Builds and deletes indexes in the background until `signal` aborts. */
+  async lead(signal: AbortSignal): Promise<void> {
+    const { definition, admission, machine, executor, reads, scheduler } = this.#dependencies;
+    const { release } = admission;
+    void this.#run(signal);
+    if (!reads.readIfIntact(({ catalog }) => isCatalogNewer(catalog, release, machine.rows)))
+      return;
+    // Newer code would have taken the leadership by then, so it has been rolled back.
+    await sleep(scheduler, stableLeaderMs, signal);
+    if (signal.aborted) return;
+    // If the leadership ends first, the next leader does it.
+    await executor.submit((tx) => declareIndexes(tx, definition.tables, release)).catch(() => null);
+    await this.#run(signal);
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { executor, reads, clock, scheduler, logger } = this.#dependencies;
+    if (this.#running === signal) return;
+    this.#running = signal;
+    let noSpaceReason: string | null = null;
+    while (!signal.aborted) {
+      let restMs = retryMs;
+      try {
+        if (!this.#report(noSpaceReason)) break;
+        if (reads.read(hasIndexWork))
+          [noSpaceReason, restMs] = await executor.submit((tx): [string | null, number] => {
+            const startedAt = clock.now();
+            const reason = buildIndexes(tx);
+            const stepMs = clock.now() - startedAt;
+            return [reason, reason !== null && tx.bytes === 0 ? retryMs : restPerStepMs * stepMs];
+          }, "indexes");
+      } catch (error) {
+        if (!signal.aborted) logger.warn({ error }, "Building an index failed; retrying");
+      }
+      await sleep(scheduler, restMs, signal);
+    }
+    if (this.#running === signal) this.#running = null;
+  }
+
+  /** Logs changes of state and the progress. Returns whether any index is unfinished. */
+  #report(noSpaceReason: string | null): boolean {
+    const { reads, clock, logger } = this.#dependencies;
+    return reads.read((view) => {
+      const unready = listUnready(view.catalog);
+      for (const [id, { fields }] of this.#logged) {
+        if (unready.some(([, index]) => index.id === id)) continue;
+        this.#logged.delete(id);
+        if (!view.catalog.dropped.includes(id)) logger.info(fields, "Index is ready");
+      }
+      for (const [table, index] of unready) {
+        const { id, name, state } = index;
+        const last = this.#logged.get(id);
+        const isDue = state === "building" && clock.now() - (last?.at ?? 0) >= progressLogMs;
+        if (last?.state === state && !isDue) continue;
+        const fields = { table, index: name };
+        this.#logged.set(id, { fields, state, at: clock.now() });
+        const { scannedRows, problems } = getIndexStatus(view, table, index);
+        if (state === "failed")
+          logger.error({ ...fields, problems }, "Index failed; change or delete these rows");
+        else if (noSpaceReason === null) logger.info({ ...fields, scannedRows }, "Building index");
+        else logger.warn({ ...fields, cause: noSpaceReason }, "Index is waiting for space");
+      }
+      return unready.length > 0 || view.catalog.dropped.length > 0;
+    });
+  }
+}

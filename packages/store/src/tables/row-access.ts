@@ -1,0 +1,40 @@
+import { encodeValue } from "../encoding/values.js";
+import type { EngineReader } from "../engine/engine.js";
+import { type Catalog, catalogKey, decodeCatalog, type StoredTable } from "../machine/catalog.js";
+
+/** The transaction or query through which a table accesses its rows. */
+export interface RowAccess {
+  /** @throws {StoreError} `HANDLER_FAILED` once the transaction has ended. */
+  readonly reader: EngineReader;
+  /** The log time, against which rows expire. */
+  readonly now: number;
+  /** The log time minus the store time. */
+  readonly timeOffsetMs: number;
+  /** Shared, so change it only through {@link updateCatalog}. */
+  readonly catalog: Catalog;
+  /** Grows with each write. */
+  readonly writeCount: number;
+  /** How many more rows the running handler may read. Infinity outside of handlers. */
+  rowsLeft: number;
+  /** The earliest expiry among the rows that have been read. */
+  validUntil: number;
+  write(key: string, value: Uint8Array | undefined): void;
+  /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
+  attempt<T>(work: () => T): T;
+}
+
+/** Calls `change` with a copy of the catalog, and writes that copy if it has changed. */
+export function updateCatalog(access: RowAccess, change: (catalog: Catalog) => void): void {
+  const catalog = decodeCatalog(access.reader.get(catalogKey));
+  const before = encodeValue(catalog);
+  change(catalog);
+  const after = encodeValue(catalog);
+  if (Buffer.compare(before, after) !== 0) access.write(catalogKey, after);
+}
+
+/** Returns a table of a catalog that is being updated, and adds it if it is missing. */
+export function addTable({ tables }: Catalog, name: string): StoredTable {
+  const table = tables.get(name) ?? { indexes: [], hasExpiry: false };
+  tables.set(name, table);
+  return table;
+}

@@ -1,0 +1,215 @@
+import { systemRandom } from "@octopii/system";
+import { describe, expect, it } from "vitest";
+import { encodeValue } from "../../src/encoding/values.js";
+import { LiveQueryRunner } from "../../src/feed/live-queries.js";
+import { defineModule, defineStore, table } from "../../src/index.js";
+import { createHandlers } from "../../src/node/create-handlers.js";
+import { Admission } from "../../src/schema/admission.js";
+import { asClient, startCounter } from "../remote/support.js";
+import { startCluster } from "../support/cluster.js";
+import { createManualLog } from "../support/manual-log.js";
+import {
+  byCity,
+  createPeople,
+  defineDirectory,
+  plain,
+  startDirectory,
+} from "../tables/directory.js";
+
+/** Consumes an iterable in the background. */
+function collect<Item>(items: AsyncIterable<Item>) {
+  const state = { items: [] as Item[], error: undefined as unknown };
+  const consume = async () => {
+    for await (const item of items) state.items.push(item);
+  };
+  consume().catch((error: unknown) => {
+    state.error = error;
+  });
+  return state;
+}
+
+const getResults = ({ items }: { items: { result: unknown }[] }) =>
+  items.map(({ result }) => result);
+
+async function startBoard() {
+  const runs: string[] = [];
+  const store = defineStore({
+    name: "board",
+    tables: { scores: table<number>() },
+    commands: {
+      set: ({ db }, [key, value, ttlMs]: [string, number, number?]) =>
+        db.scores.set(key, value, { ttlMs }),
+    },
+    queries: {
+      get({ db, reject }, key: string) {
+        runs.push(key);
+        const value = db.scores.get(key) ?? 0;
+        if (value === -2) process.exit(1);
+        return value < 0 ? reject("NEGATIVE", value) : value;
+      },
+      first({ db }) {
+        runs.push("first");
+        return db.scores.keys({ gte: "b", limit: 1 });
+      },
+      sum: ({ db }, count: number) =>
+        Array.from({ length: count }, (_, i) => db.scores.get(`${i}`) ?? 0).reduce((a, b) => a + b),
+      second: ({ now }) => Math.floor(now / 1_000),
+    },
+  });
+  const cluster = await startCluster(store);
+  const set = async (...row: [string, number, number?]) => {
+    await cluster.run(cluster.leader().commands.set(row));
+    await cluster.world.runFor(50);
+  };
+  return { ...cluster, runs, set, live: cluster.follower().live };
+}
+
+describe("a live query", () => {
+  it("runs again only for the keys and ranges that it read, and yields only changes", async () => {
+    const { world, live, runs, set } = await startBoard();
+    const [absent, first] = [collect(live.get("a")), collect(live.first())];
+    await world.runFor(50);
+    await set("d", 1);
+    runs.length = 0;
+    await set("e", 1);
+    await set("aa", 1);
+    expect(runs).toEqual([]);
+    for (const key of ["a", "a", "c"]) await set(key, 5);
+    expect(runs).toEqual(["a", "a", "first"]);
+    expect(absent.items).toEqual([
+      { result: 0, revision: 0 },
+      { result: 5, revision: 4 },
+    ]);
+    expect(getResults(first)).toEqual([[], ["d"], ["c"]]);
+  });
+
+  it("follows a query with many reads, an expiry and the time", async () => {
+    const { world, live, set } = await startBoard();
+    const [sum, second] = [collect(live.sum(1_000)), collect(live.second())];
+    await world.runFor(50);
+    await set("999", 1);
+    await set("0", 2, 2_000);
+    await world.runFor(3_000);
+    expect(getResults(sum)).toEqual([0, 1, 3, 1]);
+    expect(second.items.length).toBeGreaterThanOrEqual(3);
+  });
+
+  it("shares one run among identical subscriptions, and none once they end", async () => {
+    const { world, run, live, runs, set } = await startBoard();
+    const iterators = Array.from({ length: 50 }, () => live.get("a"));
+    const consumers = iterators.map(collect);
+    await world.runFor(50);
+    runs.length = 0;
+    await set("a", 1);
+    expect(consumers.map(getResults)).toEqual(Array(50).fill([0, 1]));
+    await run(Promise.all(iterators.map((one) => one.return())));
+    await set("a", 2);
+    expect(runs).toEqual(["a"]);
+  });
+
+  it("starts with every acknowledged write, and lets a slow consumer skip to the newest", async () => {
+    const { run, live, set, leader } = await startBoard();
+    await run(leader().commands.set(["a", 1]));
+    const results = live.get("a");
+    expect((await run(results.next())).value).toEqual({ result: 1, revision: 1 });
+    for (const value of [2, 3, 4]) await set("a", value);
+    expect((await run(results.next())).value).toEqual({ result: 4, revision: 4 });
+  });
+
+  it("ends alone with its rejection, its handler's failure or its signal", async () => {
+    const { world, live, set } = await startBoard();
+    const controller = new AbortController();
+    const aborted = collect(live.get("a", { signal: controller.signal }));
+    const [rejected, exiting, healthy] = ["a", "b", "c"].map((key) => collect(live.get(key)));
+    await world.runFor(50);
+    controller.abort("stop");
+    await set("a", -1);
+    await set("b", -2);
+    await set("c", 3);
+    expect(aborted.error).toBe("stop");
+    expect(rejected?.error).toMatchObject({ name: "StoreRejection", code: "NEGATIVE", data: -1 });
+    expect(exiting?.error).toMatchObject({ code: "OCTOPII_STORE_HANDLER_FAILED" });
+    expect(healthy).toMatchObject({ items: [{ result: 0 }, { result: 3 }], error: undefined });
+    expect(() => live.get("x".repeat(20_000))).toThrow("Store it in a row");
+  });
+
+  it("leaves half of the time to other work", () => {
+    const log = createManualLog();
+    const rests: [delayMs: number, resume: () => void][] = [];
+    const slow = () => {
+      log.time.now += 3;
+    };
+    const clock = { now: () => log.time.now, wallTime: () => 0 };
+    const guard = { clock, runContained: (run: () => unknown) => run() };
+    const handlers = createHandlers(defineModule({ queries: { slow } }), systemRandom, guard);
+    const runner = new LiveQueryRunner({
+      ...log,
+      handlers,
+      clock,
+      admission: new Admission({ version: 1, number: 0, fingerprint: "" }, log.machine.rows),
+      scheduler: {
+        nextTurn: (resume) => void rests.push([0, resume]),
+        setTimer(delayMs, resume) {
+          rests.push([delayMs, resume]);
+          return { cancel: () => undefined };
+        },
+      },
+      maxResultBytes: 100,
+      logFailure: (error) => error,
+    });
+    for (let id = 0; id < 6; id++) runner.add({ name: "slow", input: encodeValue(id) }, () => null);
+    const runsAfterRest = [];
+    for (const [delayMs, resume] of rests) {
+      resume();
+      runsAfterRest.push([delayMs, handlers.queryCount]);
+    }
+    expect(runsAfterRest).toEqual([
+      [0, 2],
+      [6, 4],
+      [6, 6],
+      [6, 6],
+    ]);
+  });
+
+  it("waits for an index that is being built", async () => {
+    const { run, leader, restart } = await startDirectory(plain);
+    await run(leader().commands.put(createPeople(4_000)));
+    const node = await restart(1, defineDirectory(byCity));
+    expect((await run(node.live.inCity("c1").next())).value?.result).toHaveLength(40);
+  });
+});
+
+describe("a client's live query", () => {
+  it("continues on another node without going back or repeating a result", async () => {
+    const { world, run, connect, processes, restart } = await startCounter(1);
+    const [reader, writer] = [connect([1, 2, 3], asClient("read-only")), connect()];
+    const counts = collect(reader.live.count());
+    for (const [index, process] of processes.entries()) {
+      await world.runUntil(() => counts.items.length === index + 1);
+      process.kill();
+      await run(writer.commands.add({ by: 1 }));
+      await world.runUntil(() => counts.items.length === index + 2);
+      await restart(index + 1);
+    }
+    await world.runFor(10_000);
+    expect([getResults(counts), counts.error]).toEqual([[0, 1, 2, 3], undefined]);
+    const revisions = counts.items.map(({ revision }) => revision);
+    expect(revisions).toEqual(revisions.toSorted((a, b) => a - b));
+  });
+
+  it("fails for an unknown name, without a quorum, and when the client closes", async () => {
+    const { world, run, connect, processes } = await startCounter(1);
+    const [client, closing] = [connect(), connect()];
+    const unknown = collect((client.live as never as { other: typeof client.live.count }).other());
+    const [cutOff, closed] = [collect(client.live.count()), collect(closing.live.count())];
+    await world.runFor(500);
+    await run(closing.close());
+    for (const process of processes.slice(1)) process.kill();
+    await world.runFor(25_000);
+    expect([unknown, closed, cutOff].map(({ error }) => Object(error).code)).toEqual([
+      "OCTOPII_STORE_UNKNOWN_NAME",
+      "OCTOPII_CLOSED",
+      "OCTOPII_UNAVAILABLE",
+    ]);
+  });
+});

@@ -1,0 +1,79 @@
+import { describe, expect, it } from "vitest";
+import { table } from "../../src/index.js";
+import { byBoth, createPeople, type Person, startDirectory } from "./directory.js";
+
+describe("a row with a TTL", () => {
+  it("is hidden on time even if no leader can delete it", async () => {
+    const { run, world, nodes, leader, countStored } = await startDirectory(byBoth);
+    const { commands, queries } = leader();
+    await run(commands.put([[1, { email: "a", city: "x" }, 5_000]]));
+    await run(Promise.all(nodes.filter((node) => !node.isExecuting).map((node) => node.close())));
+    const stale = { consistency: "stale" } as const;
+    const read = () =>
+      run(
+        Promise.all([
+          queries.keys(undefined, stale),
+          queries.inCity("x", stale),
+          queries.withEmail("a", stale),
+        ]),
+      );
+    expect(await read()).toEqual([[1], [1], 1]);
+    await world.runFor(5_000);
+    expect(await read()).toEqual([[], [], undefined]);
+    expect(countStored("people")).toBe(1);
+  });
+
+  it("is deleted in the background across a failover, and a watch reports that", async () => {
+    const { run, world, leader, follower, countStored } = await startDirectory(byBoth);
+    const changes = follower().watch("people", { afterRevision: 0 });
+    await run(
+      leader().commands.put([
+        [1, { email: "a" }, 60_000],
+        [2, {}, 1_000],
+      ]),
+    );
+    const next = async () => (await run(changes.next())).value;
+    expect([await next(), await next()]).toMatchObject([{ value: { email: "a" } }, { value: {} }]);
+    const startedAt = world.now();
+    expect(await next()).toMatchObject({ key: 2, value: undefined });
+    expect(world.now() - startedAt).toBeLessThan(1_200);
+    await run(leader().cluster.transferLeadership(follower().cluster.id));
+    expect(await next()).toMatchObject({ key: 1, value: undefined });
+    await world.runFor(100);
+    expect(["people", "$index/", "$expiries"].map(countStored)).toEqual([0, 0, 0]);
+  });
+
+  it("gets the table's TTL at each write, unless the write or an extension has another", async () => {
+    const { run, world, leader } = await startDirectory(table<Person, number>({ ttlMs: 1_000 }));
+    const { commands, queries } = leader();
+    await run(
+      commands.put([
+        [1, {}],
+        [2, {}],
+        [3, {}],
+        [4, {}, Infinity],
+      ]),
+    );
+    await world.runFor(600);
+    await run(commands.put([[2, {}]]));
+    expect(await run(commands.extend([3, 5_000]))).toBe(true);
+    await world.runFor(600);
+    expect(await run(commands.extend([1, 5_000]))).toBe(false);
+    expect(await run(queries.keys())).toEqual([2, 3, 4]);
+    await world.runFor(600);
+    expect(await run(queries.keys())).toEqual([3, 4]);
+    await expect(run(commands.extend([3, 0]))).rejects.toThrow("ttlMs must be a positive number");
+  });
+
+  it("is deleted at the quota, which frees the space", async () => {
+    const { run, world, leader, countStored } = await startDirectory(byBoth, {
+      maxDataBytes: 50_000,
+    });
+    const { commands } = leader();
+    await run(commands.put(createPeople(1_200).map(([key, value]) => [key, value, 2_000])));
+    await expect(run(commands.put([[-1, {}]]))).rejects.toMatchObject({ code: "OCTOPII_NO_SPACE" });
+    await world.runFor(4_000);
+    expect(countStored("people")).toBe(0);
+    await run(commands.put([[-1, {}]]));
+  });
+});

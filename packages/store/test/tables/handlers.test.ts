@@ -1,0 +1,170 @@
+import { describe, expect, expectTypeOf, it } from "vitest";
+import { z } from "zod";
+import {
+  type CommandContext,
+  type Database,
+  defineStore,
+  isStoreRejection,
+  type QueryContext,
+  type ReadonlyDatabase,
+  table,
+} from "../../src/index.js";
+import { startCluster } from "../support/cluster.js";
+
+describe("the reads of a handler", () => {
+  const store = defineStore({
+    name: "reads",
+    tables: { rows: table<number, number>(), blobs: table<Uint8Array, number>() },
+    commands: {
+      fill({ db }, count: number) {
+        for (let key = 0; key < count; key++) db.rows.set(key, key);
+      },
+      addBlob: ({ db }, key: number) => db.blobs.set(key, new Uint8Array(2_000_000)),
+      visit({ db }) {
+        const seen: number[] = [];
+        for (const { key, value } of db.rows.iterate()) {
+          seen.push(value);
+          if (key === 4) db.rows.delete(5);
+          if (key === 6) db.rows.set(7, -7);
+        }
+        return seen;
+      },
+    },
+    queries: {
+      range: ({ db }, limit?: number) => db.rows.range({ limit }).length,
+      count: ({ db }, times: number) => Array.from({ length: times }, () => db.rows.count()),
+      blobs: ({ db }) => db.blobs.range().length,
+      getForever({ db }) {
+        for (;;) db.rows.get(0);
+      },
+      findFirst({ db }, min: number) {
+        for (const { value } of db.rows.iterate()) if (value >= min) return value;
+        return null;
+      },
+    },
+  });
+
+  it("return every row, or fail at their limit", async () => {
+    const { run, leader } = await startCluster(store);
+    const { commands, queries } = leader();
+    await run(commands.fill(20_001));
+    for (let key = 0; key < 12; key++) await run(commands.addBlob(key));
+    expect(await run(queries.range(20_000))).toBe(20_000);
+    expect(await run(queries.count(9))).toEqual(Array(9).fill(20_001));
+    expect(await run(queries.findFirst(250))).toBe(250);
+    const calls = [
+      () => queries.range(undefined),
+      () => queries.count(10),
+      queries.blobs,
+      queries.getForever,
+    ];
+    for (const call of calls)
+      await expect(run<unknown>(call())).rejects.toMatchObject({
+        code: "OCTOPII_TOO_LARGE",
+        message: expect.stringContaining("reads more than 20000 rows"),
+      });
+  }, 60_000);
+
+  it("see the writes of the loop that iterates", async () => {
+    const { run, leader } = await startCluster(store);
+    await run(leader().commands.fill(9));
+    expect(await run(leader().commands.visit())).toEqual([0, 1, 2, 3, 4, 6, -7, 8]);
+  });
+});
+
+const user = z.object({
+  email: z.string().toLowerCase(),
+  born: z.date().optional(),
+  address: z.object({ city: z.string(), isVerified: z.boolean() }).optional(),
+  tags: z.array(z.string()).optional(),
+});
+const users = table(user).unique("email", ["email"]).index("city", ["address.city", "born"]);
+const tables = { users };
+
+describe("a table with a schema", () => {
+  it("validates each write, and stores the schema's output", async () => {
+    const { run, leader } = await startCluster(
+      defineStore({
+        name: "users",
+        tables,
+        commands: { put: ({ db }, row: object) => db.users.set("a", row as never) },
+        queries: { find: ({ db }, email: string) => db.users.by.email.find([email]) },
+      }),
+    );
+    const { commands, queries } = leader();
+    for (const [row, path] of [
+      [{ email: 1 }, "email"],
+      [{ email: "", age: 1 }, "age"],
+    ] as const)
+      await expect(run(commands.put(row))).rejects.toMatchObject({
+        code: "OCTOPII_STORE_INVALID_VALUE",
+        details: { issues: [{ path }] },
+      });
+    await run(commands.put({ email: "Ada" }));
+    expect(await run(queries.find("ada"))).toEqual({ key: "a", value: { email: "ada" } });
+  });
+
+  it("checks only the last of several migrations", async () => {
+    const first = defineStore({ name: "users", tables: { users: table<object>() } });
+    const { restart, elect } = await startCluster(first);
+    const written: string[] = [];
+    const write =
+      (name: string) =>
+      ({ db }: CommandContext<{ users: typeof users }>) => {
+        try {
+          db.users.set("a", { name } as never);
+          written.push(name);
+        } catch {
+          db.users.set("a", { email: name });
+        }
+      };
+    const migrations = { 2: write("second"), 3: write("third") };
+    const third = defineStore({ name: "users", version: 3, tables, migrations });
+    for (const id of [1, 2, 3]) await restart(id, third);
+    await elect();
+    expect([...new Set(written)]).toEqual(["second"]);
+  });
+});
+
+describe("the types", () => {
+  it("check the names, paths and bounds of indexes, and fit helpers", () => {
+    // @ts-expect-error: the field does not exist.
+    users.index("a", ["address.town"]);
+    // @ts-expect-error: an array cannot be indexed.
+    users.index("b", ["tags"]);
+    const read = (db: ReadonlyDatabase<typeof tables>) => db.users.count();
+    const write = (db: Database<typeof tables>) => db.users.delete("a");
+    const query = ({ db, now }: QueryContext<typeof tables>) => read(db) + now;
+    const command = (context: CommandContext<typeof tables>) => write(context.db) && query(context);
+    const store = defineStore({
+      name: "typed",
+      tables: { ...tables, other: table<number>() },
+      commands: {
+        all: (context) => command(context),
+        find({ db }) {
+          const { city, email } = db.users.by;
+          city.range({ prefix: [null], gte: ["Oslo", new Date()] });
+          // @ts-expect-error: the second field is a date.
+          city.range({ gte: ["Oslo", 5] });
+          // @ts-expect-error: a lookup needs every field.
+          city.find(["Oslo"]);
+          // @ts-expect-error: the field is never missing.
+          email.find([null]);
+          // @ts-expect-error: the index does not exist.
+          db.users.by.name;
+          expectTypeOf(email.find(["a"])?.value).toEqualTypeOf<z.infer<typeof user> | undefined>();
+        },
+      },
+    });
+    const error: unknown = null;
+    if (isStoreRejection<typeof store>(error))
+      expectTypeOf(error.data.index).toEqualTypeOf<"email">();
+  });
+
+  it("are checked at run time too", () => {
+    expect(() => users.index("email", ["born"])).toThrow("no other index of the table has");
+    expect(() => users.index("born", "born" as never)).toThrow("fields must be an array");
+    expect(() => table({ ttl: 5 } as never)).toThrow("options.ttl is unknown");
+    expect(() => table({ ttlMs: Number.NaN })).toThrow("options.ttlMs must be");
+  });
+});

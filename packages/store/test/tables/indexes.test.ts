@@ -1,0 +1,205 @@
+import { describe, expect, it } from "vitest";
+import { defineStore, table } from "../../src/index.js";
+import { startCluster } from "../support/cluster.js";
+import {
+  byBoth,
+  byCity,
+  createPeople,
+  defineDirectory,
+  plain,
+  startDirectory,
+} from "./directory.js";
+
+const notReady = (state: string) => ({ code: "OCTOPII_STORE_INDEX_NOT_READY", details: { state } });
+
+describe("an index", () => {
+  it("rejects a duplicate by name, and rolls the command back", async () => {
+    const { run, follower } = await startDirectory(byBoth);
+    const { commands, queries } = follower();
+    await run(
+      commands.put([
+        [1, { email: "a" }],
+        [2, {}],
+        [3, {}],
+      ]),
+    );
+    await expect(
+      run(
+        commands.put([
+          [4, { email: "b" }],
+          [5, { email: "a" }],
+        ]),
+      ),
+    ).rejects.toMatchObject({
+      code: "UNIQUE_VIOLATION",
+      message: expect.stringContaining("unique index email"),
+      data: { table: "people", index: "email", values: ["a"], key: 1 },
+    });
+    expect(await run(queries.keys())).toEqual([1, 2, 3]);
+    expect(await run(queries.withEmail("b"))).toBeUndefined();
+    const racing = [6, 7, 8].map((key) => commands.put([[key, { email: "c" }]]));
+    const results = await run(Promise.allSettled(racing));
+    expect(results.filter(({ status }) => status === "fulfilled")).toHaveLength(1);
+  });
+
+  it.each([
+    [{ city: ["a"] }, "OCTOPII_STORE_INVALID_VALUE"],
+    [{ city: Number.NaN }, "OCTOPII_STORE_INVALID_VALUE"],
+    [{ city: "x".repeat(1_010) }, "OCTOPII_TOO_LARGE"],
+  ])("rejects a value that it cannot hold, case %#", async (row, code) => {
+    const { run, leader } = await startDirectory(byCity);
+    const message = expect.stringMatching(/index city of table people/i);
+    await expect(run(leader().commands.put([[1, row as never]]))).rejects.toMatchObject({
+      code,
+      message,
+    });
+  });
+
+  it("rejects an undefined bound, and a cursor that is not its own", async () => {
+    const store = defineStore({
+      name: "cursors",
+      tables: { people: byBoth },
+      commands: {
+        test({ db }) {
+          for (const [key, value] of createPeople(3)) db.people.set(key, value);
+          const { city, email } = db.people.by;
+          expect(() => city.range({ prefix: [undefined as never] })).toThrow("got undefined");
+          expect(() => city.find([] as never)).toThrow("Pass an array of values for [city]");
+          const { cursor } = city.page({ limit: 1 });
+          expect(() => email.page({ cursor })).toThrow("is not from index email");
+          return city.keys({ prefix: ["c2"], cursor });
+        },
+      },
+    });
+    const { run, leader } = await startCluster(store);
+    expect(await run(leader().commands.test())).toEqual([2]);
+  });
+});
+
+describe("a new index", () => {
+  it("is ready before the first command if the table is small", async () => {
+    const { run, leader, deploy } = await startDirectory(plain);
+    await run(leader().commands.put(createPeople(200)));
+    await deploy(byBoth, 0, [1]);
+    expect(await run(leader().queries.keys())).toHaveLength(200);
+    await deploy(byBoth, 0, [2, 3]);
+    expect(await run(leader().queries.inCity("c7"))).toEqual([7, 107]);
+  });
+
+  it("is built while commands run, and continues on older code after a failover", async () => {
+    const { run, world, nodes, leader, elect, restart, logs } = await startDirectory(plain);
+    await run(leader().commands.put(createPeople(16_000)));
+    const first = await restart(1, defineDirectory(byCity));
+    await world.runUntil(() => first.isExecuting);
+    await expect(run(first.queries.inCity("c7"))).rejects.toMatchObject(notReady("building"));
+    const live = first.live.status("city");
+    await run(first.commands.noteLater());
+    const { scannedRows } = (await run(live.next())).value?.result ?? {};
+    expect(scannedRows).toBeGreaterThan(0);
+    await run(first.close());
+    const old = await elect();
+    await run(
+      old.commands.put([
+        [7, { city: "moved" }],
+        [15_907, { city: "moved" }],
+      ]),
+    );
+    await run(old.commands.remove(107));
+    await world.runUntil(() => logs.some(({ message }) => message === "Index is ready"));
+    const resumed = logs.findLast(({ message }) => message === "Building index");
+    expect(resumed?.scannedRows).toBeGreaterThanOrEqual(scannedRows as number);
+    await restart(1, defineDirectory(byCity));
+    const { queries } = nodes[0] as typeof first;
+    expect(await run(queries.inCity("moved"))).toEqual([7, 15_907]);
+    expect(await run(queries.inCity("c7"))).toHaveLength(157);
+    await world.runFor(15_000);
+    expect(await run(queries.note())).toBe(15_999);
+  });
+
+  it("fails with the keys of duplicates, and becomes ready when they are fixed", async () => {
+    const { run, world, leader, deploy, logs } = await startDirectory(plain);
+    const rows = [1, 2, 3].map((key): [number, object] => [key, { email: "same" }]);
+    await run(leader().commands.put([...rows, [4, { email: { nested: true } as never }]]));
+    await deploy(byBoth);
+    const { commands, queries } = leader();
+    const problems = [{ key: 2, duplicateOf: 1 }, { key: 3, duplicateOf: 1 }, { key: 4 }];
+    await expect(run(queries.withEmail("same"))).rejects.toMatchObject({
+      message: expect.stringContaining("Row 2 has the same values as row 1"),
+      details: { state: "failed", problems },
+    });
+    expect(logs).toContainEqual(
+      expect.objectContaining({ index: "email", problems: expect.any(Array) }),
+    );
+    await expect(run(commands.put([[5, { email: "same" }]]))).rejects.toThrow("unique index");
+    await run(commands.remove(1));
+    await run(commands.put([[4, { email: "four" }]]));
+    await world.runFor(3_000);
+    expect(await run(queries.status("email"))).toMatchObject({
+      problems: [{ key: 3, duplicateOf: 2 }],
+    });
+    await run(commands.put([[3, { email: "three" }]]));
+    await world.runFor(3_000);
+    expect(await run(queries.withEmail("same"))).toBe(2);
+  });
+
+  it("waits for space at the quota", async () => {
+    const { run, world, leader, deploy } = await startDirectory(plain, { maxDataBytes: 20_000 });
+    await run(leader().commands.put(createPeople(300)));
+    await deploy(byCity);
+    await world.runFor(3_000);
+    await expect(run(leader().queries.inCity("c0"))).rejects.toMatchObject(notReady("building"));
+    await run(Promise.all(createPeople(250).map(([key]) => leader().commands.remove(key))));
+    await world.runFor(3_000);
+    expect(await run(leader().queries.inCity("c99"))).toEqual([299]);
+  });
+});
+
+describe("a deploy", () => {
+  it("frees the space of a changed or removed index", async () => {
+    const { run, world, leader, deploy, countStored } = await startDirectory(byBoth);
+    await run(leader().commands.put(createPeople(1_500)));
+    expect(countStored("$index/")).toBe(3_000);
+    await deploy(plain.index("city", ["city", "email"]));
+    await world.runFor(1_000);
+    expect(countStored("$index/")).toBe(1_500);
+    await run(leader().commands.put([[-1, { email: "0@x", city: "c0" }]]));
+    await deploy(plain, 1);
+    await world.runFor(1_000);
+    expect(countStored("$index/")).toBe(0);
+  });
+
+  it("keeps a newer release's indexes while older code leads, for ten minutes", async () => {
+    const { run, world, leader, deploy, countStored } = await startDirectory(plain, {
+      tickMs: 500,
+    });
+    await deploy(byBoth, 0, [1]);
+    await world.runUntil(() => countStored("$settings\0\x02catalog") > 0);
+    await deploy(plain, 0, [1]);
+    await run(leader().commands.put([[1, { email: "a" }]]));
+    await expect(run(leader().commands.put([[2, { email: "a" }]]))).rejects.toThrow("unique index");
+    expect(countStored("$index/")).toBe(2);
+    await world.runFor(605_000);
+    await run(leader().commands.put([[2, { email: "a" }]]));
+    expect(countStored("$index/")).toBe(0);
+  });
+
+  it("lets a migration write rows that only a removed index would reject", async () => {
+    const { run, leader, restart, elect } = await startDirectory(byBoth);
+    await run(leader().commands.put(createPeople(3)));
+    const next = defineStore({
+      name: "directory",
+      version: 2,
+      tables: {
+        people: table<{ email: string[]; city: string }, number>().index("city", ["city"]),
+      },
+      queries: { inCity: ({ db }, city: string) => db.people.by.city.keys({ prefix: [city] }) },
+      migrations: {
+        2({ db }) {
+          for (const key of db.people.keys()) db.people.set(key, { email: [], city: "new" });
+        },
+      },
+    });
+    for (const id of [1, 2, 3]) await restart(id, next);
+    expect(await run((await elect()).queries.inCity("new"))).toEqual([0, 1, 2]);
+  });
+});
