@@ -18,6 +18,7 @@ import { benchShippingLane } from "./shipping-lane/shipping-lane.js";
 import { benchStoreBlocking } from "./store/blocking.js";
 import { benchStoreLarge } from "./store/large.js";
 import { benchStoreSpeed } from "./store/speed.js";
+import { benchTables } from "./tables/tables.js";
 import { benchTransport } from "./transport/transport.js";
 import { benchWalrusOpening } from "./walrus/open-log.js";
 import { benchWalrusSpeed } from "./walrus/walrus.js";
@@ -34,6 +35,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "store-large": benchStoreLarge,
   "store-speed": benchStoreSpeed,
   "store-blocking": benchStoreBlocking,
+  tables: benchTables,
   "cluster-speed": benchClusterSpeed,
   "cluster-sweep": benchClusterSweep,
   "cluster-databases": benchClusterDatabases,

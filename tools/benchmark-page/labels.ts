@@ -25,6 +25,7 @@ const phrases: readonly (readonly [RegExp, string])[] = [
   [/^commands$/, "commands in memory"],
   [/^commands-lmdb$/, "commands in LMDB"],
   [/^longest-block-(\w+)-(\w+)$/, "longest event loop block in a $1/$2 engine"],
+  [/longest-block$/, "longest event loop block"],
   [/^append-always-blocking/, "synced appends/1 blocking writer"],
   [/^append-always-/, "synced appends/"],
   [/^append-never-batches$/, "unsynced appends/batches of 1000"],
@@ -44,6 +45,6 @@ export function createLabel(name: string): string {
     .replace(/(\d+)B\b/g, (_, bytes) => formatBytes(Number(bytes)))
     .replace(/(\d)([KM]iB)/g, "$1 $2")
     .replace(/\d{4,}/g, (digits) => Number(digits).toLocaleString("en"))
-    .replace(/\b(tcp|quic|lmdb|cpu|sigterm|sigkill)\b/g, (word) => word.toUpperCase());
+    .replace(/\b(tcp|quic|lmdb|cpu|rss|sigterm|sigkill)\b/g, (word) => word.toUpperCase());
   return label.replace(/^(?!etcd)./, (letter) => letter.toUpperCase());
 }

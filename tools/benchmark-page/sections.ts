@@ -58,6 +58,20 @@ By default, event loop blocks are measured with 1,000,000 rows, and the heap and
 2 GiB in LMDB.`,
   },
   {
+    title: "Tables",
+    benchmarks: /^tables$/,
+    method: `Three node processes and one client process, with the memory engine, TCP, mutual TLS
+and fsync. The table starts with 1,000,000 rows by default, and has one unique and two other
+indexes. Reads are linearizable. PostgreSQL has the same rows and indexes, \`ANY 1\` of two standbys,
+64 connections, prepared statements and 1 GB of shared buffers, and **runs without TLS**. Each live
+query is a different page of 20 rows.
+
+For the index build, one node restarts with a fourth index and becomes the leader. The table then
+also has the inserted rows. A block is the longest on any node. A size per row is the growth of a
+single node, after a garbage collection. LMDB's RSS includes the mapped pages of its file, which the
+system can reclaim. Its disk space excludes the Raft log and snapshots.`,
+  },
+  {
     title: "Write-ahead log",
     benchmarks: /^walrus-/,
     method: `Entries have 256 bytes unless the row states a size. A synced append is durable when it

@@ -21,6 +21,7 @@ Benchmarks (default: all):
     store-large       heap and restart time with 2 GiB in LMDB
     store-speed       single-row commands with each engine, against core's key-value machine
     store-blocking    the longest event-loop block in a snapshot, a scan and a restore
+  tables              indexes, counts, live queries and bytes per row, against PostgreSQL and etcd
   cluster             node processes and a client process, against etcd; needs Linux and Go
     cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
     cluster-sweep     throughput and latency by concurrency and by value size (4 minutes)

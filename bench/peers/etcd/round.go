@@ -92,6 +92,9 @@ func (r round) prepare(ctx context.Context, client *clientv3.Client) func(int) e
 	if r.Operation == "put" {
 		return put
 	}
+	if r.Operation == "count" {
+		return r.prepareCount(ctx, client, key, value)
+	}
 	var puts sync.WaitGroup
 	for index := range r.Keys {
 		puts.Go(func() { check(put(index)) })
@@ -104,6 +107,31 @@ func (r round) prepare(ctx context.Context, client *clientv3.Client) func(int) e
 		}
 		return err
 	}
+}
+
+// Writes the keys unless they exist, and returns an operation that counts them.
+func (r round) prepareCount(ctx context.Context, client *clientv3.Client, key func(int) string, value string) func(int) error {
+	count := func(int) error {
+		response, err := client.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly())
+		if err == nil && response.Count != int64(r.Keys) {
+			return errors.New("keys are missing")
+		}
+		return err
+	}
+	if count(0) == nil {
+		return count
+	}
+	// A transaction may have 128 operations.
+	for from := 0; from < r.Keys; from += 128 {
+		var puts []clientv3.Op
+		for index := from; index < min(from+128, r.Keys); index++ {
+			puts = append(puts, clientv3.OpPut(key(index), value))
+		}
+		_, err := client.Txn(ctx).Then(puts...).Commit()
+		check(err)
+	}
+	check(count(0))
+	return count
 }
 
 func toDuration(ms float64) time.Duration {

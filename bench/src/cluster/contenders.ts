@@ -98,7 +98,8 @@ async function startContender(
   return startClient(name, command, cluster);
 }
 
-function getScriptCommand(script: string, argument: string, flags: string[] = []): string[] {
+/** Returns the command that runs `script`, whose path is relative to this file. */
+export function getScriptCommand(script: string, argument: string, flags: string[] = []): string[] {
   const file = join(import.meta.dirname, script);
   return [process.execPath, ...flags, ...process.execArgv, file, argument];
 }

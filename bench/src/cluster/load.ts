@@ -4,8 +4,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 /** The calls of one round. `peers/etcd/round.go` implements the same load for etcd. */
 export interface Load {
-  /** A transfer reads and writes two rows in one transaction. etcd's client has none. */
-  readonly operation: "put" | "get" | "transfer";
+  /**
+   * A transfer reads and writes two rows in one transaction. etcd's client has none, but only it
+   * has a count, which counts all keys.
+   */
+  readonly operation: "put" | "get" | "transfer" | "count";
   /** A key is eight digits, padded to this length. */
   readonly keyBytes: number;
   readonly valueBytes: number;
@@ -35,7 +38,8 @@ interface Target {
   transfer?(from: string, to: string): Promise<unknown>;
 }
 
-type Send = (index: number) => Promise<unknown>;
+/** Makes one call. Each has a higher `index`, and a result of undefined is a failure. */
+export type Send = (index: number) => Promise<unknown>;
 
 /** The latency recorded for a failed call, so that failing fast improves no percentile. */
 const failedCallMs = 10_000;
@@ -68,7 +72,10 @@ async function prepareOperation(round: Round, target: Target): Promise<Send> {
   return (index) => get.call(target, getKey(index));
 }
 
-async function runRound(round: Round, send: Send): Promise<RoundResult> {
+export async function runRound(
+  round: Pick<Round, "inFlight" | "ratePerSecond" | "durationMs">,
+  send: Send,
+): Promise<RoundResult> {
   const latencies: number[] = [];
   let failures = 0;
   /** Makes one call, and more until `until`. The first call's latency starts at `since`. */

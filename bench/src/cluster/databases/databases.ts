@@ -1,9 +1,8 @@
-import { execFileSync } from "node:child_process";
 import { createRow, type Row } from "../../row.js";
 import { withContenders } from "../contenders.js";
 import { readSettings } from "../settings.js";
 import { createSmallPuts, sampleWorkload, type Workload } from "../workload.js";
-import { findPostgresProgram } from "./programs.js";
+import { findPostgresProgram, findVersion } from "./programs.js";
 
 const contenders = ["tcp", "redis", "quic", "postgres"] as const;
 const transfers = { operation: "transfer", keys: 10_000 } as const;
@@ -52,15 +51,4 @@ export async function benchClusterDatabases(progress: (line: string) => void): P
     }
     return rows;
   });
-}
-
-/** Returns null if the program is not installed. */
-function findVersion(findProgram: () => string): string | null {
-  try {
-    const output = execFileSync(findProgram(), ["--version"], { encoding: "utf8" });
-    return /\d+\.\d+/.exec(output)?.[0] ?? null;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
-    throw error;
-  }
 }

@@ -18,3 +18,14 @@ export async function waitUntilReady(
   const logs = servers.map((server) => server.readLog()).join("\n");
   throw new Error(`The servers were not ready within 30 s. Their logs end with:\n${logs}`);
 }
+
+/** Returns null if the program is not installed. */
+export function findVersion(findProgram: () => string): string | null {
+  try {
+    const output = execFileSync(findProgram(), ["--version"], { encoding: "utf8" });
+    return /\d+\.\d+/.exec(output)?.[0] ?? null;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+    throw error;
+  }
+}
