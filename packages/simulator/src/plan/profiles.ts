@@ -18,7 +18,7 @@ export interface Profile {
   /** One line for `--help`. */
   readonly summary: string;
   /** The service to run. Default: `keyValue`, the key-value state machine of core. */
-  readonly service?: "keyValue" | "bank" | "locks" | "crashes";
+  readonly service?: "keyValue" | "bank" | "locks" | "crashes" | "tables";
   readonly sizes: readonly number[];
   readonly faults: readonly FaultKind[];
   readonly changes: readonly ChangeKind[];
@@ -196,6 +196,16 @@ export const profiles: Readonly<Record<string, Profile>> = {
     service: "locks",
     faults: [...faultKinds, ...storeFaults],
     operations: [40, 100],
+  },
+  "store-tables": {
+    ...everything,
+    name: "store-tables",
+    summary: "indexes, expiry and live queries under all faults and deploys",
+    service: "tables",
+    faults: [...faultKinds, ...storeFaults],
+    operations: [60, 150],
+    // With its small maxEntryBytes, a node cannot receive a leader's larger maxAppendBytes.
+    fixed: { mixed: false },
   },
   "store-clocks": {
     ...everything,

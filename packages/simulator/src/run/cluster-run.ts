@@ -39,6 +39,7 @@ import { ServiceGuard } from "../service/service-guard.js";
 import { bankService } from "../store/bank-service.js";
 import { crashService } from "../store/crash-service.js";
 import { lockService } from "../store/lock-service.js";
+import { tableService } from "../store/table-service.js";
 import { describeMember } from "./convergence.js";
 import { Marks } from "./marks.js";
 import { createMemberObserver } from "./member-observer.js";
@@ -62,7 +63,13 @@ const defaultProfile = "swarm";
 const services: Record<
   NonNullable<Profile["service"]>,
   (plan: ClusterPlan) => SimulatedService<unknown, unknown>
-> = { keyValue: keyValueService, bank: bankService, locks: lockService, crashes: crashService };
+> = {
+  keyValue: keyValueService,
+  bank: bankService,
+  locks: lockService,
+  crashes: crashService,
+  tables: tableService,
+};
 
 /**
  * Returns the plan that a seed gives, with overrides applied, without running it.

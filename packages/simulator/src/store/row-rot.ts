@@ -61,6 +61,15 @@ export class RowRot {
       return value.with(-1, (value.at(-1) as number) ^ 1);
     };
     return {
+      // The intact engine's own `count` would bypass the damage.
+      count(from, to, limit) {
+        let count = 0;
+        for (const [key, value] of reader.range(from, to, false)) {
+          read(key, value);
+          if (++count === limit) break;
+        }
+        return count;
+      },
       get(key) {
         const value = reader.get(key);
         return value && read(key, value);

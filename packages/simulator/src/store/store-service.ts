@@ -4,6 +4,7 @@ import {
   type CallOptions,
   connect,
   createStoreNode,
+  type EngineReader,
   isStoreError,
   isStoreRejection,
   memoryEngine,
@@ -43,6 +44,8 @@ type NodeParts<D> = Required<
 export interface StoreScenario<D extends StoreDefinition, Input, Output> {
   /** Read each time a node starts, so changing it begins a rolling deploy. */
   readonly definition: D;
+  /** Default: that of a node. */
+  readonly maxEntryBytes?: number;
   /**
    * Gives a new node its own copy of `definition`, and other settings.
    * @param endProcess - See {@link ServiceHost.createNode}.
@@ -57,12 +60,15 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
     input: Input,
     consistency: Parameters<Workload<Input, Output>["call"]>[2],
   ): Promise<Output>;
-  /** Called after each entry on each replica. The changed rows are added to the message. */
-  checkState?(db: TablesOf<D>): void;
+  /**
+   * Called after each entry on each replica. The changed rows are added to the message.
+   * @param crash - Ends the replica's process in the next turn.
+   */
+  checkState?(db: TablesOf<D>, rows: EngineReader, crash: () => void): void;
   /** Called for each member, after the cluster has converged. */
   checkFinalState?(db: TablesOf<D>): void;
   /** See {@link SimulatedService.findUnfinished}. */
-  findUnfinished?(db: TablesOf<D>, node: Store<D>): string | null;
+  findUnfinished?(db: TablesOf<D>, node: Store<D>, rows: EngineReader): string | null;
   /** Called for each new client, and for each node that has started. */
   onOpen?(store: Store<D>, time: ProcessTime): void;
 }
@@ -79,9 +85,11 @@ const bugCodes: readonly StoreErrorCode[] = [
 
 interface Replica<D extends StoreDefinition> {
   readonly definition: D;
+  readonly engine: EngineReader;
   readonly rows: StoreReplica;
   readonly db: TablesOf<D>;
   readonly node: () => StoreNode<D>;
+  readonly crash: () => void;
 }
 
 /** Creates the service that runs a store's own nodes and clients. Use it for one run only. */
@@ -104,9 +112,9 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
     },
     digest: (machine) => find(machine).rows.digest(),
     checkState: (machine) => {
-      const { db, rows } = find(machine);
+      const { db, engine, rows, crash } = find(machine);
       try {
-        scenario.checkState?.(db);
+        scenario.checkState?.(db, engine, crash);
       } catch (error) {
         if (!(error instanceof OracleViolation)) throw error;
         const changes = rows.describeLastChange() || " none";
@@ -121,35 +129,42 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
     },
     checkFinalState: (machine) => scenario.checkFinalState?.(find(machine).db),
     findUnfinished: (machine) => {
-      const { db, node } = find(machine);
+      const { db, engine, node } = find(machine);
       const { alarms } = node().cluster.status();
       if (alarms.some(({ type }) => type === "stateDamaged")) return "a repair of damaged rows";
-      return scenario.findUnfinished?.(db, node()) ?? null;
+      return scenario.findUnfinished?.(db, node(), engine) ?? null;
     },
   };
 }
 
 function createHost<D extends StoreDefinition>(
-  scenario: Pick<StoreScenario<D, unknown, unknown>, "definition" | "createNodeParts" | "onOpen">,
+  scenario: Omit<StoreScenario<D, unknown, unknown>, "workload" | "call">,
   replicas: WeakMap<StateMachine, Replica<D>>,
 ): ServiceHost {
   const commits: Commits = new Map();
   return {
     createNode: (options, dependencies, observe, endProcess) => {
-      const { definition } = scenario;
+      const { definition, maxEntryBytes } = scenario;
       const files = dependencies.fileSystem as FileSystem;
       const engine =
         Number(options.id) % 2 === 1 ? persistentEngine(files, commits) : memoryEngine();
       const rowRot = new RowRot(engine);
       const wrapStateMachine = (machine: StateMachine): StateMachine => {
         const db = readTables(definition, engine);
-        replicas.set(machine, { definition, rows: new StoreReplica(engine), db, node: () => node });
+        const rows = new StoreReplica(engine);
+        const crash = (): void => void (dependencies as ProcessTime).scheduler.nextTurn(endProcess);
+        replicas.set(machine, { definition, engine, rows, db, node: () => node, crash });
         return observe(machine);
       };
       const parts = scenario.createNodeParts?.(endProcess);
       const node = createStoreNode(
         parts?.definition ?? definition,
-        { ...options, engine: rowRot.engine, tasks: parts?.tasks ?? {} },
+        {
+          ...options,
+          ...(maxEntryBytes && { maxEntryBytes }),
+          engine: rowRot.engine,
+          tasks: parts?.tasks ?? {},
+        },
         // A timeout in real time would make runs depend on the machine's speed.
         {
           ...dependencies,

@@ -18,6 +18,7 @@ it.each([
   ["store-leaders", ["timer fired", "effect retried"]],
   ["store-clocks", ["lock granted", "cron job ran"]],
   ["store-rows", ["damaged rows repaired"]],
+  ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
   ["store-locks", ["lock granted", "coordinator got a lock", "cron job ran"]],
 ])("passes the checks of the profile %s", { timeout: 240_000 }, async (profile, marks) => {
   // Any change to the protocol changes what a given seed reaches.
