@@ -14,4 +14,8 @@ export type { ClusterRunOptions, ClusterRunResult, RunFailure } from "./run/opti
 export type { RunRecord } from "./run/tracer.js";
 export type { GeneratorContext, Workload } from "./service/service.js";
 export { type SimulateOptions, simulate } from "./simulate.js";
-export { type SimulateStoreOptions, simulateStore } from "./simulate-store.js";
+export {
+  type SimulateStoreOptions,
+  type StoreWorkloadContext,
+  simulateStore,
+} from "./simulate-store.js";

@@ -1,5 +1,22 @@
-import { aFunction, anObject, checkArgument, checkOptions, integer, rule } from "@octopii/common";
-import type { ReadonlyDatabase, Store, StoreDefinition, TypesOf } from "@octopii/store";
+import {
+  aFunction,
+  anObject,
+  checkArgument,
+  checkOptions,
+  integer,
+  rule,
+  sleep,
+} from "@octopii/common";
+import { isCoordinationError } from "@octopii/coordination";
+import { CoreError } from "@octopii/core";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import {
+  isStoreError,
+  type ReadonlyDatabase,
+  type Store,
+  type StoreDefinition,
+  type TypesOf,
+} from "@octopii/store";
 import { createRandom } from "@octopii/testing";
 import { getStack, OracleViolation } from "./oracles/violation.js";
 import type { ClusterPlan } from "./plan/plan.js";
@@ -8,23 +25,39 @@ import type { ClusterRunResult } from "./run/options.js";
 import type { GeneratorContext } from "./service/service.js";
 import { createStoreService } from "./store/store-service.js";
 
+/** The second argument of a store's workload. Its time is that of the node or client. */
+export interface StoreWorkloadContext extends GeneratorContext {
+  /** Pass it and `scheduler` to `createCoordinator()`. */
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  /** Waits in virtual time. It never resolves if the process dies first. */
+  readonly sleep: (delayMs: number) => Promise<void>;
+}
+
 /** Options of {@link simulateStore}. */
 export interface SimulateStoreOptions<D extends StoreDefinition> {
   /**
-   * Runs one operation on a node or a remote client, and awaits nothing else. Rejections and
-   * errors caused by faults need no handling. Any other error fails the run.
+   * Runs one operation on a node or a remote client, and awaits only the store, a coordinator and
+   * `sleep`. Rejections and errors caused by faults need no handling. Any other error fails the
+   * run. After 2.5 virtual seconds the operation continues, but its outcome is ignored.
    */
-  readonly workload: (
-    store: Pick<Store<D>, "commands" | "queries">,
-    context: GeneratorContext,
-  ) => Promise<unknown>;
+  readonly workload: (store: Store<D>, context: StoreWorkloadContext) => Promise<unknown>;
   /**
    * Checks the tables of each replica after each log entry, including while they are still empty.
-   * It must be synchronous, and fails by returning false or throwing.
+   * It must be synchronous, and fails by returning false or throwing. `db` has expired rows until
+   * the leader deletes them. A call that reads an index before it is ready is skipped.
    */
   readonly invariant?: (context: {
     readonly db: ReadonlyDatabase<TypesOf<D>["tables"]>;
   }) => unknown;
+  /** Like `invariant`, but runs once on each replica, after the cluster has healed. */
+  readonly finalCheck?: SimulateStoreOptions<D>["invariant"];
+  /**
+   * Moves the wall clocks of all nodes forward by this much, halfway through the operations and
+   * again after the last one. Timers and expiry then catch up before `finalCheck`. Choose a minute
+   * more than the longest delay or TTL. Default: no jump.
+   */
+  readonly timeJumpMs?: number;
   /** The first seed. Default: 1. */
   readonly seed?: number;
   /** The number of consecutive seeds to run. Default: 1 if `seed` is given, otherwise 5. */
@@ -52,6 +85,8 @@ export async function simulateStore<D extends StoreDefinition>(
   checkOptions("simulateStore()", options, {
     workload: aFunction,
     invariant: aFunction,
+    finalCheck: aFunction,
+    timeJumpMs: integer(1),
     seed: rule("an integer", Number.isSafeInteger),
     seeds: integer(1),
     plan: anObject,
@@ -72,35 +107,62 @@ export async function simulateStore<D extends StoreDefinition>(
 
 function runSeed<D extends StoreDefinition>(
   definition: D,
-  { workload, invariant, plan = {} }: SimulateStoreOptions<D>,
+  { workload, invariant, finalCheck, timeJumpMs, plan = {} }: SimulateStoreOptions<D>,
   seed: number,
 ): Promise<ClusterRunResult> {
   const service = createStoreService<D, number, null>({
     definition,
     workload: { next: ({ number }) => number },
     call: async (store, number) => {
-      await workload(store, { random: createRandom(`${seed}/operation ${number}`), number });
+      const { time } = store;
+      const random = createRandom(`${seed}/operation ${number}`);
+      try {
+        await workload(store, {
+          ...time,
+          random,
+          number,
+          sleep: (ms) => sleep(time.scheduler, ms),
+        });
+      } catch (error) {
+        // Faults make locks time out and leases end.
+        if (isCoordinationError(error)) throw new CoreError("OCTOPII_UNAVAILABLE", error.message);
+        throw error;
+      }
       return null;
     },
     checkState: (db) => {
-      const problem = findProblem(invariant, { db });
+      const problem = findProblem(invariant, { db }, isIndexNotReady);
       if (problem !== null) throw new OracleViolation("invariant", problem);
     },
+    checkFinalState: (db) => {
+      const problem = findProblem(finalCheck, { db });
+      if (problem !== null) throw new OracleViolation("final check", problem);
+    },
   });
-  return runService(
-    { seed, profile: "store" },
-    createPlan({ seed, profile: "store", plan }),
-    service,
+  const drawn = createPlan({ seed, profile: "store", plan });
+  // Wrong wall clocks can put the store time so far ahead that a jump would not move it.
+  const faults = drawn.faults.filter(
+    (kind) => timeJumpMs === undefined || (kind !== "wallStep" && kind !== "wrongClock"),
   );
+  return runService({ seed, profile: "store" }, { ...drawn, faults }, { ...service, timeJumpMs });
 }
 
-function findProblem<C>(invariant: ((context: C) => unknown) | undefined, context: C) {
+/** The entries before the first leader's declaration have no indexes, and no rows. */
+const isIndexNotReady = (error: unknown): boolean =>
+  isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY");
+
+function findProblem<C>(
+  invariant: ((context: C) => unknown) | undefined,
+  context: C,
+  isExpected?: (error: unknown) => boolean,
+) {
   try {
     const result = invariant?.(context);
     if (!(result instanceof Promise)) return result === false ? "it returned false" : null;
     result.catch(() => undefined);
     return "it returned a promise, but must be synchronous";
   } catch (error) {
+    if (isExpected?.(error)) return null;
     // The frames from this function on are the simulator's, and would bury the changed rows.
     return `it threw ${getStack(error).replace(/\n +at findProblem .*/s, "")}`;
   }

@@ -25,6 +25,8 @@ export class Calls {
   isFresh = false;
   /** Number of calls in flight. */
   open = 0;
+  /** Whether the operation has used a feed or a timer, so that it may wait without a call. */
+  mayWait = false;
   /** Start time of the last call. Null if none is in flight or if it has a long timeout. */
   openSince: number | null = null;
   readonly #world: World;

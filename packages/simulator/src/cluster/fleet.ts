@@ -43,6 +43,7 @@ export class Fleet {
   readonly #deps: FleetDependencies;
   readonly #random: SeededRandom;
   #isBootstrapped = false;
+  #jumpedMs = 0;
 
   constructor(deps: FleetDependencies) {
     this.#deps = deps;
@@ -73,6 +74,12 @@ export class Fleet {
       .slice(0, this.#deps.plan.nodes)
       .every(({ hasHistory }) => hasHistory);
     return this.#isBootstrapped;
+  }
+
+  /** Steps the wall clocks of all machines, including those that join later. */
+  jumpTime(milliseconds: number): void {
+    this.#jumpedMs += milliseconds;
+    for (const { process } of this.#members) process.stepWallClock(milliseconds);
   }
 
   /** @returns undefined if there is no such member. */
@@ -113,6 +120,7 @@ export class Fleet {
       observer,
     );
     member.skew(random, plan.maxClockSkew);
+    if (this.#jumpedMs > 0) member.process.stepWallClock(this.#jumpedMs);
     return member;
   }
 }

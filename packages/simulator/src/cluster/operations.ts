@@ -196,9 +196,10 @@ export class Operations<Input, Output> {
   }
 
   /** Checks that a call on a node that kept running settled by its deadline. */
-  #checkDeadline({ member, timeoutMs }: Target, input: Input, { open, openSince }: Calls): void {
+  #checkDeadline({ member, timeoutMs }: Target, input: Input, calls: Calls): void {
+    const { open, openSince, mayWait } = calls;
     const { world, violate } = this.#deps;
-    if (open === 0)
+    if (open === 0 && !mayWait)
       violate(
         "real time",
         `workload.call() for ${show(input)} awaits something outside the simulation; await only calls to the cluster`,

@@ -147,6 +147,7 @@ class ClusterRun<Input, Output> {
     sometimes: (name) => this.#marks.sometimes(name),
   };
   #violation: OracleViolation | null = null;
+  #hasJumped = false;
 
   constructor(
     options: ClusterRunOptions,
@@ -194,7 +195,7 @@ class ClusterRun<Input, Output> {
       record,
       onCall: tracer?.call,
     });
-    const onOperation = (number: number): void => this.#nemesis.beforeOperation(number);
+    const onOperation = (number: number): void => this.#beforeOperation(number);
     const operations = this.#operations;
     this.#clients = new Clients({ ...context, source, workload, operations, onOperation });
     const isUntrusted = (member: SimulatedMember): boolean => this.#isDiskExempt(member);
@@ -270,6 +271,14 @@ class ClusterRun<Input, Output> {
       () => this.#clients.isDone && this.#operator.isDone,
       faultLimitMs,
     );
+  }
+
+  #beforeOperation(number: number): void {
+    this.#nemesis.beforeOperation(number);
+    const { timeJumpMs } = this.#service;
+    if (timeJumpMs === undefined || this.#hasJumped || 2 * number <= this.#plan.operations) return;
+    this.#hasJumped = true;
+    this.#fleet.jumpTime(timeJumpMs);
   }
 
   #isOnDisk(id: number, bytes: Uint8Array, index?: number): boolean {

@@ -24,6 +24,8 @@ const convergenceLimitTimeouts = 30;
 const operationLimitMs = 6_000;
 /** Virtual time within which every node must be closed. */
 const closeLimitMs = 20_000;
+/** A leader notices a jump of the clocks within 10 seconds, on a clock that may be slow. */
+const timeJumpWaitMs = 15_000;
 /** Convergence is expensive to check, so it is checked only at this interval. */
 const eventsBetweenChecks = 32;
 /**
@@ -172,6 +174,7 @@ export class RecoveryPhase {
       this.#limitMs + plan.operations * operationLimitMs,
     );
     await this.#serve("service", members());
+    await this.#jumpTime();
     await this.#finishBackgroundWork(members);
     await this.#converge("convergence", members, fleet.members);
     this.#checkEqualStates(members());
@@ -180,6 +183,14 @@ export class RecoveryPhase {
     await this.#checkQueues();
     const { lost } = this.#deps.nemesis.atlas;
     ledger.check(listMembers(oracle.configuration.configuration).filter((id) => !lost.has(id)));
+  }
+
+  async #jumpTime(): Promise<void> {
+    const { world, fleet, service, until } = this.#deps;
+    if (service.timeJumpMs === undefined) return;
+    fleet.jumpTime(service.timeJumpMs);
+    const endsAt = world.now() + timeJumpWaitMs;
+    await until("timers after a time jump", () => world.now() >= endsAt, 2 * timeJumpWaitMs);
   }
 
   async #finishBackgroundWork(members: () => readonly SimulatedMember[]): Promise<void> {

@@ -66,6 +66,8 @@ export interface SimulatedService<Input, Output> {
   readonly comparesSnapshots?: boolean;
   /** Whether a `ServiceGuard` checks every proposal and state machine call. Default: false. */
   readonly isGuarded?: boolean;
+  /** How far all wall clocks jump, halfway through the operations and after them. Default: 0. */
+  readonly timeJumpMs?: number | undefined;
   /**
    * Called after each command on each node.
    * @throws {OracleViolation} if the state is invalid.

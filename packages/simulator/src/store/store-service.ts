@@ -35,6 +35,13 @@ export interface ProcessTime {
   readonly scheduler: Scheduler;
 }
 
+/** A node or a client, as one operation sees it. */
+type TrackedStore<D extends StoreDefinition> = Store<D> & {
+  /** The code of a node, and undefined for a client. */
+  readonly definition: D | undefined;
+  readonly time: ProcessTime;
+};
+
 type NodeParts<D> = Required<
   { readonly definition: D } & Pick<StoreNodeOptions, "tasks"> &
     Pick<StoreNodeDependencies, "runContained">
@@ -54,9 +61,8 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
   /** Called when the fault phase ends. `definition` must not change afterwards. */
   endDeploy?(): void;
   readonly workload: Omit<Workload<Input, Output>, "call">;
-  /** `store.definition` is the code of a node, and undefined for a client. */
   call(
-    store: Store<D> & { readonly definition?: D },
+    store: TrackedStore<D>,
     input: Input,
     consistency: Parameters<Workload<Input, Output>["call"]>[2],
   ): Promise<Output>;
@@ -104,7 +110,7 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
       ...scenario.workload,
       call: async (store, input, consistency) => {
         try {
-          return await scenario.call(store as unknown as Store<D>, input, consistency);
+          return await scenario.call(store as unknown as TrackedStore<D>, input, consistency);
         } catch (error) {
           throw toCoreError(error);
         }
@@ -176,7 +182,8 @@ function createHost<D extends StoreDefinition>(
         await node.start();
         scenario.onOpen?.(node, dependencies as ProcessTime);
       };
-      return { ...createEndpoint(node, definition), cluster: node.cluster, rowRot, start };
+      const endpoint = createEndpoint(node, dependencies as ProcessTime, definition);
+      return { ...endpoint, cluster: node.cluster, rowRot, start };
     },
     connect: (options, dependencies) => {
       // A client outlives the deploys of a run.
@@ -185,18 +192,40 @@ function createHost<D extends StoreDefinition>(
         dependencies,
       ) as Store<D>;
       scenario.onOpen?.(client, dependencies as ProcessTime);
-      return createEndpoint(client);
+      return createEndpoint(client, dependencies as ProcessTime);
     },
   };
 }
 
 type Caller = (input: unknown, options?: CallOptions) => Promise<unknown>;
 
-function createEndpoint<D extends StoreDefinition>(store: Store<D>, definition?: D): Endpoint {
+function createEndpoint<D extends StoreDefinition>(
+  store: Store<D>,
+  { clock, scheduler }: ProcessTime,
+  definition?: D,
+): Endpoint {
   const intercept = (callers: object, wrap: (call: Caller) => Caller): object =>
     new Proxy({}, { get: (_, name) => wrap(Reflect.get(callers, name)) });
+  const waiting =
+    (calls: Calls, call: (...args: never[]) => unknown) =>
+    (...args: unknown[]): never => {
+      calls.mayWait = true;
+      return call(...(args as never[])) as never;
+    };
   const track = (calls: Calls): object => ({
     definition,
+    time: {
+      clock,
+      scheduler: {
+        setTimer: waiting(calls, scheduler.setTimer.bind(scheduler)),
+        nextTurn: scheduler.nextTurn.bind(scheduler),
+      } satisfies Scheduler,
+    },
+    watch: waiting(calls, store.watch.bind(store)),
+    live: intercept(store.live, (subscribe) => waiting(calls, subscribe)),
+    // Other operations share the store, and the run closes it.
+    close: async () => undefined,
+    [Symbol.asyncDispose]: async () => undefined,
     // A follower forwards commands, and may respond before it has applied them.
     commands: intercept(
       store.commands,
@@ -210,7 +239,10 @@ function createEndpoint<D extends StoreDefinition>(store: Store<D>, definition?:
   return { track, close: () => store.close() };
 }
 
-/** Converts the expected errors of a store to those that `Operations` understands. */
+/**
+ * Converts the expected errors of a store to those that `Operations` understands. They include
+ * `INDEX_NOT_READY`, because a query can run before a leader has built the index.
+ */
 export function toCoreError(error: unknown): unknown {
   if (isStoreRejection(error)) return new Rejection(error.message);
   if (!isStoreError(error)) return error;
