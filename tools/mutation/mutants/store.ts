@@ -179,6 +179,77 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store-rows",
   },
   {
+    name: "keep a row's old index entry",
+    file: "packages/store/src/tables/write-row.ts",
+    patches: [{ find: "access.write(old.key, undefined);", replace: "void 0;" }],
+    profile: "store-tables",
+  },
+  {
+    name: "commit a duplicate in a unique index",
+    file: "packages/store/src/tables/write-row.ts",
+    patches: [
+      {
+        find: "if (next === null || owner === null) return;",
+        replace: "if (next === null || owner === null || index.isUnique) return;",
+      },
+    ],
+    profile: "store-tables",
+  },
+  {
+    name: "maintain only the indexes that are ready",
+    file: "packages/store/src/tables/write-row.ts",
+    patches: [
+      {
+        find: "of described.indexes)",
+        replace: 'of described.indexes.filter((one) => one.state === "ready"))',
+      },
+    ],
+    profile: "store-tables",
+  },
+  {
+    name: "skip a row between two steps of an index build",
+    file: "packages/store/src/schema/build-indexes.ts",
+    patches: [{ find: "isAtEnd = false;", replace: "isAtEnd = false; from = rowKey + '\\0';" }],
+    profile: "store-tables",
+  },
+  {
+    name: "keep the rows of a removed index",
+    file: "packages/store/src/schema/build-indexes.ts",
+    patches: [{ find: "if (tx.isLarge) return;", replace: "if (tx.isLarge) break;" }],
+    profile: "store-tables",
+  },
+  {
+    name: "let an expired row hold its unique values",
+    file: "packages/store/src/tables/write-row.ts",
+    patches: [
+      { find: "if (isPresent(access, owner)) return owner;", replace: "if (owner) return owner;" },
+    ],
+    profile: "store-tables",
+  },
+  {
+    name: "show an expired row until it is deleted",
+    file: "packages/store/src/tables/row-range.ts",
+    patches: [{ find: " && expiresAt > access.now;", replace: ";" }],
+    profile: "store-tables",
+  },
+  {
+    name: "ignore the absent keys that a live query has read",
+    file: "packages/store/src/feed/read-set.ts",
+    patches: [
+      {
+        find: "this.#ranges.push([key,",
+        replace: "if (this.#rows.get(key)) this.#ranges.push([key,",
+      },
+    ],
+    profile: "store-tables",
+  },
+  {
+    name: "ignore the ranges that a live query has scanned",
+    file: "packages/store/src/feed/read-set.ts",
+    patches: [{ find: "} finally {", replace: "} finally { if (false)" }],
+    profile: "store-tables",
+  },
+  {
     name: "hand a lock over without a new fencing token",
     file: "packages/coordination/src/module/locks.ts",
     patches: [{ find: "token: revision });", replace: "token: claim.token });" }],
