@@ -8,7 +8,7 @@ import {
   type BuildProgress,
   findProblem,
   getIndexTable,
-  getProblemPrefix,
+  getProblemKey,
   getProgressKey,
   listProblems,
   toIndexEntry,
@@ -101,7 +101,7 @@ function scanRows(
     }
     if (!indexRow(tx, table, index, rowKey, stored)) {
       const pointer = toPointer(table, rowKey);
-      tx.write(getProblemPrefix(index.id) + pointer, Buffer.from(pointer, "latin1"));
+      tx.write(getProblemKey(index.id, pointer), Buffer.from(pointer, "latin1"));
     }
     scannedRows++;
     from = `${rowKey}\0`;
@@ -131,10 +131,13 @@ function indexRow(
 /** Indexes the rows that have been fixed, up to the first that has not. Returns the new state. */
 function retryProblems(tx: Transaction, table: string, index: StoredIndex): StoredIndex["state"] {
   const rowKeys = listProblems(tx, table, index.id, maxStepRows);
+  let readBytes = 0;
   for (const rowKey of rowKeys) {
-    if (tx.isLarge) return index.state;
-    if (!indexRow(tx, table, index, rowKey, tx.reader.get(rowKey))) return "failed";
-    tx.write(getProblemPrefix(index.id) + toPointer(table, rowKey), undefined);
+    if (tx.isLarge || readBytes >= maxStepReadBytes) return index.state;
+    const stored = tx.reader.get(rowKey);
+    readBytes += stored?.length ?? 0;
+    if (!indexRow(tx, table, index, rowKey, stored)) return "failed";
+    tx.write(getProblemKey(index.id, toPointer(table, rowKey)), undefined);
   }
   return rowKeys.length < maxStepRows ? "ready" : index.state;
 }

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { types } from "node:util";
 import { formatValue } from "@octopii/common";
 import type { IndexValue } from "../definition/define-table.js";
@@ -13,11 +14,11 @@ import type { RowAccess } from "./row-access.js";
 // Each index is a system table with three kinds of rows:
 // - An entry for each indexed row. Its key is the row's values, followed by the row's key unless
 //   those values must be unique. Its value is a pointer: the row's key without the table's name.
-// - A problem for each row that the build could not index. Its key and its value are the pointer.
+// - A problem for each row that the build could not index. Its value is the pointer.
 // - The progress of the build.
 export const getIndexTable = (id: number): string => `$index/${id}`;
 export const getEntryPrefix = (id: number): string => `${getIndexTable(id)}\0e`;
-export const getProblemPrefix = (id: number): string => `${getIndexTable(id)}\0p`;
+const getProblemPrefix = (id: number): string => `${getIndexTable(id)}\0p`;
 export const getProgressKey = (id: number): string => `${getIndexTable(id)}\0s`;
 
 /** How far a build has come. It is deleted when the index becomes ready. */
@@ -41,6 +42,14 @@ export const toPointer = (table: string, rowKey: string): string => rowKey.slice
 
 export const toRowKey = (table: string, pointer: Uint8Array): string =>
   `${table}\0${asBuffer(pointer).toString("latin1")}`;
+
+/** Ends with a hash if the row's key is too long to fit, which may be that row's problem. */
+export function getProblemKey(id: number, pointer: string): string {
+  const key = getProblemPrefix(id) + pointer;
+  if (key.length < maxKeyBytes) return key;
+  const hash = createHash("sha256").update(pointer, "latin1").digest("hex");
+  return key.slice(0, maxKeyBytes - hash.length) + hash;
+}
 
 /** Returns the values of an index's fields in a decoded row, with null for a missing one. */
 export function getIndexValues({ fields }: StoredIndex, row: unknown): unknown[] {

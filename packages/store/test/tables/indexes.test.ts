@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { defineStore, table } from "../../src/index.js";
+import { defineStore, type TableDefinition, table } from "../../src/index.js";
 import { startCluster } from "../support/cluster.js";
 import {
   byBoth,
@@ -140,6 +140,30 @@ describe("a new index", () => {
     await run(commands.put([[3, { email: "three" }]]));
     await world.runFor(3_000);
     expect(await run(queries.withEmail("same"))).toBe(2);
+  });
+
+  it("fails without stopping the store if the longest keys leave no room for it", async () => {
+    const define = (rows: TableDefinition<{ n: number }>) =>
+      defineStore({
+        name: "long",
+        tables: { t: rows as typeof indexed },
+        commands: {
+          put: ({ db }, key: string) => db.t.set(key, { n: 1 }),
+          remove: ({ db }, key: string) => db.t.delete(key),
+        },
+        queries: { status: ({ db }) => db.t.by.n.status() },
+      });
+    const indexed = table<{ n: number }>().index("n", ["n"]);
+    const { run, world, leader, restart, elect } = await startCluster(define(table()));
+    const keys = ["a", "b"].map((last) => last.padStart(1_020, "k"));
+    for (const key of keys) await run(leader().commands.put(key));
+    for (const id of [1, 2, 3]) await restart(id, define(indexed));
+    const { commands, queries } = await elect();
+    const problems = expect.arrayContaining(keys.map((key) => expect.objectContaining({ key })));
+    expect(await run(queries.status())).toMatchObject({ state: "failed", problems });
+    for (const key of keys) await run(commands.remove(key));
+    await world.runFor(2_000);
+    expect(await run(queries.status())).toMatchObject({ state: "ready" });
   });
 
   it("waits for space at the quota", async () => {
