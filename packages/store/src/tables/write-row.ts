@@ -130,14 +130,19 @@ export function findRowExpiry({ reader }: RowAccess): number {
   return first === undefined ? Infinity : decodeExpiry(first[0]);
 }
 
-/** Deletes up to `limit` expired rows, and stops early once `isFull` returns true. */
+/** A deletion writes little, but decodes the row for its indexes, and every node hashes the row. */
+const maxDeletedBytes = 4 * 1024 * 1024;
+
+/** Deletes up to `limit` expired rows. Stops early after large rows, or once `isFull` is true. */
 export function deleteExpiredRows(access: RowAccess, limit: number, isFull: () => boolean): void {
   const [from] = getPrefixRange(expiriesTable);
   const rowKeys: string[] = [];
   for (const [key] of access.reader.range(from, encodeKey(expiriesTable, access.now + 1), false))
     if (rowKeys.push(key.slice(expiryPrefixBytes)) === limit) break;
+  let deletedBytes = 0;
   for (const rowKey of rowKeys) {
+    deletedBytes += access.reader.get(rowKey, true)?.length ?? 0;
     writeRow(access, getTableName(rowKey), rowKey, undefined);
-    if (isFull()) return;
+    if (deletedBytes >= maxDeletedBytes || isFull()) return;
   }
 }

@@ -65,6 +65,15 @@ describe("a row with a TTL", () => {
     await expect(run(commands.extend([3, 0]))).rejects.toThrow("ttlMs must be a positive number");
   });
 
+  it("is deleted in several transactions if the rows are large", async () => {
+    const { run, leader } = await startDirectory(byBoth);
+    const row = { padding: new Uint8Array(2 * 1024 * 1024) } as Person;
+    await run(leader().commands.put([1, 2, 3].map((key) => [key, row, 1_000])));
+    const changes = leader().watch("people", { afterRevision: 1 });
+    const next = async () => (await run(changes.next())).value?.revision;
+    expect([await next(), await next(), await next()]).toEqual([2, 2, 3]);
+  });
+
   it("is deleted at the quota, which frees the space", async () => {
     const { run, world, leader, countStored } = await startDirectory(byBoth, {
       maxDataBytes: 50_000,
