@@ -82,17 +82,24 @@ describe("defineStore", () => {
   it("rejects an async handler at compile time and at run time", () => {
     type None = Record<never, never>;
     type Plain<R> = { go: () => R };
-    type AcceptsCommands<C> = { name: "a"; commands: C } extends Parameters<
-      typeof defineStore<[], None, C>
-    >[0]
+    type AcceptsCommands<C> = typeof defineStore<[], None, C> extends (
+      this: undefined,
+      options: { name: "a"; commands: C },
+    ) => unknown
       ? true
       : false;
     expectTypeOf<AcceptsCommands<Plain<number>>>().toEqualTypeOf<true>();
     expectTypeOf<AcceptsCommands<Plain<Promise<number>>>>().toEqualTypeOf<false>();
     type Validated<R> = { go: { input: z.ZodString; run: () => R } };
-    type AcceptsQueries<Q> = { queries: Q } extends Parameters<
-      typeof defineModule<[], None, None, Q, never, None, { go: z.ZodString }>
-    >[0]
+    type AcceptsQueries<Q> = typeof defineModule<
+      [],
+      None,
+      None,
+      Q,
+      never,
+      None,
+      { go: z.ZodString }
+    > extends (this: undefined, options: { queries: Q }) => unknown
       ? true
       : false;
     expectTypeOf<AcceptsQueries<Validated<number>>>().toEqualTypeOf<true>();

@@ -55,22 +55,43 @@ type ContextOf<M, T, CN extends string, CS, EN extends string, ES> = CommandCont
 
 type OutputOf<Schema> = Schema extends StandardSchema<unknown, infer Output> ? Output : never;
 
-type AsyncNames<H> = {
-  [Name in keyof H]: (H[Name] extends { run: infer Run } ? Run : H[Name]) extends (
-    ...args: never
-  ) => infer Result
-    ? 0 extends 1 & Result
-      ? never
-      : [Extract<Result, PromiseLike<unknown>>] extends [never]
-        ? never
-        : Name
-    : never;
+/** `T`, or never if it is `any`. The tuples also contain the type of an erroneous expression. */
+type Known<T> = [unknown] extends [T] ? never : T;
+
+type MistakeIf<T, Forbidden, Message> = [Extract<Known<T>, Forbidden>] extends [never]
+  ? never
+  : Message;
+
+type RunMistake<Run, OtherContext> = Run extends (
+  context: infer Context,
+  input: never,
+) => infer Result
+  ?
+      | MistakeIf<Result, PromiseLike<unknown>, "must not be async">
+      | MistakeIf<Context, OtherContext, "must not take a command's context">
+  : never;
+
+type HandlerMistake<H, OtherContext> = H extends { input: infer Schema; run: infer Run }
+  ? Known<Run> extends (context: never, input: OutputOf<Schema>) => unknown
+    ? RunMistake<Run, OtherContext>
+    : "needs a run function that accepts the output of its input schema"
+  : H extends { input: unknown }
+    ? "needs a run function"
+    : RunMistake<H, OtherContext>;
+
+type Mistakes<Part extends string, H, OtherContext = never> = {
+  [Name in keyof H]: `${Part}.${Name & string} ${HandlerMistake<Known<H[Name]>, OtherContext>}`;
 }[keyof H];
 
-/** Makes a definition with an `async` handler a type error that names the handler. */
-type Synchronous<C, Q> = [AsyncNames<C> | AsyncNames<Q>] extends [never]
-  ? unknown
-  : { readonly "handlers must not be async": AsyncNames<C> | AsyncNames<Q> };
+type OrUnknown<Message> = [Message] extends [never] ? unknown : Message;
+
+/**
+ * Describes the mistakes in a definition's handlers. TypeScript checks `this` before the arguments,
+ * so it reports this sentence instead of the type of the whole definition.
+ */
+type Checked<C, Q> = OrUnknown<
+  Mistakes<"commands", C> | Mistakes<"queries", Q, { enqueue: unknown }>
+>;
 
 /**
  * The argument of {@link defineModule}. TypeScript infers all type parameters: the modules, tables,
@@ -148,7 +169,8 @@ export function defineModule<
   EN extends string = never,
   ES = Empty,
 >(
-  options: ModuleOptions<M, T, C, Q, CN, CS, QS, EN, ES> & NoInfer<Synchronous<C, Q>>,
+  this: NoInfer<Checked<C, Q>>,
+  options: ModuleOptions<M, T, C, Q, CN, CS, QS, EN, ES>,
 ): ModuleDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>>;
 export function defineModule(options: object): ModuleDefinition {
   return mergeModule(options, []);
@@ -170,9 +192,8 @@ export function defineStore<
   ES = Empty,
   V extends number = 1,
 >(
-  options: StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> & { readonly version?: V } & NoInfer<
-      Synchronous<C, Q>
-    >,
+  this: NoInfer<Checked<C, Q>>,
+  options: StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> & { readonly version?: V },
 ): StoreDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>> & { readonly version: V };
 export function defineStore(options: object): StoreDefinition {
   const module = mergeModule(options, [

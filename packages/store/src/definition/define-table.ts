@@ -31,22 +31,25 @@ export type FieldPath<Value, Depth extends unknown[] = []> = Depth["length"] ext
   : Value extends Opaque
     ? never
     : {
-        [Name in Exclude<
-          keyof Value & string,
-          `${string}.${string}`
-        >]: Value[Name] extends IndexValue
-          ? Name
-          : `${Name}.${FieldPath<Value[Name], [...Depth, 0]>}`;
+        [Name in Exclude<keyof Value & string, `${string}.${string}`>]: unknown extends Value[Name]
+          ? Name | `${Name}.${string}`
+          : Value[Name] extends IndexValue
+            ? Name
+            : `${Name}.${FieldPath<Value[Name], [...Depth, 0]>}`;
       }[Exclude<keyof Value & string, `${string}.${string}`>];
 
 /** The type of a field, with null in place of a missing one. */
-type FieldValue<Value, Path> = Value extends Opaque
-  ? null
-  : Path extends `${infer Name extends keyof Value & string}.${infer Rest}`
-    ? FieldValue<Value[Name], Rest>
-    : Path extends keyof Value
-      ? Exclude<Value[Path], undefined> | (undefined extends Value[Path] ? null : never)
-      : null;
+type FieldValue<Value, Path> = unknown extends Value
+  ? Exclude<IndexValue, undefined>
+  : Value extends Opaque
+    ? null
+    : Path extends `${infer Name extends keyof Value & string}.${infer Rest}`
+      ? FieldValue<Value[Name], Rest>
+      : Path extends keyof Value
+        ?
+            | Exclude<Value[Path], undefined>
+            | (undefined extends Value[Path] ? null : string extends keyof Value ? null : never)
+        : null;
 
 type FieldValues<Value, Paths extends readonly unknown[]> = {
   -readonly [Position in keyof Paths]: FieldValue<Value, Paths[Position]>;

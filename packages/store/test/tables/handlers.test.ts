@@ -3,6 +3,7 @@ import { z } from "zod";
 import {
   type CommandContext,
   type Database,
+  type defineModule,
   defineStore,
   isStoreRejection,
   type QueryContext,
@@ -159,6 +160,34 @@ describe("the types", () => {
     const error: unknown = null;
     if (isStoreRejection<typeof store>(error))
       expectTypeOf(error.data.index).toEqualTypeOf<"email">();
+  });
+
+  it("accept fields of unknown type, and missing keys of a record", () => {
+    const loose = {
+      any: table<Record<string, unknown>>().index("a", ["a", "b.c"]),
+      texts: table<Record<string, string>>().index("a", ["a"]),
+    };
+    type Db = Database<typeof loose>;
+    expectTypeOf<Db["any"]["by"]["a"]["find"]>().toBeCallableWith([1, "x"]);
+    expectTypeOf<Db["texts"]["by"]["a"]["find"]>().toBeCallableWith([null]);
+    expect(loose.any.indexes[0]?.fields).toEqual(["a", "b.c"]);
+  });
+
+  it("describe a mistake in a handler in one sentence", () => {
+    type Mistake<C, Q = object> = ThisParameterType<typeof defineModule<[], typeof tables, C, Q>>;
+    type Input = { input: z.ZodString };
+    expectTypeOf<
+      Mistake<{ a(): Promise<void>; b: Input; c: Input & { run(_: never, n: number): void } }>
+    >().toEqualTypeOf<
+      | "commands.a must not be async"
+      | "commands.b needs a run function"
+      | "commands.c needs a run function that accepts the output of its input schema"
+    >();
+    expectTypeOf<
+      Mistake<object, { a(context: CommandContext): void }>
+    >().toEqualTypeOf<"queries.a must not take a command's context">();
+    type Any = ReturnType<typeof JSON.parse>;
+    expectTypeOf<Mistake<{ a: Any; b(context: Any): Any }, Any>>().toBeUnknown();
   });
 
   it("are checked at run time too", () => {
