@@ -22,6 +22,8 @@ export interface LiveQueryDependencies {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly maxResultBytes: number;
+  /** The limit of the memory that all subscriptions of the node hold. */
+  readonly maxTotalBytes: number;
   /** Logs a handler's exception, and returns the error. */
   readonly logFailure: (error: unknown, handler: string) => unknown;
 }
@@ -46,8 +48,10 @@ interface SharedQuery {
   ranges: Map<string, () => void>;
   revision: number;
   outcome: { readonly result: Uint8Array } | { readonly error: unknown } | null;
-  /** The runs in a row that have lacked an index. */
-  misses: number;
+  /** The memory of the last result and its ranges. */
+  bytes: number;
+  /** Since when the runs have lacked an index, on the monotonic clock. */
+  missingSince: number | null;
 }
 
 /** After running queries for this long, the node rests as long, so they take half of its time. */
@@ -55,7 +59,9 @@ const maxBusyMs = 5;
 /** How often results that depend on the time are checked. */
 const tickMs = 1_000;
 /** Long enough for a new release to take the leadership and declare its indexes. */
-const maxMisses = 10;
+const maxMissingMs = 10_000;
+/** Roughly the memory of the objects for one subscription or one range. */
+const overheadBytes = 256;
 /** These rows affect a query without being read by it. */
 const globalKeys = [catalogKey, schemaKey];
 
@@ -63,13 +69,16 @@ const globalKeys = [catalogKey, schemaKey];
 export class LiveQueryRunner {
   readonly #dependencies: LiveQueryDependencies;
   readonly #queries = new Map<string, SharedQuery>();
-  readonly #index = new RangeIndex<SharedQuery>();
+  readonly #index = new RangeIndex<[query: SharedQuery, rangeId: string]>();
   /** The queries that must run, in the order of their turns. */
   readonly #stale = new Set<SharedQuery>();
   /** The log time at which a result ends without any write, for the queries that have one. */
   readonly #deadlines = new Map<SharedQuery, number>();
   #ticker: Timer | null = null;
   #isScheduled = false;
+  /** The monotonic time at which the node will have rested as long as it has run queries. */
+  #restedAt = -Infinity;
+  #bytes = 0;
 
   constructor(dependencies: LiveQueryDependencies) {
     this.#dependencies = dependencies;
@@ -81,11 +90,12 @@ export class LiveQueryRunner {
 
   /**
    * Starts a subscription, whose first result reads the rows that this node has applied by now.
-   * @throws as {@link read}.
+   * @throws `BUSY` at the limit of the memory, or as {@link read}.
    */
   add(request: LiveRequest, wake: () => void): LiveSubscription {
     const { name, input } = request;
     this.#checkCaller(request);
+    this.#reserve(measureRequest(request));
     const id = `${name}\u0100${asBuffer(input).toString("latin1")}`;
     const query: SharedQuery = this.#queries.get(id) ?? {
       id,
@@ -95,7 +105,8 @@ export class LiveQueryRunner {
       ranges: new Map(),
       revision: 0,
       outcome: null,
-      misses: 0,
+      bytes: 0,
+      missingSince: null,
     };
     const subscription: LiveSubscription = { query, request, wake, state: "new" };
     this.#queries.set(id, query);
@@ -106,7 +117,10 @@ export class LiveQueryRunner {
 
   remove(subscription: LiveSubscription): void {
     const { query } = subscription;
-    if (!query.subscriptions.delete(subscription) || query.subscriptions.size > 0) return;
+    if (!query.subscriptions.delete(subscription)) return;
+    this.#bytes -= measureRequest(subscription.request);
+    if (query.subscriptions.size > 0) return;
+    this.#bytes -= query.bytes;
     this.#queries.delete(query.id);
     this.#stale.delete(query);
     this.#track(query, [], Infinity);
@@ -126,6 +140,15 @@ export class LiveQueryRunner {
     return { revision, result: outcome.result };
   }
 
+  #reserve(bytes: number): void {
+    const { maxTotalBytes } = this.#dependencies;
+    if (this.#bytes + bytes > maxTotalBytes) {
+      const message = `The inputs and results of this node's live queries would exceed ${maxTotalBytes} bytes. End some, or return smaller results.`;
+      throw new StoreError("OCTOPII_BUSY", message);
+    }
+    this.#bytes += bytes;
+  }
+
   #checkCaller({ release = {} }: Pick<LiveRequest, "release">): void {
     if (this.#dependencies.admission.canQuery(release)) return;
     const message = "This node's code cannot run the live query. Finish the deploy.";
@@ -136,7 +159,14 @@ export class LiveQueryRunner {
     if (writesAny(entry, globalKeys)) return this.#onGlobalChange();
     for (const { writes } of entry.transactions)
       for (const { key } of writes)
-        for (const query of this.#index.find(key)) this.#markStale(query);
+        for (const [query, rangeId] of this.#index.find(key)) this.#onWrite(query, rangeId);
+  }
+
+  /** Drops a range until its query runs, so that applying does not cost writes times queries. */
+  #onWrite(query: SharedQuery, rangeId: string): void {
+    if (!this.#stale.has(query)) return this.#markStale(query);
+    query.ranges.get(rangeId)?.();
+    query.ranges.delete(rangeId);
   }
 
   /** Sends every result again, so that each caller is checked. Callers drop equal results. */
@@ -156,12 +186,15 @@ export class LiveQueryRunner {
 
   #runStale(): void {
     const { clock, scheduler } = this.#dependencies;
-    const startedAt = clock.now();
     for (const query of this.#stale) {
+      const startedAt = clock.now();
       this.#stale.delete(query);
       this.#run(query);
-      const busyMs = clock.now() - startedAt;
-      if (busyMs >= maxBusyMs) return void scheduler.setTimer(busyMs, () => this.#runStale());
+      const now = clock.now();
+      // Short turns add up, because every write can cause one.
+      this.#restedAt = Math.max(this.#restedAt, startedAt) + 2 * (now - startedAt);
+      const restMs = this.#restedAt - now;
+      if (restMs >= maxBusyMs) return void scheduler.setTimer(restMs, () => this.#runStale());
     }
     this.#isScheduled = false;
   }
@@ -172,13 +205,17 @@ export class LiveQueryRunner {
     let outcome: SharedQuery["outcome"];
     try {
       outcome = { result: this.#execute(query, rows) };
-      query.misses = 0;
+      query.missingSince = null;
     } catch (error) {
       const isMissing =
         isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "missing";
       // A change of the catalog ends the wait for a build.
       if (isIndexBuilding(error)) return this.#track(query, [], Infinity);
-      if (isMissing && ++query.misses <= maxMisses) return this.#track(query, [], 0);
+      if (isMissing) {
+        const now = this.#dependencies.clock.now();
+        query.missingSince ??= now;
+        if (now - query.missingSince < maxMissingMs) return this.#track(query, [], 0);
+      }
       outcome = { error: this.#dependencies.logFailure(error, `queries.${query.name}`) };
     }
     query.outcome = outcome;
@@ -214,8 +251,12 @@ export class LiveQueryRunner {
           const message = `The result of ${name} is ${encoded.length} bytes, which exceeds maxEntryBytes (${maxResultBytes}). Read it in pages.`;
           throw new StoreError("OCTOPII_TOO_LARGE", message);
         }
+        const { ranges } = rows;
+        const bytes = ranges.reduce((sum, range) => sum + measureRange(range), encoded.length);
+        this.#reserve(bytes - query.bytes);
+        query.bytes = bytes;
         query.revision = view.revision;
-        this.#track(query, rows.ranges, view.validUntil);
+        this.#track(query, ranges, view.validUntil);
         return encoded;
       },
       { rows, catalog: machine.catalog },
@@ -231,7 +272,7 @@ export class LiveQueryRunner {
       // The code units of a row key are below 0x100.
       const id = `${from}\u0100${to}`;
       if (!tracked.has(id))
-        tracked.set(id, query.ranges.get(id) ?? this.#index.add(from, to, query));
+        tracked.set(id, query.ranges.get(id) ?? this.#index.add(from, to, [query, id]));
     }
     for (const [id, remove] of query.ranges) if (!tracked.has(id)) remove();
     query.ranges = tracked;
@@ -255,6 +296,12 @@ export class LiveQueryRunner {
     this.#updateTicker();
   }
 }
+
+// Inputs and ranges are also kept as IDs.
+const measureRequest = ({ name, input }: LiveRequest): number =>
+  overheadBytes + 2 * (name.length + input.length);
+const measureRange = ([from, to]: [string, string]): number =>
+  overheadBytes + 2 * (from.length + to.length);
 
 const createBehindError = (): StoreError =>
   new StoreError("OCTOPII_UNAVAILABLE", "This node is behind the live query's last result.");

@@ -12,6 +12,8 @@ import { recoveryKey } from "../feed/recovery.js";
 import { writesAny } from "../machine/entry.js";
 import { schemaKey } from "../schema/stored-schema.js";
 
+const maxLiveBytes = 512 * 1024 * 1024;
+
 /** Serves the watches and live queries of a node and of its clients. */
 export interface LocalFeed {
   readonly open: OpenSession;
@@ -25,7 +27,7 @@ export interface LocalFeed {
 export function createLocalFeed(
   definition: StoreDefinition,
   cluster: Node,
-  parts: Omit<LiveQueryDependencies, "maxResultBytes">,
+  parts: Omit<LiveQueryDependencies, "maxResultBytes" | "maxTotalBytes">,
   options: CallerOptions,
 ): LocalFeed {
   const { machine, clock, scheduler, admission } = parts;
@@ -49,7 +51,7 @@ export function createLocalFeed(
     onRestored: () => feed.reset(),
   });
   const maxResultBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
-  const runner = new LiveQueryRunner({ ...parts, maxResultBytes });
+  const runner = new LiveQueryRunner({ ...parts, maxResultBytes, maxTotalBytes: maxLiveBytes });
   const open: OpenSession = async function* (commands, signal) {
     watches.closed.throwIfAborted();
     yield* new FeedSession(feed, runner, { clock, scheduler }).run(commands, signal);

@@ -1,8 +1,11 @@
 import { systemRandom } from "@octopii/system";
-import { describe, expect, it } from "vitest";
-import { encodeValue } from "../../src/encoding/values.js";
-import { LiveQueryRunner } from "../../src/feed/live-queries.js";
+import { describe, expect, it, vi } from "vitest";
+import { encodeKey } from "../../src/encoding/keys.js";
+import { decodeValue, encodeValue } from "../../src/encoding/values.js";
+import { LiveQueryRunner, type LiveSubscription } from "../../src/feed/live-queries.js";
+import { RangeIndex } from "../../src/feed/range-index.js";
 import { defineModule, defineStore, table } from "../../src/index.js";
+import { encodeEntry } from "../../src/machine/entry.js";
 import { createHandlers } from "../../src/node/create-handlers.js";
 import { Admission } from "../../src/schema/admission.js";
 import { asClient, startCounter } from "../remote/support.js";
@@ -62,6 +65,50 @@ async function startBoard() {
     await cluster.world.runFor(50);
   };
   return { ...cluster, runs, set, live: cluster.follower().live };
+}
+
+/** Creates a runner whose turns and timers a test takes from `rests`. */
+function createRunner(maxTotalBytes = Infinity) {
+  const log = createManualLog();
+  const rests: [delayMs: number, resume: () => void][] = [];
+  const clock = { now: () => log.time.now, wallTime: () => 0 };
+  const guard = { clock, runContained: (run: () => unknown) => run() };
+  const module = defineModule({
+    tables: { people: byCity },
+    queries: {
+      slow() {
+        log.time.now += 3;
+      },
+      zeros: (_context, bytes: number) => new Uint8Array(bytes),
+      count: ({ db }) => db.people.count(),
+      byCity: ({ db }) => db.people.by.city.count(),
+    },
+  });
+  const handlers = createHandlers(module, systemRandom, guard);
+  const runner = new LiveQueryRunner({
+    ...log,
+    handlers,
+    clock,
+    admission: new Admission({ version: 1, number: 0, fingerprint: "" }, log.machine.rows),
+    scheduler: {
+      nextTurn: (resume) => void rests.push([0, resume]),
+      setTimer(delayMs, resume) {
+        rests.push([delayMs, resume]);
+        return { cancel: () => undefined };
+      },
+    },
+    maxResultBytes: 100_000,
+    maxTotalBytes,
+    logFailure: (error) => error,
+  });
+  /** Subscribes, and runs the next turn. */
+  const add = (name: string, input?: unknown) => {
+    const subscription = runner.add({ name, input: encodeValue(input) }, () => null);
+    const turn = rests.findIndex(([delayMs]) => delayMs === 0);
+    if (turn >= 0) rests.splice(turn, 1)[0]?.[1]();
+    return subscription;
+  };
+  return { ...log, runner, rests, handlers, add };
 }
 
 describe("a live query", () => {
@@ -134,32 +181,11 @@ describe("a live query", () => {
   });
 
   it("leaves half of the time to other work", () => {
-    const log = createManualLog();
-    const rests: [delayMs: number, resume: () => void][] = [];
-    const slow = () => {
-      log.time.now += 3;
-    };
-    const clock = { now: () => log.time.now, wallTime: () => 0 };
-    const guard = { clock, runContained: (run: () => unknown) => run() };
-    const handlers = createHandlers(defineModule({ queries: { slow } }), systemRandom, guard);
-    const runner = new LiveQueryRunner({
-      ...log,
-      handlers,
-      clock,
-      admission: new Admission({ version: 1, number: 0, fingerprint: "" }, log.machine.rows),
-      scheduler: {
-        nextTurn: (resume) => void rests.push([0, resume]),
-        setTimer(delayMs, resume) {
-          rests.push([delayMs, resume]);
-          return { cancel: () => undefined };
-        },
-      },
-      maxResultBytes: 100,
-      logFailure: (error) => error,
-    });
+    const { runner, rests, handlers, time } = createRunner();
     for (let id = 0; id < 6; id++) runner.add({ name: "slow", input: encodeValue(id) }, () => null);
     const runsAfterRest = [];
     for (const [delayMs, resume] of rests) {
+      time.now += delayMs;
       resume();
       runsAfterRest.push([delayMs, handlers.queryCount]);
     }
@@ -169,6 +195,50 @@ describe("a live query", () => {
       [6, 6],
       [6, 6],
     ]);
+  });
+
+  it("rests after several short turns too", () => {
+    const { add, rests, handlers } = createRunner();
+    for (let id = 0; id < 6; id++) add("slow", id);
+    expect([handlers.queryCount, rests[0]?.[0]]).toEqual([2, 6]);
+  });
+
+  it("does not add to the cost of each write while it waits to run", () => {
+    const { add, machine, rests, runner } = createRunner();
+    const subscriptions = Array.from({ length: 100 }, (_, id) => add("count", id));
+    const apply = (id: string, keys: number[]) => {
+      const value = encodeValue({});
+      const writes = keys.map((key) => ({ key: encodeKey("people", key), value }));
+      const { head } = machine;
+      const revision = head.revision + 1;
+      const transactions = [{ revision, writes }];
+      machine.apply(encodeEntry({ ...head, id, predecessor: head.id, transactions }));
+      rests.shift()?.[1]();
+      return subscriptions.map((one) => decodeValue(runner.read(one).result));
+    };
+    const find = vi.spyOn(RangeIndex.prototype, "find");
+    expect(apply("a", [...Array(100).keys()])).toEqual(Array(100).fill(100));
+    expect(find.mock.results.flatMap(({ value }) => value).length).toBeLessThanOrEqual(200);
+    find.mockRestore();
+    expect(apply("b", [-1])).toEqual(Array(100).fill(101));
+  });
+
+  it("fails with BUSY while the node's subscriptions hold too much memory", () => {
+    const { add, runner } = createRunner(30_000);
+    const busy = expect.objectContaining({ code: "OCTOPII_BUSY" });
+    const [first, shared, other] = [20_000, 20_000, 20_001].map((bytes) => add("zeros", bytes));
+    expect(() => runner.read(other as LiveSubscription)).toThrow(busy);
+    expect(() => add("count", "x".repeat(10_000))).toThrow(busy);
+    for (const one of [first, shared, other]) runner.remove(one as LiveSubscription);
+    expect(runner.read(add("zeros", 28_000)).result.length).toBeGreaterThan(28_000);
+  });
+
+  it("waits ten seconds for a leader to declare its index, however many subscribe", () => {
+    const { add, runner, time } = createRunner();
+    const states = Array.from({ length: 20 }, () => add("byCity")).map(({ state }) => state);
+    expect(states).not.toContain("unread");
+    time.now += 10_000;
+    expect(() => runner.read(add("byCity"))).toThrow("does not exist in the cluster");
   });
 
   it("waits for an index that is being built", async () => {
