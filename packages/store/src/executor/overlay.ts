@@ -9,10 +9,13 @@ import { type Catalog, catalogKey, decodeCatalog } from "../machine/catalog.js";
 export interface RowSource {
   readonly rows: EngineReader;
   readonly catalog: Catalog;
+  /** Grows with each pending deletion that a scan passes. */
+  readonly skippedRows?: number;
 }
 
 /** The committed rows, with the leader's writes that have not been applied yet on top. */
 export class Overlay implements EngineReader, RowSource {
+  skippedRows = 0;
   readonly #engine: EngineReader;
   /** The latest write of each key. */
   readonly #writes = new Map<string, Write>();
@@ -57,13 +60,15 @@ export class Overlay implements EngineReader, RowSource {
       let isReplaced = false;
       while (write !== undefined && (reverse ? write.key >= row[0] : write.key <= row[0])) {
         isReplaced = write.key === row[0];
-        if (write.value !== undefined) yield [write.key, write.value];
+        if (write.value === undefined) this.skippedRows++;
+        else yield [write.key, write.value];
         write = writes.next().value?.[1];
       }
       if (!isReplaced) yield row;
     }
     for (; write !== undefined; write = writes.next().value?.[1])
-      if (write.value !== undefined) yield [write.key, write.value];
+      if (write.value === undefined) this.skippedRows++;
+      else yield [write.key, write.value];
   }
 
   /** The range must lie within one table. */

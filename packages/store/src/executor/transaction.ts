@@ -114,6 +114,10 @@ export class ReadView implements ReadTransaction {
     return this.#source.catalog;
   }
 
+  get skippedRows(): number {
+    return this.#source.skippedRows ?? 0;
+  }
+
   get timeOffsetMs(): number {
     return readValue<number>(this.reader, timeOffsetKey) ?? 0;
   }

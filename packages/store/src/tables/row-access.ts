@@ -14,6 +14,8 @@ export interface RowAccess {
   readonly catalog: Catalog;
   /** Grows with each write. */
   readonly writeCount: number;
+  /** Grows with each deleted row that a scan passes, because the deletion is not applied yet. */
+  readonly skippedRows: number;
   /** How many more rows the running handler may read. Infinity outside of handlers. */
   rowsLeft: number;
   /** The earliest expiry among the rows that have been read. */

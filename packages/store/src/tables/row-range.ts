@@ -175,7 +175,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     isDecoded: boolean,
     visit: (rowKey: string, stored: Uint8Array, position: string) => unknown,
   ): void {
-    const { reader } = this.access;
+    const { reader, skippedRows } = this.access;
     if (from >= to || limit === 0) return;
     const needsRow = this.#isIndex && (isDecoded || this.#mayExpire());
     let left = limit;
@@ -187,8 +187,15 @@ export abstract class RowRange<Value, K extends Key, Cursor>
         throw new StoreError("OCTOPII_INTERNAL", message);
       }
       if (!this.admit(stored, isDecoded)) continue;
-      if (visit(rowKey, stored, position) === true || --left === 0) return;
+      if (visit(rowKey, stored, position) === true || --left === 0) break;
     }
+    // A loop that finds the first row and deletes it passes all earlier deletions each time.
+    const skipped = this.access.skippedRows - skippedRows;
+    this.access.rowsLeft -= skipped / keysPerRow;
+    if (skipped > 0 && this.access.rowsLeft <= 0)
+      throw this.#createReadError(
+        "Each read also passes the rows that were just deleted, so delete in one loop over keys() or iterate().",
+      );
   }
 
   #mayExpire(): boolean {
@@ -211,8 +218,10 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     return cursor === undefined ? span : skipThrough(span, this.decodeCursor(cursor));
   }
 
-  #createReadError(): StoreError {
-    const message = `The handler reads more than ${maxReadRows} rows or ${maxReadRows * keysPerRow} keys, and stopped in table ${this.table}. Each KiB of a value counts as a row. Narrow the range with an index or a limit, or return one page() for each call.`;
+  #createReadError(
+    remedy = "Narrow the range with an index or a limit, or return one page() for each call.",
+  ): StoreError {
+    const message = `The handler reads more than ${maxReadRows} rows or ${maxReadRows * keysPerRow} keys, and stopped in table ${this.table}. Each KiB of a value counts as a row. ${remedy}`;
     return new StoreError("OCTOPII_TOO_LARGE", message);
   }
 }

@@ -21,6 +21,12 @@ describe("the reads of a handler", () => {
         for (let key = 0; key < count; key++) db.rows.set(key, key);
       },
       addBlob: ({ db }, key: number) => db.blobs.set(key, new Uint8Array(2_000_000)),
+      drainByRestarting({ db }) {
+        for (const first = () => db.rows.keys({ limit: 1 })[0]; db.rows.delete(first() ?? -1); );
+      },
+      drain({ db }) {
+        for (const { key } of db.rows.iterate()) db.rows.delete(key);
+      },
       visit({ db }) {
         const seen: number[] = [];
         for (const { key, value } of db.rows.iterate()) {
@@ -65,6 +71,15 @@ describe("the reads of a handler", () => {
         message: expect.stringContaining("reads more than 20000 rows"),
       });
   }, 60_000);
+
+  it("count the deleted rows that they pass again and again", async () => {
+    const { run, leader } = await startCluster(store);
+    const { commands, queries } = leader();
+    await run(commands.fill(1_000));
+    await expect(run(commands.drainByRestarting())).rejects.toThrow("delete in one loop");
+    await run(commands.drain());
+    expect(await run(queries.count(1))).toEqual([0]);
+  });
 
   it("see the writes of the loop that iterates", async () => {
     const { run, leader } = await startCluster(store);
