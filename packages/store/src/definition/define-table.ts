@@ -2,7 +2,7 @@ import { arrayOf, checkArgument, checkOptions, type Rule, rule, text } from "@oc
 import type { StandardSchema } from "@octopii/rpc";
 import type { ExpiryOptions, Key } from "./table.js";
 
-/** The values that an indexed field may have. Null and a missing field are equal, and sort first. */
+/** The values of an indexed field. Null and a missing field are equal, and sort first. */
 export type IndexValue = string | number | boolean | Date | null | undefined;
 
 /** An index, as data. The cluster stores it, so that any leader can maintain the index. */

@@ -135,7 +135,7 @@ export interface Table<Value, K extends Key = string, Indexes = unknown>
    * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
    */
   set(key: K, value: Value, options?: ExpiryOptions): void;
-  /** Lets a row expire `ttlMs` from now, or never if that is Infinity. Returns whether it exists. */
+  /** Lets a row expire `ttlMs` from now, or never for Infinity. Returns whether it exists. */
   expire(key: K, ttlMs: number): boolean;
   /** Deletes a row, and returns whether it existed. */
   delete(key: K): boolean;

@@ -15,6 +15,9 @@ export const maxKeyBytes = 1024;
 /** Sorts after every row key. */
 export const endOfKeys = "\xff";
 
+/** Starts the name of each system table that holds an index. */
+export const indexTablePrefix = "$index/";
+
 const floatBytes = new Uint8Array(8);
 const float = new DataView(floatBytes.buffer);
 

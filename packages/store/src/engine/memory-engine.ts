@@ -1,3 +1,4 @@
+import { indexTablePrefix } from "../encoding/keys.js";
 import { asBuffer } from "../encoding/rows.js";
 import type { Engine, EngineReader } from "./engine.js";
 import { createTree, scanTree, type Tree } from "./tree.js";
@@ -40,29 +41,29 @@ class Rows {
   readonly #spare: Buffer[] = [];
 
   get(key: string): Row | undefined {
-    return this.#getShard(key).get(key);
+    return (this.#getShard(key) ?? this.tree).get(key);
   }
 
   /** @param isShared - Whether a snapshot may contain the old row, which then must not change. */
   set(key: string, bytes: Uint8Array, isShared: boolean): void {
     const shard = this.#getShard(key);
-    const existing = isShared ? undefined : shard.get(key);
+    const existing = isShared ? undefined : shard?.get(key);
     if (existing !== undefined) {
       this.#recycle(existing);
       existing.value = this.#copy(bytes);
       existing.length = bytes.length;
     } else {
       const row = { value: this.#copy(bytes), length: bytes.length };
-      shard.set(key, row);
+      shard?.set(key, row);
       this.tree.set(key, row);
     }
   }
 
   delete(key: string, isShared: boolean): void {
     const shard = this.#getShard(key);
-    const row = shard.get(key);
+    const row = (shard ?? this.tree).get(key);
     if (row === undefined) return;
-    shard.delete(key);
+    shard?.delete(key);
     this.tree.delete(key);
     if (!isShared) this.#recycle(row);
   }
@@ -87,7 +88,9 @@ class Rows {
     return buffer;
   }
 
-  #getShard(key: string): Map<string, Row> {
+  /** The entries of secondary indexes are many and mostly scanned, so only the tree has them. */
+  #getShard(key: string): Map<string, Row> | undefined {
+    if (key.startsWith(indexTablePrefix)) return undefined;
     let hash = 0;
     for (let i = 0; i < key.length; i++) hash = (hash * 31 + key.charCodeAt(i)) | 0;
     return this.#shards[shardOfSlot[hash & (slotCount - 1)] as number] as Map<string, Row>;

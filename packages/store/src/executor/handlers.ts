@@ -100,7 +100,7 @@ export class Handlers {
     return this.#call(tx, subject, handler, this.#features.forCommand(tx), input);
   }
 
-  /** @param isLast - If not, the step writes rows of an older version, which no schema describes. */
+  /** @param isLast - If not, the step writes rows of an older version, which has no schemas. */
   runMigration(
     tx: Transaction,
     subject: string,

@@ -22,7 +22,7 @@ interface SweepDependencies {
   readonly logger: Logger;
 }
 
-/** Collects many expired requests in one log entry. A longer sleep would miss a step of the time. */
+/** Collects many expired requests in one entry. A longer sleep would miss a step of the time. */
 const maxSleepMs = 10_000;
 /** Collects many expired rows in one log entry. Watches report them this much later. */
 const minSleepMs = 100;

@@ -18,7 +18,7 @@ import { type RowAccess, updateCatalog } from "../tables/row-access.js";
 import { addEntry, writeRow } from "../tables/write-row.js";
 
 /** One step takes a few milliseconds on every node. */
-const maxStepRows = 1_000;
+const maxStepRows = 500;
 const maxStepReadBytes = 1024 * 1024;
 
 /** Lists the indexes that are not ready. */

@@ -26,7 +26,7 @@ export interface IndexBuilderDependencies {
 const retryMs = 1_000;
 const progressLogMs = 10_000;
 /** Every node applies a step, so the leader rests for longer than it has worked. */
-const restPerStepMs = 2;
+const restPerStepMs = 4;
 
 /** Makes the cluster's indexes follow the leader's code. */
 export class IndexBuilder {

@@ -5,7 +5,13 @@ import type { IndexValue } from "../definition/define-table.js";
 import { isStoreError, StoreError } from "../definition/errors.js";
 import type { IndexStatus } from "../definition/table.js";
 import { decodeStored, getExpiry } from "../encoding/expiry.js";
-import { decodeKey, encodePart, endOfKeys, maxKeyBytes } from "../encoding/keys.js";
+import {
+  decodeKey,
+  encodePart,
+  endOfKeys,
+  indexTablePrefix,
+  maxKeyBytes,
+} from "../encoding/keys.js";
 import { asBuffer } from "../encoding/rows.js";
 import { readValue } from "../encoding/values.js";
 import type { StoredIndex } from "../machine/catalog.js";
@@ -16,7 +22,7 @@ import type { RowAccess } from "./row-access.js";
 //   those values must be unique. Its value is a pointer: the row's key without the table's name.
 // - A problem for each row that the build could not index. Its value is the pointer.
 // - The progress of the build.
-export const getIndexTable = (id: number): string => `$index/${id}`;
+export const getIndexTable = (id: number): string => `${indexTablePrefix}${id}`;
 export const getEntryPrefix = (id: number): string => `${getIndexTable(id)}\0e`;
 const getProblemPrefix = (id: number): string => `${getIndexTable(id)}\0p`;
 export const getProgressKey = (id: number): string => `${getIndexTable(id)}\0s`;

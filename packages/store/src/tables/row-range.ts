@@ -169,7 +169,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     return { entries, positions };
   }
 
-  /** @param visit - Must not keep `stored`, nor decode it unless `isDecoded`. True ends the scan. */
+  /** @param visit - Borrows `stored`, which is the value only if `isDecoded`. True ends it. */
   #scan(
     { from, to, reverse, limit }: Span,
     isDecoded: boolean,
