@@ -1,6 +1,7 @@
-import { arrayOf, checkArgument, checkOptions, type Rule, rule, text } from "@octopii/common";
+import { arrayOf, checkArgument, checkOptions, rule, text } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import type { ExpiryOptions, Key } from "./table.js";
+import { aTtl } from "./ttl-rule.js";
 
 /** The values of an indexed field. Null and a missing field are equal, and sort first. */
 export type IndexValue = string | number | boolean | Date | null | undefined;
@@ -82,10 +83,6 @@ export interface TableBuilder<Value, K extends Key = string, Indexes = unknown>
   >;
 }
 
-export const aTtl: Rule = rule(
-  "a positive number of milliseconds, or Infinity",
-  (value) => typeof value === "number" && value > 0,
-);
 const aPathList = arrayOf(text("a field", /^[^.]+(\.[^.]+)*$/));
 const someFields = rule(
   'an array of one to eight fields, such as ["address.city"]',

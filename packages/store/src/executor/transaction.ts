@@ -90,8 +90,8 @@ export class ReadView implements ReadTransaction {
   readonly now: number;
   revision: number;
   writeCount = 0;
-  rowsLeft = Infinity;
-  validUntil = Infinity;
+  rowsLeft: number = Infinity;
+  validUntil: number = Infinity;
   readonly #source: RowSource;
   #reader: EngineReader;
   protected onAccess: ((key: string) => void) | undefined;

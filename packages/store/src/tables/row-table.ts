@@ -1,7 +1,8 @@
 import { checkArgument, checkOptions } from "@octopii/common";
-import { aTtl, type TableDefinition } from "../definition/define-table.js";
+import type { TableDefinition } from "../definition/define-table.js";
 import { StoreError } from "../definition/errors.js";
 import type { ExpiryOptions, Key, Table } from "../definition/table.js";
+import { aTtl } from "../definition/ttl-rule.js";
 import { validate } from "../definition/validate.js";
 import { decodeStored, getExpiry, withoutExpiry } from "../encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
