@@ -224,7 +224,9 @@ async function measureBuild(cluster: UsersCluster, settings: Settings): Promise<
   const before = median((await repeat(settings, update)).map(({ perSecond }) => perSecond));
   const leader = await cluster.deployIndex();
   const startedAt = performance.now();
-  await Promise.all(members.map((member) => member === leader || probe(member, "watchBlocks")));
+  await Promise.all(
+    members.filter((one) => one !== leader).map((one) => probe(one, "watchBlocks")),
+  );
   let commands = 0;
   let isBuilt = false;
   while (!isBuilt) {

@@ -46,9 +46,10 @@ const probes = {
 };
 export type Probes = typeof probes;
 
-createServer(async ({ url = "" }, response) => {
+createServer(({ url = "" }, response) => {
   response.setHeader("connection", "close");
-  response.end(JSON.stringify(await probes[url.slice(1) as keyof Probes]()));
+  const probe: () => Promise<unknown> = probes[url.slice(1) as keyof Probes];
+  void probe().then((result) => response.end(JSON.stringify(result)));
 }).listen(Number(port), "127.0.0.1");
 const node = await starting;
-process.once("SIGTERM", () => node.close().finally(() => process.exit()));
+process.once("SIGTERM", () => void node.close().finally(() => process.exit()));

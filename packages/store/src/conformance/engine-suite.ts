@@ -50,6 +50,9 @@ function assertMatches(reader: EngineReader, model: Map<string, Uint8Array>, ste
       const expected = sorted.filter(([key]) => key >= from && key < to);
       assert.deepEqual([...reader.range(from, to, false)], expected);
       assert.deepEqual([...reader.range(from, to, true)], expected.reverse());
+      if (reader.count !== undefined && from < to)
+        for (const limit of [1, 3, Infinity])
+          assert.equal(reader.count(from, to, limit), Math.min(expected.length, limit));
     }
 }
 

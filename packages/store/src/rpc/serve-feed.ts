@@ -14,7 +14,7 @@ import { checkStoreName, toErrorReply } from "./protocol.js";
 /** A command on the wire. One that opens a watch names the store that the caller expects. */
 export type WatchRequest = FeedCommand & { readonly store?: string | undefined };
 
-/** Carries a client's watches or live queries. Bytes are an encoded error, which ends the stream. */
+/** Carries a client's watches or live queries. Bytes are an error, which ends the stream. */
 export const watchMethod: StreamMethod<WatchRequest, FeedMessage | Uint8Array> = defineStream(
   "octopii-store.v1.watch",
   {

@@ -58,7 +58,7 @@ export function getProblemKey(id: number, pointer: string): string {
 }
 
 /** Returns the values of an index's fields in a decoded row, with null for a missing one. */
-export function getIndexValues({ fields }: StoredIndex, row: unknown): unknown[] {
+function getIndexValues({ fields }: StoredIndex, row: unknown): unknown[] {
   return fields.map((field) => {
     let value = row;
     for (const name of field.includes(".") ? field.split(".") : [field]) {

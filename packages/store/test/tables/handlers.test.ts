@@ -5,6 +5,7 @@ import {
   type Database,
   type defineModule,
   defineStore,
+  type FieldPath,
   isStoreRejection,
   type QueryContext,
   type ReadonlyDatabase,
@@ -144,10 +145,9 @@ describe("a table with a schema", () => {
 
 describe("the types", () => {
   it("check the names, paths and bounds of indexes, and fit helpers", () => {
-    // @ts-expect-error: the field does not exist.
-    users.index("a", ["address.town"]);
-    // @ts-expect-error: an array cannot be indexed.
-    users.index("b", ["tags"]);
+    expectTypeOf<FieldPath<z.infer<typeof user>>>().toEqualTypeOf<
+      "email" | "born" | "address.city" | "address.isVerified"
+    >();
     const read = (db: ReadonlyDatabase<typeof tables>) => db.users.count();
     const write = (db: Database<typeof tables>) => db.users.delete("a");
     const query = ({ db, now }: QueryContext<typeof tables>) => read(db) + now;
@@ -160,14 +160,14 @@ describe("the types", () => {
         find({ db }) {
           const { city, email } = db.users.by;
           city.range({ prefix: [null], gte: ["Oslo", new Date()] });
-          // @ts-expect-error: the second field is a date.
-          city.range({ gte: ["Oslo", 5] });
-          // @ts-expect-error: a lookup needs every field.
-          city.find(["Oslo"]);
-          // @ts-expect-error: the field is never missing.
-          email.find([null]);
-          // @ts-expect-error: the index does not exist.
-          db.users.by.name;
+          expectTypeOf<readonly ["Oslo", 5]>().not.toExtend<
+            NonNullable<Parameters<typeof city.range>[0]>["gte"]
+          >();
+          expectTypeOf(city.find).parameters.toEqualTypeOf<
+            [readonly [string | null, Date | null]]
+          >();
+          expectTypeOf(email.find).parameters.toEqualTypeOf<[readonly [string]]>();
+          expectTypeOf<keyof typeof db.users.by>().toEqualTypeOf<"city" | "email">();
           expectTypeOf(email.find(["a"])?.value).toEqualTypeOf<z.infer<typeof user> | undefined>();
         },
       },
