@@ -51,7 +51,11 @@ export class IndexBuilder {
     // An index that this step finishes is logged as ready too.
     for (const [table, { id, name }] of listUnready(tx.catalog))
       this.#logged.set(id, { fields: { table, index: name }, state: "", at: 0 });
-    buildIndexes(tx);
+    try {
+      tx.attempt(() => buildIndexes(tx));
+    } catch {
+      // A build must not keep every leader from serving. The next step logs the cause.
+    }
   }
 
   /** Builds and deletes indexes in the background until `signal` aborts. */

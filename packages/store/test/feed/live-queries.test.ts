@@ -1,5 +1,6 @@
 import { systemRandom } from "@octopii/system";
-import { describe, expect, it, vi } from "vitest";
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, describe, expect, it, vi } from "vitest";
 import { encodeKey } from "../../src/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../src/encoding/values.js";
 import { LiveQueryRunner, type LiveSubscription } from "../../src/feed/live-queries.js";
@@ -18,6 +19,8 @@ import {
   plain,
   startDirectory,
 } from "../tables/directory.js";
+
+beforeAll(() => prepareWalrus());
 
 /** Consumes an iterable in the background. */
 function collect<Item>(items: AsyncIterable<Item>) {
