@@ -44,6 +44,7 @@ export class Handlers {
   /** Whether a handler is checked for promises on every call. The check slows down all promises. */
   readonly #mayBeAsync = new Map<object, boolean>();
   #isGuarding = false;
+  #isGuardingAll = false;
   readonly #database: DatabaseClass;
   /** Validates no row. */
   readonly #uncheckedDatabase: DatabaseClass;
@@ -73,6 +74,25 @@ export class Handlers {
       return work();
     } finally {
       this.#isGuarding = false;
+    }
+  }
+
+  /**
+   * Like {@link guard}, but pays for it once for all the queries that `work` runs. A timeout ends
+   * `work` at any point, so it must change no shared state.
+   * @throws if `work` does not return in time.
+   */
+  guardQueries(work: () => void): void {
+    const promises: Promise<unknown>[] = [];
+    const stop = onPromiseCreated((promise) => void promises.push(promise));
+    this.#isGuardingAll = true;
+    try {
+      runDetached(this.#dependencies.runContained, work, 2 * maxGuardedMs);
+    } finally {
+      this.#isGuardingAll = false;
+      stop();
+      // That work fails on its closed context, which must not end the process.
+      for (const promise of promises) promise.catch(() => undefined);
     }
   }
 
@@ -152,7 +172,8 @@ export class Handlers {
         : run;
     tx.rowsLeft = maxReadRows;
     try {
-      const result = runDetached(call, subject, checked);
+      // Terminating code inside an async scope would corrupt the stack of those scopes.
+      const result = this.#isGuardingAll ? call(subject, run) : runDetached(call, subject, checked);
       // The handler called reject(), but neither returned nor threw the rejection.
       if (rejection !== undefined) throw rejection;
       return result;

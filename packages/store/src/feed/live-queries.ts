@@ -1,9 +1,11 @@
+import { describeCause } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import { isIndexBuilding, isStoreError, StoreError } from "../definition/errors.js";
 import { asBuffer } from "../encoding/rows.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
+import type { ReadTransaction } from "../executor/transaction.js";
 import { catalogKey } from "../machine/catalog.js";
 import { type StoreEntry, writesAny } from "../machine/entry.js";
 import type { StoreMachine } from "../machine/store-machine.js";
@@ -54,6 +56,12 @@ interface SharedQuery {
   missingSince: number | null;
 }
 
+/** The result of one run of a query, and what would change it. */
+interface Run extends RawResult {
+  readonly ranges: [from: string, to: string][];
+  readonly validUntil: number;
+}
+
 /** After running queries for this long, the node rests as long, so they take half of its time. */
 const maxBusyMs = 5;
 /** How often results that depend on the time are checked. */
@@ -72,6 +80,8 @@ export class LiveQueryRunner {
   readonly #index = new RangeIndex<[query: SharedQuery, rangeId: string]>();
   /** The queries that must run, in the order of their turns. */
   readonly #stale = new Set<SharedQuery>();
+  /** The queries without subscriptions whose ranges are still in the index. */
+  readonly #ended: SharedQuery[] = [];
   /** The log time at which a result ends without any write, for the queries that have one. */
   readonly #deadlines = new Map<SharedQuery, number>();
   #ticker: Timer | null = null;
@@ -123,7 +133,11 @@ export class LiveQueryRunner {
     this.#bytes -= query.bytes;
     this.#queries.delete(query.id);
     this.#stale.delete(query);
-    this.#track(query, [], Infinity);
+    this.#deadlines.delete(query);
+    this.#updateTicker();
+    // A lost client ends thousands at once, so their ranges are removed in turns.
+    this.#ended.push(query);
+    this.#schedule();
   }
 
   /**
@@ -178,33 +192,64 @@ export class LiveQueryRunner {
   }
 
   #markStale(query: SharedQuery): void {
+    if (query.subscriptions.size === 0) return;
     this.#stale.add(query);
+    this.#schedule();
+  }
+
+  #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#dependencies.scheduler.nextTurn(() => this.#runStale());
+    this.#dependencies.scheduler.nextTurn(() => this.#runTurn());
   }
 
-  #runStale(): void {
+  #runTurn(): void {
     const { clock, scheduler } = this.#dependencies;
-    for (const query of this.#stale) {
-      const startedAt = clock.now();
-      this.#stale.delete(query);
-      this.#run(query);
-      const now = clock.now();
-      // Short turns add up, because every write can cause one.
-      this.#restedAt = Math.max(this.#restedAt, startedAt) + 2 * (now - startedAt);
-      const restMs = this.#restedAt - now;
-      if (restMs >= maxBusyMs) return void scheduler.setTimer(restMs, () => this.#runStale());
-    }
-    this.#isScheduled = false;
+    const startedAt = clock.now();
+    const isOver = (): boolean => clock.now() - startedAt >= maxBusyMs;
+    while (this.#ended.length > 0 && !isOver())
+      this.#track(this.#ended.pop() as SharedQuery, [], Infinity);
+    if (this.#stale.size > 0) this.#runStale(isOver);
+    const now = clock.now();
+    // Short turns add up, because every write can cause one.
+    this.#restedAt = Math.max(this.#restedAt, startedAt) + 2 * (now - startedAt);
+    const restMs = this.#restedAt - now;
+    this.#isScheduled = restMs >= maxBusyMs || this.#stale.size + this.#ended.length > 0;
+    if (this.#isScheduled) scheduler.setTimer(restMs, () => this.#runTurn());
   }
 
-  #run(query: SharedQuery): void {
+  #runStale(isOver: () => boolean): void {
+    const runs = new Map<SharedQuery, Run | { readonly error: unknown } | null>();
+    let timeout: StoreError | undefined;
+    try {
+      // One write reruns a query on several nodes, so a handler that loops would stop them all.
+      this.#dependencies.handlers.guardQueries(() => {
+        for (const query of this.#stale) {
+          runs.set(query, null);
+          runs.set(query, this.#execute(query));
+          if (isOver()) break;
+        }
+      });
+    } catch (cause) {
+      const message = `The live query did not return: ${describeCause(cause)}. Check it for an endless loop.`;
+      timeout = new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
+    }
+    for (const [query, run] of runs) this.#finish(query, run ?? { error: timeout });
+  }
+
+  #finish(query: SharedQuery, run: Run | { readonly error: unknown }): void {
     const previous = query.outcome;
-    const rows = new ReadSet(this.#dependencies.machine.rows);
+    this.#stale.delete(query);
     let outcome: SharedQuery["outcome"];
     try {
-      outcome = { result: this.#execute(query, rows) };
+      if ("error" in run) throw run.error;
+      const { result, ranges } = run;
+      const bytes = ranges.reduce((sum, range) => sum + measureRange(range), result.length);
+      this.#reserve(bytes - query.bytes);
+      this.#track(query, ranges, run.validUntil);
+      outcome = { result };
+      query.bytes = bytes;
+      query.revision = run.revision;
       query.missingSince = null;
     } catch (error) {
       const isMissing =
@@ -231,38 +276,33 @@ export class LiveQueryRunner {
     }
   }
 
-  #execute(query: SharedQuery, rows: ReadSet): Uint8Array {
+  #execute({ name, input, revision }: SharedQuery): Run | { readonly error: unknown } {
     const { machine, reads, handlers, admission, maxResultBytes } = this.#dependencies;
-    const { name } = query;
-    this.#checkCaller(admission);
-    const result = reads.read(
-      (view) => {
-        // A node that rebuilds its rows passes through old revisions.
-        if (view.revision < query.revision) throw createBehindError();
-        const onVolatile = (): void => {
-          view.validUntil = 0;
+    const rows = new ReadSet(machine.rows);
+    const run = (view: ReadTransaction): Run => {
+      // A node that rebuilds its rows passes through old revisions.
+      if (view.revision < revision) throw createBehindError();
+      const value = handlers.runQuery(view, name, decodeValue(input), () => {
+        view.validUntil = 0;
+      });
+      // A view would keep the encoder's whole buffer alive.
+      const result = encodeValue(value, "The result").slice();
+      if (result.length <= maxResultBytes)
+        return {
+          result,
+          revision: view.revision,
+          ranges: rows.ranges,
+          validUntil: view.validUntil,
         };
-        // One write reruns a query on several nodes, so a handler that loops would stop them all.
-        const value = handlers.guard(() =>
-          handlers.runQuery(view, name, decodeValue(query.input), onVolatile),
-        );
-        const encoded = encodeValue(value, "The result");
-        if (encoded.length > maxResultBytes) {
-          const message = `The result of ${name} is ${encoded.length} bytes, which exceeds maxEntryBytes (${maxResultBytes}). Read it in pages.`;
-          throw new StoreError("OCTOPII_TOO_LARGE", message);
-        }
-        const { ranges } = rows;
-        const bytes = ranges.reduce((sum, range) => sum + measureRange(range), encoded.length);
-        this.#reserve(bytes - query.bytes);
-        query.bytes = bytes;
-        query.revision = view.revision;
-        this.#track(query, ranges, view.validUntil);
-        return encoded;
-      },
-      { rows, catalog: machine.catalog },
-    );
-    // A view would keep the encoder's whole buffer alive.
-    return result.slice();
+      const message = `The result of ${name} is ${result.length} bytes, which exceeds maxEntryBytes (${maxResultBytes}). Read it in pages.`;
+      throw new StoreError("OCTOPII_TOO_LARGE", message);
+    };
+    try {
+      this.#checkCaller(admission);
+      return reads.read(run, { rows, catalog: machine.catalog });
+    } catch (error) {
+      return { error };
+    }
   }
 
   /** Replaces what makes a query stale: a write to one of `ranges`, or the log time `deadline`. */

@@ -20,14 +20,17 @@ type Subtree<Value> = RangeNode<Value> | null;
  */
 export class RangeIndex<Value> {
   #root: Subtree<Value> = null;
+  /** The ranges of a single key, which are most of those that queries read. */
+  readonly #keys = new Map<string, Set<Value>>();
   #sequence = 0;
 
   get isEmpty(): boolean {
-    return this.#root === null;
+    return this.#root === null && this.#keys.size === 0;
   }
 
-  /** Adds the range `from <= key < to`, and returns a function that removes it. */
+  /** Adds the range `from <= key < to`, for a new `value`, and returns a function that removes it. */
   add(from: string, to: string, value: Value): () => void {
+    if (to === `${from}\0`) return this.#addKey(from, value);
     const id = this.#sequence++;
     const node = { from, to, value, id, priority: hash(id), maxTo: to, left: null, right: null };
     const [before, after] = split(this.#root, node);
@@ -39,9 +42,17 @@ export class RangeIndex<Value> {
 
   /** Returns the value of each range that contains `key`. */
   find(key: string): Value[] {
-    const found: Value[] = [];
+    const found = [...(this.#keys.get(key) ?? [])];
     collect(this.#root, key, found);
     return found;
+  }
+
+  #addKey(key: string, value: Value): () => void {
+    const values = this.#keys.get(key) ?? new Set();
+    this.#keys.set(key, values.add(value));
+    return () => {
+      if (values.delete(value) && values.size === 0) this.#keys.delete(key);
+    };
   }
 }
 

@@ -51,6 +51,8 @@ async function startBoard() {
         runs.push(key);
         const value = db.scores.get(key) ?? 0;
         if (value === -2) process.exit(1);
+        if (value === -3) for (;;);
+        if (value === -4) void Promise.resolve().then(() => db.scores.get(key));
         return value < 0 ? reject("NEGATIVE", value) : value;
       },
       first({ db }) {
@@ -183,6 +185,17 @@ describe("a live query", () => {
     expect(() => live.get("x".repeat(20_000))).toThrow("Store it in a row");
   });
 
+  it("survives a rerun that loops, or that uses its tables later", async () => {
+    const { world, live, set } = await startBoard();
+    const [looping, late] = ["a", "b"].map((key) => collect(live.get(key)));
+    await world.runFor(50);
+    await set("a", -3);
+    await set("b", -4);
+    await world.runFor(5_000);
+    expect(looping?.error).toMatchObject({ message: expect.stringContaining("did not return") });
+    expect(late?.error).toMatchObject({ code: "NEGATIVE" });
+  });
+
   it("leaves half of the time to other work", () => {
     const { runner, rests, handlers, time } = createRunner();
     for (let id = 0; id < 6; id++) runner.add({ name: "slow", input: encodeValue(id) }, () => null);
@@ -198,6 +211,18 @@ describe("a live query", () => {
       [6, 6],
       [6, 6],
     ]);
+  });
+
+  it("cleans up after many subscriptions in turns", () => {
+    const { add, rests, runner, time } = createRunner();
+    const subscriptions = Array.from({ length: 6 }, (_, id) => add("count", id));
+    for (const subscription of subscriptions) runner.remove(subscription);
+    // Each look at the clock takes 2 ms.
+    let now = time.now;
+    Object.defineProperty(time, "now", { get: () => (now += 2) });
+    let turns = 0;
+    for (; rests.length > 0 && turns < 10; turns++) rests.shift()?.[1]();
+    expect(turns).toBeGreaterThanOrEqual(3);
   });
 
   it("rests after several short turns too", () => {

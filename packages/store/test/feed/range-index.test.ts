@@ -3,7 +3,9 @@ import { expect, it } from "vitest";
 import { RangeIndex } from "../../src/feed/range-index.js";
 
 const aKey = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 3 });
-const aStep = fc.record({ from: aKey, to: aKey, key: aKey, removal: fc.nat(80) });
+const aStep = fc
+  .record({ from: aKey, to: fc.option(aKey, { freq: 3 }), key: aKey, removal: fc.nat(80) })
+  .map((step) => ({ ...step, to: step.to ?? `${step.from}\0` }));
 
 it("finds the same ranges as a list, while ranges are added and removed", () => {
   fc.assert(
