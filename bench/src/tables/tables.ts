@@ -163,7 +163,7 @@ async function measureUnrelatedQueries({ client }: UsersCluster, settings: Setti
     await Promise.all(queries.map((query) => query.return()));
     expectRows((await changes).filter(({ done }) => !done).length, 0);
     // The node ends the subscriptions after `return()` has resolved.
-    await sleep(250);
+    await sleep(2_000);
     return { none, many, subscribeMs };
   });
   const compare = (figure: "p50Ms" | "perSecond") => ({
