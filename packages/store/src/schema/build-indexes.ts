@@ -3,7 +3,7 @@ import { decodeStored, getExpiry } from "../encoding/expiry.js";
 import { getPrefixRange } from "../encoding/keys.js";
 import { encodeValue, readValue } from "../encoding/values.js";
 import type { Transaction } from "../executor/transaction.js";
-import { type Catalog, findIndex, type StoredIndex } from "../machine/catalog.js";
+import type { Catalog, StoredIndex } from "../machine/catalog.js";
 import {
   type BuildProgress,
   findProblem,
@@ -50,16 +50,20 @@ export function buildIndexes(tx: Transaction): string | null {
   if (dropped !== undefined) deleteIndexRows(tx, dropped);
   const budget = { rows: maxStepRows, bytes: maxStepReadBytes };
   let noSpaceReason: string | null = null;
+  const states = new Map<number, StoredIndex["state"]>();
   for (const [table, index] of listUnready(tx.catalog)) {
+    if (tx.isLarge) break;
     try {
       const isScanned =
         index.state === "failed" || tx.attemptIfSpace(() => scanRows(tx, table, index, budget));
-      if (isScanned) setState(tx, table, index, retryProblems(tx, table, index));
+      const state = isScanned ? retryProblems(tx, table, index) : index.state;
+      if (state !== index.state) states.set(index.id, state);
     } catch (error) {
       if (!isStoreError(error, "OCTOPII_NO_SPACE")) throw error;
       noSpaceReason = error.message;
     }
   }
+  if (states.size > 0) setStates(tx, states);
   return noSpaceReason;
 }
 
@@ -142,15 +146,10 @@ function retryProblems(tx: Transaction, table: string, index: StoredIndex): Stor
   return rowKeys.length < maxStepRows ? "ready" : index.state;
 }
 
-function setState(
-  tx: Transaction,
-  table: string,
-  index: StoredIndex,
-  state: StoredIndex["state"],
-): void {
-  if (state === index.state) return;
-  if (state === "ready") tx.write(getProgressKey(index.id), undefined);
+/** Writes the catalog once. A copy for each of many indexes would not fit in a log entry. */
+function setStates(tx: Transaction, states: ReadonlyMap<number, StoredIndex["state"]>): void {
+  for (const [id, state] of states) if (state === "ready") tx.write(getProgressKey(id), undefined);
   updateCatalog(tx, (catalog) => {
-    (findIndex(catalog, table, index) as StoredIndex).state = state;
+    for (const [, index] of listUnready(catalog)) index.state = states.get(index.id) ?? index.state;
   });
 }

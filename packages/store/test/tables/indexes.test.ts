@@ -166,6 +166,16 @@ describe("a new index", () => {
     expect(await run(queries.status())).toMatchObject({ state: "ready" });
   });
 
+  it.each([8_192, 3_072])("is one of 40 that become ready in entries of %i bytes", async (max) => {
+    const { run, world, leader, deploy } = await startDirectory(plain, { maxEntryBytes: max });
+    let many = byCity;
+    for (let i = 1; i < 40; i++) many = many.index(`i${i}`, [`f${i}` as "city"]);
+    await deploy(many);
+    await world.runFor(1_000);
+    expect(await run(leader().queries.status("i39" as "city"))).toMatchObject({ state: "ready" });
+    expect(await run(leader().queries.inCity("c0"))).toEqual([]);
+  });
+
   it("waits for space at the quota", async () => {
     const { run, world, leader, deploy } = await startDirectory(plain, { maxDataBytes: 20_000 });
     await run(leader().commands.put(createPeople(300)));
