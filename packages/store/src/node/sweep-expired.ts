@@ -1,5 +1,6 @@
 import { onAbort } from "@octopii/common";
 import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
+import { isStoreError } from "../definition/errors.js";
 import type { Executor } from "../executor/executor.js";
 import type { Reads } from "../executor/reads.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
@@ -72,7 +73,8 @@ export function sweepExpired(dependencies: SweepDependencies, signal: AbortSigna
       nextAt = reads.read(findRowExpiry);
       if (nextAt === Infinity && reads.read(findRequestExpiry) === Infinity) nextAt = null;
     } catch (error) {
-      logger.debug({ error }, "Deleting expired rows failed");
+      const level = isStoreError(error, "OCTOPII_TOO_LARGE") ? "warn" : "debug";
+      logger[level]({ error }, "Deleting expired rows failed");
     }
     runsAt = Infinity;
     if (nextAt !== null) schedule(nextAt);

@@ -53,7 +53,7 @@ export class RowTable<Value, K extends Key>
       throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
     }
     const ttlMs = options?.ttlMs ?? this.#definition?.ttlMs;
-    const expiresAt = ttlMs === undefined ? undefined : Math.ceil(access.now + ttlMs);
+    const expiresAt = ttlMs === undefined ? undefined : access.now + Math.ceil(ttlMs);
     const rowKey = encodeKey(table, key);
     writeRow(access, table, rowKey, encodeValue(row, `A value of table ${table}`), expiresAt);
   }
@@ -64,7 +64,7 @@ export class RowTable<Value, K extends Key>
     const rowKey = encodeKey(table, key);
     const stored = access.reader.get(rowKey);
     if (!this.admit(stored, false)) return false;
-    writeRow(access, table, rowKey, withoutExpiry(stored), Math.ceil(access.now + ttlMs));
+    writeRow(access, table, rowKey, withoutExpiry(stored), access.now + Math.ceil(ttlMs));
     return true;
   }
 

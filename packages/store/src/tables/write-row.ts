@@ -1,4 +1,9 @@
-import { StoreError, StoreRejection, type UniqueViolation } from "../definition/errors.js";
+import {
+  isStoreError,
+  StoreError,
+  StoreRejection,
+  type UniqueViolation,
+} from "../definition/errors.js";
 import { decodeStored, getExpiry, withExpiry } from "../encoding/expiry.js";
 import {
   decodeKey,
@@ -142,7 +147,13 @@ export function deleteExpiredRows(access: RowAccess, limit: number, isFull: () =
   let deletedBytes = 0;
   for (const rowKey of rowKeys) {
     deletedBytes += access.reader.get(rowKey, true)?.length ?? 0;
-    writeRow(access, getTableName(rowKey), rowKey, undefined);
+    try {
+      writeRow(access, getTableName(rowKey), rowKey, undefined);
+    } catch (error) {
+      // A row with many long index entries may need a transaction of its own.
+      if (rowKey !== rowKeys[0] && isStoreError(error, "OCTOPII_TOO_LARGE")) return;
+      throw error;
+    }
     if (deletedBytes >= maxDeletedBytes || isFull()) return;
   }
 }

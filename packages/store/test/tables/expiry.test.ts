@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { table } from "../../src/index.js";
-import { byBoth, createPeople, type Person, startDirectory } from "./directory.js";
+import { defineStore, table } from "../../src/index.js";
+import { startCluster } from "../support/cluster.js";
+import { byBoth, createPeople, type Person, plain, startDirectory } from "./directory.js";
 
 describe("a row with a TTL", () => {
   it("is hidden on time even if no leader can delete it", async () => {
@@ -72,6 +73,49 @@ describe("a row with a TTL", () => {
     const changes = leader().watch("people", { afterRevision: 1 });
     const next = async () => (await run(changes.next())).value?.revision;
     expect([await next(), await next(), await next()]).toEqual([2, 2, 3]);
+  });
+
+  it("is deleted after other rows even if its index entries nearly fill a log entry", async () => {
+    let people = byBoth;
+    for (let i = 0; i < 13; i++) people = people.index(`i${i}`, ["city", `f${i}` as "city"]);
+    const { run, world, leader, countStored } = await startDirectory(people, {
+      maxEntryBytes: 16_384,
+    });
+    const { commands } = leader();
+    await run(commands.put(Array.from({ length: 8 }, (_, key) => [key, {}, Infinity])));
+    await run(commands.put([[8, { city: "x".repeat(950) }, Infinity]]));
+    await run(Promise.all(Array.from({ length: 9 }, (_, key) => commands.extend([key, 1_000]))));
+    await world.runFor(2_000);
+    expect(countStored("people")).toBe(0);
+  });
+
+  it("logs a warning if later indexes have made its deletion too large", async () => {
+    const { run, world, leader, deploy, logs } = await startDirectory(plain, {
+      maxEntryBytes: 8_192,
+    });
+    await run(leader().commands.put([[1, { city: "x".repeat(950) }, 30_000]]));
+    let people = byBoth;
+    for (let i = 0; i < 9; i++) people = people.index(`i${i}`, ["city", `f${i}` as "city"]);
+    await deploy(people);
+    await world.runFor(31_000);
+    expect(logs.find(({ message }) => message === "Deleting expired rows failed")).toMatchObject({
+      err: { message: expect.stringContaining("raise maxEntryBytes") },
+    });
+  });
+
+  it.each([1e-9, 0.5, Number.MAX_VALUE])("exists after a write with ttlMs %d", async (ttlMs) => {
+    const store = defineStore({
+      name: "ttl",
+      tables: { t: table<number>() },
+      commands: {
+        test({ db }) {
+          db.t.set("a", 1, { ttlMs });
+          return [db.t.expire("a", ttlMs), db.t.get("a")];
+        },
+      },
+    });
+    const { run, leader } = await startCluster(store);
+    expect(await run(leader().commands.test())).toEqual([true, 1]);
   });
 
   it("is deleted at the quota, which frees the space", async () => {
