@@ -28,7 +28,7 @@ export class RangeIndex<Value> {
     return this.#root === null && this.#keys.size === 0;
   }
 
-  /** Adds the range `from <= key < to`, for a new `value`, and returns a function that removes it. */
+  /** Adds the range `from <= key < to`, for a new `value`. Returns a function that removes it. */
   add(from: string, to: string, value: Value): () => void {
     if (to === `${from}\0`) return this.#addKey(from, value);
     const id = this.#sequence++;
