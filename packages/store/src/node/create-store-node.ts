@@ -9,7 +9,7 @@ import {
   rule,
   withMethods,
 } from "@octopii/common";
-import { createNode, type Node } from "@octopii/core";
+import { createNode, type Node, type NodeOptions } from "@octopii/core";
 import { createRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
@@ -102,7 +102,7 @@ function createParts(
   const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
-  const cluster: Node = createNode(nodeOptions, {
+  const cluster: Node = createNode(withSmallApplyBatches(nodeOptions), {
     ...coreDependencies,
     stateMachine: wrapStateMachine?.(machine) ?? machine,
     services: addServices(router, dependencies.services),
@@ -149,6 +149,14 @@ function createParts(
   );
   const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
   return { ...taskHost, engine, feed, schema, cluster, leadership, router };
+}
+
+/** Raft's default of 4 MiB can hold 60,000 small rows, which would block a node for seconds. */
+function withSmallApplyBatches(options: NodeOptions): NodeOptions {
+  const { tuning = {} } = options;
+  // Core reports an invalid value.
+  if (!anObject.accepts(tuning)) return options;
+  return { ...options, tuning: { maxApplyBytes: 128 * 1024, ...tuning } };
 }
 
 /** Defines what a new leader does before its first command, and in the background afterwards. */
