@@ -200,7 +200,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   "store-tables": {
     ...everything,
     name: "store-tables",
-    summary: "indexes, expiry and live queries under all faults and deploys",
+    summary: "indexes, expiry and live queries under faults and deploys",
     service: "tables",
     faults: [...faultKinds, ...storeFaults],
     operations: [60, 150],
