@@ -39,6 +39,7 @@ const healthy: Series = {
   backup_last_success_timestamp_seconds: "0+60x60",
   backup_interval_seconds: 600,
   store_dead_letters: 0,
+  store_failed_indexes: 0,
 };
 
 /** How each case differs from a healthy node, and the alerts that fire after an hour. */
@@ -83,6 +84,7 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
   ],
   [{ backup_last_success_timestamp_seconds: 0 }, "BackupOverdue"],
   [{ store_dead_letters: 1 }, "DeadLetters"],
+  [{ store_failed_indexes: 1 }, "IndexFailed"],
 ];
 
 function toInput([selector, values]: [string, number | string]): object {
