@@ -53,8 +53,9 @@ export class IndexBuilder {
       this.#logged.set(id, { fields: { table, index: name }, state: "", at: 0 });
     try {
       tx.attempt(() => buildIndexes(tx));
-    } catch {
-      // A build must not keep every leader from serving. The next step logs the cause.
+    } catch (error) {
+      // A build must not keep every leader from serving.
+      this.#dependencies.logger.warn({ error }, "Building an index failed; retrying");
     }
   }
 
@@ -68,8 +69,12 @@ export class IndexBuilder {
     // Newer code would have taken the leadership by then, so it has been rolled back.
     await sleep(scheduler, stableLeaderMs, signal);
     if (signal.aborted) return;
-    // If the leadership ends first, the next leader does it.
-    await executor.submit((tx) => declareIndexes(tx, definition.tables, release)).catch(() => null);
+    try {
+      await executor.submit((tx) => declareIndexes(tx, definition.tables, release));
+    } catch (error) {
+      const message = "Removing a rolled-back release's indexes failed; the next leader retries";
+      if (!signal.aborted) this.#dependencies.logger.warn({ error }, message);
+    }
     await this.#run(signal);
   }
 
