@@ -191,9 +191,12 @@ export function defineStore<
   EN extends string = never,
   ES = Empty,
   V extends number = 1,
+  Keys extends keyof StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> = "name",
 >(
-  this: NoInfer<Checked<C, Q>>,
-  options: StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> & { readonly version?: V },
+  this: NoInfer<"name" extends Keys ? Checked<C, Q> : "the store needs a name">,
+  options: StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> & { readonly version?: V } & {
+    readonly [Key in Keys]?: unknown;
+  },
 ): StoreDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>> & { readonly version: V };
 export function defineStore(options: object): StoreDefinition {
   const module = mergeModule(options, [

@@ -205,6 +205,26 @@ describe("the types", () => {
     expectTypeOf<Mistake<{ a: Any; b(context: Any): Any }, Any>>().toBeUnknown();
   });
 
+  it("describe a missing store name in one sentence", () => {
+    type Mistake<Keys extends "name" | "tables"> = ThisParameterType<
+      typeof defineStore<
+        [],
+        typeof tables,
+        object,
+        object,
+        never,
+        object,
+        object,
+        never,
+        object,
+        1,
+        Keys
+      >
+    >;
+    expectTypeOf<Mistake<"tables">>().toEqualTypeOf<"the store needs a name">();
+    expectTypeOf<Mistake<"name" | "tables">>().toBeUnknown();
+  });
+
   it("are checked at run time too", () => {
     expect(() => users.index("email", ["born"])).toThrow("no other index of the table has");
     expect(() => users.index("born", "born" as never)).toThrow("fields must be an array");
