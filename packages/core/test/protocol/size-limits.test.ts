@@ -1,7 +1,15 @@
+import { writeU32 } from "@octopii/common";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, type StateMachine } from "../../src/index.js";
-import { members, startCluster } from "../support/cluster.js";
+import { createClient, keyValueClient, type Node, type StateMachine } from "../../src/index.js";
+import { raftProtocol } from "../../src/network/raft/transport-peer-network.js";
+import {
+  createIdentity,
+  createJoiningNode,
+  createRecordingLogger,
+  members,
+  startCluster,
+} from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -76,5 +84,46 @@ describe("a response that is too large for a client", () => {
       });
     }
     await world.runUntilSettled(client.close());
+  });
+});
+
+describe("a member with smaller limits than the leader's", () => {
+  it.each([
+    ["many small entries", 100, 2_000],
+    ["an entry above its maxEntryBytes", 1, 200_000],
+  ])("catches up on %s", async (_, count, valueBytes) => {
+    const cluster = await startCluster(92);
+    const { world, leader } = cluster;
+    const { put } = keyValueClient(leader());
+    const value = new Uint8Array(valueBytes);
+    await world.runUntilSettled(
+      Promise.all(Array.from({ length: count }, (_, i) => put(`k${i}`, value))),
+    );
+    const small = { maxEntryBytes: 4_096, tuning: { maxAppendBytes: 500 } };
+    const { node } = createJoiningNode(cluster, 4, small);
+    await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
+    const started = node.start();
+    await world.runFor(2_000);
+    expect(node.status().appliedIndex).toBe(leader().status().lastIndex);
+    await world.runUntilSettled(started);
+  });
+
+  it("logs the remedy once if an entry cannot fit in its log", async () => {
+    const errors: unknown[] = [];
+    const error = (fields: unknown): void => void errors.push(fields);
+    const logger = { ...createRecordingLogger().logger, error };
+    const { world, nodes } = await startCluster(93, verbose, {}, () => ({ logger }));
+    const { transport } = world.process("peer", createIdentity(2));
+    const connection = await world.runUntilSettled(transport.connect("n1:7000"));
+    const prefix = new Uint8Array(4);
+    writeU32(prefix, 0, 64 * 1024 * 1024 + 1);
+    for (let attempt = 0; attempt < 2; attempt++) {
+      connection.openStream(raftProtocol, { unidirectional: true }).write(prefix);
+      await world.runFor(50);
+    }
+    expect(errors).toMatchObject([
+      { bytes: 64 * 1024 * 1024 + 1, remedy: expect.stringContaining("maxEntryBytes") },
+    ]);
+    await world.runUntilSettled((nodes[0] as Node).propose(new Uint8Array(2)));
   });
 });

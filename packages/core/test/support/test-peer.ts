@@ -75,7 +75,8 @@ export class TestPeer {
         maxMs: 500,
       },
     );
-    const limits = { maxFrameBytes: 1024 * 1024, maxQueuedBytes: 1024 * 1024 };
+    const size = 1024 * 1024;
+    const limits = { maxFrameBytes: size, maxBatchBytes: size, maxQueuedBytes: size };
     this.#network = new TransportPeerNetwork(
       (peer) => this.#peers.connectionTo(peer),
       limits,

@@ -23,6 +23,8 @@ const notAMember = 2;
 export interface PeerNetworkLimits {
   /** The largest frame accepted. A larger one stops the stream. */
   readonly maxFrameBytes: number;
+  /** The size up to which outgoing messages share a frame. A larger message is sent alone. */
+  readonly maxBatchBytes: number;
   /** Bytes queued for a slow peer. Further messages are dropped, which Raft tolerates. */
   readonly maxQueuedBytes: number;
 }
@@ -69,6 +71,8 @@ export class TransportPeerNetwork implements PeerNetwork {
   readonly #receivers = new Map<GroupId, PeerReceiver>();
   readonly #streams = new Map<NodeId, PeerStreams>();
   readonly #snapshots: SnapshotTransfers;
+  /** The length of the last oversized frame. The leader sends it again, but it is logged once. */
+  #oversizedBytes = 0;
 
   /** @param connectionTo - Returns the connection to a peer, or starts dialing and returns null. */
   constructor(
@@ -136,9 +140,9 @@ export class TransportPeerNetwork implements PeerNetwork {
   #readMessages(stream: Stream, connection: Connection): void {
     const { nodeId, name } = connection.peer;
     if (nodeId === null) return stream.stop(notAMember);
-    const reader = new FrameReader(this.#limits.maxFrameBytes);
-    const reject = (reason: string): void => {
-      this.#logger.warn({ peer: name, reason }, "Stopped a Raft stream after an invalid frame");
+    const { maxFrameBytes, maxBatchBytes } = this.#limits;
+    const reader = new FrameReader(maxFrameBytes, { maxPreallocateBytes: maxBatchBytes });
+    const stop = (): void => {
       stream.onReadable = null;
       stream.stop(malformedFrame);
     };
@@ -155,15 +159,30 @@ export class TransportPeerNetwork implements PeerNetwork {
           // Ignore everything after an invalid frame.
           if (stream.onReadable === null) continue;
           const messages = decodeMessages(reader.frame);
-          if (typeof messages === "string") reject(messages);
-          else for (const message of messages) received.push(message);
+          if (typeof messages === "string") {
+            const fields = { peer: name, reason: messages };
+            this.#logger.warn(fields, "Stopped a Raft stream after an invalid frame");
+            stop();
+          } else for (const message of messages) received.push(message);
         }
-        if (reader.invalidLength !== null)
-          reject(`A frame is longer than ${this.#limits.maxFrameBytes} bytes.`);
+        if (reader.invalidLength !== null) {
+          this.#logOversized(name, reader.invalidLength);
+          stop();
+        }
       }
       if (stream.ended) stream.end();
       this.#deliver(nodeId, received);
     };
+  }
+
+  #logOversized(peer: string, bytes: number): void {
+    if (bytes === this.#oversizedBytes) return;
+    this.#oversizedBytes = bytes;
+    const remedy = "Restart this node with a maxEntryBytes of at least the message's size";
+    this.#logger.error(
+      { peer, bytes, maxBytes: this.#limits.maxFrameBytes, remedy },
+      "A Raft message is too large for this node's log",
+    );
   }
 
   #deliver(from: NodeId, messages: readonly Message[]): void {
@@ -207,7 +226,7 @@ export class TransportPeerNetwork implements PeerNetwork {
         const message = messages[end] as Message;
         if ((message.type === "AppendEntries") !== isAppend) break;
         bytes += estimateSize(message);
-        if (end > start && bytes > this.#limits.maxFrameBytes) break;
+        if (end > start && bytes > this.#limits.maxBatchBytes) break;
       }
       const frame = addLengthPrefix(encodeMessages(messages.slice(start, end)));
       delivered = (isAppend ? entries : control).write(frame) && delivered;

@@ -16,6 +16,7 @@ import { leaderMethod, snapshotMethod, statusMethod } from "../../protocol/metho
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import { RaftGroup } from "../../replication/raft-group.js";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
+import { getLogLimits, maxSharedFrameBytes } from "../../storage/log/log-limits.js";
 import type { FileSnapshotStorage } from "../../storage/snapshots/file-snapshot-storage.js";
 import { Bootstrapper } from "../bootstrap/bootstrapper.js";
 import { DiskMonitor } from "../disk/disk-monitor.js";
@@ -285,7 +286,9 @@ function openPeers(
   });
   const { maxEntryBytes, maxAppendBytes, maxInflightBytes } = config;
   const limits = {
-    maxFrameBytes: maxEntryBytes + maxAppendBytes + envelopeBytes,
+    // Other members may have higher limits, now or in the past. Accept all that the log can store.
+    maxFrameBytes: getLogLimits(maxEntryBytes, config.raft).maxRecordBytes,
+    maxBatchBytes: Math.min(maxEntryBytes + maxAppendBytes + envelopeBytes, maxSharedFrameBytes),
     maxQueuedBytes: 2 * maxInflightBytes,
   };
   const network = new TransportPeerNetwork(

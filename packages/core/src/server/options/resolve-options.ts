@@ -19,6 +19,7 @@ import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { findNonTextFields, pemTextReason } from "../../network/certificates/credentials.js";
 import { maxEnvelopeOverheadBytes } from "../../protocol/envelope.js";
+import { maxSharedFrameBytes } from "../../storage/log/log-limits.js";
 import type { BackupSchedule } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import {
@@ -128,6 +129,7 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
   const address = own.members.find(({ id }) => id === own.id)?.address ?? "";
   // Raft's limit includes the envelope, so that `maxEntryBytes` applies to the command alone.
   const maxEnvelopeBytes = maxEntryBytes + maxEnvelopeOverheadBytes;
+  const maxAppendBytes = Math.min(raftConfig.maxAppendBytes, maxSharedFrameBytes);
   return {
     ...own,
     ...tuning,
@@ -146,11 +148,12 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     electionTimeoutMs,
     reconnectMinMs: Math.min(100, tuning.reconnectMaxMs),
     maxEntryBytes,
-    maxAppendBytes: raftConfig.maxAppendBytes,
+    maxAppendBytes,
     maxQueuedProposals: raftConfig.maxQueuedProposals,
     maxInflightBytes: raftConfig.maxInflightBytes,
     raft: {
       ...raft,
+      maxAppendBytes,
       maxEntryBytes: maxEnvelopeBytes,
       maxUncommittedBytes: Math.max(raftConfig.maxUncommittedBytes, maxEnvelopeBytes),
     },

@@ -1,10 +1,16 @@
 import { type RaftNodeOptions, raftDefaults } from "@octopii/raft";
-import { type WalrusOptions, walrusDefaults } from "@octopii/walrus";
+import { walrusDefaults } from "@octopii/walrus";
 
 /** A generous bound on the size of a WAL record beyond the entry's data. */
 const recordOverheadBytes = 64 * 1024;
 /** The highest values that Walrus accepts. */
 const highest = { maxRecordBytes: 1024 ** 3, maxQueuedBytes: 2 * 1024 ** 3 };
+
+/**
+ * The most data that a node puts in a Raft frame of several entries. It is well below the lowest
+ * `maxRecordBytes`, so every member accepts such a frame, whatever its own options are.
+ */
+export const maxSharedFrameBytes: number = walrusDefaults.maxRecordBytes / 2;
 
 /**
  * Sizes the WAL's limits to hold everything Raft may have in flight, because a rejected append
@@ -17,7 +23,7 @@ export function getLogLimits(
     maxInflightBytes = raftDefaults.maxInflightBytes,
     maxAppendBytes = raftDefaults.maxAppendBytes,
   }: RaftNodeOptions,
-): Required<Pick<WalrusOptions, "maxRecordBytes" | "maxQueuedBytes">> {
+): { readonly maxRecordBytes: number; readonly maxQueuedBytes: number } {
   const maxRecordBytes = Math.min(
     highest.maxRecordBytes,
     Math.max(walrusDefaults.maxRecordBytes, maxEntryBytes + recordOverheadBytes),
