@@ -204,8 +204,6 @@ export const profiles: Readonly<Record<string, Profile>> = {
     service: "tables",
     faults: [...faultKinds, ...storeFaults],
     operations: [60, 150],
-    // With its small maxEntryBytes, a node cannot receive a leader's larger maxAppendBytes.
-    fixed: { mixed: false },
   },
   "store-clocks": {
     ...everything,
