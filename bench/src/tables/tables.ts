@@ -8,6 +8,7 @@ import { readSettings, type Settings } from "../cluster/settings.js";
 import { compareWithEtcd, createSmallPuts, warmUpRounds } from "../cluster/workload.js";
 import { createRow, median, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
+import type { EngineName } from "../store/rows-store.js";
 import { createUser, initialIndexes, pageRows, toKey, type User } from "./users.js";
 import { fill, rowCount, teams, type UsersCluster, withUsersCluster } from "./users-cluster.js";
 import { fillPostgres, postgresSettings } from "./users-postgres.js";
@@ -33,7 +34,7 @@ export async function benchTables(progress: (line: string) => void): Promise<Row
   const rows: Row[] = [];
   if (selected.length > 0)
     await withUsersCluster(
-      { size: 3, engine: "memory", indexCount: initialIndexes },
+      { size: 3, engine: readEngine(), indexCount: initialIndexes },
       async (it) => {
         const startedAt = performance.now();
         const report = (step: string): void =>
@@ -49,6 +50,12 @@ export async function benchTables(progress: (line: string) => void): Promise<Row
     );
   if (settings.isRowSelected("size")) rows.push(...(await measureSizes()));
   return rows;
+}
+
+function readEngine(): EngineName {
+  const { OCTOPII_BENCH_ENGINE: engine = "memory" } = process.env;
+  if (engine === "memory" || engine === "lmdb") return engine;
+  throw new Error(`OCTOPII_BENCH_ENGINE must be memory or lmdb, not "${engine}".`);
 }
 
 /** Calls `run` for each round, after a longer round that warms up. */
@@ -245,7 +252,7 @@ async function measureBuild(cluster: UsersCluster, settings: Settings): Promise<
 
 /** Loads four single nodes. They run at the same time, because nothing is timed. */
 async function measureSizes(): Promise<Row[]> {
-  const figures = { memory: ["heap", "rss"], lmdb: ["rss", "disk"] } as const;
+  const figures = { memory: ["allocated", "rss"], lmdb: ["rss", "disk"] } as const;
   const runs = (["memory", "lmdb"] as const).flatMap((engine) =>
     [0, initialIndexes].map((indexCount) =>
       withUsersCluster({ size: 1, engine, indexCount }, async (cluster) => {

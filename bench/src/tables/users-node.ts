@@ -41,7 +41,7 @@ const probes = {
     const files = readdirSync(home, { recursive: true, encoding: "utf8" });
     const database = files.find((file) => file.endsWith("data.mdb"));
     const disk = database === undefined ? 0 : statSync(join(home, database)).blocks * 512;
-    return { heap: heapUsed + external, rss, disk };
+    return { allocated: heapUsed + external, rss, disk };
   },
 };
 export type Probes = typeof probes;

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import type { EngineReader } from "../src/engine/engine.js";
 import { memoryEngine } from "../src/engine/memory-engine.js";
 
 const aStep = fc.record({
@@ -37,4 +38,56 @@ it("reuses buffers without changing values that were read or that a snapshot hol
       );
     }),
   );
+});
+
+/** Writes or deletes `count` keys, from `start` in steps of `stride`. */
+const aRun = fc.record({
+  action: fc.constantFrom("put", "put", "put", "delete", "delete", "snapshot", "release"),
+  start: fc.nat(399),
+  stride: fc.constantFrom(1, 1, 399, 2, 37),
+  count: fc.constantFrom(1, 20, 150, 400),
+  bytes: fc.constantFrom(1, 60, 333, 2_000, 4_096, 4_097),
+});
+
+const toKey = (id: number): string =>
+  `${String(id).padStart(3, "0")}${"\xff".repeat(id % 7 === 0 ? 1_000 : id % 3)}`;
+
+it("agrees with a sorted map while pages split, merge and are copied for snapshots", () => {
+  const check = (reader: EngineReader, rows: Map<string, string>, from: string, to: string) => {
+    const expected = [...rows]
+      .filter(([key]) => from <= key && key < to)
+      .sort(([a], [b]) => (a < b ? -1 : 1));
+    const read = (reverse: boolean) =>
+      Array.from(reader.range(from, to, reverse, true), ([key, value]) => [
+        key,
+        describeValue(value),
+      ]);
+    expect(JSON.stringify([read(false), read(true).reverse()])).toBe(
+      JSON.stringify([expected, expected]),
+    );
+    expect(expected.filter(([key, value]) => describeValue(reader.get(key)) !== value)).toEqual([]);
+    if (reader.count) expect(reader.count(from, to, 300)).toBe(Math.min(expected.length, 300));
+  };
+  const property = fc.property(fc.array(aRun, { minLength: 10, maxLength: 20 }), (runs) => {
+    const engine = memoryEngine();
+    const model = new Map<string, string>();
+    const views: [ReturnType<typeof engine.snapshot>, typeof model][] = [];
+    for (const [index, { action, start, stride, count, bytes }] of runs.entries()) {
+      if (action === "snapshot") views.push([engine.snapshot(), new Map(model)]);
+      else if (action === "release") views.shift()?.[0].release();
+      else
+        for (let i = 0; i < count; i++) {
+          const key = toKey((start + i * stride) % 400);
+          const value = new Uint8Array(bytes).fill(index + i);
+          if (action === "put") engine.put(key, value);
+          else engine.delete(key);
+          if (action === "put") model.set(key, describeValue(value) as string);
+          else model.delete(key);
+        }
+      check(engine, model, toKey(start), toKey(start + count));
+    }
+    for (const [reader, rows] of [[engine, model] as const, ...views])
+      check(reader, rows, "", "\xff");
+  });
+  fc.assert(property, { numRuns: 60 });
 });

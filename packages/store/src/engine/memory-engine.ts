@@ -1,157 +1,224 @@
-import { indexTablePrefix } from "../encoding/keys.js";
-import { asBuffer } from "../encoding/rows.js";
-import type { Engine, EngineReader } from "./engine.js";
-import { createTree, scanTree, type Tree } from "./tree.js";
+import type { Engine } from "./engine.js";
+import { maxInlineBytes, Page, pageBytes } from "./page.js";
+import { createTree, type Tree } from "./tree.js";
 
-/**
- * A small value is a one-byte string, because a Buffer costs about 200 bytes more per row. A large
- * one is the first `length` bytes of a Buffer, which later values reuse. Discarding such buffers
- * would cause a full garbage collection for every 64 MiB written.
- */
-interface Row {
-  value: string | Buffer;
-  length: number;
-}
-
-const maxStringBytes = 4_096;
-/** Holds the small value that was borrowed last. */
-const scratch = Buffer.alloc(maxStringBytes);
+// Freed memory is reused, because V8 runs a full garbage collection for every 64 MiB of buffers.
+const maxSparePages = 64;
 const maxSpareBuffers = 8;
 const maxSpareBufferBytes = 1024 * 1024;
 
-/** One large Map would block the event loop when it grows, and holds at most 2 ** 24 keys. */
-const shardCount = 64;
-const slotCount = 4_096;
-
 /**
- * Maps a hash slot to its shard. The largest shard has twice the slots of the smallest, because
- * equal shards would all double their tables in the same event loop turn.
+ * Reads a B+ tree whose leaves are pages. They are outside the JavaScript heap, because a garbage
+ * collection over an object for each of a million rows blocks the event loop for a second.
  */
-const shardOfSlot = Uint8Array.from({ length: slotCount }, (_, slot) =>
-  Math.floor(shardCount * Math.log2(1 + slot / slotCount)),
-);
+class RowReader {
+  /** Each page, by its `from`. */
+  protected readonly pages: Tree<Page>;
+  /** The values that are too large for a page. Each is the start of a buffer of its own. */
+  protected readonly overflow: Tree<Uint8Array>;
+  /** A write usually follows a read of the same row. */
+  protected lastPage: Page;
 
-/**
- * The rows in a tree for scans and snapshots, and in a hash index for single keys. Descending the
- * tree costs a cache miss for each key that it compares.
- */
-class Rows {
-  readonly tree: Tree<Row> = createTree();
-  readonly #shards = Array.from({ length: shardCount }, () => new Map<string, Row>());
-  readonly #spare: Buffer[] = [];
-
-  get(key: string): Row | undefined {
-    return (this.#getShard(key) ?? this.tree).get(key);
+  constructor(pages: Tree<Page>, overflow: Tree<Uint8Array>) {
+    this.pages = pages;
+    this.overflow = overflow;
+    this.lastPage = pages.get("") as Page;
   }
 
-  /** @param isShared - Whether a snapshot may contain the old row, which then must not change. */
-  set(key: string, bytes: Uint8Array, isShared: boolean): void {
-    const shard = this.#getShard(key);
-    const existing = isShared ? undefined : shard?.get(key);
-    if (existing !== undefined) {
-      this.#recycle(existing);
-      existing.value = this.#copy(bytes);
-      existing.length = bytes.length;
-    } else {
-      const row = { value: this.#copy(bytes), length: bytes.length };
-      shard?.set(key, row);
-      this.tree.set(key, row);
+  get(key: string, borrow?: boolean): Uint8Array | undefined {
+    const page = this.findPage(key);
+    const index = page.find(key);
+    if (index < 0) return undefined;
+    const value = page.getValue(index) ?? (this.overflow.get(key) as Uint8Array);
+    return borrow ? value : copy(value);
+  }
+
+  *range(
+    from: string,
+    to: string,
+    reverse: boolean,
+    borrow?: boolean,
+  ): Generator<[string, Uint8Array], void, void> {
+    if (from >= to) return;
+    let page = this.findPage(reverse ? to : from);
+    for (; ; page = reverse ? this.findPrevious(page) : this.findPage(page.to)) {
+      const [start, end] = select(page, from, to);
+      for (let i = start; i < end; i++) {
+        const index = reverse ? start + end - 1 - i : i;
+        const key = page.getKey(index);
+        const value = page.getValue(index) ?? (this.overflow.get(key) as Uint8Array);
+        yield [key, borrow ? value : copy(value)];
+      }
+      if (reverse ? page.from <= from : page.to >= to) return;
     }
   }
 
-  delete(key: string, isShared: boolean): void {
-    const shard = this.#getShard(key);
-    const row = (shard ?? this.tree).get(key);
-    if (row === undefined) return;
-    shard?.delete(key);
-    this.tree.delete(key);
-    if (!isShared) this.#recycle(row);
+  count(from: string, to: string, limit: number): number {
+    let count = 0;
+    for (let next = from; next < to && count < limit; ) {
+      const page = this.findPage(next);
+      const [start, end] = select(page, from, to);
+      count += end - start;
+      next = page.to;
+    }
+    return Math.min(count, limit);
   }
 
-  #recycle({ value }: Row): void {
-    if (typeof value === "string" || value.length > maxSpareBufferBytes) return;
-    if (this.#spare.push(value) > maxSpareBuffers) this.#spare.shift();
+  protected findPage(key: string): Page {
+    if (key < this.lastPage.from || key >= this.lastPage.to)
+      this.lastPage = (this.pages.getPairOrNextLower(key) as [string, Page])[1];
+    return this.lastPage;
   }
 
-  #copy(bytes: Uint8Array): string | Buffer {
-    const { length } = bytes;
-    if (length <= maxStringBytes) return asBuffer(bytes).toString("latin1");
-    const index = this.#spare.findLastIndex(
-      (one) => length <= one.length && one.length <= 2 * length,
+  protected findPrevious(page: Page): Page {
+    return (this.pages.nextLowerPair(page.from) as [string, Page])[1];
+  }
+}
+
+/** Also writes. A page that a snapshot may contain is copied first. */
+class Rows extends RowReader {
+  readonly #snapshots = new Set<RowReader>();
+  readonly #sparePages: Page[] = [];
+  readonly #spareBuffers: ArrayBufferLike[] = [];
+  #epoch = 0;
+
+  constructor() {
+    const pages = createTree<Page>();
+    pages.set("", new Page());
+    super(pages, createTree());
+  }
+
+  put(key: string, value: Uint8Array): void {
+    let page = this.#makeWritable(this.findPage(key));
+    let index = page.find(key);
+    if (index >= 0) this.#remove(page, index, key);
+    else index = ~index;
+    const inline = value.length > maxInlineBytes ? null : value;
+    if (inline === null) this.overflow.set(key, this.#copyLarge(value));
+    while (!page.insert(index, key, inline)) {
+      // Ascending keys would leave every page half empty after a split in the middle.
+      const at = index === page.lastInsert + 1 ? index : page.count >> 1;
+      const right = this.#createPage(at < page.count ? page.getKey(at) : key, page.to);
+      right.append(page, at);
+      page.truncate(at);
+      page.to = right.from;
+      if (key >= right.from) [page, index] = [right, index - at];
+    }
+  }
+
+  delete(key: string): void {
+    const index = this.findPage(key).find(key);
+    if (index < 0) return;
+    const page = this.#makeWritable(this.lastPage);
+    this.#remove(page, index, key);
+    if (page.usedBytes >= pageBytes / 4) return;
+    if (page.from !== "" && this.#merge(this.findPrevious(page), page)) return;
+    const next = this.pages.get(page.to);
+    if (next !== undefined) this.#merge(page, next);
+  }
+
+  snapshot(): ReturnType<Engine["snapshot"]> {
+    const reader = new RowReader(this.pages.clone(), this.overflow.clone());
+    this.#snapshots.add(reader);
+    this.#epoch++;
+    return {
+      get: (key) => reader.get(key),
+      range: (from, to, reverse) => reader.range(from, to, reverse),
+      release: () => void this.#snapshots.delete(reader),
+    };
+  }
+
+  #isShared(page: Page): boolean {
+    return this.#snapshots.size > 0 && page.epoch < this.#epoch;
+  }
+
+  #makeWritable(page: Page): Page {
+    if (!this.#isShared(page)) return page;
+    const clone = this.#createPage(page.from, page.to);
+    clone.copy(page);
+    return clone;
+  }
+
+  #createPage(from: string, to: string): Page {
+    const page = Object.assign(this.#sparePages.pop() ?? new Page(), { from, to });
+    page.epoch = this.#epoch;
+    page.truncate(0);
+    this.pages.set(from, page);
+    this.lastPage = page;
+    return page;
+  }
+
+  /** Joins two neighbours if one is empty, or if that leaves room for further rows. */
+  #merge(left: Page, right: Page): boolean {
+    const hasEmpty = left.count === 0 || right.count === 0;
+    if (!hasEmpty && left.usedBytes + right.usedBytes > 0.75 * pageBytes) return false;
+    const page = this.#makeWritable(left);
+    page.append(right, 0);
+    page.to = right.to;
+    this.pages.delete(right.from);
+    this.lastPage = page;
+    if (!this.#isShared(right) && this.#sparePages.length < maxSparePages)
+      this.#sparePages.push(right);
+    return true;
+  }
+
+  #remove(page: Page, index: number, key: string): void {
+    const isLarge = page.getValue(index) === null;
+    page.remove(index);
+    if (!isLarge) return;
+    const { buffer } = this.overflow.get(key) as Uint8Array;
+    this.overflow.delete(key);
+    if (this.#snapshots.size > 0 || buffer.byteLength > maxSpareBufferBytes) return;
+    if (this.#spareBuffers.push(buffer) > maxSpareBuffers) this.#spareBuffers.shift();
+  }
+
+  #copyLarge(value: Uint8Array): Uint8Array {
+    const { length } = value;
+    const index = this.#spareBuffers.findLastIndex(
+      ({ byteLength }) => length <= byteLength && byteLength <= 2 * length,
     );
     // The extra space lets a slightly larger value reuse the buffer.
     const buffer =
       index < 0
-        ? Buffer.allocUnsafeSlow(length + (length >> 5))
-        : (this.#spare.splice(index, 1)[0] as Buffer);
-    buffer.set(bytes);
-    return buffer;
-  }
-
-  /** The entries of secondary indexes are many and mostly scanned, so only the tree has them. */
-  #getShard(key: string): Map<string, Row> | undefined {
-    if (key.startsWith(indexTablePrefix)) return undefined;
-    let hash = 0;
-    for (let i = 0; i < key.length; i++) hash = (hash * 31 + key.charCodeAt(i)) | 0;
-    return this.#shards[shardOfSlot[hash & (slotCount - 1)] as number] as Map<string, Row>;
+        ? Buffer.allocUnsafeSlow(length + (length >> 5)).buffer
+        : (this.#spareBuffers.splice(index, 1)[0] as ArrayBufferLike);
+    const stored = new Uint8Array(buffer, 0, length);
+    stored.set(value);
+    return stored;
   }
 }
 
 /** Creates an engine that keeps its rows in memory. Each node needs its own. */
 export function memoryEngine(): Engine {
   let rows = new Rows();
-  const snapshots = new Set<Tree<Row>>();
   return {
-    get: (key, borrow) => toBytes(rows.get(key), borrow),
-    peek: (key) => toBytes(rows.get(key), true),
-    range: (from, to, reverse, borrow) => scan(rows.tree, from, to, reverse, borrow),
-    count: (from, to, limit) =>
-      rows.tree.forRange(from, to, false, (_key, _row, before) =>
-        before + 1 < limit ? undefined : { break: limit },
-      ),
-    put: (key, value) => rows.set(key, value, snapshots.size > 0),
-    delete: (key) => rows.delete(key, snapshots.size > 0),
-    snapshot() {
-      const clone = rows.tree.clone();
-      snapshots.add(clone);
-      return {
-        get: (key) => toBytes(clone.get(key)),
-        range: (from, to, reverse) => scan(clone, from, to, reverse),
-        release: () => void snapshots.delete(clone),
-      };
-    },
+    get: (key, borrow) => rows.get(key, borrow),
+    peek: (key) => rows.get(key, true),
+    range: (from, to, reverse, borrow) => rows.range(from, to, reverse, borrow),
+    count: (from, to, limit) => rows.count(from, to, limit),
+    put: (key, value) => rows.put(key, value),
+    delete: (key) => rows.delete(key),
+    snapshot: () => rows.snapshot(),
     async restore(batches) {
       const restored = new Rows();
-      for await (const batch of batches)
-        for (const [key, value] of batch) restored.set(key, value, false);
+      for await (const batch of batches) for (const [key, value] of batch) restored.put(key, value);
       rows = restored;
     },
     close: async () => undefined,
   };
 }
 
-function* scan(
-  tree: Tree<Row>,
-  from: string,
-  to: string,
-  reverse: boolean,
-  borrow?: boolean,
-): ReturnType<EngineReader["range"]> {
-  for (const [key, row] of scanTree(tree, from, to, reverse))
-    yield [key, toBytes(row, borrow) as Uint8Array];
+/** Returns the indexes `start <= index < end` of a page's rows with `from <= key < to`. */
+function select(page: Page, from: string, to: string): [start: number, end: number] {
+  const start = from <= page.from ? 0 : page.find(from);
+  const end = to >= page.to ? page.count : page.find(to);
+  return [start < 0 ? ~start : start, end < 0 ? ~end : end];
 }
 
-function toBytes(row: Row | undefined, borrow?: boolean): Uint8Array | undefined {
-  if (row === undefined) return undefined;
-  const { value, length } = row;
-  if (borrow) {
-    if (typeof value === "string") scratch.write(value, "latin1");
-    const { buffer, byteOffset } = typeof value === "string" ? scratch : value;
-    return new Uint8Array(buffer, byteOffset, length);
-  }
-  const copy =
-    typeof value === "string"
-      ? Buffer.from(value, "latin1")
-      : Buffer.from(value.subarray(0, length));
-  return new Uint8Array(copy.buffer, copy.byteOffset, length);
+/** Small copies come from the pool of Buffer, which is faster than allocating them. */
+function copy(value: Uint8Array): Uint8Array {
+  const { buffer, byteOffset } = Buffer.allocUnsafe(value.length);
+  const copied = new Uint8Array(buffer, byteOffset, value.length);
+  copied.set(value);
+  return copied;
 }

@@ -1,0 +1,157 @@
+export const pageBytes: number = 16 * 1024;
+/** With the longest key, a page holds at least three rows. */
+export const maxInlineBytes = 4_096;
+
+const slotBytes = 2;
+const headerBytes = 4;
+/** The value length of a row whose value is stored outside the page. */
+const overflowLength = 0xffff;
+const scratch = Buffer.alloc(pageBytes);
+
+/**
+ * Rows in key order, in one buffer: a slotted page. The buffer starts with the offsets of the
+ * records, in key order. The records fill it from its end, in the order of their insertion. Each
+ * is the key's length (u16), the value's length (u16), the key and the value.
+ */
+export class Page {
+  /** The page is responsible for the keys `from <= key < to`. */
+  from = "";
+  to = "\u0100";
+  /** The number of snapshots that had been taken when this page was created. */
+  epoch = 0;
+  count = 0;
+  /** The size of the rows, without the gaps that deletions have left. */
+  usedBytes = 0;
+  /** The index of the row that was inserted last. */
+  lastInsert = -2;
+  #recordsStart = pageBytes;
+  readonly #bytes = Buffer.allocUnsafeSlow(pageBytes);
+  readonly #buffer = this.#bytes.buffer;
+  /** The same memory. Records start at even offsets, so it also reads their lengths. */
+  readonly #words = new Uint16Array(this.#buffer);
+
+  /** Returns the index of a key, or the complement (`~`) of the index that it would get. */
+  find(key: string): number {
+    const bytes = this.#bytes;
+    const words = this.#words;
+    let low = 0;
+    let high = this.count;
+    // The keys between two rows share every leading byte that both rows share with `key`.
+    let lowShared = 0;
+    let highShared = 0;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const record = words[middle] as number;
+      const length = words[record >> 1] as number;
+      const end = Math.min(length, key.length);
+      let at = Math.min(lowShared, highShared);
+      let order = 0;
+      for (; at < end; at++) {
+        order = (bytes[record + headerBytes + at] as number) - key.charCodeAt(at);
+        if (order !== 0) break;
+      }
+      order ||= length - key.length;
+      if (order === 0) return middle;
+      if (order < 0) {
+        low = middle + 1;
+        lowShared = at;
+      } else {
+        high = middle;
+        highShared = at;
+      }
+    }
+    return ~low;
+  }
+
+  getKey(index: number): string {
+    const record = this.#words[index] as number;
+    const start = record + headerBytes;
+    return this.#bytes.toString("latin1", start, start + (this.#words[record >> 1] as number));
+  }
+
+  /** Returns a view that is valid until the page changes, or null if the value is elsewhere. */
+  getValue(index: number): Uint8Array | null {
+    const words = this.#words;
+    const record = words[index] as number;
+    const length = words[(record >> 1) + 1] as number;
+    const start = record + headerBytes + (words[record >> 1] as number);
+    return length === overflowLength ? null : new Uint8Array(this.#buffer, start, length);
+  }
+
+  /** Returns false, and changes nothing, if the row does not fit. */
+  insert(index: number, key: string, value: Uint8Array | null): boolean {
+    const size = (headerBytes + key.length + (value?.length ?? 0) + 1) & ~1;
+    if (this.usedBytes + slotBytes + size > pageBytes) return false;
+    if (slotBytes * (this.count + 1) + size > this.#recordsStart) this.#compact();
+    const bytes = this.#bytes;
+    const words = this.#words;
+    this.#recordsStart -= size;
+    const record = this.#recordsStart;
+    words.copyWithin(index + 1, index, this.count++);
+    words[index] = record;
+    words[record >> 1] = key.length;
+    words[(record >> 1) + 1] = value?.length ?? overflowLength;
+    for (let i = 0; i < key.length; i++) bytes[record + headerBytes + i] = key.charCodeAt(i);
+    if (value !== null) bytes.set(value, record + headerBytes + key.length);
+    this.usedBytes += slotBytes + size;
+    this.lastInsert = index;
+    return true;
+  }
+
+  remove(index: number): void {
+    this.usedBytes -= slotBytes + this.#measure(index);
+    this.#words.copyWithin(index, index + 1, this.count--);
+  }
+
+  /** Removes the rows from `index` on. */
+  truncate(index: number): void {
+    while (this.count > index) this.usedBytes -= slotBytes + this.#measure(--this.count);
+    if (index === 0) this.#recordsStart = pageBytes;
+    this.lastInsert = -2;
+  }
+
+  /** Copies the rows of `source` from `index` on. They must fit, and follow this page's rows. */
+  append(source: Page, index: number): void {
+    if (index < source.count) this.#compact();
+    for (let i = index; i < source.count; i++) {
+      const size = source.#measure(i);
+      this.#words[this.count++] = this.#addRecord(source.#bytes, source.#words[i] as number, size);
+      this.usedBytes += slotBytes + size;
+    }
+  }
+
+  /** Replaces the rows with those of `source`. */
+  copy(source: Page): void {
+    this.#bytes.set(source.#bytes);
+    this.#recordsStart = source.#recordsStart;
+    this.count = source.count;
+    this.usedBytes = source.usedBytes;
+  }
+
+  #measure(index: number): number {
+    const header = (this.#words[index] as number) >> 1;
+    const length = this.#words[header + 1] as number;
+    const valueBytes = length === overflowLength ? 0 : length;
+    return (headerBytes + (this.#words[header] as number) + valueBytes + 1) & ~1;
+  }
+
+  #addRecord(source: Buffer, start: number, size: number): number {
+    const bytes = this.#bytes;
+    this.#recordsStart -= size;
+    const record = this.#recordsStart;
+    // A native call costs about as much as copying 128 bytes.
+    if (size > 128) source.copy(bytes, record, start, start + size);
+    else for (let i = 0; i < size; i++) bytes[record + i] = source[start + i] as number;
+    return record;
+  }
+
+  /** Closes the gaps between the records. */
+  #compact(): void {
+    if (slotBytes * this.count + pageBytes - this.#recordsStart === this.usedBytes) return;
+    const sizes = Array.from({ length: this.count }, (_, index) => this.#measure(index));
+    scratch.set(this.#bytes);
+    this.#recordsStart = pageBytes;
+    for (const [index, size] of sizes.entries())
+      this.#words[index] = this.#addRecord(scratch, this.#words[index] as number, size);
+  }
+}
