@@ -68,8 +68,9 @@ query is a different page of 20 rows.
 
 For the index build, one node restarts with a fourth index and becomes the leader. The table then
 also has the inserted rows. A block is the longest on any node. A size per row is the growth of a
-single node, after a garbage collection. LMDB's RSS includes the mapped pages of its file, which the
-system can reclaim. Its disk space excludes the Raft log and snapshots.`,
+single node with 250,000 rows, after a garbage collection. LMDB's RSS includes the mapped pages of
+its file, which the system can reclaim. Its disk space excludes the Raft log and
+snapshots.`,
   },
   {
     title: "Write-ahead log",
