@@ -26,6 +26,7 @@ const guides = listFolder(
   "live-queries",
   "locks",
   "cron",
+  "topics",
   "outbox",
   "schema-changes",
   "large-data",

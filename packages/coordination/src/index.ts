@@ -20,6 +20,7 @@ export type {
 export { type CronJob, type CronJobs, type CronRun, withCron } from "./cron/with-cron.js";
 export { CoordinationError, type CoordinationErrorCode, isCoordinationError } from "./errors.js";
 export { coordination, coordinationStore } from "./module/coordination.js";
+export type { AnyCommandContext, AnyContext, AnyStore } from "./module/targets.js";
 export type {
   Comparison,
   CoordinationTypes,
@@ -32,3 +33,16 @@ export type {
   TransactionResult,
   Value,
 } from "./module/types.js";
+export { topic } from "./topics/topic.js";
+export type {
+  Topic,
+  TopicCommit,
+  TopicMessage,
+  TopicOffsets,
+  TopicOptions,
+  TopicPage,
+  TopicRange,
+  TopicSeek,
+  TopicStart,
+  TopicTypes,
+} from "./topics/types.js";

@@ -19,6 +19,7 @@ export {
   verifyBackup,
 } from "@octopii/core";
 export type { Logger, Metrics, Outcome, TlsCredentials } from "@octopii/interfaces";
+export type { StandardSchema } from "@octopii/rpc";
 export type { CertificateOptions } from "./client/adapters/load-credentials.js";
 export { type ConnectOptions, connect } from "./client/connect.js";
 export type {

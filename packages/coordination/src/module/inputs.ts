@@ -68,7 +68,7 @@ function toCheck(expects: Rule | Check): Check {
       : `${path} must be ${expects.expected}, not ${formatValue(value)}`;
 }
 
-function objectOf(fields: Readonly<Record<string, Rule | Check>>): Check {
+export function objectOf(fields: Readonly<Record<string, Rule | Check>>): Check {
   const checks = Object.entries(fields).map(([name, field]) => ({ name, check: toCheck(field) }));
   return (value, path) => {
     if (!anObject.accepts(value)) return toCheck(anObject)(value, path);

@@ -36,6 +36,17 @@ export async function startCluster<D extends StoreDefinition>(
     leader,
     follower: () => nodes.find((node) => !node.cluster.isLeader) as StoreNode<D>,
     isolateLeader: () => world.network.isolate(`n${nodes.indexOf(leader()) + 1}`),
+    /** Crashes the leader, waits for the next one, and starts the crashed node again. */
+    async crashLeader(): Promise<void> {
+      const index = nodes.indexOf(leader());
+      const process = world.process(`n${index + 1}`);
+      process.crash();
+      await world.runUntil(() => nodes.some((node, at) => at !== index && node.isExecuting));
+      process.restart();
+      const node = create(index + 1, definition);
+      nodes[index] = node;
+      await run(node.start());
+    },
     /** Steps the wall clock of every node, and waits until the others know. */
     async stepClocks(ms: number): Promise<void> {
       for (const { id } of members) world.process(`n${id}`).stepWallClock(ms);

@@ -1,0 +1,56 @@
+import { checkArgument, type Rule, rule, text } from "@octopii/common";
+import { StoreError } from "@octopii/store";
+import type { toSchema } from "./inputs.js";
+
+/** Leaves room for a prefix and a suffix within the 64 characters of a handler's name. */
+export const aModuleName: Rule = text("1 to 40 letters, digits, _ and -", /^[\w-]{1,40}$/);
+
+const aTarget = rule(
+  "a handler's context, a node or a client",
+  (value) => (Object(value).db ?? Object(value).commands) !== undefined,
+);
+
+interface Handler<Context, Input> {
+  readonly input: ReturnType<typeof toSchema<Input>>;
+  readonly run: (context: Context, input: Input) => unknown;
+}
+
+/** The result is a promise for a node or a client, so each caller declares its overloads. */
+type Operation = (target: object, input: unknown, options?: object) => never;
+
+/**
+ * Returns a function that runs a handler in the transaction of a context, or calls it on a store.
+ * @param module - The prefix of the handler's name. The module has a table of this name.
+ */
+export function toOperation<Context, Input>(
+  module: string,
+  kind: "commands" | "queries",
+  verb: string,
+  { input: schema, run }: Handler<Context, Input>,
+): Operation {
+  const name = `${module}.${verb}`;
+  const call = `${name}()`;
+  return (target, input, options) => {
+    checkArgument(call, "the first argument", target, aTarget);
+    if (!("db" in target)) return getCaller(target, kind, name)(input, options) as never;
+    if (!(module in Object(target.db))) throw createNotIncludedError(name);
+    const result = schema["~standard"].validate(input);
+    if ("value" in result) return run(target as Context, result.value) as never;
+    const message = `${call} got invalid input: ${result.issues[0]?.message}`;
+    throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message, { details: result });
+  };
+}
+
+/** Returns the function of a node or a client that calls a handler. */
+export function getCaller(
+  store: object,
+  kind: "commands" | "queries" | "live",
+  name: string,
+): (input: unknown, options?: object) => unknown {
+  return Object(store)[kind]?.[name] ?? (() => Promise.reject(createNotIncludedError(name)));
+}
+
+function createNotIncludedError(name: string): StoreError {
+  const message = `The store has no handler named ${name}. Add the module to its include.`;
+  return new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+}

@@ -1,0 +1,34 @@
+import { StoreError } from "@octopii/store";
+
+/** With these limits, every page fits in the result of a query, so no message blocks a reader. */
+export const maxMessageBytes: number = 1024 * 1024;
+const maxDepth = 64;
+const partBytes = 8;
+/** Roughly the key of a message, and what the quota adds for each row. */
+const rowBytes = 64;
+
+/**
+ * Estimates the stored size of a message, which is cheaper than encoding it a second time.
+ * @throws {StoreError} `TOO_LARGE`.
+ */
+export function measureMessage(topic: string, message: unknown): number {
+  let bytes = rowBytes;
+  const add = (value: unknown, depth: number): void => {
+    bytes += partBytes;
+    if (typeof value === "string") bytes += Buffer.byteLength(value);
+    else if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) bytes += value.byteLength;
+    else if (typeof value === "object" && value !== null && depth <= maxDepth) {
+      if (Symbol.iterator in value) for (const part of value as unknown[]) add(part, depth + 1);
+      else
+        for (const key in value) {
+          bytes += key.length;
+          add((value as Record<string, unknown>)[key], depth + 1);
+        }
+    }
+    if (bytes <= maxMessageBytes && depth <= maxDepth) return;
+    const problem = `A message of topic ${topic} exceeds ${maxMessageBytes} bytes or ${maxDepth} levels. Store the data in a table, and append its key.`;
+    throw new StoreError("OCTOPII_TOO_LARGE", problem);
+  };
+  add(message, 0);
+  return bytes;
+}

@@ -1,0 +1,186 @@
+import {
+  type CommandContext,
+  type QueryContext,
+  type Table,
+  type Tables,
+  table,
+} from "@octopii/store";
+import { maxMessageBytes, measureMessage } from "./measure-message.js";
+import type {
+  TopicCommit,
+  TopicOffsets,
+  TopicOptions,
+  TopicPage,
+  TopicRange,
+  TopicSeek,
+} from "./types.js";
+
+/**
+ * The last key has all that the next append needs, so an append writes only its message.
+ * `totalBytes` is the size of this message and of those before it.
+ */
+type MessageKey = [offset: number, totalBytes: number, time: number];
+
+/**
+ * `first` is the offset after the last trimmed message. The messages before `resetEnd` precede a
+ * reset of the store time to `resetAt`.
+ */
+type StateKey = "first" | "resetEnd" | "resetAt";
+
+const maxTrimmedMessages = 2_000;
+const maxTrimmedBytes = 4 * 1024 * 1024;
+const maxTrimStepBytes = 64 * 1024;
+const minTrimIntervalMs = 1_000;
+
+/** The transactions of one topic. Their inputs are valid. */
+export class TopicLog {
+  /** The name of the table of messages, and the prefix of all other names. */
+  readonly id: string;
+  readonly tables: Tables;
+  readonly #topic: string;
+  readonly #maxAgeMs: number;
+  readonly #maxBytes: number;
+  /** One append in this many bytes trims for all of them. */
+  readonly #trimStepBytes: number;
+
+  constructor(topic: string, { schema, maxAgeMs, maxBytes }: TopicOptions<unknown>) {
+    this.id = `topic.${topic}`;
+    this.tables = {
+      [this.id]: schema === undefined ? table() : table(schema),
+      [`${this.id}.consumers`]: table(),
+      [`${this.id}.state`]: table(),
+    };
+    this.#topic = topic;
+    this.#maxAgeMs = maxAgeMs ?? Infinity;
+    this.#maxBytes = maxBytes ?? Infinity;
+    this.#trimStepBytes =
+      maxBytes === undefined ? Infinity : Math.min(maxBytes / 16, maxTrimStepBytes);
+  }
+
+  append(context: CommandContext, value: unknown): number {
+    const last = this.#getLast(context);
+    const offset = this.#getEnd(context, last);
+    const before = last?.[1] ?? 0;
+    const after = before + measureMessage(this.#topic, value);
+    this.#messages(context).set([offset, after, context.now], value);
+    const step = this.#trimStepBytes;
+    if (Math.floor(after / step) > Math.floor(before / step)) this.trim(context);
+    else if (last === undefined) this.#scheduleTrim(context, this.#maxAgeMs);
+    return offset;
+  }
+
+  read(context: QueryContext, range: TopicRange = {}): TopicPage<unknown> {
+    const { first, end, position } = this.getOffsets(context, range.consumer);
+    const from = range.from ?? position ?? first;
+    if (from < first) throw context.reject("OFFSET_TRIMMED", { topic: this.#topic, first });
+    if (from > end) throw context.reject("OFFSET_AHEAD", { topic: this.#topic, end });
+    const { entries } = this.#messages(context).page({ gte: [from], limit: range.limit });
+    const maxTotalBytes = (entries[0]?.key[1] ?? 0) + maxMessageBytes;
+    const messages = entries
+      .filter(({ key }) => key[1] <= maxTotalBytes)
+      .map(({ key, value }) => ({ offset: key[0], time: key[2], value }));
+    return { messages, next: from + messages.length };
+  }
+
+  getOffsets(context: QueryContext, consumer: string | undefined): TopicOffsets {
+    const end = this.#getEnd(context, this.#getLast(context));
+    const first = this.#getFirst(context);
+    const position = consumer === undefined ? undefined : this.#consumers(context).get(consumer);
+    return { first, end, position };
+  }
+
+  commit(context: CommandContext, { consumer, offset, count = 1 }: TopicCommit): void {
+    const position = this.#consumers(context).get(consumer) ?? offset;
+    if (position !== offset)
+      throw context.reject("OFFSET_CONFLICT", { topic: this.#topic, position });
+    this.seek(context, { consumer, offset: offset + count });
+  }
+
+  seek(context: CommandContext, { consumer, offset }: TopicSeek): void {
+    if (offset === null) return void this.#consumers(context).delete(consumer);
+    const end = this.#getEnd(context, this.#getLast(context));
+    if (offset > end) throw context.reject("OFFSET_AHEAD", { topic: this.#topic, end });
+    this.#consumers(context).set(consumer, offset);
+  }
+
+  /** Deletes a bounded number of messages, and sets the timer. It never grows the data. */
+  trim(context: CommandContext): void {
+    const last = this.#getLast(context);
+    if (last === undefined) return;
+    const [messages, state] = [this.#messages(context), this.#state(context)];
+    const [resetEnd, resetAt] = [state.get("resetEnd") ?? 0, state.get("resetAt") ?? 0];
+    const first = this.#getFirst(context);
+    let next = first;
+    let startBytes: number | undefined;
+    let afterMs = Infinity;
+    for (const key of iterateKeys(messages, first)) {
+      const [offset, totalBytes, time] = key;
+      const dueAt = (offset < resetEnd ? Math.min(time, resetAt) : time) + this.#maxAgeMs;
+      const isKept = dueAt > context.now && last[1] - totalBytes < this.#maxBytes;
+      startBytes ??= totalBytes;
+      if (
+        isKept ||
+        next - first >= maxTrimmedMessages ||
+        totalBytes - startBytes >= maxTrimmedBytes
+      ) {
+        afterMs = isKept ? Math.max(dueAt - context.now, minTrimIntervalMs) : 0;
+        break;
+      }
+      messages.delete(key);
+      next++;
+    }
+    if (next > first) state.set("first", next);
+    this.#scheduleTrim(context, afterMs);
+  }
+
+  /** Applies the retention of a new leader's code, and limits ages after a reset of the time. */
+  resume(context: CommandContext): void {
+    const last = this.#getLast(context);
+    if (last === undefined) return;
+    if (last[2] > context.now) {
+      this.#state(context).set("resetEnd", last[0] + 1);
+      this.#state(context).set("resetAt", context.now);
+    }
+    if (Math.min(this.#maxAgeMs, this.#maxBytes) < Infinity) this.#scheduleTrim(context, 0);
+  }
+
+  #scheduleTrim(context: CommandContext, afterMs: number): void {
+    if (afterMs === Infinity) return;
+    const timer = { key: `coordination/${this.id}`, afterMs, reserved: true };
+    context.schedule(timer, `${this.id}.trim`);
+  }
+
+  #getFirst(context: QueryContext): number {
+    return this.#state(context).get("first") ?? 0;
+  }
+
+  #getLast(context: QueryContext): MessageKey | undefined {
+    return this.#messages(context).keys({ reverse: true, limit: 1 })[0];
+  }
+
+  #getEnd(context: QueryContext, last: MessageKey | undefined): number {
+    return last === undefined ? this.#getFirst(context) : last[0] + 1;
+  }
+
+  #messages({ db }: QueryContext): Table<unknown, MessageKey> {
+    return db[this.id] as Table<unknown, MessageKey>;
+  }
+
+  #consumers({ db }: QueryContext): Table<number> {
+    return db[`${this.id}.consumers`] as Table<number>;
+  }
+
+  #state({ db }: QueryContext): Table<number, StateKey> {
+    return db[`${this.id}.state`] as Table<number, StateKey>;
+  }
+}
+
+/** Reads the keys in small pages, because even an undecoded row counts toward a handler's reads. */
+function* iterateKeys(messages: Table<unknown, MessageKey>, from: number): Generator<MessageKey> {
+  let cursor: MessageKey | undefined;
+  do {
+    const page = messages.keyPage({ gte: [from], cursor, limit: 32 });
+    yield* page.keys;
+    cursor = page.cursor;
+  } while (cursor !== undefined);
+}

@@ -1,0 +1,105 @@
+import {
+  anything,
+  aSignal,
+  checkArgument,
+  checkOptions,
+  integer,
+  nullable,
+  optional,
+  rule,
+} from "@octopii/common";
+import { defineModule, type LiveOptions, type LiveResult } from "@octopii/store";
+import { aName, objectOf, toSchema } from "../module/inputs.js";
+import { aModuleName, getCaller, toOperation } from "../module/operation.js";
+import { TopicLog } from "./topic-log.js";
+import type {
+  Topic,
+  TopicCommit,
+  TopicOffsets,
+  TopicOptions,
+  TopicPage,
+  TopicRange,
+  TopicSeek,
+  TopicStart,
+} from "./types.js";
+
+const maxPageMessages = 1_000;
+const anOffset = integer(0);
+const aSchema = rule(
+  "a Standard Schema",
+  (value) => typeof Object(value)["~standard"]?.validate === "function",
+);
+
+const checkRangeFields = objectOf({
+  from: optional(anOffset),
+  consumer: optional(aName),
+  limit: optional(integer(1, maxPageMessages)),
+});
+const rangeSchema = toSchema<TopicRange | undefined>((value = {}, path) => {
+  const { from, consumer } = Object(value);
+  if (from === undefined || consumer === undefined) return checkRangeFields(value, path);
+  return `${path} must not have both from and consumer`;
+});
+const commitSchema = toSchema<TopicCommit>(
+  objectOf({ consumer: aName, offset: anOffset, count: optional(integer(0)) }),
+);
+const seekSchema = toSchema<TopicSeek>(objectOf({ consumer: aName, offset: nullable(anOffset) }));
+const consumerSchema = toSchema<string | undefined>(optional(aName));
+
+/**
+ * Defines a topic. List it in a store's `include`. Its tables and handlers start with `topic.NAME`.
+ * @param name - 1 to 40 letters, digits, `_` and `-`.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
+ */
+export function topic<Value>(name: string, options: TopicOptions<Value> = {}): Topic<Value> {
+  checkArgument("topic()", "name", name, aModuleName);
+  checkOptions("topic()", options, { schema: aSchema, maxAgeMs: integer(1), maxBytes: integer(1) });
+  const log = new TopicLog(name, options);
+  const { id } = log;
+  const append = { input: toSchema<unknown>(anything), run: log.append.bind(log) };
+  const commit = { input: commitSchema, run: log.commit.bind(log) };
+  const seek = { input: seekSchema, run: log.seek.bind(log) };
+  const read = { input: rangeSchema, run: log.read.bind(log) };
+  const getOffsets = { input: consumerSchema, run: log.getOffsets.bind(log) };
+  const module = defineModule({
+    tables: log.tables,
+    commands: {
+      [`${id}.append`]: append,
+      [`${id}.commit`]: commit,
+      [`${id}.seek`]: seek,
+      [`${id}.trim`]: log.trim.bind(log),
+    },
+    queries: { [`${id}.read`]: read, [`${id}.getOffsets`]: getOffsets },
+    onElected: log.resume.bind(log),
+  } as object);
+  return {
+    ...(module as Omit<typeof module, "types">),
+    append: toOperation(id, "commands", "append", append),
+    commit: toOperation(id, "commands", "commit", commit),
+    seek: toOperation(id, "commands", "seek", seek),
+    read: toOperation(id, "queries", "read", read),
+    getOffsets: toOperation(id, "queries", "getOffsets", getOffsets),
+    follow: (store, start = {}) => follow<Value>(id, store, start),
+  };
+}
+
+/** Reads the messages from the table. A live query of the bounds only wakes the reader. */
+async function* follow<Value>(id: string, store: object, options: TopicStart & LiveOptions) {
+  checkOptions("follow()", options, { from: anOffset, consumer: aName, signal: aSignal });
+  const { signal, ...start } = options;
+  const call = signal === undefined ? {} : { signal };
+  const read = getCaller(store, "queries", `${id}.read`);
+  let next = 0;
+  async function* readPage(from: TopicStart) {
+    const page = (await read({ ...from, limit: maxPageMessages }, call)) as TopicPage<Value>;
+    next = page.next;
+    for (const message of page.messages) {
+      signal?.throwIfAborted();
+      yield message;
+    }
+  }
+  yield* readPage(start);
+  const bounds = getCaller(store, "live", `${id}.getOffsets`)(undefined, call);
+  for await (const { result } of bounds as AsyncIterable<LiveResult<TopicOffsets>>)
+    while (next < result.end) yield* readPage({ from: next });
+}

@@ -1,0 +1,134 @@
+import type {
+  CallOptions,
+  CommandOptions,
+  LiveOptions,
+  ModuleDefinition,
+  ModuleTypes,
+  StandardSchema,
+  StoreRejection,
+} from "@octopii/store";
+import type { AnyCommandContext, AnyContext, AnyStore } from "../module/targets.js";
+
+/** The schema and the retention of a topic. */
+export interface TopicOptions<Value> {
+  /** Validates each message, as the schema of a table does. */
+  readonly schema?: StandardSchema<unknown, Value> | undefined;
+  /** Trims a message about a second after it reaches this age. Default: no limit. */
+  readonly maxAgeMs?: number | undefined;
+  /** Trims a message once the newer ones have about this size. Default: no limit. */
+  readonly maxBytes?: number | undefined;
+}
+
+/** A message of a topic. */
+export interface TopicMessage<Value> {
+  /** Offsets are consecutive, and start at 0. */
+  readonly offset: number;
+  /** The store time of the append, in milliseconds since the epoch. */
+  readonly time: number;
+  readonly value: Value;
+}
+
+/** Where to start. Give at most one of the two. Default: the oldest retained message. */
+export interface TopicStart {
+  readonly from?: number | undefined;
+  /** Starts at this consumer's position, if it has one. */
+  readonly consumer?: string | undefined;
+}
+
+/** Selects a page of a topic. */
+export interface TopicRange extends TopicStart {
+  /** From 1 to 1,000. A page also ends after about 1 MiB. Default: 100. */
+  readonly limit?: number | undefined;
+}
+
+/** Consecutive messages. */
+export interface TopicPage<Value> {
+  readonly messages: TopicMessage<Value>[];
+  /** The `from` of the next page. */
+  readonly next: number;
+}
+
+/** The bounds of a topic. It is empty if `first` equals `end`. */
+export interface TopicOffsets {
+  /** The offset of the oldest retained message. */
+  readonly first: number;
+  /** The offset that the next append gets. */
+  readonly end: number;
+  /** The offset that the given consumer processes next, if it has one. */
+  readonly position: number | undefined;
+}
+
+/** The messages that a consumer has processed. */
+export interface TopicCommit {
+  /** A name of 1 to 256 bytes. */
+  readonly consumer: string;
+  /** The offset of the first message. */
+  readonly offset: number;
+  /** The number of messages. Default: 1. */
+  readonly count?: number | undefined;
+}
+
+/** A new position of a consumer. */
+export interface TopicSeek {
+  readonly consumer: string;
+  /** The offset that it processes next. Null deletes the consumer. */
+  readonly offset: number | null;
+}
+
+/** Adds a topic's rejections to those of a store. */
+export interface TopicTypes extends ModuleTypes {
+  readonly commands: Record<
+    `topic.${string}`,
+    (
+      context: never,
+      input: never,
+    ) =>
+      | StoreRejection<"OFFSET_TRIMMED", { topic: string; first: number }>
+      | StoreRejection<"OFFSET_AHEAD", { topic: string; end: number }>
+      | StoreRejection<"OFFSET_CONFLICT", { topic: string; position: number }>
+  >;
+}
+
+/**
+ * An ordered log of messages, and a module for a store's `include`. Given a handler's context, a
+ * method is part of that transaction. Given a node or a client, it makes a call of its own.
+ */
+export interface Topic<Value> extends ModuleDefinition<TopicTypes> {
+  /**
+   * Appends a message of up to 1 MiB and 64 levels, and returns its offset.
+   * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
+   */
+  append(context: AnyCommandContext, value: Value): number;
+  append(store: AnyStore, value: Value, options?: CommandOptions): Promise<number>;
+  /**
+   * Returns a page, which is empty at the end of the topic.
+   * @throws {StoreRejection} `OFFSET_TRIMMED` or `OFFSET_AHEAD`.
+   */
+  read(context: AnyContext, range?: TopicRange): TopicPage<Value>;
+  read(store: AnyStore, range?: TopicRange, options?: CallOptions): Promise<TopicPage<Value>>;
+  /**
+   * Yields the stored messages and then each new one, in order. It holds one page in memory, and
+   * continues across failover. To end it while it waits for a message, abort the `signal`.
+   * @throws as `read`; `UNAVAILABLE` or `TIMEOUT` after about `requestTimeoutMs` without a quorum.
+   */
+  follow(
+    store: AnyStore & { readonly live: object },
+    options?: TopicStart & LiveOptions,
+  ): AsyncGenerator<TopicMessage<Value>, void, void>;
+  /**
+   * Moves a consumer's position past the given messages. A new consumer can start at any offset.
+   * @throws {StoreRejection} `OFFSET_CONFLICT` if the position is not `offset`, or `OFFSET_AHEAD`.
+   *   The command then rolls back, even if its handler catches the rejection.
+   */
+  commit(context: AnyCommandContext, commit: TopicCommit): void;
+  commit(store: AnyStore, commit: TopicCommit, options?: CommandOptions): Promise<void>;
+  /**
+   * Sets a consumer's position, to skip or to repeat messages.
+   * @throws {StoreRejection} `OFFSET_AHEAD`.
+   */
+  seek(context: AnyCommandContext, seek: TopicSeek): void;
+  seek(store: AnyStore, seek: TopicSeek, options?: CommandOptions): Promise<void>;
+  /** Returns the bounds of the topic, and the position of a consumer. */
+  getOffsets(context: AnyContext, consumer?: string): TopicOffsets;
+  getOffsets(store: AnyStore, consumer?: string, options?: CallOptions): Promise<TopicOffsets>;
+}
