@@ -47,6 +47,11 @@ const allowedImports = {
   },
   coordination: { packages: ["store"], inTests: ["walrus"], npm: ["croner"] },
   "store-lmdb": { packages: ["store"], npm: ["lmdb", "sorted-btree"] },
+  adapters: {
+    packages: ["store"],
+    inTests: ["walrus"],
+    npm: ["express-rate-limit", "express-session", "keyv"],
+  },
   http: { packages: ["core"], inTests: ["store", "walrus"], npm: ["prom-client"] },
   cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },

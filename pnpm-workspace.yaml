@@ -11,6 +11,7 @@ catalog:
   "@changesets/cli": 2.31.1
   "@grpc/grpc-js": 1.14.7
   "@hono/node-server": 2.1.13
+  "@keyv/test-suite": 2.1.2
   "@matrixai/quic": 2.0.9
   "@microsoft/api-extractor": 7.61.0
   "@opentelemetry/api": 1.9.1
@@ -18,6 +19,7 @@ catalog:
   "@peculiar/x509": 2.2.0
   "@trpc/server": 11.37.2
   "@types/express": 5.0.6
+  "@types/express-session": 1.19.0
   "@types/node": 20.19.43
   "@types/pg": 8.23.1
   "@vitest/coverage-v8": 4.1.12
@@ -27,9 +29,12 @@ catalog:
   dependency-cruiser: 17.4.3
   diff: 10.0.1
   express: 5.3.0
+  express-rate-limit: 8.7.6
+  express-session: 1.19.0
   fast-check: 4.10.2
   hono: 4.13.28
   ioredis: 6.2.0
+  keyv: 5.6.0
   knip: 6.44.2
   lmdb: 3.5.9
   oxlint: 1.94.0
@@ -65,6 +70,10 @@ allowBuilds:
   lmdb: false
   msgpackr-extract: false
   protobufjs: false
+
+# The test suite of Keyv declares this native module, but does not import it.
+overrides:
+  "@keyv/test-suite>sqlite3": "-"
 
 # Lets `pnpm start` and `pnpm test` work on a fresh checkout by installing first.
 verifyDepsBeforeRun: install

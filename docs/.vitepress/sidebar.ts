@@ -28,6 +28,7 @@ const guides = listFolder(
   "cron",
   "topics",
   "outbox",
+  "replace-redis",
   "schema-changes",
   "large-data",
 );

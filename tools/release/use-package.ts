@@ -26,9 +26,12 @@ interface Project {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** Entry points that cannot be loaded without an optional peer dependency. */
-const entryPeers: Readonly<Record<string, string>> = {
-  "@octopii/rpc/opentelemetry": "@opentelemetry/api",
+/** Entry points that cannot be loaded without an optional peer dependency, or its types. */
+const entryPeers: Readonly<Record<string, readonly string[]>> = {
+  "@octopii/adapters/express-rate-limit": ["express-rate-limit", "express", "@types/express"],
+  "@octopii/adapters/express-session": ["express-session", "@types/express-session"],
+  "@octopii/adapters/keyv": ["keyv@5"],
+  "@octopii/rpc/opentelemetry": ["@opentelemetry/api"],
 };
 
 /** The options that docs/bundling.md prescribes. */

@@ -13,6 +13,7 @@ export const slowTests: readonly string[] = [
   "examples/runtime/test/",
   "examples/shipping-lane/test/",
   "examples/simulator/test/",
+  "packages/adapters/test/failover",
   "packages/cli/test/integration/backup",
   "packages/cli/test/integration/bad-input",
   "packages/cli/test/integration/blocked-output",

@@ -1,0 +1,100 @@
+/**
+ * A store for express-session.
+ *
+ * @packageDocumentation
+ */
+
+import { aString, checkOptions, integer } from "@octopii/common";
+import session, { type SessionData } from "express-session";
+import { Namespace, validateBackend } from "../namespace.js";
+import type { AdapterBackend, LiveRow } from "../types.js";
+
+/** Options of {@link SessionStore}. */
+export interface SessionStoreOptions {
+  /** Stores with different prefixes have separate sessions. Default: `""`. */
+  readonly prefix?: string | undefined;
+  /** How long an unused session lasts if its cookie has no expiry. Default: one day. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** Receives the error of the node or client, or `null` and the result. */
+export type Callback<Result = void> = (error: unknown, result?: Result) => void;
+
+/** Keeps sessions as JSON until their cookies expire. */
+export class SessionStore extends session.Store {
+  readonly #rows: Namespace;
+  readonly #ttlMs: number;
+
+  /** Throws a `TypeError` if an argument is invalid. */
+  constructor(backend: AdapterBackend, options: SessionStoreOptions = {}) {
+    super();
+    validateBackend("new SessionStore()", backend);
+    checkOptions("new SessionStore()", options, { prefix: aString, ttlMs: integer(1) });
+    this.#rows = new Namespace(backend, `session/${options.prefix ?? ""}`);
+    this.#ttlMs = options.ttlMs ?? 86_400_000;
+  }
+
+  /** Reads a session, or `null` if it does not exist. */
+  override get(id: string, callback: Callback<SessionData | null>): void {
+    settle(callback, async () => {
+      const row = await this.#rows.get(id);
+      return row === undefined ? null : parseSession(row);
+    });
+  }
+
+  /** Creates or replaces a session. Deletes it if its cookie has expired. */
+  override set(id: string, data: SessionData, callback?: Callback): void {
+    settle(callback, async () => this.#rows.set(id, JSON.stringify(data), this.#getTtlMs(data)));
+  }
+
+  /** Changes only the expiry of a session, and does nothing if the session does not exist. */
+  override touch(id: string, data: SessionData, callback?: Callback): void {
+    settle(callback, async () => void (await this.#rows.expire(id, this.#getTtlMs(data))));
+  }
+
+  /** Deletes a session. */
+  override destroy(id: string, callback?: Callback): void {
+    settle(callback, async () => void (await this.#rows.delete(id)));
+  }
+
+  /** Reads all sessions with their ids, one page at a time and in no particular order. */
+  override all(callback: Callback<(SessionData & { id: string })[]>): void {
+    settle(callback, async () => {
+      const sessions = [];
+      for await (const row of this.#rows.list())
+        sessions.push({ ...parseSession(row), id: row.name as string });
+      return sessions;
+    });
+  }
+
+  /** Counts the sessions, one page at a time. */
+  override length(callback: Callback<number>): void {
+    settle(callback, () => this.#rows.count());
+  }
+
+  /** Deletes all sessions, one page at a time. */
+  override clear(callback?: Callback): void {
+    settle(callback, () => this.#rows.clear());
+  }
+
+  /** Uses `Date`, because express-session computed the expiry with it. */
+  #getTtlMs({ cookie }: SessionData): number {
+    return cookie?.expires ? new Date(cookie.expires).getTime() - Date.now() : this.#ttlMs;
+  }
+}
+
+function parseSession({ value, ttlMs }: LiveRow): SessionData {
+  const data = JSON.parse(value as string);
+  // A touch leaves the stored cookie's expiry behind. Saving that expiry would end the session.
+  if (data.cookie?.expires && ttlMs !== Infinity)
+    data.cookie.expires = new Date(Date.now() + ttlMs).toISOString();
+  return data;
+}
+
+/** Calls `callback` once and outside the promise, so that what it throws is not a rejection. */
+function settle<Result>(callback: Callback<Result> | undefined, run: () => Promise<Result>): void {
+  run().then(
+    (result) => queueMicrotask(() => callback?.(null, result)),
+    (error) => queueMicrotask(() => callback?.(error)),
+  );
+}
