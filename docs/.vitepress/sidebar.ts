@@ -27,6 +27,7 @@ const guides = listFolder(
   "locks",
   "cron",
   "topics",
+  "rate-limits",
   "outbox",
   "replace-redis",
   "schema-changes",

@@ -33,6 +33,13 @@ export type {
   TransactionResult,
   Value,
 } from "./module/types.js";
+export {
+  type RateLimiter,
+  type RateLimiterOptions,
+  type RateLimitRequest,
+  type RateLimitResult,
+  rateLimiter,
+} from "./rate-limit/rate-limiter.js";
 export { topic } from "./topics/topic.js";
 export type {
   Topic,

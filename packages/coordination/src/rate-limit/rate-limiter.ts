@@ -1,0 +1,124 @@
+import { checkArgument, checkOptions, integer, optional } from "@octopii/common";
+import {
+  type CommandContext,
+  type CommandOptions,
+  defineModule,
+  type ModuleDefinition,
+  type Table,
+  table,
+} from "@octopii/store";
+import { aName, objectOf, toSchema } from "../module/inputs.js";
+import { aModuleName, toOperation } from "../module/operation.js";
+import type { AnyCommandContext, AnyStore } from "../module/targets.js";
+
+/** The rate of a limiter. All values are positive integers. */
+export interface RateLimiterOptions {
+  /** The tokens that each bucket gains, evenly, in `intervalMs`. */
+  readonly limit: number;
+  readonly intervalMs: number;
+  /** The most tokens that a bucket holds. A new bucket is full. Default: `limit`. */
+  readonly burst?: number | undefined;
+}
+
+/** A request for tokens. */
+export interface RateLimitRequest {
+  /** Names the bucket, in 1 to 256 bytes. */
+  readonly key: string;
+  /** An integer from 0 to `burst`. 0 only reads the bucket. Default: 1. */
+  readonly cost?: number | undefined;
+}
+
+/** The response to a {@link RateLimitRequest}. */
+export interface RateLimitResult {
+  /** Whether the tokens were taken. A refusal takes none. */
+  readonly allowed: boolean;
+  /** The whole tokens that are left. */
+  readonly remaining: number;
+  /** The time until the bucket has enough tokens for this request, or 0 if it was allowed. */
+  readonly retryAfterMs: number;
+}
+
+/**
+ * A token bucket for each key, and a module for a store's `include`. Given a command's context, a
+ * method is part of that transaction. Given a node or a client, it makes a call of its own.
+ */
+export interface RateLimiter extends ModuleDefinition {
+  /**
+   * Takes tokens from a bucket, if it has enough.
+   * @throws {StoreError} `INVALID_INPUT`.
+   */
+  take(context: AnyCommandContext, request: RateLimitRequest): RateLimitResult;
+  take(
+    store: AnyStore,
+    request: RateLimitRequest,
+    options?: CommandOptions,
+  ): Promise<RateLimitResult>;
+  /** Fills a bucket. */
+  reset(context: AnyCommandContext, key: string): void;
+  reset(store: AnyStore, key: string, options?: CommandOptions): Promise<void>;
+}
+
+/**
+ * The state at the last write. `debt` is the missing tokens times `intervalMs`, which keeps it an
+ * integer. The row has no timestamp: its age follows from what is left of `ttlMs`, and a reset of
+ * the store time preserves that.
+ */
+type Bucket = [debt: number, intervalMs: number, ttlMs: number];
+
+/**
+ * Defines a rate limiter. List it in a store's `include`. Its table and commands start with
+ * `rateLimit.NAME`.
+ * @param name - 1 to 40 letters, digits, `_` and `-`.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
+ */
+export function rateLimiter(name: string, options: RateLimiterOptions): RateLimiter {
+  const call = "rateLimiter()";
+  const aCount = integer(1);
+  checkArgument(call, "name", name, aModuleName);
+  checkOptions(call, options, { limit: aCount, intervalMs: aCount, burst: aCount });
+  checkArgument(call, "options.limit", options?.limit, aCount);
+  const { limit, intervalMs, burst = limit } = options;
+  checkArgument(call, "options.intervalMs", intervalMs, integer(1, Math.floor(2 ** 51 / burst)));
+  const id = `rateLimit.${name}`;
+  const maxDebt = burst * intervalMs;
+  const getBuckets = ({ db }: CommandContext) => db[id] as Table<Bucket>;
+
+  function getDebt(context: CommandContext, key: string): number {
+    const buckets = getBuckets(context);
+    const bucket = buckets.get(key);
+    if (bucket === undefined) return 0;
+    const ageMs = bucket[2] - ((buckets.getExpiry(key) as number) - context.now);
+    // The row may have been written with other options.
+    const debt = Math.min(Math.ceil(bucket[0] * (intervalMs / bucket[1])), maxDebt);
+    return Math.max(0, debt - ageMs * limit);
+  }
+
+  const take = {
+    input: toSchema<RateLimitRequest>(objectOf({ key: aName, cost: optional(integer(0, burst)) })),
+    run(context: CommandContext, { key, cost = 1 }: RateLimitRequest): RateLimitResult {
+      const before = getDebt(context, key);
+      const debt = before + cost * intervalMs;
+      const allowed = debt <= maxDebt;
+      if (allowed && cost > 0) {
+        const ttlMs = Math.ceil(debt / limit);
+        getBuckets(context).set(key, [debt, intervalMs, ttlMs], { ttlMs });
+      }
+      const remaining = Math.floor((maxDebt - (allowed ? debt : before)) / intervalMs);
+      const retryAfterMs = allowed ? 0 : Math.ceil((debt - maxDebt) / limit);
+      return { allowed, remaining, retryAfterMs };
+    },
+  };
+  const reset = {
+    input: toSchema<string>(aName),
+    run: (context: CommandContext, key: string) => void getBuckets(context).delete(key),
+  };
+  const module = defineModule({
+    tables: { [id]: table() },
+    commands: { [`${id}.take`]: take, [`${id}.reset`]: reset },
+  } as object);
+  return {
+    ...module,
+    take: toOperation(id, "commands", "take", take),
+    reset: toOperation(id, "commands", "reset", reset),
+  };
+}
