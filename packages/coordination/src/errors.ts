@@ -5,11 +5,13 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * The codes of {@link CoordinationError}:
  * - `NOT_HELD`: a lease, lock or leadership was released or may be lost. `details.reason` is
  *   `released`, `expired`, `revoked` or `failed`, in which case `cause` is the store's error.
+ * - `LOCK_MISMATCH`: the name is in use as another kind of lock, or as a semaphore of another size.
  * - `OCTOPII_TIMEOUT`: a lock or a leadership was not acquired within `timeoutMs`.
  * - `OCTOPII_CLOSED`: the coordinator is closed.
  */
 export type CoordinationErrorCode =
   | "OCTOPII_COORDINATION_NOT_HELD"
+  | "OCTOPII_COORDINATION_LOCK_MISMATCH"
   | "OCTOPII_TIMEOUT"
   | "OCTOPII_CLOSED";
 

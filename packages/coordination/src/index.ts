@@ -15,6 +15,9 @@ export type {
   Lease,
   LeaseOptions,
   Lock,
+  Permit,
+  ReadWriteLock,
+  Semaphore,
   WatchOptions,
 } from "./client/types.js";
 export { type CronJob, type CronJobs, type CronRun, withCron } from "./cron/with-cron.js";

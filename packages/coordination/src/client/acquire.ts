@@ -1,15 +1,13 @@
-import { onAbort, sleep } from "@octopii/common";
+import { getErrorCode, onAbort, sleep } from "@octopii/common";
 import { CoordinationError, isCoordinationError } from "../errors.js";
-import type { ClaimKey, Value } from "../module/types.js";
+import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../module/types.js";
 import { followClaim, type Host, isLeaseNotFound, linkSignals, retry } from "./host.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 
 interface Request {
-  /** The name of the queue. */
-  readonly name: string;
+  readonly claim: Omit<ClaimInput, "lease">;
   /** Starts an error message, such as `Lock "jobs"`. */
   readonly subject: string;
-  readonly value: Value;
   readonly ttlMs: number;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -18,39 +16,58 @@ interface Request {
 /** How long a failed acquisition waits for its removal from the queue before it rejects. */
 const maxCleanupWaitMs = 1_000;
 
+function describeKind(mode: ClaimMode | undefined): string {
+  if (mode === undefined) return "a lock";
+  return typeof mode === "number" ? `a semaphore of size ${mode}` : "a read-write lock";
+}
+
+function toMismatchError({ subject, claim }: Request, { data }: LockMismatch): CoordinationError {
+  const message = `${subject} was requested as ${describeKind(claim.mode)}, but is in use as ${describeKind(data.mode)}. Make all callers agree, or use another name.`;
+  return new CoordinationError("OCTOPII_COORDINATION_LOCK_MISMATCH", message);
+}
+
 /**
  * Waits until a new lease holds the lock. The lease is granted before it joins the queue, so
  * revoking it both removes the waiter and rejects a request to join that is still in flight.
+ * @returns Undefined if the claim has `wait: false` and would have to wait.
  */
 export async function acquire(
   host: Host,
   request: Request,
-): Promise<{ keeper: LeaseKeeper; token: number }> {
+): Promise<{ keeper: LeaseKeeper; grant: Grant } | undefined> {
   const { subject, ttlMs, timeoutMs } = request;
   const controller = new AbortController();
   const { signal } = controller;
   const unlink = linkSignals(controller, request.signal, host.closed);
   const timeOut = (): void => {
-    const message = `${subject} was not acquired within ${timeoutMs} ms. It has another holder, or the cluster is unavailable.`;
+    const cause = request.claim.wait === false ? "The" : "It has another holder, or the";
+    const message = `${subject} was not acquired within ${timeoutMs} ms. ${cause} cluster is unavailable.`;
     controller.abort(new CoordinationError("OCTOPII_TIMEOUT", message));
   };
   const timer = timeoutMs === undefined ? undefined : host.scheduler.setTimer(timeoutMs, timeOut);
-  const grant = (): Promise<LeaseKeeper> => LeaseKeeper.grant(host, subject, ttlMs, { signal });
+  const grantLease = (): Promise<LeaseKeeper> =>
+    LeaseKeeper.grant(host, subject, ttlMs, { signal });
   try {
     for (;;) {
-      const keeper = await retry(host, signal, grant);
+      const keeper = await retry(host, signal, grantLease);
       keeper.keepAlive();
       try {
-        const token = await waitForTurn(host, request, keeper, signal);
+        const grant = await waitForTurn(host, request, keeper, signal);
         signal.throwIfAborted();
+        if (grant === undefined) {
+          void keeper.release();
+          return undefined;
+        }
         keeper.enforceDeadline();
         keeper.assertHeld();
-        return { keeper, token };
+        return { keeper, grant };
       } catch (error) {
         const released = new AbortController();
         void keeper.release().then(() => released.abort());
         await sleep(host.scheduler, maxCleanupWaitMs, released.signal);
         signal.throwIfAborted();
+        if (getErrorCode(error) === "LOCK_MISMATCH")
+          throw toMismatchError(request, error as LockMismatch);
         // A waiter whose lease has ended joins the queue again.
         if (isCoordinationError(error) && error.details.reason === "failed") throw error.cause;
         if (!isCoordinationError(error) && !isLeaseNotFound(error)) throw error;
@@ -62,30 +79,34 @@ export async function acquire(
   }
 }
 
-/** Joins the queue. Returns the fencing token once the lock is held and the lease is fresh. */
+/** Joins the queue. Returns the grant once the lock is held and the lease is fresh. */
 async function waitForTurn(
   host: Host,
-  { name, value }: Request,
+  { claim }: Request,
   keeper: LeaseKeeper,
   cancelled: AbortSignal,
-): Promise<number> {
+): Promise<Grant | undefined> {
   const controller = new AbortController();
   const { signal } = controller;
   const unlink = linkSignals(controller, cancelled, keeper.signal);
   try {
-    const { position, token } = await retry(host, signal, () =>
-      host.store.commands.lockEnqueue({ name, value, lease: keeper.id }, { signal }),
+    const { position, ...grant } = await retry(host, signal, () =>
+      host.store.commands.lockEnqueue({ ...claim, lease: keeper.id }, { signal }),
     );
     signal.throwIfAborted();
-    if (token !== 0 && keeper.isFresh) return token;
+    if (position === 0) return undefined;
+    if (grant.token !== 0 && keeper.isFresh) return grant;
     return await new Promise((resolve, reject) => {
-      const accept = (granted: number): void => {
-        if (granted !== 0 && keeper.isFresh) resolve(granted);
+      const accept = (granted: Grant): void => {
+        if (granted.token !== 0 && keeper.isFresh) resolve(granted);
       };
       // Keep-alives report the token too, so a stalled watch cannot block the queue.
       keeper.onRenewed = accept;
       onAbort(signal, reject);
-      watchClaim(host, [name, position], signal, accept).then(() => keeper.end("revoked"), reject);
+      watchClaim(host, [claim.name, position], signal, accept).then(
+        () => keeper.end("revoked"),
+        reject,
+      );
     });
   } finally {
     keeper.onRenewed = undefined;
@@ -94,12 +115,12 @@ async function waitForTurn(
   }
 }
 
-/** Reports each token of a claim, and resolves when the claim is removed. */
+/** Reports each state of a claim, and resolves when the claim is removed. */
 async function watchClaim(
   host: Host,
   key: ClaimKey,
   signal: AbortSignal,
-  onToken: (token: number) => void,
+  onChange: (grant: Grant) => void,
 ): Promise<void> {
   const { store } = host;
   const claims = followClaim(
@@ -110,6 +131,6 @@ async function watchClaim(
   );
   for await (const claim of claims) {
     if (claim === undefined) return;
-    onToken(claim.token);
+    onChange(claim);
   }
 }

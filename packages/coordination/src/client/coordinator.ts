@@ -12,8 +12,8 @@ import {
 import type { ModuleDefinition, Store } from "@octopii/store";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { CoordinationError } from "../errors.js";
-import { aClaimValue, aName, aTtl } from "../module/inputs.js";
-import type { CoordinationTypes, Leader, Value } from "../module/types.js";
+import { aClaimValue, aName, aSemaphoreSize, aTtl } from "../module/inputs.js";
+import type { ClaimInput, CoordinationTypes, Leader } from "../module/types.js";
 import { acquire } from "./acquire.js";
 import { type CoordinationStore, followClaim, type Host, linkSignals } from "./host.js";
 import { createKeyValue } from "./key-value.js";
@@ -25,9 +25,12 @@ import type {
   Lease,
   LeaseOptions,
   Lock,
+  Permit,
 } from "./types.js";
 
 const defaultTtlMs = 10_000;
+/** An attempt that does not wait for a holder must not wait forever for the cluster either. */
+const defaultTryTimeoutMs = 10_000;
 const acquireRules = { ttlMs: aTtl, timeoutMs: positive(maxTimerMs), signal: aSignal };
 const aStore = rule(
   "a node or a client of a store that includes coordination()",
@@ -57,9 +60,11 @@ export function createCoordinator<D extends ModuleDefinition<CoordinationTypes>>
   return {
     kv: createKeyValue(host.store),
     grantLease: (options) => grantLease(host, options),
-    lock: (name, options) => hold(host, "lock", name, "", options),
+    ...createLocks(host),
     async campaign(name, value, options) {
-      const { release, ...leadership } = await hold(host, "campaign", name, value, options);
+      checkArgument("campaign()", "value", value, aClaimValue);
+      const held = await hold(host, "campaign", name, { value }, options);
+      const { release, ...leadership } = held as Lock;
       return { ...leadership, resign: release };
     },
     async getLeader(name, options) {
@@ -99,26 +104,59 @@ async function grantLease(host: Host, options: LeaseOptions = {}): Promise<Lease
   };
 }
 
+function createLocks(
+  host: Host,
+): Pick<Coordinator, "lock" | "tryLock" | "semaphore" | "readWriteLock"> {
+  return {
+    lock: (name, options) => hold(host, "lock", name, {}, options) as Promise<Lock>,
+    tryLock: (name, options) => hold(host, "tryLock", name, { wait: false }, options),
+    semaphore(name, size) {
+      checkArgument("semaphore()", "name", name, aName);
+      checkArgument("semaphore()", "size", size, aSemaphoreSize);
+      const take = (method: string, wait: boolean) => (options?: AcquireOptions) =>
+        hold(host, method, name, { mode: size, wait }, options) as Promise<Permit>;
+      return { acquire: take("acquire", true), tryAcquire: take("tryAcquire", false) };
+    },
+    readWriteLock(name) {
+      checkArgument("readWriteLock()", "name", name, aName);
+      const take =
+        (method: string, mode: "read" | "write", wait: boolean) => (options?: AcquireOptions) =>
+          hold(host, method, name, { mode, wait }, options) as Promise<Lock>;
+      return {
+        read: take("read", "read", true),
+        write: take("write", "write", true),
+        tryRead: take("tryRead", "read", false),
+        tryWrite: take("tryWrite", "write", false),
+      };
+    },
+  };
+}
+
+/** @returns Undefined only if `claim.wait` is false. For a semaphore, the lock has a `slot`. */
 async function hold(
   host: Host,
-  method: "lock" | "campaign",
+  method: string,
   name: string,
-  value: Value,
+  claim: Partial<Pick<ClaimInput, "value" | "mode" | "wait">>,
   options: AcquireOptions = {},
-): Promise<Lock> {
+): Promise<Lock | undefined> {
   checkArgument(`${method}()`, "name", name, aName);
-  checkArgument(`${method}()`, "value", value, aClaimValue);
   checkOptions(`${method}()`, options, acquireRules);
-  const { keeper, token } = await acquire(host, {
-    ...options,
-    name: `${method === "lock" ? "lock" : "election"}/${name}`,
-    subject: `${method === "lock" ? "Lock" : "The leadership of"} ${JSON.stringify(name)}`,
-    value,
+  const isElection = method === "campaign";
+  const noun = typeof claim.mode === "number" ? "Semaphore" : "Lock";
+  const held = await acquire(host, {
+    claim: { name: `${isElection ? "election" : "lock"}/${name}`, value: "", ...claim },
+    subject: `${isElection ? "The leadership of" : noun} ${JSON.stringify(name)}`,
     ttlMs: options.ttlMs ?? defaultTtlMs,
+    timeoutMs: options.timeoutMs ?? (claim.wait === false ? defaultTryTimeoutMs : undefined),
+    signal: options.signal,
   });
+  if (held === undefined) return undefined;
+  const { keeper, grant } = held;
   const release = (): Promise<void> => keeper.release();
   return {
-    token,
+    token: grant.token,
+    ...(grant.slot !== undefined && { slot: grant.slot }),
     signal: keeper.signal,
     assertHeld: () => keeper.assertHeld(),
     release,

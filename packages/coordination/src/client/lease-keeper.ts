@@ -2,6 +2,7 @@ import { describeCause, onAbort, sleep } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { CallOptions } from "@octopii/store";
 import { CoordinationError } from "../errors.js";
+import type { Grant } from "../module/types.js";
 import { type Host, isLeaseNotFound, isTransient, retryDelayMs } from "./host.js";
 
 const reasons = {
@@ -21,7 +22,7 @@ export class LeaseKeeper {
   readonly id: number;
   readonly signal: AbortSignal;
   /** Called after each acknowledged keep-alive, with the fencing token or 0. */
-  onRenewed: ((token: number) => void) | undefined;
+  onRenewed: ((grant: Grant) => void) | undefined;
   readonly #host: Host;
   readonly #subject: string;
   readonly #ttlMs: number;
@@ -133,10 +134,10 @@ export class LeaseKeeper {
       const sentAt = clock.now();
       try {
         const options = { signal, timeoutMs: intervalMs, reserved: true };
-        const { token } = await store.commands.leaseKeepAlive(this.id, options);
+        const grant = await store.commands.leaseKeepAlive(this.id, options);
         this.#checkDeadline();
         this.#sentAt = sentAt;
-        this.onRenewed?.(token);
+        this.onRenewed?.(grant);
         delayMs = sentAt + intervalMs - clock.now();
       } catch (error) {
         if (isLeaseNotFound(error)) this.end("revoked");

@@ -97,11 +97,11 @@ export interface Lease extends Ownership {
   revoke(): Promise<void>;
 }
 
-/** Options of {@link Coordinator.lock} and {@link Coordinator.campaign}. */
+/** Options of the calls that acquire a lock, a permit or a leadership. */
 export interface AcquireOptions {
   /** How long ownership lasts without a keep-alive, at least 100. Default: 10,000. */
   readonly ttlMs?: number | undefined;
-  /** How long to wait before rejecting with `TIMEOUT`. Default: no limit. */
+  /** How long to wait before rejecting with `TIMEOUT`. Default: no limit, or 10,000 for a try. */
   readonly timeoutMs?: number | undefined;
   /** Stops waiting, and rejects with the signal's reason. Has no effect once acquired. */
   readonly signal?: AbortSignal | undefined;
@@ -116,6 +116,38 @@ export interface Lock extends Ownership {
   readonly token: number;
   /** Passes the lock on. Never rejects: if the cluster is unreachable, the lock expires. */
   release(): Promise<void>;
+}
+
+/** A held permit of a semaphore. Disposing of it releases it. */
+export interface Permit extends Lock {
+  /**
+   * From 0 to the size minus 1, and different for all current holders. Holders with lower tokens
+   * can still be valid, so a resource must compare tokens for each slot separately.
+   */
+  readonly slot: number;
+}
+
+/** A lock for a limited number of holders. Its calls fail like {@link Coordinator.lock}. */
+export interface Semaphore {
+  /** Waits for a permit, first come, first served. */
+  acquire(options?: AcquireOptions): Promise<Permit>;
+  /** Returns a permit, or undefined if all are held. See {@link Coordinator.tryLock}. */
+  tryAcquire(options?: AcquireOptions): Promise<Permit | undefined>;
+}
+
+/**
+ * A lock for many readers or one writer, granted in request order. It is not reentrant and cannot
+ * be upgraded. Its calls fail like {@link Coordinator.lock}.
+ */
+export interface ReadWriteLock {
+  /** Waits for all earlier writers. Readers that are granted together have the same token. */
+  read(options?: AcquireOptions): Promise<Lock>;
+  /** Waits for all earlier readers and writers. */
+  write(options?: AcquireOptions): Promise<Lock>;
+  /** Like {@link read}, but returns undefined if that would wait. */
+  tryRead(options?: AcquireOptions): Promise<Lock | undefined>;
+  /** Like {@link write}, but returns undefined if that would wait. */
+  tryWrite(options?: AcquireOptions): Promise<Lock | undefined>;
 }
 
 /** A won election. Disposing of it resigns. */
@@ -133,9 +165,19 @@ export interface Coordinator extends AsyncDisposable {
   grantLease(options?: LeaseOptions): Promise<Lease>;
   /**
    * Waits for a lock, first come, first served. A lock is not reentrant.
-   * @throws {CoordinationError} `TIMEOUT` or `CLOSED`.
+   * @throws {CoordinationError} `TIMEOUT`, `CLOSED` or `LOCK_MISMATCH`.
    */
   lock(name: string, options?: AcquireOptions): Promise<Lock>;
+  /**
+   * Takes a lock if it is free, and otherwise returns undefined without joining the queue.
+   * @throws {CoordinationError} `TIMEOUT` if the cluster is unavailable, `CLOSED` or
+   * `LOCK_MISMATCH`.
+   */
+  tryLock(name: string, options?: AcquireOptions): Promise<Lock | undefined>;
+  /** Returns a semaphore with `size` permits, from 1 to 10,000. All callers must agree on it. */
+  semaphore(name: string, size: number): Semaphore;
+  /** Returns a read-write lock. */
+  readWriteLock(name: string): ReadWriteLock;
   /**
    * Waits to lead an election, like {@link lock}. Observers see `value`, such as an address, which
    * has at most 4,096 bytes.

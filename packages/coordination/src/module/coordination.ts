@@ -21,7 +21,7 @@ import {
 import { deleteKey, deleteRange, getKey, getRange, putKey, runTransaction } from "./keys.js";
 import { checkpointLeaseTime, resumeLeaseTime } from "./lease-clock.js";
 import { expireLease, grantLease, renewLease, revokeLease } from "./leases.js";
-import { enqueueClaim } from "./locks.js";
+import { enqueueClaim, grantWaiters } from "./locks.js";
 import type {
   ClaimInput,
   ClaimKey,
@@ -69,6 +69,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
       leaseExpire: { input: lease, run: expireLease },
       leaseCheckpoint: { input: toSchema<void>(anything), run: checkpointLeaseTime },
       lockEnqueue: { input: toSchema<ClaimInput>(checkClaim), run: enqueueClaim },
+      lockGrant: { input: key, run: grantWaiters },
     },
     queries: {
       kvGet: { input: key, run: getKey },

@@ -38,6 +38,8 @@ const textOfBytes = (maxBytes: number): Rule =>
 export const aKey: Rule = textOfBytes(maxKeyBytes);
 export const aName: Rule = textOfBytes(256);
 export const aTtl: Rule = integer(100, maxTimerMs);
+/** One row lists the free slots, so the size is limited. */
+export const aSemaphoreSize: Rule = integer(1, 10_000);
 export const aLeaseId: Rule = integer(1);
 const aValue: Rule = rule(
   "a string or a Uint8Array",
@@ -133,7 +135,22 @@ export const checkTransaction: Check = objectOf({
 
 export const checkPut: Check = objectOf({ key: aKey, value: aValue, lease: aRevision });
 
-export const checkClaim: Check = objectOf({ name: aKey, lease: aLeaseId, value: aClaimValue });
+const aClaimMode = rule(
+  `"read", "write" or ${aSemaphoreSize.expected}`,
+  (mode) => mode === "read" || mode === "write" || aSemaphoreSize.accepts(mode),
+);
+const claimFields = {
+  name: aKey,
+  lease: aLeaseId,
+  mode: optional(aClaimMode),
+  wait: optional(boolean),
+};
+const checkLockClaim = objectOf({ ...claimFields, value: aClaimValue });
+const checkModeClaim = objectOf({ ...claimFields, value: oneOf("") });
+
+/** A claim with a mode has no value, because one transaction can grant many such claims. */
+export const checkClaim: Check = (value, path) =>
+  (Object(value).mode === undefined ? checkLockClaim : checkModeClaim)(value, path);
 
 export const aClaimKey: Rule = rule(
   "a lock name and a position",

@@ -1,7 +1,7 @@
 import { type Context, deleteKeys } from "./keys.js";
 import { getLeaseTime, startLeaseTime } from "./lease-clock.js";
-import { removeClaim } from "./locks.js";
-import type { LeaseNotFound } from "./types.js";
+import { getGrant, removeClaim } from "./locks.js";
+import type { Grant, LeaseNotFound } from "./types.js";
 
 const getTimerKey = (lease: number): string => `coordination/lease/${lease}`;
 
@@ -21,12 +21,12 @@ export function grantLease(context: Context, ttlMs: number): number {
  * Renews a lease, usually with one write. Its timer moves only when it fires.
  * @returns The fencing token if the lease holds a lock, otherwise 0.
  */
-export function renewLease(context: Context, lease: number): { token: number } | LeaseNotFound {
+export function renewLease(context: Context, lease: number): Grant | LeaseNotFound {
   const { db } = context;
   const row = db.leases.get(lease);
   if (row === undefined || row.ended) return context.reject("LEASE_NOT_FOUND", { lease });
   db.leases.set(lease, { ...row, renewedAt: startLeaseTime(context, row.ttlMs) });
-  return { token: (row.claim && db.lockClaims.get(row.claim)?.token) ?? 0 };
+  return getGrant(context, row.claim);
 }
 
 /** Ends a lease that is due, and otherwise sets its timer to the current deadline. */

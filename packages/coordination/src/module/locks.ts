@@ -1,44 +1,123 @@
 import type { Context } from "./keys.js";
-import type { Claim, ClaimInput, ClaimKey, LeaseNotFound } from "./types.js";
+import type {
+  Claim,
+  ClaimInput,
+  ClaimKey,
+  ClaimMode,
+  ClaimResult,
+  Grant,
+  HolderRow,
+} from "./types.js";
+
+// Locks, elections, semaphores and read-write locks are all queues of claims. Claims are granted
+// strictly in order, so the holders are the start of the queue, and no claim overtakes a waiter.
+
+/** Keeps a transaction small when a writer's release admits many readers. */
+const maxGrantsPerTransaction = 100;
+
+/** Claims can share a queue only if this is equal. */
+const getKind = (mode: ClaimMode | undefined): unknown => (mode === "write" ? "read" : mode);
+
+/** Whether a claim can hold the lock together with the current holders. */
+function hasRoom(holder: HolderRow | undefined, mode: ClaimMode | undefined): boolean {
+  if (holder?.group === undefined) return holder === undefined;
+  if (typeof mode === "number") return holder.group.count < mode;
+  return mode === "read" && holder.group.mode === "read";
+}
+
+/** Selects the claims after those of a group of holders. */
+const selectWaiters = (name: string, holder: HolderRow | undefined) => ({
+  prefix: [name] as [string],
+  gt: [name, holder?.group?.lastPosition ?? 0] as ClaimKey,
+});
+
+/** Returns the token of a claim, which is 0 unless it is granted, and its slot if it has one. */
+export function getGrant({ db }: Context, key: ClaimKey | undefined): Grant {
+  const { token = 0, slot } = (key && db.lockClaims.get(key)) ?? {};
+  return slot === undefined ? { token } : { token, slot };
+}
 
 /** Appends a lease to the queue of a lock. Repeating the command returns the existing place. */
-export function enqueueClaim(
-  { db, revision, reject }: Context,
-  { name, lease, value }: ClaimInput,
-): { position: number; token: number } | LeaseNotFound {
+export function enqueueClaim(context: Context, input: ClaimInput): ClaimResult {
+  const { db, revision, reject } = context;
+  const { name, lease, value, mode, wait = true } = input;
   const row = db.leases.get(lease);
   if (row === undefined || row.ended) return reject("LEASE_NOT_FOUND", { lease });
   if (row.claim !== undefined) {
-    const token = row.claim[0] === name ? db.lockClaims.get(row.claim)?.token : undefined;
-    if (token === undefined) throw new Error(`Lease ${lease} already belongs to another lock.`);
-    return { position: row.claim[1], token };
+    if (row.claim[0] !== name) throw new Error(`Lease ${lease} already belongs to another lock.`);
+    return { position: row.claim[1], ...getGrant(context, row.claim) };
   }
-  const token = db.lockHolders.get([name]) === undefined ? revision : 0;
-  db.leases.set(lease, { ...row, claim: [name, revision] });
-  if (token === 0) db.lockClaims.set([name, revision], { value, token });
-  else grantLock(db, [name, revision], { value, token });
-  return { position: revision, token };
+  const holder = db.lockHolders.get([name]);
+  if (holder !== undefined && getKind(holder.group?.mode) !== getKind(mode))
+    return reject("LOCK_MISMATCH", { mode: holder.group?.mode });
+  const isFree =
+    holder === undefined ||
+    (hasRoom(holder, mode) &&
+      db.lockClaims.count({ ...selectWaiters(name, holder), limit: 1 }) === 0);
+  if (!isFree && !wait) return { position: 0, token: 0 };
+  const key: ClaimKey = [name, revision];
+  const claim = mode === undefined ? { value, token: 0 } : { value, token: 0, mode };
+  db.leases.set(lease, { ...row, claim: key });
+  if (isFree) db.lockHolders.set([name], grantClaim(context, key, claim, holder));
+  else db.lockClaims.set(key, claim);
+  return { position: revision, ...getGrant(context, key) };
+}
+
+/** Removes a claim. The same transaction grants the lock to the waiters that it has blocked. */
+export function removeClaim(context: Context, key: ClaimKey): void {
+  const { db } = context;
+  const [name] = key;
+  const claim = db.lockClaims.get(key);
+  if (claim === undefined) return;
+  db.lockClaims.delete(key);
+  if (claim.token !== 0) {
+    const holder = db.lockHolders.get([name]);
+    if (holder?.group === undefined || holder.group.count === 1) {
+      db.lockHolders.delete([name]);
+    } else {
+      const freeSlots = holder.group.freeSlots.concat(claim.slot ?? []);
+      const group = { ...holder.group, count: holder.group.count - 1, freeSlots };
+      db.lockHolders.set([name], { ...holder, group });
+    }
+  }
+  grantWaiters(context, name);
 }
 
 /**
- * Removes a claim. If it held the lock, the same transaction grants the lock to the first waiter.
+ * Grants the lock to the first waiters while it has room, and leaves a long run of them to a timer.
  * Each waiter watches only its own row, so no other waiter wakes up.
  */
-export function removeClaim({ db, revision }: Context, key: ClaimKey): void {
-  const [name] = key;
-  const claim = db.lockClaims.get(key);
-  db.lockClaims.delete(key);
-  if (claim === undefined || claim.token === 0) return;
-  const [next] = db.lockClaims.range({ prefix: [name], limit: 1 });
-  if (next === undefined) {
-    db.lockHolders.delete([name]);
-    return;
+export function grantWaiters(context: Context, name: string): void {
+  const { db } = context;
+  let holder = db.lockHolders.get([name]);
+  let grants = 0;
+  for (const { key, value: claim } of db.lockClaims.iterate(selectWaiters(name, holder))) {
+    if (!hasRoom(holder, claim.mode)) break;
+    if (grants === maxGrantsPerTransaction) {
+      context.schedule({ key: `coordination/lock/${name}`, afterMs: 0 }, "lockGrant", name);
+      break;
+    }
+    holder = grantClaim(context, key, claim, holder);
+    grants++;
   }
-  grantLock(db, next.key, { value: next.value.value, token: revision });
+  if (holder !== undefined && grants > 0) db.lockHolders.set([name], holder);
 }
 
-/** Moves the value to the holder's row. A copy would grow the data, which fails at the quota. */
-function grantLock(db: Context["db"], key: ClaimKey, holder: Claim): void {
-  db.lockClaims.set(key, { value: "", token: holder.token });
-  db.lockHolders.set([key[0]], holder);
+/**
+ * Gives a claim its token, and returns the lock's new row in `lockHolders`. The value and the mode
+ * move to that row, which frees more bytes than the token takes. Growth would fail at the quota.
+ */
+function grantClaim(
+  { db, revision: token }: Context,
+  key: ClaimKey,
+  { value, mode }: Claim,
+  holder: HolderRow | undefined,
+): HolderRow {
+  const { count = 0, freeSlots = [] } = holder?.group ?? {};
+  // If none is free, the holders have exactly the slots below `count`.
+  const slot = typeof mode === "number" && { slot: freeSlots[0] ?? count };
+  db.lockClaims.set(key, { value: "", token, ...slot });
+  if (mode === undefined) return { value, token };
+  const group = { mode, count: count + 1, lastPosition: key[1], freeSlots: freeSlots.slice(1) };
+  return { value, token, group };
 }

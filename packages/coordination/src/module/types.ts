@@ -105,12 +105,35 @@ export interface RowPage extends Omit<KeyPage, "entries"> {
 /** A place in the queue of a lock: the lock's name and the revision at which it was requested. */
 export type ClaimKey = [name: string, position: number];
 
-/** A holder of a lock, or a waiter. */
-export interface Claim {
-  /** Once the lock is granted, only its row in `lockHolders` has the value. */
-  readonly value: Value;
+/** A side of a read-write lock, or the size of a semaphore. Locks and elections have no mode. */
+export type ClaimMode = "read" | "write" | number;
+
+/** What a claim receives when it is granted. */
+export interface Grant {
   /** The revision at which the lock was granted, or 0 while waiting. */
   readonly token: number;
+  /** Set for a holder of a semaphore. */
+  readonly slot?: number;
+}
+
+/** A holder of a lock, or a waiter. */
+export interface Claim extends Grant {
+  /** Once the lock is granted, only its row in `lockHolders` has the value and the mode. */
+  readonly value: Value;
+  readonly mode?: ClaimMode;
+}
+
+/** The latest holder of a lock. The row exists while the lock has any claim. */
+export interface HolderRow extends Leader {
+  /** All holders of a semaphore or a read-write lock. */
+  readonly group?: {
+    readonly mode: ClaimMode;
+    readonly count: number;
+    /** The position of the last granted claim. All later claims are waiting. */
+    readonly lastPosition: number;
+    /** The slots of a semaphore that were released and not granted again. */
+    readonly freeSlots: readonly number[];
+  };
 }
 
 interface LeaseRow {
@@ -140,7 +163,7 @@ export type CoordinationTables = {
   readonly leaseKeys: TableDefinition<true, [lease: number, key: string]>;
   readonly leaseClock: TableDefinition<LeaseClockRow, "">;
   readonly lockClaims: TableDefinition<Claim, ClaimKey>;
-  readonly lockHolders: TableDefinition<Claim, [name: string]>;
+  readonly lockHolders: TableDefinition<HolderRow, [name: string]>;
 };
 
 /** The rejection of a command that names an expired or revoked lease. */
@@ -157,8 +180,18 @@ export interface PutInput {
 export interface ClaimInput {
   readonly name: string;
   readonly lease: number;
+  /** Must be empty if there is a `mode`. */
   readonly value: Value;
+  readonly mode?: ClaimMode | undefined;
+  /** If false, a claim that would have to wait is not stored, and has position 0. Default: true. */
+  readonly wait?: boolean | undefined;
 }
+
+/** The rejection of a claim of another kind or size than the holders, which have `mode`. */
+export type LockMismatch = StoreRejection<"LOCK_MISMATCH", { mode: ClaimMode | undefined }>;
+
+/** The result of the `lockEnqueue` command. */
+export type ClaimResult = (Grant & { position: number }) | LeaseNotFound | LockMismatch;
 
 type Signature<Input, Result> = (context: never, input: Input) => Result;
 
@@ -172,20 +205,18 @@ export interface CoordinationTypes {
     readonly kvDeleteRange: Signature<KeyRange, { deleted: number; more: boolean }>;
     readonly kvTransaction: Signature<Transaction, TransactionResult | LeaseNotFound>;
     readonly leaseGrant: Signature<number, number>;
-    readonly leaseKeepAlive: Signature<number, { token: number } | LeaseNotFound>;
+    readonly leaseKeepAlive: Signature<number, Grant | LeaseNotFound>;
     readonly leaseRevoke: Signature<number, { more: boolean }>;
     readonly leaseExpire: Signature<number, void>;
     readonly leaseCheckpoint: Signature<void, void>;
-    readonly lockEnqueue: Signature<
-      ClaimInput,
-      { position: number; token: number } | LeaseNotFound
-    >;
+    readonly lockEnqueue: Signature<ClaimInput, ClaimResult>;
+    readonly lockGrant: Signature<string, void>;
   };
   readonly queries: {
     readonly kvGet: Signature<string, KeyValueEntry | undefined>;
     readonly kvRange: Signature<KeyRange, RowPage>;
     readonly kvKeys: Signature<KeyRange, Pick<RowPage, "keys" | "cursor">>;
     readonly lockClaim: Signature<ClaimKey, { claim: Claim | undefined; revision: number }>;
-    readonly lockHolder: Signature<string, { claim: Claim | undefined; revision: number }>;
+    readonly lockHolder: Signature<string, { claim: HolderRow | undefined; revision: number }>;
   };
 }
