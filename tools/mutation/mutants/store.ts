@@ -252,7 +252,25 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "hand a lock over without a new fencing token",
     file: "packages/coordination/src/module/locks.ts",
-    patches: [{ find: "token: revision });", replace: "token: claim.token });" }],
+    patches: [
+      {
+        find: "grantWaiters(context, name);",
+        replace:
+          "grantWaiters({ ...context, db, revision: claim.token || context.revision }, name);",
+      },
+    ],
+    profile: "store-locks",
+  },
+  {
+    name: "grant a semaphore one permit too many",
+    file: "packages/coordination/src/module/locks.ts",
+    patches: [{ find: "group.count < mode", replace: "group.count <= mode" }],
+    profile: "store-locks",
+  },
+  {
+    name: "let a reader join a writer",
+    file: "packages/coordination/src/module/locks.ts",
+    patches: [{ find: ' && holder.group.mode === "read"', replace: "" }],
     profile: "store-locks",
   },
 ];

@@ -13,6 +13,13 @@ import type { SimulatedService } from "../service/service.js";
 import { createStoreService, type ProcessTime, toCoreError } from "./store-service.js";
 
 const names = ["a", "b", "c"];
+const semaphoreSize = 2;
+const claims: readonly Pick<Attempt, "name" | "mode">[] = [
+  ...names.map((name) => ({ name: `lock/${name}`, mode: undefined })),
+  { name: "lock/semaphore", mode: semaphoreSize },
+  { name: "lock/read-write", mode: "read" },
+  { name: "lock/read-write", mode: "write" },
+];
 /** How many locks the coordinator of each node and client tries to acquire. */
 const locksPerCoordinator = 2;
 /** More than a run and its `wallStep` faults add up to, and less than one `wrongClock`. */
@@ -44,6 +51,8 @@ type LockStore = ReturnType<typeof defineLockStore>;
 /** One attempt to take a lock. If it does not release the lock, its lease expires. */
 interface Attempt {
   readonly name: string;
+  readonly mode: "read" | "write" | number | undefined;
+  readonly wait: boolean;
   /** Unique to the attempt. */
   readonly holder: string;
   readonly ttlMs: number;
@@ -52,7 +61,7 @@ interface Attempt {
 
 /**
  * Creates the service of the profiles `store-locks` and `store-clocks`: a cron job, and clients
- * that compete for a few locks.
+ * that compete for a few locks, a semaphore and a read-write lock.
  */
 export function lockService(): SimulatedService<Attempt, number> {
   /** The tokens that replicas have stored, and those that clients have received. */
@@ -77,7 +86,8 @@ export function lockService(): SimulatedService<Attempt, number> {
       }),
     workload: {
       next: ({ random, number }) => ({
-        name: `lock/${random.pick(names)}`,
+        ...random.pick(claims),
+        wait: random.chance(3, 4),
         holder: `holder ${number}`,
         ttlMs: random.between(100, 400),
         releases: random.chance(3, 4),
@@ -93,6 +103,8 @@ export function lockService(): SimulatedService<Attempt, number> {
       if (cron !== undefined) throw new OracleViolation("cron", cron);
       for (const { key, value } of db.lockHolders.range())
         stored.add(key[0], String(value.value), value.token, stored.getHighest(key[0]));
+      for (const name of new Set(claims.map((claim) => claim.name)))
+        checkExclusion(name, db.lockClaims.range({ prefix: [name] }), received);
     },
     checkFinalState: check,
     findUnfinished: (db) => {
@@ -102,6 +114,29 @@ export function lockService(): SimulatedService<Attempt, number> {
       return db.lockClaims.range().length > 0 ? "leases to expire" : null;
     },
   });
+}
+
+/** Checks that the holders are the start of the queue, and may hold the lock together. */
+function checkExclusion(
+  name: string,
+  queue: readonly { value: { token: number; slot?: number } }[],
+  received: Tokens,
+): void {
+  const holders = queue.map(({ value }) => value).filter(({ token }) => token !== 0);
+  // A token that no client has received counts as a reader's.
+  const isReader = (token: number): boolean =>
+    (received.getHolder(name, token) ?? "readers") === "readers";
+  const slots = new Set(
+    holders.map(({ slot = semaphoreSize }) => slot).filter((slot) => slot < semaphoreSize),
+  );
+  const mayShare =
+    name === "lock/read-write"
+      ? holders.every(({ token }) => isReader(token))
+      : slots.size === holders.length;
+  const isInOrder = queue.slice(0, holders.length || 1).every(({ value }) => value.token !== 0);
+  if (!isInOrder || (holders.length > 1 && !mayShare))
+    throw new OracleViolation("exclusion", `${name} has the queue ${JSON.stringify(queue)}`);
+  if (holders.length > 1) sometimes(`${name} shared`);
 }
 
 /** Takes the same locks as the workload, through the client that applications use. */
@@ -157,16 +192,18 @@ async function tryLockInTime(
 /** @returns the fencing token, or 0 if another client holds the lock. */
 async function tryLock(
   { commands }: Store<LockStore>,
-  { name, holder, ttlMs, releases }: Attempt,
+  { name, mode, wait, holder, ttlMs, releases }: Attempt,
   received: Tokens,
 ): Promise<number> {
   const highest = received.getHighest(name);
   const lease = await commands.leaseGrant(ttlMs);
-  const claim = await commands.lockEnqueue({ name, lease, value: holder });
+  const value = mode === undefined ? holder : "";
+  const claim = await commands.lockEnqueue({ name, lease, value, mode, wait });
   const token = claim.token || (await commands.leaseKeepAlive(lease)).token;
   if (token !== 0) {
     sometimes("lock granted");
-    received.add(name, holder, token, highest);
+    // Readers that are granted together have the same token.
+    received.add(name, mode === "read" ? "readers" : holder, token, highest);
   }
   if (releases) await commands.leaseRevoke(lease);
   return token;
@@ -181,9 +218,13 @@ class Tokens {
     return this.#highest.get(name) ?? 0;
   }
 
+  getHolder(name: string, token: number): string | undefined {
+    return this.#holders.get(`${name} ${token}`);
+  }
+
   /** @param earlier - a token that is known to have been granted before this one. */
   add(name: string, holder: string, token: number, earlier: number): void {
-    const known = this.#holders.get(`${name} ${token}`);
+    const known = this.getHolder(name, token);
     if (known === holder) return;
     if (known !== undefined || token <= earlier) {
       const message = `${holder} got token ${token} for lock ${name}, after ${known ?? "another holder"} got ${known === undefined ? earlier : token}`;

@@ -19,7 +19,16 @@ it.each([
   ["store-clocks", ["lock granted", "cron job ran"]],
   ["store-rows", ["damaged rows repaired"]],
   ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
-  ["store-locks", ["lock granted", "coordinator got a lock", "cron job ran"]],
+  [
+    "store-locks",
+    [
+      "lock granted",
+      "coordinator got a lock",
+      "cron job ran",
+      "lock/semaphore shared",
+      "lock/read-write shared",
+    ],
+  ],
 ])("passes the checks of the profile %s", { timeout: 240_000 }, async (profile, marks) => {
   // Any change to the protocol changes what a given seed reaches.
   let faultCount = 0;
