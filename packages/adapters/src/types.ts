@@ -56,7 +56,7 @@ export interface AdapterTypes {
   readonly tables: AdapterTables;
   readonly commands: AdapterCommands;
   readonly queries: AdapterQueries;
-  readonly effects: Record<never, never>;
+  readonly jobs: Record<never, never>;
 }
 
 /** A node or a client of a store that includes `adapters()`. An adapter never closes it. */

@@ -25,7 +25,6 @@ export { type ConnectOptions, connect } from "./client/connect.js";
 export type {
   CommandContext,
   Database,
-  EffectContext,
   QueryContext,
   ReadonlyDatabase,
   Tables,
@@ -46,7 +45,6 @@ export {
   table,
 } from "./definition/define-table.js";
 export type {
-  Effect,
   Handler,
   Migration,
   ModuleDefinition,
@@ -60,12 +58,32 @@ export {
   StoreRejection,
   type UniqueViolation,
 } from "./definition/errors.js";
+export {
+  type EnqueueOptions,
+  type Job,
+  type JobDefinition,
+  type JobFailure,
+  type JobId,
+  type JobPage,
+  type JobSelection,
+  type JobSettings,
+  type JobState,
+  type JobTable,
+  type JobTypeStatus,
+  type ReadonlyJobTable,
+  RetryAfterError,
+  UnrecoverableError,
+  type Worker,
+  type WorkerOptions,
+} from "./definition/jobs.js";
 export type { LiveOptions, LiveResult } from "./definition/live.js";
 export {
   type Callers,
   type CallOptions,
   type CommandOptions,
   isStoreRejection,
+  type JobClient,
+  type JobContext,
   type LiveQueries,
   type QueryOptions,
   type RejectionOf,
@@ -87,13 +105,7 @@ export type {
   Selection,
   Table,
 } from "./definition/table.js";
-export type {
-  DeadLetter,
-  DeadLetters,
-  ReadonlyDeadLetters,
-  TaskOptions,
-  TimerOptions,
-} from "./definition/tasks.js";
+export type { TimerOptions, TimerRetryOptions } from "./definition/timers.js";
 export type { Change, Watch, WatchOptions, WatchProgress } from "./definition/watch.js";
 export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
 export { memoryEngine } from "./engine/memory-engine.js";

@@ -198,7 +198,7 @@ type Signature<Input, Result> = (context: never, input: Input) => Result;
 /** The tables, commands and queries that `coordination()` adds to a store. */
 export interface CoordinationTypes {
   readonly tables: CoordinationTables;
-  readonly effects: Record<never, never>;
+  readonly jobs: Record<never, never>;
   readonly commands: {
     readonly kvPut: Signature<PutInput, number | LeaseNotFound>;
     readonly kvDelete: Signature<string, boolean>;

@@ -1,5 +1,6 @@
 import { withCertificateReload } from "@octopii/certificates";
 import {
+  adaptLogger,
   anObject,
   aPath,
   arrayOf,
@@ -8,6 +9,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  createDefaultLogger,
   getErrorMessage,
   integer,
   maxTimerMs,
@@ -27,11 +29,12 @@ import {
   type TransportName,
 } from "@octopii/core/client";
 import type { Clock, TlsCredentials, Transport } from "@octopii/interfaces";
-import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { ModuleDefinition } from "../definition/definition.js";
 import { StoreError, toStoreError } from "../definition/errors.js";
 import type { Store } from "../definition/store.js";
 import { subscribe, watch } from "../feed/iterators.js";
+import { JobService } from "../jobs/job-client.js";
 import { type BatchResponse, getResponseSize, largeResponseBytes } from "../requests/batch.js";
 import {
   type BatchRequest,
@@ -132,7 +135,13 @@ export function connect<D extends ModuleDefinition>(
   const caller = new Caller(createSender(opening, options.name, release, clock), options, system);
   const watches = createRemoteFeed(opening, options, system, release);
   const live = createRemoteFeed(opening, options, system, release);
-  const close = (): Promise<void> => {
+  const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
+  const follow = subscribe.bind(null, live);
+  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+  const jobs = new JobService({ command, query, live: follow, clock, scheduler, logger });
+  const close = async (): Promise<void> => {
+    const workersClosed = jobs.close();
+    if (jobs.hasWorkers) await workersClosed;
     for (const feed of [watches, live]) feed.close("The client is closed.");
     caller.close();
     return opening.then(
@@ -141,10 +150,11 @@ export function connect<D extends ModuleDefinition>(
     );
   };
   return {
-    commands: createCallers(caller.command.bind(caller)),
-    queries: createCallers(caller.query.bind(caller)),
-    live: createCallers(subscribe.bind(null, live)),
+    commands: createCallers(command),
+    queries: createCallers(query),
+    live: createCallers(follow),
     watch: watch.bind(null, watches) as Store<D>["watch"],
+    jobs: jobs.createClient<D>(),
     close,
     [Symbol.asyncDispose]: close,
   } as Store<D>;

@@ -1,7 +1,8 @@
 import type { TableDefinition } from "./define-table.js";
 import type { StoreRejection } from "./errors.js";
+import type { EnqueueOptions, JobTable, ReadonlyJobTable } from "./jobs.js";
 import type { ReadonlyTable, Table } from "./table.js";
-import type { DeadLetters, ReadonlyDeadLetters, TimerOptions } from "./tasks.js";
+import type { TimerOptions } from "./timers.js";
 
 /** Table definitions by name. */
 export type Tables = Readonly<Record<string, TableDefinition>>;
@@ -30,8 +31,8 @@ export interface QueryContext<T = Tables> {
   readonly now: number;
   /** In a query, the revision of the last write. In a command, its own revision if it writes. */
   readonly revision: number;
-  /** The timers and effects that are no longer retried. */
-  readonly deadLetters: ReadonlyDeadLetters;
+  /** The jobs, including the dead letters of jobs and timers. */
+  readonly jobs: ReadonlyJobTable;
   /**
    * Rolls back and fails the call, even if the handler continues. Return the rejection, because
    * TypeScript infers the code and data for the caller only from those that a handler returns.
@@ -42,14 +43,19 @@ export interface QueryContext<T = Tables> {
   ) => StoreRejection<Code, Data>;
 }
 
-/** For each command or effect, its input parameter as a tuple. */
+/** For each command or job, its input parameter as a tuple. */
 type Inputs = Readonly<Record<string, [input?: unknown]>>;
 
 /** A name followed by its input. */
 type NameAndInput<I> = { [Name in keyof I]: [name: Name, ...Extract<I[Name], unknown[]>] }[keyof I];
 
+/** A job's name followed by its input and its options. */
+type NameAndJob<I> = {
+  [Name in keyof I]: [name: Name, ...Extract<I[Name], unknown[]>, options?: EnqueueOptions];
+}[keyof I];
+
 /** The first argument of a command handler. It is valid only until the handler returns. */
-export interface CommandContext<T = Tables, Commands = Inputs, Effects = Inputs>
+export interface CommandContext<T = Tables, Commands = Inputs, Jobs = Inputs>
   extends QueryContext<T> {
   readonly db: Database<T>;
   /** Returns a number in [0, 1) from the node's random source, which a simulation seeds. */
@@ -62,19 +68,9 @@ export interface CommandContext<T = Tables, Commands = Inputs, Effects = Inputs>
   /** Deletes a timer, and returns whether it existed. */
   readonly cancel: (key: string) => boolean;
   /**
-   * Stores an effect, which runs at least once after this command commits. Returns its id.
+   * Stores a job, which runs at least once after this command commits. Returns its id.
    * @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT`, `INVALID_VALUE` or `TOO_LARGE`.
    */
-  enqueue(...effect: NameAndInput<Effects>): string;
-  readonly deadLetters: DeadLetters;
-}
-
-/** The second argument of an effect. */
-export interface EffectContext {
-  /** The same on every attempt. Pass it to the other system as an idempotency key. */
-  readonly id: string;
-  /** Starts at 1. An attempt that `close()` aborts is not counted. */
-  readonly attempt: number;
-  /** Aborted at the timeout, on loss of leadership, and when the node closes. */
-  readonly signal: AbortSignal;
+  enqueue(...job: NameAndJob<Jobs>): string;
+  readonly jobs: JobTable;
 }

@@ -1,9 +1,11 @@
-import { formatValue } from "@octopii/common";
+import { findOptionsError, formatValue } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import type { CommandContext, EffectContext, QueryContext, Tables } from "./context.js";
+import type { CommandContext, QueryContext, Tables } from "./context.js";
 import type { Migration, ModuleDefinition, ModuleTypes, StoreDefinition } from "./definition.js";
 import { StoreError } from "./errors.js";
-import type { InputOf, TypesOf } from "./store.js";
+import { jobRules } from "./job-settings.js";
+import type { JobSettings } from "./jobs.js";
+import type { InputOf, JobContext, JobInputOf, TypesOf } from "./store.js";
 
 type Empty = Record<never, never>;
 
@@ -25,13 +27,13 @@ type Handlers<Context, Schemas> = {
       };
 };
 
-type Effects<Schemas> = {
+type Jobs<Context, Schemas> = {
   readonly [Name in keyof Schemas]:
-    | ((payload: never, context: EffectContext) => unknown)
-    | {
-        readonly input: Schemas[Name] & StandardSchema;
-        readonly run: (payload: OutputOf<Schemas[Name]>, context: EffectContext) => unknown;
-      };
+    | ((input: never, context: Context) => unknown)
+    | (JobSettings & {
+        readonly input?: Schemas[Name] & StandardSchema;
+        readonly run: (input: OutputOf<Schemas[Name]>, context: Context) => unknown;
+      });
 };
 
 /**
@@ -45,12 +47,13 @@ type SchemaInputs<Names extends string, Schemas> = {
 };
 
 type InputsOf<H> = { [Name in keyof H]: InputOf<H[Name]> };
+type JobInputsOf<J> = { [Name in keyof J]: JobInputOf<J[Name]> };
 
 /** The context of a definition's commands, which also covers its includes. */
-type ContextOf<M, T, CN extends string, CS, EN extends string, ES> = CommandContext<
+type ContextOf<M, T, CN extends string, CS, JN extends string, JS> = CommandContext<
   T & Included<M, "tables">,
   SchemaInputs<CN, CS> & InputsOf<Included<M, "commands">>,
-  SchemaInputs<EN, ES> & Included<M, "effects">
+  SchemaInputs<JN, JS> & JobInputsOf<Included<M, "jobs">>
 >;
 
 type OutputOf<Schema> = Schema extends StandardSchema<unknown, infer Output> ? Output : never;
@@ -95,9 +98,9 @@ type Checked<C, Q> = OrUnknown<
 
 /**
  * The argument of {@link defineModule}. TypeScript infers all type parameters: the modules, tables,
- * commands and queries, then the names (`N`) and schemas (`S`) of commands, queries and effects.
+ * commands, queries and jobs, and the names (`N`) and schemas (`S`) of the last three.
  */
-export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, EN extends string, ES> {
+export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, JN extends string, JS, J> {
   /** Modules to merge into this definition. Different modules must not use the same name. */
   readonly include?: M;
   /** Names have 1 to 64 letters, digits and `_.-`, and start with a letter. */
@@ -108,21 +111,26 @@ export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, EN extends
    */
   readonly commands?: C &
     Record<CN, unknown> &
-    Handlers<NoInfer<ContextOf<M, T, CN, CS, EN, ES>>, CS>;
+    Handlers<NoInfer<ContextOf<M, T, CN, CS, JN, JS>>, CS>;
   /** Synchronous, read-only handlers, which run on any node. */
   readonly queries?: Q & Handlers<QueryContext<T & Included<M, "tables">>, QS>;
-  /** Work outside the store, which the leader runs after the command that enqueued it commits. */
-  readonly effects?: Record<EN, unknown> & Effects<ES>;
+  /**
+   * Asynchronous work, which a worker runs after the command that enqueued it commits. Write it
+   * after `commands` and `queries`, because TypeScript infers a job's context from what precedes it.
+   */
+  readonly jobs?: J &
+    Record<JN, unknown> &
+    Jobs<NoInfer<JobContext<C & Included<M, "commands">, Q & Included<M, "queries">>>, JS>;
   /**
    * A transaction that each new leader commits before any timer or command. It also runs when an
    * operator resets the store's time.
    */
-  readonly onElected?: (context: NoInfer<ContextOf<M, T, CN, CS, EN, ES>>) => void;
+  readonly onElected?: (context: NoInfer<ContextOf<M, T, CN, CS, JN, JS>>) => void;
 }
 
 /** The argument of {@link defineStore}. */
-export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, EN extends string, ES>
-  extends ModuleOptions<M, T, C, Q, CN, CS, QS, EN, ES> {
+export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, JN extends string, JS, J>
+  extends ModuleOptions<M, T, C, Q, CN, CS, QS, JN, JS, J> {
   /** Identifies the store, in 1 to 48 letters, digits and `_.-`. It cannot be changed later. */
   readonly name: string;
   /** The schema version, a positive integer. Default: 1. */
@@ -142,16 +150,16 @@ export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, EN extends 
   readonly maxHistoryBytes?: number;
   /** For each version, the step that upgrades the data from the version before it. */
   readonly migrations?: Readonly<
-    Record<number, Migration<T, NoInfer<ContextOf<M, T, CN, CS, EN, ES>>>>
+    Record<number, Migration<T, NoInfer<ContextOf<M, T, CN, CS, JN, JS>>>>
   >;
 }
 
 /** The types of a definition together with those of its includes. */
-export interface MergedTypes<M, T, C, Q, EffectInputs> {
+export interface MergedTypes<M, T, C, Q, J> {
   readonly tables: T & Included<M, "tables">;
   readonly commands: C & Included<M, "commands">;
   readonly queries: Q & Included<M, "queries">;
-  readonly effects: EffectInputs & Included<M, "effects">;
+  readonly jobs: J & Included<M, "jobs">;
 }
 
 /**
@@ -166,12 +174,13 @@ export function defineModule<
   CN extends string = never,
   CS = Empty,
   QS = Empty,
-  EN extends string = never,
-  ES = Empty,
+  JN extends string = never,
+  JS = Empty,
+  J = Empty,
 >(
   this: NoInfer<Checked<C, Q>>,
-  options: ModuleOptions<M, T, C, Q, CN, CS, QS, EN, ES>,
-): ModuleDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>>;
+  options: ModuleOptions<M, T, C, Q, CN, CS, QS, JN, JS, J>,
+): ModuleDefinition<MergedTypes<M, T, C, Q, J>>;
 export function defineModule(options: object): ModuleDefinition {
   return mergeModule(options, []);
 }
@@ -188,16 +197,17 @@ export function defineStore<
   CN extends string = never,
   CS = Empty,
   QS = Empty,
-  EN extends string = never,
-  ES = Empty,
+  JN extends string = never,
+  JS = Empty,
+  J = Empty,
   V extends number = 1,
-  Keys extends keyof StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> = "name",
+  Keys extends keyof StoreOptions<M, T, C, Q, CN, CS, QS, JN, JS, J> = "name",
 >(
   this: NoInfer<"name" extends Keys ? Checked<C, Q> : "the store needs a name">,
-  options: StoreOptions<M, T, C, Q, CN, CS, QS, EN, ES> & { readonly version?: V } & {
+  options: StoreOptions<M, T, C, Q, CN, CS, QS, JN, JS, J> & { readonly version?: V } & {
     readonly [Key in Keys]?: unknown;
   },
-): StoreDefinition<MergedTypes<M, T, C, Q, SchemaInputs<EN, ES>>> & { readonly version: V };
+): StoreDefinition<MergedTypes<M, T, C, Q, J>> & { readonly version: V };
 export function defineStore(options: object): StoreDefinition {
   const module = mergeModule(options, [
     "name",
@@ -239,7 +249,15 @@ const checks = {
   },
   commands: checkHandler,
   queries: checkHandler,
-  effects: (path: string, effect: unknown) => checkHandler(path, effect, checkFunction),
+  jobs(path: string, job: unknown): void {
+    if (typeof job === "function") return;
+    const error = findOptionsError("Invalid definition", job ?? null, jobRules, path);
+    if (error !== null) throw new StoreError("OCTOPII_STORE_INVALID_DEFINITION", error.message);
+    const { input, run } = Object(job);
+    checkFunction(`${path}.run`, run);
+    if (input !== undefined && typeof input?.["~standard"]?.validate !== "function")
+      throw invalid(`${path}.input must be a Standard Schema`);
+  },
 };
 
 function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefinition {
@@ -276,7 +294,7 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
     tables: merge("tables"),
     commands: merge("commands"),
     queries: merge("queries"),
-    effects: merge("effects"),
+    jobs: merge("jobs"),
     onElected: [
       ...new Set([
         ...include.flatMap((module) => module.onElected),
@@ -292,12 +310,12 @@ function getEntries(path: string, value: unknown): [string, unknown][] {
   throw invalid(`${path} must be an object, got ${formatValue(value)}`);
 }
 
-function checkHandler(path: string, handler: unknown, checkRun = checkSynchronous): void {
+function checkHandler(path: string, handler: unknown): void {
   const { input, run } = Object(handler);
   if (typeof handler !== "function" && typeof input?.["~standard"]?.validate !== "function")
     throw invalid(`${path} must be a function, or { input, run } with a Standard Schema as input`);
-  if (typeof handler === "function") return checkRun(path, handler);
-  checkRun(`${path}.run`, run);
+  if (typeof handler === "function") return checkSynchronous(path, handler);
+  checkSynchronous(`${path}.run`, run);
   for (const key of Object.keys(handler as object))
     if (key !== "input" && key !== "run") throw invalid(`${path}.${key} is not one of input, run`);
 }
@@ -316,7 +334,7 @@ function checkSynchronous(path: string, value: unknown): void {
 export function createAsyncError(subject: string): StoreError {
   return new StoreError(
     "OCTOPII_STORE_INVALID_DEFINITION",
-    `${subject} must be synchronous, but it returns a promise. Do asynchronous work before the call, or afterwards in an effect.`,
+    `${subject} must be synchronous, but it returns a promise. Do asynchronous work before the call, or afterwards in a job.`,
   );
 }
 

@@ -1,18 +1,11 @@
 import type { StandardSchema } from "@octopii/rpc";
-import type { CommandContext, EffectContext, QueryContext, Tables } from "./context.js";
+import type { CommandContext, QueryContext, Tables } from "./context.js";
+import type { JobDefinition } from "./jobs.js";
 
 /** A command or a query: a function, or a function with a schema for its input. */
 export type Handler<Context> =
   | ((context: Context, input: never) => unknown)
   | { readonly input: StandardSchema; readonly run: (context: Context, input: never) => unknown };
-
-/** Work outside the store, which the leader runs after the command that enqueued it commits. */
-export type Effect =
-  | ((payload: never, context: EffectContext) => unknown)
-  | {
-      readonly input: StandardSchema;
-      readonly run: (payload: never, context: EffectContext) => unknown;
-    };
 
 /**
  * One bounded step of a migration. Returns the cursor of the next step, or undefined or null when
@@ -30,8 +23,7 @@ export interface ModuleTypes {
   readonly tables: object;
   readonly commands: object;
   readonly queries: object;
-  /** For each effect, its payload parameter as a tuple. */
-  readonly effects: object;
+  readonly jobs: object;
 }
 
 /** The result of `defineModule`, with its includes merged. The records have no prototype. */
@@ -39,7 +31,7 @@ export interface ModuleDefinition<Types extends ModuleTypes = ModuleTypes> {
   readonly tables: Tables;
   readonly commands: Readonly<Record<string, Handler<CommandContext>>>;
   readonly queries: Readonly<Record<string, Handler<QueryContext>>>;
-  readonly effects: Readonly<Record<string, Effect>>;
+  readonly jobs: Readonly<Record<string, JobDefinition>>;
   readonly onElected: readonly ((context: CommandContext) => unknown)[];
   /** Carries the types. It does not exist at run time. */
   readonly types?: Types;

@@ -13,9 +13,12 @@ import type { Key } from "./table.js";
  *   result cannot be encoded as CBOR; or a row does not fit its table's schema or an index.
  * - `INDEX_NOT_READY`: a handler read an index whose `details.state` is `building`, `failed` or
  *   `missing`. `details` also has the `table`, the `index` and the rest of its `IndexStatus`.
- * - `UNKNOWN_NAME`: the node's code has no command, query, effect or table with that name.
+ * - `UNKNOWN_NAME`: the node's code has no command, query, job or table with that name.
  * - `HANDLER_FAILED`: a handler threw the error in `cause`, and its writes were rolled back; or its
  *   context was used after it had returned.
+ * - `LEASE_LOST`: a job's attempt is no longer the current one, or the job was cancelled.
+ * - `JOB_FAILED`: the job that `jobs.wait()` waited for has no result. `details.state` is its
+ *   state, or undefined if it does not exist, and `details.error` its last failure.
  * - `IDEMPOTENCY_KEY_REUSED`: the key was used with another command or input.
  * - `REVISION_UNAVAILABLE`: a watch's revision has left the history, precedes a migration, or does
  *   not exist.
@@ -31,6 +34,8 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_INDEX_NOT_READY"
   | "OCTOPII_STORE_UNKNOWN_NAME"
   | "OCTOPII_STORE_HANDLER_FAILED"
+  | "OCTOPII_STORE_LEASE_LOST"
+  | "OCTOPII_STORE_JOB_FAILED"
   | "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED"
   | "OCTOPII_STORE_REVISION_UNAVAILABLE"
   | "OCTOPII_STORE_SCHEMA_MISMATCH"

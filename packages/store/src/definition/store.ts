@@ -3,6 +3,16 @@ import type { StandardSchema } from "@octopii/rpc";
 import type { TableDefinition } from "./define-table.js";
 import type { ModuleDefinition } from "./definition.js";
 import type { StoreRejection, UniqueViolation } from "./errors.js";
+import type {
+  EnqueueOptions,
+  Job,
+  JobId,
+  JobPage,
+  JobSelection,
+  JobTypeStatus,
+  Worker,
+  WorkerOptions,
+} from "./jobs.js";
 import type { LiveOptions, LiveResult } from "./live.js";
 import type { Key } from "./table.js";
 import type { Watch } from "./watch.js";
@@ -86,6 +96,76 @@ export type RejectionOf<D extends ModuleDefinition> =
   | RejectionsIn<TypesOf<D>["commands"]>
   | RejectionsIn<TypesOf<D>["queries"]>;
 
+/** The second argument of a job's handler. */
+export interface JobContext<Commands = unknown, Queries = unknown> {
+  /** The same on every attempt. Pass it to another system as an idempotency key. */
+  readonly id: string;
+  /** Starts at 1. An attempt that a closing worker hands back is not counted. */
+  readonly attempt: number;
+  /** Aborted at the timeout, when the job is cancelled or loses its lease, and on `close()`. */
+  readonly signal: AbortSignal;
+  /** A job may run more than once, so these may too. */
+  readonly commands: Callers<Commands, CommandOptions>;
+  readonly queries: Callers<Queries, QueryOptions>;
+  /**
+   * Each runs a command and completes the job in one transaction, so that the command commits at
+   * most once for the job. Its result is the job's. If it fails, the attempt continues.
+   * @throws {StoreError} `LEASE_LOST`, or the command's error or rejection.
+   */
+  readonly complete: Callers<Commands, CallOptions>;
+  /**
+   * Stores a value of up to 1 KiB as the job's `progress`, within about 100 ms.
+   * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
+   */
+  readonly updateProgress: (progress: unknown) => void;
+}
+
+/** The input parameter of a job, as a tuple. */
+export type JobInputOf<J> = J extends { input: StandardSchema<infer Input, unknown> }
+  ? [input: Input]
+  : (J extends { run: infer Run } ? Run : J) extends (input: infer Input, context: never) => unknown
+    ? undefined extends Input
+      ? [input?: Input]
+      : [input: Input]
+    : never;
+
+/** The jobs of a store. A method that `JobTable` also has is one command or query that calls it. */
+export interface JobClient<D extends ModuleDefinition = ModuleDefinition> {
+  /**
+   * Stores a job, and resolves with its id when a quorum has persisted it.
+   * @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT`, or as a command.
+   */
+  enqueue<Name extends keyof TypesOf<D>["jobs"]>(
+    name: Name,
+    ...args: [
+      ...JobInputOf<TypesOf<D>["jobs"][Name]>,
+      options?: EnqueueOptions,
+      callOptions?: CommandOptions,
+    ]
+  ): Promise<JobId<Awaited<ReturnOf<TypesOf<D>["jobs"][Name]>>>>;
+  /**
+   * Resolves with a job's result once it has completed, however long that takes.
+   * @throws {StoreError} `JOB_FAILED`, or as a live query.
+   */
+  wait<Result = unknown>(id: JobId<Result>, options?: LiveOptions): Promise<Result>;
+  get<Result = unknown>(
+    id: JobId<Result>,
+    options?: QueryOptions,
+  ): Promise<Job<Result> | undefined>;
+  list(selection: JobSelection, options?: QueryOptions): Promise<JobPage>;
+  status(options?: QueryOptions): Promise<JobTypeStatus[]>;
+  cancel(id: string, options?: CommandOptions): Promise<boolean>;
+  retry(id: string, options?: CommandOptions): Promise<boolean>;
+  delete(id: string, options?: CommandOptions): Promise<boolean>;
+  pause(name: string, options?: CommandOptions): Promise<void>;
+  resume(name: string, options?: CommandOptions): Promise<void>;
+  /**
+   * Runs the definition's jobs in this process. Closing the node or client closes the worker first.
+   * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
+   */
+  startWorker(definition: ModuleDefinition, options?: WorkerOptions): Worker;
+}
+
 /** The interface that a node and a remote client both implement. */
 export interface Store<D extends ModuleDefinition = ModuleDefinition> {
   /** Each runs a command as a transaction, and resolves when a quorum has persisted its writes. */
@@ -106,6 +186,7 @@ export interface Store<D extends ModuleDefinition = ModuleDefinition> {
    *   about `requestTimeoutMs` without contact to a quorum.
    */
   readonly watch: Watch<TypesOf<D>["tables"]>;
+  readonly jobs: JobClient<D>;
   /** Releases all resources. Pending calls reject. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

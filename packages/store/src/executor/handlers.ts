@@ -19,6 +19,13 @@ import type { ReadTransaction, Transaction } from "./transaction.js";
 export interface ContextFeatures {
   forQuery(tx: ReadTransaction): Omit<QueryContext, keyof BaseContext>;
   forCommand(tx: Transaction): Omit<CommandContext, keyof BaseContext>;
+  readonly builtIns: BuiltIns;
+}
+
+/** The store's own commands and queries. Their names start with `$`, unlike the application's. */
+export interface BuiltIns {
+  readonly commands: Readonly<Record<string, (tx: Transaction, input: never) => unknown>>;
+  readonly queries: Readonly<Record<string, (view: ReadTransaction, input: never) => unknown>>;
 }
 
 /** What {@link Handlers.guard} needs. */
@@ -98,6 +105,13 @@ export class Handlers {
 
   /** Validates the input and runs a command. The caller rolls back if it throws. */
   runCommand(tx: Transaction, name: string, input: unknown): unknown {
+    const builtIn = name[0] === "$" ? this.#features.builtIns.commands[name] : undefined;
+    if (builtIn === undefined) return this.runOwnCommand(tx, name, input);
+    return call(`Command ${name}`, () => builtIn(tx, input as never));
+  }
+
+  /** Like {@link runCommand}, for the commands of the definition only. */
+  runOwnCommand(tx: Transaction, name: string, input: unknown): unknown {
     const handler = this.#definition.commands[name];
     if (handler === undefined) throw createUnknownError("command", name);
     return this.run(tx, `Command ${name}`, handler, input);
@@ -135,6 +149,8 @@ export class Handlers {
 
   /** @param onVolatile - Called if the query reads `now` or `revision`, which no row holds. */
   runQuery(tx: ReadTransaction, name: string, input: unknown, onVolatile?: () => void): unknown {
+    const builtIn = name[0] === "$" ? this.#features.builtIns.queries[name] : undefined;
+    if (builtIn !== undefined) return call(`Query ${name}`, () => builtIn(tx, input as never));
     const handler = this.#definition.queries[name];
     if (handler === undefined) throw createUnknownError("query", name);
     this.queryCount++;
@@ -212,7 +228,7 @@ export class Handlers {
       if (promises.length === 0 || isThenable(result)) return result;
       throw new StoreError(
         "OCTOPII_STORE_INVALID_DEFINITION",
-        `${subject} must be synchronous, but it created a promise, as forEach(async ...) does. Do asynchronous work before the call, or afterwards in an effect.`,
+        `${subject} must be synchronous, but it created a promise, as forEach(async ...) does. Do asynchronous work before the call, or afterwards in a job.`,
       );
     } finally {
       stop();
@@ -276,6 +292,7 @@ const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_STORE_INVALID_VALUE",
   "OCTOPII_STORE_INDEX_NOT_READY",
   "OCTOPII_STORE_UNKNOWN_NAME",
+  "OCTOPII_STORE_LEASE_LOST",
   "OCTOPII_STORE_HANDLER_FAILED",
   "OCTOPII_TOO_LARGE",
 ]);

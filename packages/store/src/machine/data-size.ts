@@ -2,8 +2,8 @@ import type { Write } from "../encoding/rows.js";
 import type { EngineReader } from "../engine/engine.js";
 
 // The data consists of the application's rows with their indexes and expiries, the inputs of its
-// timers, effects and dead letters, and its idempotency keys. The other system rows have limits of
-// their own.
+// timers, jobs and dead letters, and its idempotency keys. The other system rows have limits of
+// their own, or are bounded for each of those inputs.
 const countedSystemRows = /^\$(index\/|(expiries|taskInputs|idempotency(Keys|Expiries))\0)/;
 
 /** Ends the ID of a timer that uses the space reserved for its command. Other IDs are in hex. */

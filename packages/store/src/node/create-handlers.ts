@@ -1,19 +1,39 @@
 import type { Random } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
+import { getPolicy } from "../definition/job-settings.js";
 import { type GuardDependencies, Handlers } from "../executor/handlers.js";
-import { DeadLetterReader, DeadLetterTable } from "../tasks/dead-letters.js";
-import { cancelTimer, enqueueEffect, scheduleTimer } from "../tasks/schedule.js";
+import { createJobBuiltIns } from "../jobs/built-ins.js";
+import type { ClaimHost } from "../jobs/claims.js";
+import { enqueueJob, JobCommands, JobQueries } from "../jobs/job-table.js";
+import type { Admission } from "../schema/admission.js";
+import { cancelTimer, retryTimer, scheduleTimer } from "../timers/schedule.js";
 
-/** Binds a definition's handlers to contexts with randomness, timers, effects and dead letters. */
+/** Keeps the transactions of workers short. */
+const maxJobCallBytes = 128 * 1024;
+
+/** Binds a definition's handlers to contexts with randomness, timers and jobs. */
 export function createHandlers(
   definition: ModuleDefinition,
-  random: Random,
+  {
+    random,
+    admission,
+    maxEntryBytes,
+  }: { random: Random; admission: Admission; maxEntryBytes: number },
   guard: GuardDependencies,
-): Handlers {
+): { handlers: Handlers; jobHost: ClaimHost } {
+  const { jobs } = definition;
+  const jobHost: ClaimHost = {
+    jobs,
+    policies: new Map(Object.entries(jobs).map(([name, job]) => [name, getPolicy(job)])),
+    random,
+    retryTimer,
+    maxCallBytes: Math.min(maxJobCallBytes, maxEntryBytes / 4),
+    isSuperseded: () => admission.isSuperseded,
+  };
   const handlers: Handlers = new Handlers(
     definition,
     {
-      forQuery: (view) => ({ deadLetters: new DeadLetterReader(view) }),
+      forQuery: (view) => ({ jobs: new JobQueries(view, jobHost) }),
       forCommand: (tx) => ({
         random() {
           tx.checkOpen();
@@ -24,11 +44,16 @@ export function createHandlers(
           scheduleTimer(tx, random, timer, command, input);
         },
         cancel: (key) => cancelTimer(tx, key),
-        enqueue: (effect, payload) => enqueueEffect(tx, random, definition, effect, payload),
-        deadLetters: new DeadLetterTable(tx),
+        enqueue: (name, input, options) => enqueueJob(tx, jobHost, name, input, options),
+        jobs: new JobCommands(tx, jobHost),
+      }),
+      builtIns: createJobBuiltIns({
+        ...jobHost,
+        isOutdated: (worker) => admission.isOutdated(worker),
+        runCommand: (tx, name, input) => handlers.runOwnCommand(tx, name, input),
       }),
     },
     guard,
   );
-  return handlers;
+  return { handlers, jobHost };
 }

@@ -12,6 +12,7 @@ import {
 import { createNode, type Node, type NodeOptions } from "@octopii/core";
 import { createRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { bindAll } from "../client/bind-all.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { memoryEngine } from "../engine/memory-engine.js";
 import { runContained as runInVm } from "../executor/adapters/run-contained.js";
@@ -22,6 +23,8 @@ import { StoreClock } from "../executor/store-clock.js";
 import { setHistoryLimit } from "../feed/history.js";
 import { subscribe, watch } from "../feed/iterators.js";
 import { isOtherCluster, skipLostRevisions } from "../feed/recovery.js";
+import { JobService } from "../jobs/job-client.js";
+import { JobScheduler, type JobSchedulerDependencies } from "../jobs/job-scheduler.js";
 import { StoreMachine } from "../machine/store-machine.js";
 import { addServices } from "../rpc/add-services.js";
 import { commandMethod, queryMethod } from "../rpc/protocol.js";
@@ -30,15 +33,15 @@ import { Admission } from "../schema/admission.js";
 import { IndexBuilder, type IndexBuilderDependencies } from "../schema/index-builder.js";
 import { getRelease } from "../schema/release.js";
 import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
-import { resolveTaskOptions } from "../tasks/options.js";
-import { TaskRunner } from "../tasks/task-runner.js";
+import { resolveTimerOptions } from "../timers/options.js";
+import { TimerRunner } from "../timers/timer-runner.js";
 import { createHandlers } from "./create-handlers.js";
 import { createFailureLog } from "./failure-log.js";
 import { Leadership } from "./leadership.js";
 import { createLocalFeed } from "./local-feed.js";
 import { runOnElected } from "./run-on-elected.js";
 import { serveCalls } from "./serve-calls.js";
-import { Shutdown } from "./shutdown.js";
+import { defaultCloseTimeoutMs, Shutdown } from "./shutdown.js";
 import { StoreMetrics } from "./store-metrics.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 import { sweepExpired } from "./sweep-expired.js";
@@ -61,23 +64,41 @@ export function createStoreNode<D extends StoreDefinition>(
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies = {},
 ): StoreNode<D> {
-  const parts = createParts(definition, options, dependencies, (signal) => shutdown.drain(signal));
+  const parts = createParts(definition, options, dependencies, {
+    drain: (signal) => shutdown.drain(signal),
+    onStopped: () => jobs.abandon(),
+  });
   const { cluster, leadership } = parts;
   const storeMetrics = new StoreMetrics(parts);
   const caller = serveCalls(definition, options, { ...parts, metrics: storeMetrics });
-  const shutdown: Shutdown = new Shutdown({ ...parts, caller }, options.closeTimeoutMs);
+  const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
+  const live = subscribe.bind(null, parts.feed.live);
+  const { clock, scheduler, logger, admission } = parts;
+  const jobs = new JobService(
+    { command, query, live, clock, scheduler, logger },
+    admission.release,
+  );
+  const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
+  const worker =
+    workerOptions &&
+    jobs.createWorker(definition, { closeTimeoutMs: closeTimeoutMs / 2, ...workerOptions });
+  const shutdown: Shutdown = new Shutdown({ ...parts, caller, jobs }, closeTimeoutMs);
   const close = (): Promise<void> => shutdown.close();
   return {
     cluster,
     get isExecuting() {
       return leadership.isExecuting;
     },
-    commands: bindAll(definition.commands, caller.command.bind(caller)),
-    queries: bindAll(definition.queries, caller.query.bind(caller)),
-    live: bindAll(definition.queries, subscribe.bind(null, parts.feed.live)),
+    commands: bindAll(definition.commands, command),
+    queries: bindAll(definition.queries, query),
+    live: bindAll(definition.queries, live),
     watch: watch.bind(null, parts.feed.watches) as StoreNode<D>["watch"],
+    jobs: jobs.createClient<D>(),
     instrument: (metrics) => storeMetrics.instrument(metrics),
-    start: () => cluster.start(),
+    async start() {
+      await cluster.start();
+      if (worker) worker.start();
+    },
     backup: (target, limits) => cluster.backup(target, limits),
     close,
     [Symbol.asyncDispose]: close,
@@ -89,15 +110,15 @@ function createParts(
   definition: StoreDefinition,
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies,
-  beforeClose: (signal: AbortSignal) => Promise<void>,
+  { drain, onStopped }: { drain(signal: AbortSignal): Promise<void>; onStopped(): void },
 ) {
   checkArguments(definition, options, dependencies);
-  const { engine = memoryEngine(), tasks, ...nodeOptions } = options;
+  const { engine = memoryEngine(), timers, worker, ...nodeOptions } = options;
   const { runtime, onEvent } = dependencies;
   const clock = runtime?.clock ?? dependencies.clock ?? systemClock;
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(options.id, printToStderr));
   const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
-  const taskOptions = resolveTaskOptions(tasks);
+  const timerOptions = resolveTimerOptions(timers);
   const machine = new StoreMachine(definition.name, engine, scheduler);
   const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
   const router = createRouter();
@@ -109,16 +130,17 @@ function createParts(
     serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),
     // A raw entry would bypass the handlers.
     remoteProposals: false,
-    beforeClose: async (signal) => void (await Promise.all([schema.close(), beforeClose(signal)])),
+    beforeClose: async (signal) => void (await Promise.all([schema.close(), drain(signal)])),
     replicatedTime: {
       measureLead: () => storeClock.measureLead(),
-      reset: () => resetTime(taskHost, storeClock, leadership),
+      reset: () => resetTime(host, storeClock, leadership),
     },
     onEvent(event) {
       if (event.type === "alarm" && event.alarm.type === "stateDamaged") {
         machine.rows.isRepairing = event.isActive;
         leadership.setSuspended(event.isActive);
       }
+      if (event.type === "stopped") onStopped();
       leadership.observe(event);
       schema.observe(event);
       onEvent?.(event);
@@ -136,19 +158,23 @@ function createParts(
     scheduler,
     random,
   });
-  const handlers = createHandlers(definition, random, { clock, runContained });
   const reads = new Reads(machine, cluster, storeClock);
   const release = getRelease(definition);
   const admission = new Admission(release, machine.rows);
+  const bound = createHandlers(
+    definition,
+    { random, admission, maxEntryBytes: executor.maxEntryBytes },
+    { clock, runContained },
+  );
   const system = { clock, scheduler, random, logger, logFailure: createFailureLog(clock, logger) };
-  const taskHost = { ...system, definition, admission, machine, executor, handlers, reads };
-  const feed = createLocalFeed(definition, cluster, taskHost, options);
+  const host = { ...system, definition, admission, machine, executor, reads, ...bound };
+  const feed = createLocalFeed(definition, cluster, host, options);
   const schema: SchemaMigrator = new SchemaMigrator(
-    { ...taskHost, release, cluster, engine: machine.rows },
+    { ...host, release, cluster, engine: machine.rows },
     router,
   );
-  const leadership: Leadership = createLeadership(taskHost, taskOptions, schema, cluster);
-  return { ...taskHost, engine, feed, schema, cluster, leadership, router };
+  const leadership: Leadership = createLeadership(host, timerOptions, schema, cluster);
+  return { ...host, engine, feed, schema, cluster, leadership, router };
 }
 
 /** Raft's default of 4 MiB can hold 60,000 small rows, which would block a node for seconds. */
@@ -161,8 +187,10 @@ function withSmallApplyBatches(options: NodeOptions): NodeOptions {
 
 /** Defines what a new leader does before its first command, and in the background afterwards. */
 function createLeadership(
-  host: ConstructorParameters<typeof TaskRunner>[0] & IndexBuilderDependencies,
-  taskOptions: ReturnType<typeof resolveTaskOptions>,
+  host: ConstructorParameters<typeof TimerRunner>[0] &
+    IndexBuilderDependencies &
+    JobSchedulerDependencies,
+  timerOptions: ReturnType<typeof resolveTimerOptions>,
   schema: SchemaMigrator,
   cluster: Node,
 ): Leadership {
@@ -186,12 +214,13 @@ function createLeadership(
       await executor.submit((tx) => runOnElected(tx, host, interruptions));
     },
     lead(signal) {
-      const tasks = new TaskRunner(host, taskOptions, signal);
-      tasks.start();
+      const timers = new TimerRunner(host, timerOptions, signal);
+      timers.start();
+      new JobScheduler(host, signal).start();
       sweepExpired(host, signal);
       schema.lead(signal);
       void indexes.lead(signal);
-      return () => tasks.stop();
+      return () => timers.stop();
     },
   });
 }
@@ -207,14 +236,6 @@ async function resetTime(
     storeClock.reset(tx);
     runOnElected(tx, host, beginAttempt(tx, "onElected"));
   });
-}
-
-function bindAll(
-  handlers: object,
-  call: (name: string, input: unknown, options?: never) => unknown,
-): never {
-  const entries = Object.keys(handlers).map((name) => [name, call.bind(null, name)]);
-  return Object.fromEntries(entries) as never;
 }
 
 const aDefinition = rule(
@@ -241,6 +262,8 @@ function checkArguments(
   checkArgument(call, "definition", definition, aDefinition);
   checkArgument(call, "options", options, anObject);
   checkArgument(call, "options.engine", options.engine, optional(anEngine));
+  if (options.worker !== false)
+    checkArgument(call, "options.worker", options.worker, optional(anObject));
   checkArgument(call, "dependencies", dependencies, anObject);
   for (const name of ["wrapStateMachine", "runContained", "onEvent"] as const)
     checkArgument(call, `dependencies.${name}`, dependencies[name], optional(aFunction));

@@ -4,14 +4,16 @@ import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Caller } from "../client/caller.js";
 import type { Engine } from "../engine/engine.js";
 import type { Executor } from "../executor/executor.js";
+import type { JobService } from "../jobs/job-client.js";
 import type { Leadership } from "./leadership.js";
 
 /** The default of core. */
-const defaultCloseTimeoutMs = 8_000;
+export const defaultCloseTimeoutMs = 8_000;
 
 interface Parts {
   readonly cluster: Node;
   readonly caller: Caller;
+  readonly jobs: JobService;
   readonly executor: Executor;
   readonly leadership: Leadership;
   readonly feed: { close(): void };
@@ -27,7 +29,7 @@ export class Shutdown {
   #isDraining = false;
   #closing: Promise<void> | null = null;
 
-  constructor(parts: Parts, timeoutMs: number = defaultCloseTimeoutMs) {
+  constructor(parts: Parts, timeoutMs: number) {
     this.#parts = parts;
     this.#timeoutMs = timeoutMs;
   }
@@ -41,11 +43,14 @@ export class Shutdown {
   async drain(signal: AbortSignal): Promise<void> {
     onAbort(signal, () => this.#stopCalls());
     this.#isDraining = true;
+    // The handlers of running jobs still make calls.
+    await this.#parts.jobs.close();
     await this.#parts.caller.drain();
     await this.#parts.leadership.drain();
   }
 
   #stopCalls(): void {
+    this.#parts.jobs.abandon();
     this.#parts.caller.close();
     this.#parts.leadership.close();
   }
@@ -53,6 +58,7 @@ export class Shutdown {
   async #close(): Promise<void> {
     const { cluster, executor, feed, clock } = this.#parts;
     const deadline = clock.now() + this.#timeoutMs;
+    void this.#parts.jobs.close();
     feed.close();
     const closed = cluster.close();
     // A node that has not started does not call `drain`.

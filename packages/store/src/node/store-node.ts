@@ -7,16 +7,19 @@ import type {
 } from "@octopii/core";
 import type { Metrics } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
+import type { WorkerOptions } from "../definition/jobs.js";
 import type { Store } from "../definition/store.js";
-import type { TaskOptions } from "../definition/tasks.js";
+import type { TimerRetryOptions } from "../definition/timers.js";
 import type { Engine } from "../engine/engine.js";
 
 /** The options of `core`'s node, and the engine. */
 export interface StoreNodeOptions extends NodeOptions {
   /** Stores this node's rows. The node closes it. Default: `memoryEngine()`. */
   readonly engine?: Engine;
-  /** Retries, timeouts and concurrency of timers and effects. */
-  readonly tasks?: TaskOptions;
+  /** The retries of timers. The leader's values apply. */
+  readonly timers?: TimerRetryOptions;
+  /** How this node runs jobs, or false to leave them to other workers. Default: it runs all. */
+  readonly worker?: WorkerOptions | false;
 }
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */

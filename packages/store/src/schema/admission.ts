@@ -19,6 +19,13 @@ export class Admission {
     return readReleases(this.#engine).at(-1)?.[0] !== this.release.fingerprint;
   }
 
+  /** Whether a worker's code is older than this node's, so that it may not know a job's input. */
+  isOutdated(worker: CallerRelease): boolean {
+    const own = this.release;
+    const { version = own.version, number = own.number, fingerprint = own.fingerprint } = worker;
+    return isNewer(own, { version, number, fingerprint }, this.#engine);
+  }
+
   /** Returns the final error for a caller whose version the rows have left behind. */
   findObsoleteError({ version }: CallerRelease): StoreError | null {
     return findObsoleteError(readSchema(this.#engine), version);

@@ -83,7 +83,7 @@ export class MigrationRun {
     const isLast = this.version === this.#definition.version;
     const keys: string[] = [];
     const cursor = tx.observe(
-      // The keys of new timers and effects are random.
+      // The keys of new timers and jobs are random.
       (key) => key[0] !== "$" && keys.push(key),
       () => this.#handlers.runMigration(tx, subject, this.#migration, previous, isLast),
     );

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import type { Effect, Handler, StoreDefinition } from "../definition/definition.js";
+import type { Handler, StoreDefinition } from "../definition/definition.js";
+import type { JobDefinition } from "../definition/jobs.js";
 
 /** Identifies the code of a node. */
 export interface Release {
@@ -25,8 +26,8 @@ export function isCallerRelease(value: unknown): boolean {
 
 /** Hashes the tables, handler sources and schemas of a definition and its modules. */
 export function getRelease(definition: StoreDefinition): Release {
-  const { version, release: number, tables, commands, queries, effects, migrations } = definition;
-  const handlers = [commands, queries, effects, migrations].map((part) =>
+  const { version, release: number, tables, commands, queries, jobs, migrations } = definition;
+  const handlers = [commands, queries, jobs, migrations].map((part) =>
     Object.keys(part)
       .sort()
       .map((name) => [name, describeHandler(Reflect.get(part, name))]),
@@ -46,10 +47,11 @@ export function getRelease(definition: StoreDefinition): Release {
   return { version, number, fingerprint };
 }
 
-const describeHandler = (handler: Handler<never> | Effect): string[] =>
-  typeof handler === "function"
-    ? [String(handler)]
-    : [String(handler.run), describeSchema(handler.input)];
+function describeHandler(handler: Handler<never> | JobDefinition): unknown[] {
+  if (typeof handler === "function") return [String(handler)];
+  const { run, input, ...settings } = handler;
+  return [String(run), input && describeSchema(input), settings];
+}
 
 /** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
 function describeSchema(schema: { readonly "~standard": object }): string {

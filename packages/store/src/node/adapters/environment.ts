@@ -20,7 +20,7 @@ const localNode = {
  * @throws {CoreError} `CONFIGURATION_INVALID` if they describe only part of one.
  */
 export function completeOptions(name: string, given: Options, logger: Logger | undefined): Options {
-  const variables = readEnvironment({ names: ["tasks"], logger });
+  const variables = readEnvironment({ names: ["timers", "worker"], logger });
   const options = mergeOptions<Options>(variables, given);
   if (given.members !== undefined) return options;
   const { id, cluster, members, join, discovery, certificates, credentials, dev } = options;

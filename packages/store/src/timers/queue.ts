@@ -1,25 +1,22 @@
-import type { DeadLetter } from "../definition/tasks.js";
 import { decodeValue } from "../encoding/values.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
+import { inputsTable } from "../jobs/attempt.js";
 
-// Timers and effects are both tasks, and share these system tables.
-/** Every waiting task: {@link TaskKey} to {@link Task}. */
+/** Every timer: {@link TaskKey} to {@link Task}. */
 export const tasksTable = "$tasks";
 /** A timer's key to its {@link TaskKey}. */
 export const timersTable = "$timers";
-/**
- * A task's id to its encoded input. Recording a failure does not rewrite the input, so it cannot
- * exceed the size limit of a transaction.
- */
-export const inputsTable = "$taskInputs";
-/** A task's id to {@link DeadLetterRow}. */
-export const deadLettersTable = "$deadLetters";
 
 /** Orders each queue by due time, a whole number of milliseconds of log time. */
 export type TaskKey = readonly [queue: string, dueAt: number, id: string];
 
-/** A timer, which has a `key`, or an effect. `attempts` counts those that are recorded. */
-export interface Task extends Pick<DeadLetter, "name" | "key" | "attempts"> {
+/** A stored timer. */
+export interface Task {
+  /** The name of the command. */
+  readonly name: string;
+  readonly key: string;
+  /** The attempts that are recorded. */
+  readonly attempts: number;
   /** Set from the attempt that follows an interruption, until an attempt ends normally. */
   readonly isSuspect?: true;
   /** The store time of a timer that was set to a date. A reset of the time postpones it. */
@@ -29,29 +26,22 @@ export interface Task extends Pick<DeadLetter, "name" | "key" | "attempts"> {
 /** Holds the tasks whose attempt was recorded before it started, until that attempt ends. */
 export const startedQueue = "";
 
-export const getKind = ({ key }: Task): DeadLetter["kind"] =>
-  key === undefined ? "effect" : "timer";
+/** Each command has its own queue, so that a backlog delays no other. */
+export const getQueue = (task: Task): string => task.name;
 
-/** Each command and each effect has its own queue, so that a backlog delays no other. */
-export const getQueue = (task: Task): string => `${getKind(task)}/${task.name}`;
-
-/** A dead letter as it is stored. */
-export type DeadLetterRow = Omit<DeadLetter, "id" | "input">;
-
-/** Removes a task from its queue. Returns true if it was a timer that held its key. */
+/** Removes a task from its queue. Returns true if it held its key. */
 export function dequeue(tx: Transaction, taskKey: TaskKey, task: Task): boolean {
   tx.table<Task, TaskKey>(tasksTable).delete(taskKey);
-  if (task.key === undefined) return false;
   const timers = tx.table<TaskKey>(timersTable);
   // A retried dead letter does not hold its key, which may belong to a newer timer by now.
   return timers.get(task.key)?.[2] === taskKey[2] && timers.delete(task.key);
 }
 
-/** Gives a queued task another position and state. A timer keeps its key. */
+/** Gives a queued task another position and state. It keeps its key. */
 export function moveTask(tx: Transaction, from: TaskKey, to: TaskKey, task: Task): void {
   const heldKey = dequeue(tx, from, task);
   tx.table<Task, TaskKey>(tasksTable).set(to, task);
-  if (heldKey) tx.table<TaskKey>(timersTable).set(task.key as string, to);
+  if (heldKey) tx.table<TaskKey>(timersTable).set(task.key, to);
 }
 
 export const isQueued = (tx: Transaction, taskKey: TaskKey): boolean =>

@@ -1,20 +1,20 @@
-import { onAbort, PendingWork, runDetached, settlesWithin, sleep } from "@octopii/common";
-import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
-import type { ModuleDefinition } from "../definition/definition.js";
+import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
+import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { isIndexBuilding, isStoreError, StoreError } from "../definition/errors.js";
 import type { ReadonlyTable } from "../definition/table.js";
-import type { TaskOptions } from "../definition/tasks.js";
+import type { TimerRetryOptions } from "../definition/timers.js";
 import type { Write } from "../encoding/rows.js";
 import { maxInterruptions } from "../executor/attempts.js";
 import type { Executor } from "../executor/executor.js";
 import type { Handlers } from "../executor/handlers.js";
 import type { Reads } from "../executor/reads.js";
 import type { Transaction } from "../executor/transaction.js";
+import { otherReleaseDelayMs } from "../jobs/attempt.js";
+import type { JobHost } from "../jobs/job-table.js";
 import type { StoreMachine } from "../machine/store-machine.js";
 import type { Admission } from "../schema/admission.js";
 import {
   completeTask,
-  getKind,
   getQueue,
   isQueued,
   moveTask,
@@ -25,7 +25,6 @@ import {
   tasksTable,
 } from "./queue.js";
 import { type Failure, recordFailure } from "./record-failure.js";
-import { bindEffect } from "./schedule.js";
 
 /**
  * Bound the timers of one command that are firing at once, by number and by the expected time in
@@ -41,14 +40,12 @@ const maxSleepMs = 10_000;
 const resubmitDelayMs = 250;
 /** How long a timer waits if its command lacks space, or needs an index that is being built. */
 const blockedDelayMs = 5_000;
-/** How long a task waits if only a newer release may be able to run it. */
-const newerCodeDelayMs = 10_000;
-/** A leader without a quorum cannot return its attempts, and must still close. */
+/** A leader without a quorum cannot end its attempts, and must still close. */
 const maxStopMs = 500;
 
-/** The dependencies of a {@link TaskRunner}. */
-interface TaskDependencies {
-  readonly definition: ModuleDefinition;
+/** The dependencies of a {@link TimerRunner}. */
+interface TimerDependencies {
+  readonly jobHost: JobHost;
   readonly admission: Pick<Admission, "isSuperseded">;
   readonly machine: StoreMachine;
   readonly executor: Executor;
@@ -56,7 +53,6 @@ interface TaskDependencies {
   readonly reads: Reads;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly random: Random;
   readonly logger: Logger;
 }
 
@@ -69,23 +65,23 @@ interface Row {
 interface QueueState {
   /** The ids of the tasks that occupy a slot. */
   readonly running: Set<string>;
-  /** How many of those are timers that record their attempt first. */
+  /** How many of those record their attempt first. */
   claims: number;
   /** The moving average of a timer's time in its handler. */
   costMs: number;
 }
 
 /**
- * Fires due timers and runs due effects until `signal` aborts. Each transaction first checks that
+ * Fires due timers until `signal` aborts. Each transaction first checks that
  * its task is still queued, so repeating one is harmless, on this leader or on another.
  *
- * A task may end the process, so its attempt is claimed: committed before it starts. A timer skips
+ * A task may end the process, so its attempt is claimed: committed before it starts. It skips
  * that entry unless it has failed or is older than this leader. The claims that a new leader finds
  * were interrupted. It repeats them one at a time, unless {@link isLikelyCause} holds.
  */
-export class TaskRunner {
-  readonly #dependencies: TaskDependencies;
-  readonly #options: Required<TaskOptions>;
+export class TimerRunner {
+  readonly #dependencies: TimerDependencies;
+  readonly #options: Required<TimerRetryOptions>;
   readonly #signal: AbortSignal;
   /** Aborts with `#signal`, or earlier in {@link stop}. */
   readonly #stopping = new AbortController();
@@ -94,12 +90,16 @@ export class TaskRunner {
   readonly #deferred = new Set<string>();
   readonly #work = new PendingWork();
   readonly #startedAt: number;
-  /** The tasks that must not start, because an interrupted one is running alone. */
-  #paused: "all" | "effects" | null = "all";
+  /** No other timer starts while the interrupted ones run, one at a time. */
+  #isRecovering = true;
   #timer: Timer | undefined;
   #isWaking = false;
 
-  constructor(dependencies: TaskDependencies, options: Required<TaskOptions>, signal: AbortSignal) {
+  constructor(
+    dependencies: TimerDependencies,
+    options: Required<TimerRetryOptions>,
+    signal: AbortSignal,
+  ) {
     this.#dependencies = dependencies;
     this.#signal = signal;
     this.#options = options;
@@ -121,7 +121,7 @@ export class TaskRunner {
     this.#track(this.#recover());
   }
 
-  /** Aborts the running effects and returns their attempts, so that closing a node costs none. */
+  /** Waits for the claimed attempts, so that closing a node interrupts none. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     if (this.#work.isIdle) return;
@@ -146,15 +146,8 @@ export class TaskRunner {
       this.#track(
         this.#settle({ key, value }, (tx) => this.#fail(tx, key, value, createInterruptedError())),
       );
-    const others = rows.filter(({ value }) => !isLikelyCause(value));
-    for (const row of others) if (getKind(row.value) === "timer") await this.#runClaimed(row);
-    for (const row of others.filter(({ value }) => getKind(value) === "effect")) {
-      // Another effect's crash must not turn this one into a dead letter.
-      this.#paused = row.value.attempts + 1 >= this.#options.maxAttempts ? "effects" : null;
-      this.#wake();
-      await this.#runClaimed(row);
-    }
-    this.#paused = null;
+    for (const row of rows) if (!isLikelyCause(row.value)) await this.#runClaimed(row);
+    this.#isRecovering = false;
     this.#wake();
   }
 
@@ -163,7 +156,7 @@ export class TaskRunner {
     this.#isWaking = true;
     this.#dependencies.scheduler.nextTurn(() => {
       this.#isWaking = false;
-      if (!this.#isStopped && this.#paused !== "all")
+      if (!this.#isStopped && !this.#isRecovering)
         this.#dependencies.reads.readIfIntact((view) => this.#scan(view.table(tasksTable)));
     });
   }
@@ -201,13 +194,10 @@ export class TaskRunner {
 
   /** Fills the free slots of the queue that starts with `head`. */
   #takeDue(tasks: ReadonlyTable<Task, TaskKey>, head: Row, now: number): Row[] {
-    const isTimer = getKind(head.value) === "timer";
     const state = this.#getState(head.value);
     const { running } = state;
-    const limit = isTimer
-      ? Math.min(Math.ceil(maxFiringMs / state.costMs), maxFiringTimers)
-      : this.#options.maxConcurrentEffects;
-    if (running.size >= limit || (!isTimer && this.#paused !== null)) return [];
+    const limit = Math.min(Math.ceil(maxFiringMs / state.costMs), maxFiringTimers);
+    if (running.size >= limit) return [];
     const [queue] = head.key;
     const taken: Row[] = [];
     for (const row of tasks.range({ prefix: [queue], lt: [queue, now + 1], limit })) {
@@ -223,24 +213,21 @@ export class TaskRunner {
   }
 
   #needsClaim({ key, value }: Row): boolean {
-    return getKind(value) === "effect" || value.attempts > 0 || key[1] <= this.#startedAt;
+    return value.attempts > 0 || key[1] <= this.#startedAt;
   }
 
   async #run(row: Row): Promise<void> {
     const { key, value } = row;
     const state = this.#getState(value);
     const needsClaim = this.#needsClaim(row);
-    const freeSlot = (): void => {
-      if (state.running.delete(key[2]) && needsClaim) state.claims--;
-      this.#wake();
-    };
-    if (needsClaim) return this.#runClaimed(row, freeSlot);
-    await this.#settle(row, (tx) => this.#fireTimer(tx, key, row));
-    freeSlot();
+    if (needsClaim) await this.#runClaimed(row);
+    else await this.#settle(row, (tx) => this.#fireTimer(tx, key, row));
+    if (state.running.delete(key[2]) && needsClaim) state.claims--;
+    this.#wake();
   }
 
   /** Commits an attempt, runs it, and commits its result. */
-  async #runClaimed(row: Row, freeSlot?: () => void): Promise<void> {
+  async #runClaimed(row: Row): Promise<void> {
     if (this.#isStopped) return;
     const { key, value } = row;
     const started: TaskKey = [startedQueue, key[1], key[2]];
@@ -251,23 +238,9 @@ export class TaskRunner {
       if (isQueued(tx, key)) moveTask(tx, key, started, isSuspect ? { ...task, isSuspect } : task);
       return isQueued(tx, started);
     });
-    if (!isClaimed || this.#signal.aborted) return freeSlot?.();
-    if (getKind(task) === "timer") {
-      const { handlers } = this.#dependencies;
+    const { handlers } = this.#dependencies;
+    if (isClaimed && !this.#signal.aborted)
       await this.#settle(claimed, (tx) => handlers.guard(() => this.#fireTimer(tx, started, row)));
-      return freeSlot?.();
-    }
-    const release = (tx: Transaction) => void moveTask(tx, started, key, value);
-    const settle = this.#isStopped
-      ? release
-      : await this.#runEffect(key[2], task).then(
-          () => (tx: Transaction) => void completeTask(tx, started, task),
-          (error) =>
-            this.#isStopped ? release : (tx: Transaction) => this.#fail(tx, started, task, error),
-        );
-    // The next claim can then share an entry with this result.
-    freeSlot?.();
-    await this.#settle(claimed, settle);
   }
 
   /** Commits the result of an attempt, if the task is still queued as `row`. */
@@ -277,19 +250,19 @@ export class TaskRunner {
     if (failure === undefined) return;
     const { task, error, isFinal } = failure;
     const { name, attempts } = task;
-    const fields = { id: key[2], kind: getKind(task), task: name, key: task.key, attempts, error };
-    if (isFinal) this.#dependencies.logger.error(fields, "Task moved to the dead-letter table");
-    else this.#dependencies.logger.warn(fields, "Task failed and will be retried");
+    const fields = { id: key[2], command: name, key: task.key, attempts, error };
+    if (isFinal) this.#dependencies.logger.error(fields, "Timer became a dead letter");
+    else this.#dependencies.logger.warn(fields, "Timer failed and will be retried");
   }
 
   /** Retries until `work` commits. Returns undefined if this node stops leading first. */
-  async #submit<T>({ key, value }: Row, work: (tx: Transaction) => T): Promise<T | undefined> {
+  async #submit<T>({ key }: Row, work: (tx: Transaction) => T): Promise<T | undefined> {
     while (!this.#signal.aborted) {
       try {
-        return await this.#dependencies.executor.submit(work, `tasks/${getKind(value)}`);
+        return await this.#dependencies.executor.submit(work, "timers");
       } catch (error) {
         if (this.#signal.aborted) break;
-        this.#dependencies.logger.debug({ id: key[2], error }, "Task transaction failed");
+        this.#dependencies.logger.debug({ id: key[2], error }, "Timer transaction failed");
         await sleep(this.#dependencies.scheduler, resubmitDelayMs, this.#signal);
       }
     }
@@ -322,50 +295,23 @@ export class TaskRunner {
     }
   }
 
-  /** Settles at the timeout or when the runner stops, even if the effect ignores its signal. */
-  async #runEffect(id: string, { name, attempts }: Task): Promise<void> {
-    const { definition, scheduler, reads } = this.#dependencies;
-    const { effectTimeoutMs } = this.#options;
-    const payload = reads.read((view) => readInput(view, id));
-    const effect = bindEffect(definition, name, payload);
-    const controller = new AbortController();
-    const { signal } = controller;
-    const timer = scheduler.setTimer(effectTimeoutMs, () => {
-      const message = `Effect ${name} did not finish within ${effectTimeoutMs} ms. Raise tasks.effectTimeoutMs if it needs longer.`;
-      controller.abort(new StoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" }));
-    });
-    const removeListener = onAbort(this.#stopping.signal, (reason) => controller.abort(reason));
-    try {
-      await new Promise((resolve, reject) => {
-        onAbort(signal, reject);
-        const result = runDetached(() => effect({ id, attempt: attempts, signal }));
-        Promise.resolve(result).then(resolve, reject);
-      });
-    } finally {
-      timer.cancel();
-      removeListener();
-    }
-  }
-
   /** @param task - Counts the failed attempt. */
   #fail(tx: Transaction, key: TaskKey, task: Task, error: unknown): Failure | undefined {
-    const { admission, logger, random } = this.#dependencies;
+    const { admission, logger, jobHost } = this.#dependencies;
     if (!admission.isSuperseded || this.#accepts(task, readInput(tx, key[2])))
-      return recordFailure(tx, key, task, error, this.#options, random);
+      return recordFailure(tx, key, task, error, this.#options, jobHost);
     const uncounted = { ...task, attempts: task.attempts - 1 };
-    moveTask(tx, key, [getQueue(task), tx.now + newerCodeDelayMs, key[2]], uncounted);
+    moveTask(tx, key, [getQueue(task), tx.now + otherReleaseDelayMs, key[2]], uncounted);
     if (!this.#deferred.has(task.name))
-      logger.warn({ task: task.name, error }, "Tasks are waiting for a newer release");
+      logger.warn({ command: task.name, error }, "Timers are waiting for a newer release");
     this.#deferred.add(task.name);
     return undefined;
   }
 
   /** Whether this code has the task's name and accepts its input. */
   #accepts(task: Task, input: unknown): boolean {
-    const { definition, handlers } = this.#dependencies;
     try {
-      if (getKind(task) === "timer") handlers.checkCommand(task.name, input);
-      else bindEffect(definition, task.name, input);
+      this.#dependencies.handlers.checkCommand(task.name, input);
       return true;
     } catch {
       return false;
@@ -381,7 +327,7 @@ const isTaskWrite = ({ key }: Write): boolean => key.startsWith(tasksTable);
  * dead letter would keep a lease alive forever.
  */
 const isLikelyCause = (task: Task): boolean =>
-  task.isSuspect === true && (getKind(task) === "effect" || task.attempts >= maxInterruptions);
+  task.isSuspect === true && task.attempts >= maxInterruptions;
 
 /** Returns the task as it is after one more attempt that ends normally. */
 const countAttempt = ({ isSuspect, ...task }: Task): Task => ({
@@ -395,6 +341,6 @@ const readStarted = (tasks: ReadonlyTable<Task, TaskKey>): Row[] =>
 const createInterruptedError = (): StoreError =>
   new StoreError(
     "OCTOPII_STORE_HANDLER_FAILED",
-    "Several leaders in a row stopped while they ran this task, so it may end or block the process. Check their logs for the cause.",
+    "Several leaders in a row stopped while they ran this timer, so it may end or block the process. Check their logs for the cause.",
     { outcome: "unknown" },
   );

@@ -1,0 +1,48 @@
+import {
+  aFunction,
+  anything,
+  between,
+  integer,
+  maxTimerMs,
+  positive,
+  type Rule,
+  rule,
+} from "@octopii/common";
+import type { JobDefinition, JobSettings } from "./jobs.js";
+
+/** The longest delay between two attempts. */
+export const maxRetryDelayMs = 3_600_000;
+export const yearMs: number = 366 * 24 * 3_600_000;
+
+/** The settings of a job type, with their defaults. */
+export type JobPolicy = Required<Omit<JobSettings, "rateLimit">> & Pick<JobSettings, "rateLimit">;
+
+export const defaultPolicy: JobPolicy = {
+  maxAttempts: 10,
+  retryDelayMs: 1_000,
+  timeoutMs: 30_000,
+  concurrency: Infinity,
+  leaseMs: 5_000,
+  retentionMs: 3_600_000,
+};
+
+/** The members of a job type's definition. */
+export const jobRules: Readonly<Record<keyof JobSettings | "input" | "run", Rule>> = {
+  input: anything,
+  run: aFunction,
+  maxAttempts: integer(1),
+  retryDelayMs: positive(maxRetryDelayMs),
+  timeoutMs: positive(maxTimerMs),
+  concurrency: integer(1),
+  rateLimit: rule("{ max, durationMs } with positive integers", (value) => {
+    const { max, durationMs, ...rest } = Object(value);
+    return [max, durationMs].every(integer(1).accepts) && Object.keys(rest).length === 0;
+  }),
+  leaseMs: between(1_000, maxTimerMs),
+  retentionMs: between(0, yearMs),
+};
+
+export function getPolicy(job: JobDefinition): JobPolicy {
+  const given = typeof job === "function" ? [] : Object.entries(job);
+  return { ...defaultPolicy, ...Object.fromEntries(given.filter(([, one]) => one !== undefined)) };
+}

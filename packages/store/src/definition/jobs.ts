@@ -1,0 +1,211 @@
+import type { StandardSchema } from "@octopii/rpc";
+
+/** The settings of a job type. The leader's values apply. */
+export interface JobSettings {
+  /** The attempts before a job becomes a dead letter. Default: 10. */
+  readonly maxAttempts?: number;
+  /**
+   * The delay before the first retry. It doubles with each failure up to one hour, and jitter
+   * shortens it by up to half. Default: 1,000.
+   */
+  readonly retryDelayMs?: number;
+  /** The time after which an attempt is aborted and has failed. Default: 30,000. */
+  readonly timeoutMs?: number;
+  /** The most active jobs of this type in the whole cluster. Default: no limit. */
+  readonly concurrency?: number;
+  /** At most `max` attempts are claimed in any period of `durationMs`. Default: no limit. */
+  readonly rateLimit?: { readonly max: number; readonly durationMs: number };
+  /**
+   * How long a worker may be silent before its jobs run again. It must exceed the time for which a
+   * handler blocks the event loop. At least 1,000. Default: 5,000.
+   */
+  readonly leaseMs?: number;
+  /**
+   * How long a completed or cancelled job can still be read. The oldest are deleted earlier if
+   * those of one type exceed 64 MiB. Default: 3,600,000.
+   */
+  readonly retentionMs?: number;
+}
+
+/** A job type: a handler, or a handler with settings and a schema for its input. */
+export type JobDefinition =
+  | ((input: never, context: never) => unknown)
+  | (JobSettings & {
+      readonly input?: StandardSchema;
+      readonly run: (input: never, context: never) => unknown;
+    });
+
+/** Options of one job. */
+export interface EnqueueOptions {
+  /** The time before the job may start. Default: 0. */
+  readonly delayMs?: number | undefined;
+  /** An integer from -100 to 100. Of the waiting jobs of a type, lower ones start first. Default: 0. */
+  readonly priority?: number | undefined;
+  /**
+   * While an unfinished job of the type has this key, `enqueue` adds nothing and returns that job's
+   * id. It has 1 to 256 characters.
+   */
+  readonly deduplicationKey?: string | undefined;
+  /**
+   * The jobs of a group, of any type, run one at a time in the order in which they were enqueued.
+   * It has 1 to 256 characters.
+   */
+  readonly group?: string | undefined;
+}
+
+/**
+ * - `blocked`: an earlier job of its group has not finished.
+ * - `delayed`: it waits for its delay or its next retry.
+ * - `waiting`: a worker may claim it.
+ * - `active`: a worker has claimed it.
+ * - `completed`, `cancelled`, `failed`: it has finished. A failed job is a dead letter.
+ */
+export type JobState =
+  | "blocked"
+  | "delayed"
+  | "waiting"
+  | "active"
+  | "completed"
+  | "cancelled"
+  | "failed";
+
+/** The id of a job, which is never reused. Its type carries that of the job's result. */
+export type JobId<Result = unknown> = string & { readonly "~result"?: [Result] };
+
+/** Why an attempt failed. The message includes its causes and has at most 1,000 characters. */
+export interface JobFailure {
+  readonly message: string;
+  readonly code?: string;
+}
+
+/** A job. Its times are store times, in milliseconds since the epoch. */
+export interface Job<Result = unknown> {
+  readonly id: string;
+  /** The job type, or `timer:` and the name of the command for the dead letter of a timer. */
+  readonly name: string;
+  readonly state: JobState;
+  /** It is deleted when the job completes or is cancelled. */
+  readonly input: unknown;
+  /** The attempts that have started. */
+  readonly attempts: number;
+  readonly priority: number;
+  readonly enqueuedAt: number;
+  readonly group?: string;
+  /** The deduplication key of a job, or the key of a timer. */
+  readonly key?: string;
+  /** When a delayed job becomes waiting. */
+  readonly dueAt?: number;
+  /** When the last attempt was claimed. */
+  readonly startedAt?: number;
+  readonly finishedAt?: number;
+  /** The last value that the handler passed to `updateProgress`. */
+  readonly progress?: unknown;
+  readonly result?: Result;
+  /** The last failure. For a completed job, why its result could not be stored. */
+  readonly error?: JobFailure;
+}
+
+/** The state of one job type. */
+export interface JobTypeStatus {
+  readonly name: string;
+  readonly isPaused: boolean;
+  readonly counts: Readonly<Record<JobState, number>>;
+  /** For how long the oldest waiting job has been due, or 0 if none waits. */
+  readonly oldestWaitingMs: number;
+  /** Totals of the attempts that have ended, since the store was created. */
+  readonly attempts: {
+    readonly ended: number;
+    readonly failed: number;
+    readonly durationMs: number;
+  };
+}
+
+/** Selects the jobs of one type and state. */
+export interface JobSelection {
+  readonly name: string;
+  readonly state: JobState;
+  /** From 1 to 1,000. A page also ends after 1 MiB. Default: 100. */
+  readonly limit?: number | undefined;
+  readonly cursor?: string | undefined;
+}
+
+/** Waiting jobs are in the order in which they will start, and the others in order of time. */
+export interface JobPage {
+  readonly jobs: Job[];
+  /** Pass it with the same selection to get the next page. Undefined on the last page. */
+  readonly cursor: string | undefined;
+}
+
+/** The jobs, as a query sees them. */
+export interface ReadonlyJobTable {
+  /** Returns undefined if the job does not exist, or is no longer kept. */
+  get<Result = unknown>(id: JobId<Result>): Job<Result> | undefined;
+  list(selection: JobSelection): JobPage;
+  /** Returns each type that is defined or has had jobs, in order of name. */
+  status(): JobTypeStatus[];
+}
+
+/** The jobs, as a command sees them. */
+export interface JobTable extends ReadonlyJobTable {
+  /**
+   * Cancels an unfinished job, and returns whether there was one. An active job's signal aborts and
+   * its completion is refused. It stays active, and holds its group, until its attempt ends.
+   */
+  cancel(id: string): boolean;
+  /**
+   * Queues a dead letter again, with the same id and no attempts, at the end of its group. Returns
+   * whether it was one.
+   */
+  retry(id: string): boolean;
+  /** Deletes a finished job, and returns whether there was one. */
+  delete(id: string): boolean;
+  /**
+   * Stops the claims of a type. Its active jobs continue.
+   * @throws {StoreError} `UNKNOWN_NAME`.
+   */
+  pause(name: string): void;
+  resume(name: string): void;
+}
+
+/** Options of a worker. */
+export interface WorkerOptions {
+  /** The job types that it runs. Default: all of the definition. */
+  readonly names?: readonly string[];
+  /**
+   * The most jobs of each type that it runs at once, up to 10,000. Default: the type's
+   * `concurrency`, or else 16.
+   */
+  readonly concurrency?: number;
+  /**
+   * How long `close()` lets running jobs finish. Default: 30,000; on a node, half of the node's
+   * `closeTimeoutMs`.
+   */
+  readonly closeTimeoutMs?: number;
+}
+
+/** Claims and runs jobs until it is closed. */
+export interface Worker {
+  /**
+   * Stops claiming, and waits for the running jobs. After `closeTimeoutMs` it aborts them and hands
+   * them back, which costs no attempt. It never rejects.
+   */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** Thrown by a job's handler, makes the job a dead letter without further attempts. */
+export class UnrecoverableError extends Error {
+  override readonly name = "UnrecoverableError" as const;
+}
+
+/** Thrown by a job's handler, replaces the backoff before the next attempt, if one is left. */
+export class RetryAfterError extends Error {
+  override readonly name = "RetryAfterError" as const;
+  readonly delayMs: number;
+
+  /** @param delayMs - If it is not a number from 0 to a year, the type's backoff applies. */
+  constructor(delayMs: number, options?: ErrorOptions) {
+    super(`The handler asked for a retry after ${delayMs} ms.`, options);
+    this.delayMs = delayMs;
+  }
+}

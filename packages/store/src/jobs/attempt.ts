@@ -1,0 +1,46 @@
+import { getErrorCode, getMessageWithCause, toHex } from "@octopii/common";
+import type { Random } from "@octopii/interfaces";
+import { maxRetryDelayMs } from "../definition/job-settings.js";
+import type { JobFailure } from "../definition/jobs.js";
+
+// What jobs share with timers, whose dead letters are failed jobs.
+
+/**
+ * An id to its encoded input. A change of state does not rewrite the input, so it cannot exceed the
+ * size limit of a transaction.
+ */
+export const inputsTable = "$taskInputs";
+/** Precedes the command's name in the type of a timer's dead letter. */
+export const timerPrefix = "timer:";
+/** How long work waits if only another release may be able to run it. */
+export const otherReleaseDelayMs = 10_000;
+
+const maxMessageChars = 1_000;
+const timeDigits = 12;
+
+/**
+ * Returns the log time followed by 96 random bits. A counter would repeat after a backup is
+ * restored, and another system would then drop a new job as a duplicate.
+ */
+export const createId = (now: number, random: Random): string =>
+  now.toString(16).padStart(timeDigits, "0") + toHex(random.bytes(12));
+
+export const getCreationTime = (id: string): number => Number.parseInt(id.slice(0, timeDigits), 16);
+
+/** Returns the delay after `attempts` have failed: exponential backoff with jitter. */
+export function getBackoffMs(retryDelayMs: number, attempts: number, random: Random): number {
+  const delayMs = Math.min(retryDelayMs * 2 ** (attempts - 1), maxRetryDelayMs);
+  return Math.ceil(delayMs * (1 - random.uint32() / 2 ** 33));
+}
+
+/** Returns bounded, encodable text for any thrown value. */
+export function describeFailure(error: unknown): JobFailure {
+  const clip = (text: string): string => Buffer.from(text.slice(0, maxMessageChars)).toString();
+  try {
+    const code = getErrorCode(error);
+    const message = clip(getMessageWithCause(error));
+    return typeof code === "string" ? { message, code: clip(code) } : { message };
+  } catch {
+    return { message: "The thrown value cannot be converted to a string." };
+  }
+}

@@ -1,0 +1,269 @@
+import type { JobPolicy } from "../definition/job-settings.js";
+import type { JobFailure, JobState } from "../definition/jobs.js";
+import type { ReadonlyTable } from "../definition/table.js";
+import { encodeKey } from "../encoding/keys.js";
+import { encodeValue } from "../encoding/values.js";
+import type { ReadTransaction, Transaction } from "../executor/transaction.js";
+import { inputsTable } from "./attempt.js";
+
+/** An id to its {@link JobRow}. */
+const jobsTable = "$jobs";
+/** Orders the jobs of each type and state: {@link QueueKey} to the id. */
+const queuesTable = "$jobQueues";
+/** A name to its {@link TypeRow}. */
+export const typesTable = "$jobTypes";
+/** `[group, position]` to the id, for each unfinished job of a group. */
+const groupsTable = "$jobGroups";
+/** `[name, deduplication key]` to the id of the unfinished job that has the key. */
+const keysTable = "$jobKeys";
+
+export const jobStates = [
+  "blocked",
+  "delayed",
+  "waiting",
+  "active",
+  "completed",
+  "cancelled",
+  "failed",
+] as const;
+
+/** A job, without its input. Times are log times. */
+export interface JobRow {
+  name: string;
+  state: JobState;
+  /** Orders its queue: when it is due, when its lease ends, or when it finished. */
+  at: number;
+  /** Orders the jobs of a type that have the same `at`. */
+  sequence: number;
+  attempts: number;
+  priority?: number;
+  group?: [name: string, position: number];
+  key?: string;
+  /** Identifies the claim whose worker may end the job. */
+  token?: number;
+  startedAt?: number;
+  /** How many attempts in a row have lost their worker. */
+  interruptions?: number;
+  isCancelled?: true;
+  progress?: Uint8Array;
+  result?: Uint8Array;
+  error?: JobFailure;
+}
+
+/** The state of a job type. It is rewritten by every transaction that changes one of its jobs. */
+export interface TypeRow {
+  /** In the order of {@link jobStates}. */
+  counts: number[];
+  sequence: number;
+  /** Counts the writes of this row, so that a worker can tell two equal states apart. */
+  version: number;
+  /** Whether a claim would return a job. Workers read it instead of applying limits themselves. */
+  isClaimable: boolean;
+  isPaused: boolean;
+  /** The claims that count against the rate limit, oldest first. */
+  starts: [at: number, count: number][];
+  retainedBytes: number;
+  totals: [ended: number, failed: number, durationMs: number];
+}
+
+export type QueueKey = [
+  name: string,
+  state: number,
+  priority: number,
+  at: number,
+  sequence: number,
+];
+export type Policies = ReadonlyMap<string, JobPolicy>;
+
+/** Roughly the size of the rows of a finished job, without its values. */
+const finishedJobBytes = 200;
+
+export const isFinished = ({ state }: { state: JobState }): boolean =>
+  state === "completed" || state === "cancelled" || state === "failed";
+
+export const getCount = (type: TypeRow, state: JobState): number =>
+  type.counts[jobStates.indexOf(state)] as number;
+
+/** Returns how many jobs a claim may take at the log time `now`. */
+export function countClaimable(type: TypeRow, policy: JobPolicy | undefined, now: number): number {
+  if (policy === undefined || type.isPaused) return 0;
+  const { max = Infinity, durationMs = 0 } = policy.rateLimit ?? {};
+  let left = max;
+  for (const [at, count] of type.starts) if (at + durationMs > now) left -= count;
+  const slots = policy.concurrency - getCount(type, "active");
+  return Math.max(0, Math.min(getCount(type, "waiting"), slots, left));
+}
+
+/** Reads the rows of jobs. */
+export class JobReader {
+  readonly view: ReadTransaction;
+  readonly queues: ReadonlyTable<string, QueueKey>;
+
+  constructor(view: ReadTransaction) {
+    this.view = view;
+    this.queues = view.table(queuesTable);
+  }
+
+  get(id: string): JobRow | undefined {
+    return this.view.table<JobRow>(jobsTable).get(id);
+  }
+
+  getInput(id: string): Uint8Array | undefined {
+    return this.view.table<Uint8Array>(inputsTable).get(id);
+  }
+
+  getType(name: string): TypeRow {
+    return this.view.table<TypeRow>(typesTable).get(name) ?? createType();
+  }
+
+  listTypes(): string[] {
+    return this.view.table(typesTable).keys();
+  }
+
+  /** Returns the ids of the first jobs of a queue whose `at` is at most `until`. */
+  listFirst(name: string, state: JobState, limit: number, until?: number): string[] {
+    const prefix: [string, number] = [name, jobStates.indexOf(state)];
+    const bound = until === undefined ? {} : { lte: [...prefix, 0, until] as Partial<QueueKey> };
+    return this.queues.range({ prefix, ...bound, limit }).map(({ value }) => value);
+  }
+
+  /** Returns the `at` of the first job of a queue, or Infinity. */
+  findFirstTime(name: string, state: JobState): number {
+    const [key] = this.queues.keys({ prefix: [name, jobStates.indexOf(state)], limit: 1 });
+    return key?.[3] ?? Infinity;
+  }
+}
+
+/** Changes jobs, and keeps their queues, groups, keys and types consistent with them. */
+export class JobWriter extends JobReader {
+  readonly tx: Transaction;
+  readonly #types = new Map<string, TypeRow>();
+
+  private constructor(tx: Transaction) {
+    super(tx);
+    this.tx = tx;
+  }
+
+  /** Runs `work` atomically, and then writes each type that it has passed to {@link editType}. */
+  static run<T>(tx: Transaction, policies: Policies, work: (jobs: JobWriter) => T): T {
+    const jobs = new JobWriter(tx);
+    return tx.attempt(() => {
+      const result = work(jobs);
+      for (const [name, type] of jobs.#types) {
+        type.version++;
+        type.isClaimable = countClaimable(type, policies.get(name), tx.now) > 0;
+        tx.write(encodeKey(typesTable, name), encodeValue(type));
+      }
+      return result;
+    });
+  }
+
+  override getType(name: string): TypeRow {
+    return this.#types.get(name) ?? super.getType(name);
+  }
+
+  editType(name: string): TypeRow {
+    const type = this.getType(name);
+    this.#types.set(name, type);
+    return type;
+  }
+
+  findByKey(name: string, key: string): string | undefined {
+    return this.tx.table<string, [string, string]>(keysTable).get([name, key]);
+  }
+
+  /** Queues a job that has no rows but its input. It is due at `job.at`. */
+  add(id: string, job: Omit<JobRow, "state" | "sequence" | "group">, group?: string): void {
+    const { tx } = this;
+    const { name, key, at } = job;
+    const sequence = this.editType(name).sequence++;
+    const row: JobRow = { state: at > tx.now ? "delayed" : "waiting", sequence, ...job };
+    if (key !== undefined && this.findByKey(name, key) === undefined)
+      tx.table<string, [string, string]>(keysTable).set([name, key], id);
+    if (group !== undefined) {
+      const groups = tx.table<string, [string, number]>(groupsTable);
+      const [last] = groups.keys({ prefix: [group], reverse: true, limit: 1 });
+      row.group = [group, last === undefined ? 0 : last[1] + 1];
+      if (last !== undefined) row.state = "blocked";
+      groups.set(row.group, id);
+    }
+    this.insert(id, row);
+  }
+
+  /** Writes a job that is in no queue. */
+  insert(id: string, job: JobRow): void {
+    this.#count(job, 1);
+    this.tx.write(getQueueKey(job), encodeValue(id));
+    this.tx.write(encodeKey(jobsTable, id), encodeValue(job));
+  }
+
+  /** Changes a job in place. `change` may set any member but `name`. */
+  update(id: string, job: JobRow, change: Partial<JobRow>): void {
+    this.#dequeue(job);
+    this.insert(id, Object.assign(job, change));
+  }
+
+  /** Makes a job waiting, or delayed until the log time `at`. */
+  requeue(id: string, job: JobRow, at: number): void {
+    this.update(id, job, { state: at > this.tx.now ? "delayed" : "waiting", at });
+  }
+
+  /** Ends an unfinished job, frees its key, and lets the next job of its group start. */
+  finish(id: string, job: JobRow, state: "completed" | "cancelled" | "failed"): void {
+    const { tx } = this;
+    const { name, key, group } = job;
+    const wasFirst = job.state !== "blocked";
+    this.update(id, job, { state, at: tx.now });
+    if (state !== "failed") tx.write(encodeKey(inputsTable, id), undefined);
+    if (key !== undefined && this.findByKey(name, key) === id)
+      tx.write(encodeKey(keysTable, [name, key]), undefined);
+    if (group === undefined) return;
+    tx.write(encodeKey(groupsTable, group), undefined);
+    if (!wasFirst) return;
+    const groups = tx.table<string, [string, number]>(groupsTable);
+    const [next] = groups.range({ prefix: [group[0]], gt: group, limit: 1 });
+    if (next === undefined) return;
+    const successor = this.get(next.value) as JobRow;
+    this.requeue(next.value, successor, successor.at);
+  }
+
+  /** Deletes a finished job. Only a failed one still has its input. */
+  remove(id: string, job: JobRow, keepsInput = false): void {
+    this.#dequeue(job);
+    this.tx.write(encodeKey(jobsTable, id), undefined);
+    if (job.state === "failed" && !keepsInput) this.tx.write(encodeKey(inputsTable, id), undefined);
+  }
+
+  #dequeue(job: JobRow): void {
+    this.#count(job, -1);
+    this.tx.write(getQueueKey(job), undefined);
+  }
+
+  #count({ name, state, result, progress, error }: JobRow, sign: number): void {
+    const type = this.editType(name);
+    type.counts[jobStates.indexOf(state)] = getCount(type, state) + sign;
+    if (state !== "completed" && state !== "cancelled") return;
+    const valueBytes = (result?.length ?? 0) + (progress?.length ?? 0);
+    type.retainedBytes += sign * (finishedJobBytes + valueBytes + (error?.message.length ?? 0));
+  }
+}
+
+const getQueueKey = ({ name, state, priority = 0, at, sequence }: JobRow): string =>
+  encodeKey(queuesTable, [
+    name,
+    jobStates.indexOf(state),
+    state === "waiting" ? priority : 0,
+    at,
+    sequence,
+  ]);
+
+const createType = (): TypeRow => ({
+  counts: jobStates.map(() => 0),
+  sequence: 0,
+  version: 0,
+  isClaimable: false,
+  isPaused: false,
+  starts: [],
+  retainedBytes: 0,
+  totals: [0, 0, 0],
+});

@@ -1,0 +1,260 @@
+import {
+  aString,
+  between,
+  checkArgument,
+  checkOptions,
+  findOptionsError,
+  formatValue,
+  integer,
+  oneOf,
+  rule,
+  text,
+} from "@octopii/common";
+import type { Random } from "@octopii/interfaces";
+import type { ModuleDefinition } from "../definition/definition.js";
+import { StoreError } from "../definition/errors.js";
+import { yearMs } from "../definition/job-settings.js";
+import type {
+  EnqueueOptions,
+  Job,
+  JobDefinition,
+  JobPage,
+  JobSelection,
+  JobTable,
+  JobTypeStatus,
+  ReadonlyJobTable,
+} from "../definition/jobs.js";
+import { validate } from "../definition/validate.js";
+import { decodeValue, encodeValue } from "../encoding/values.js";
+import type { ReadTransaction, Transaction } from "../executor/transaction.js";
+import { createId, getCreationTime, inputsTable, timerPrefix } from "./attempt.js";
+import {
+  getCount,
+  isFinished,
+  JobReader,
+  type JobRow,
+  JobWriter,
+  jobStates,
+  type Policies,
+  type QueueKey,
+} from "./job-rows.js";
+
+/** What the jobs of a node's transactions need. */
+export interface JobHost {
+  readonly jobs: ModuleDefinition["jobs"];
+  readonly policies: Policies;
+  readonly random: Random;
+  /** Queues the dead letter of a timer as a timer again. Its input still exists. */
+  readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;
+}
+
+const maxPageBytes = 1024 * 1024;
+const aKey = rule(
+  "a well-formed string of 1 to 256 characters",
+  (key) => typeof key === "string" && /^\P{Surrogate}+$/u.test(key) && key.length <= 256,
+);
+const enqueueRules = {
+  delayMs: between(0, 100 * yearMs),
+  priority: integer(-100, 100),
+  deduplicationKey: aKey,
+  group: aKey,
+};
+const aState = oneOf(...jobStates);
+const selectionRules = {
+  name: aString,
+  state: aState,
+  limit: integer(1, 1_000),
+  cursor: text("the cursor of a page", /^-?\d+(,\d+){2}$/),
+};
+
+/**
+ * Returns the input that a job's handler receives.
+ * @throws {StoreError} `UNKNOWN_NAME` or `INVALID_INPUT`.
+ */
+export function validateJobInput(jobs: JobHost["jobs"], name: string, input: unknown): unknown {
+  const job: JobDefinition | undefined = typeof name === "string" ? jobs[name] : undefined;
+  if (job === undefined) throw createUnknownError(name);
+  if (typeof job === "function" || job.input === undefined) return input;
+  return validate(`Job ${name}`, job.input, input);
+}
+
+/** Implements `CommandContext.enqueue`. */
+export function enqueueJob(
+  tx: Transaction,
+  { jobs, policies, random }: JobHost,
+  name: string,
+  input: unknown,
+  options: EnqueueOptions = {},
+): string {
+  validateJobInput(jobs, name, input);
+  const invalid = findOptionsError("enqueue()", options, enqueueRules);
+  if (invalid !== null) throw new StoreError("OCTOPII_STORE_INVALID_INPUT", invalid.message);
+  const { delayMs = 0, priority, deduplicationKey: key, group } = options;
+  const bytes = encodeValue(input, `The input of ${name}`);
+  return JobWriter.run(tx, policies, (writer) => {
+    const existing = key === undefined ? undefined : writer.findByKey(name, key);
+    if (existing !== undefined) return existing;
+    const id = createId(tx.now, random);
+    tx.table<Uint8Array>(inputsTable).set(id, bytes);
+    const job = { name, at: tx.now + Math.ceil(delayMs), attempts: 0 };
+    writer.add(id, { ...job, ...(priority && { priority }), ...(key && { key }) }, group);
+    return id;
+  });
+}
+
+/** The `jobs` of a query's context. */
+export class JobQueries implements ReadonlyJobTable {
+  protected readonly view: ReadTransaction;
+  protected readonly host: JobHost;
+
+  constructor(view: ReadTransaction, host: JobHost) {
+    this.view = view;
+    this.host = host;
+  }
+
+  get<Result>(id: string): Job<Result> | undefined {
+    checkArgument("jobs.get()", "id", id, aString);
+    return readJob(new JobReader(this.view), id)?.job as Job<Result> | undefined;
+  }
+
+  list(selection: JobSelection): JobPage {
+    checkOptions("jobs.list()", selection, selectionRules, "selection");
+    checkArgument("jobs.list()", "selection.name", selection?.name, aString);
+    checkArgument("jobs.list()", "selection.state", selection.state, aState);
+    const { name, state, limit, cursor } = selection;
+    const reader = new JobReader(this.view);
+    const prefix: [string, number] = [name, jobStates.indexOf(state)];
+    const after = cursor && ([...prefix, ...cursor.split(",").map(Number)] as QueueKey);
+    const page = reader.queues.page({ prefix, limit, cursor: after || undefined });
+    const jobs: Job[] = [];
+    let last = page.cursor;
+    let bytes = 0;
+    for (const [index, { value: id }] of page.entries.entries()) {
+      const found = readJob(reader, id) as { job: Job; bytes: number };
+      bytes += found.bytes;
+      if (index > 0 && bytes > maxPageBytes) {
+        last = page.entries[index - 1]?.key;
+        break;
+      }
+      jobs.push(found.job);
+    }
+    return { jobs, cursor: last?.slice(2).join(",") };
+  }
+
+  status(): JobTypeStatus[] {
+    // The ages change without a write, so a live query must run again.
+    this.view.validUntil = 0;
+    return readStatus(this.view, this.host.policies.keys());
+  }
+}
+
+/** The `jobs` of a command's context. */
+export class JobCommands extends JobQueries implements JobTable {
+  cancel(id: string): boolean {
+    return this.#change("cancel", id, (writer, job) => {
+      if (isFinished(job)) return false;
+      if (job.state === "active") writer.update(id, job, { isCancelled: true });
+      else writer.finish(id, job, "cancelled");
+      return true;
+    });
+  }
+
+  retry(id: string): boolean {
+    return this.#change("retry", id, (writer, job) => {
+      if (job.state !== "failed") return false;
+      const { name, priority, key, group } = job;
+      const { tx } = writer;
+      writer.remove(id, job, true);
+      const kept = { ...(priority && { priority }), ...(key && { key }) };
+      if (name.startsWith(timerPrefix))
+        this.host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
+      else writer.add(id, { name, at: tx.now, attempts: 0, ...kept }, group?.[0]);
+      return true;
+    });
+  }
+
+  delete(id: string): boolean {
+    return this.#change("delete", id, (writer, job) => {
+      if (isFinished(job)) writer.remove(id, job);
+      return isFinished(job);
+    });
+  }
+
+  pause(name: string): void {
+    this.#setPaused(name, true);
+  }
+
+  resume(name: string): void {
+    this.#setPaused(name, false);
+  }
+
+  #setPaused(name: string, isPaused: boolean): void {
+    JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
+      if (!this.host.policies.has(name)) throw createUnknownError(name);
+      writer.editType(name).isPaused = isPaused;
+    });
+  }
+
+  #change(method: string, id: string, work: (writer: JobWriter, job: JobRow) => boolean): boolean {
+    checkArgument(`jobs.${method}()`, "id", id, aString);
+    return JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
+      const job = writer.get(id);
+      return job !== undefined && work(writer, job);
+    });
+  }
+}
+
+/** Returns the status of the `defined` types, and of those that have rows. */
+export function readStatus(view: ReadTransaction, defined: Iterable<string>): JobTypeStatus[] {
+  const reader = new JobReader(view);
+  return [...new Set([...defined, ...reader.listTypes()])].sort().map((name) => {
+    const type = reader.getType(name);
+    const counts = Object.fromEntries(jobStates.map((state) => [state, getCount(type, state)]));
+    const [ended, failed, durationMs] = type.totals;
+    const prefix: [string, number] = [name, jobStates.indexOf("waiting")];
+    let oldest = view.now;
+    // The first job of each priority is its oldest.
+    for (let priority: number | undefined = -Infinity; priority !== undefined; ) {
+      const keys: QueueKey[] = reader.queues.keys({ prefix, gt: [...prefix, priority], limit: 1 });
+      oldest = Math.min(oldest, keys[0]?.[3] ?? Infinity);
+      priority = keys[0]?.[2];
+    }
+    return {
+      name,
+      isPaused: type.isPaused,
+      counts: counts as JobTypeStatus["counts"],
+      oldestWaitingMs: view.now - oldest,
+      attempts: { ended, failed, durationMs },
+    };
+  });
+}
+
+function readJob(reader: JobReader, id: string): { job: Job; bytes: number } | undefined {
+  const row = reader.get(id);
+  if (row === undefined) return undefined;
+  const { name, state, attempts, priority = 0, group, key, at, startedAt, error } = row;
+  const { progress, result } = row;
+  const input = reader.getInput(id);
+  const offsetMs = reader.view.timeOffsetMs;
+  const job = {
+    ...{ id, name, state, attempts, priority },
+    input: input && decodeValue(input),
+    enqueuedAt: getCreationTime(id) - offsetMs,
+    ...(group && { group: group[0] }),
+    ...(key !== undefined && { key }),
+    ...(state === "delayed" && { dueAt: at - offsetMs }),
+    ...(startedAt !== undefined && { startedAt: startedAt - offsetMs }),
+    ...(isFinished(row) && { finishedAt: at - offsetMs }),
+    ...(progress && { progress: decodeValue(progress) }),
+    ...(result && { result: decodeValue(result) }),
+    ...(error && { error }),
+  };
+  const sizes = [input, progress, result, error?.message].map((one) => one?.length ?? 0);
+  return { job, bytes: sizes.reduce((sum, size) => sum + size) };
+}
+
+const createUnknownError = (name: unknown): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_UNKNOWN_NAME",
+    `The leader's code has no job named ${formatValue(name)}. Add it to the store's jobs, or finish deploying it.`,
+  );

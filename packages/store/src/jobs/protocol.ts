@@ -1,0 +1,129 @@
+import { anObject, arrayOf, aString, between, integer, type Rule, rule } from "@octopii/common";
+import { StoreError } from "../definition/errors.js";
+import { yearMs } from "../definition/job-settings.js";
+import type { JobFailure, JobState } from "../definition/jobs.js";
+import { encodeValue } from "../encoding/values.js";
+import { type CallerRelease, isCallerRelease } from "../schema/release.js";
+import { describeFailure } from "./attempt.js";
+
+// A worker uses built-in commands and queries, so its calls are batched, retried and deduplicated
+// like any other. Results and progress travel as CBOR, so that a bad one fails only its own job.
+
+export const maxResultBytes: number = 64 * 1024;
+export const maxProgressBytes = 1_024;
+/** The most attempts that one call reports or renews, and the most jobs of a type that it claims. */
+export const maxJobsPerCall = 256;
+
+/** Identifies an attempt to the leader. */
+export interface Lease {
+  readonly id: string;
+  readonly token: number;
+  readonly progress?: Uint8Array | undefined;
+}
+
+/** How an attempt ended. */
+export interface Ending {
+  /** `released` costs no attempt. `invalid` means that the worker's schema rejected the input. */
+  readonly outcome: "completed" | "failed" | "unrecoverable" | "invalid" | "released";
+  readonly result?: Uint8Array | undefined;
+  readonly error?: JobFailure | undefined;
+  readonly retryAfterMs?: number | undefined;
+}
+
+export type Report = Lease & Ending;
+
+/** Ends attempts, and claims jobs for the worker's free slots. */
+export interface SyncRequest {
+  readonly release: CallerRelease;
+  readonly reports: readonly Report[];
+  readonly claims: readonly (readonly [name: string, count: number])[];
+}
+
+/** The jobs of one type that a worker has claimed. */
+export interface Claim {
+  readonly name: string;
+  readonly token: number;
+  readonly leaseMs: number;
+  readonly timeoutMs: number;
+  /** A large input is null, and the worker reads it with a query. */
+  readonly jobs: [id: string, attempt: number, input: Uint8Array | null][];
+  /** Whether another claim would return a job. */
+  readonly hasMore: boolean;
+}
+
+export interface SyncResponse {
+  /** For each of the first reports, the job's new state, or null if the lease was lost. */
+  readonly states: (JobState | null)[];
+  /** Null if the worker's code is older than the leader's. */
+  readonly claims: Claim[] | null;
+}
+
+/** The response to the renewal of one lease. */
+export type Renewal = "renewed" | "cancelled" | "lost";
+
+/** Ends an attempt together with a command. */
+export interface Completion extends Lease {
+  readonly command: string;
+  readonly input: unknown;
+}
+
+export const aRetryDelay: Rule = between(0, yearMs);
+
+const isBytes = (value: unknown, maxBytes: number): boolean =>
+  value === undefined || (value instanceof Uint8Array && value.length <= maxBytes);
+
+export const aLease: Rule = rule("a lease", (value) => {
+  const { id, token, progress } = Object(value);
+  return typeof id === "string" && typeof token === "number" && isBytes(progress, maxProgressBytes);
+});
+
+const aReport = rule("a report", (value) => {
+  const { outcome, result, error = { message: "" }, retryAfterMs = 0 } = Object(value);
+  return (
+    aLease.accepts(value) &&
+    ["completed", "failed", "unrecoverable", "invalid", "released"].includes(outcome) &&
+    isBytes(result, maxResultBytes) &&
+    aString.accepts(error?.message) &&
+    aRetryDelay.accepts(retryAfterMs)
+  );
+});
+
+const aCount = integer(1, maxJobsPerCall);
+const reportList = arrayOf(aReport);
+const claimList = arrayOf(rule("a claim", (claim) => aCount.accepts(Object(claim)[1])));
+
+export const aSyncRequest: Rule = rule("a worker's request", (value) => {
+  const { release, reports, claims } = Object(value);
+  return (
+    anObject.accepts(release) &&
+    isCallerRelease(release) &&
+    reportList.accepts(reports) &&
+    claimList.accepts(claims)
+  );
+});
+
+/** The work is done even if its result cannot be stored, so that is no reason to repeat it. */
+export function toCompleted(value: unknown, maxBytes: number = maxResultBytes): Ending {
+  if (value === undefined) return { outcome: "completed" };
+  try {
+    const result = encodeValue(value, "The result");
+    if (result.length > maxBytes) throw createResultError(result.length);
+    return { outcome: "completed", result };
+  } catch (error) {
+    return { outcome: "completed", error: describeFailure(error) };
+  }
+}
+
+export const createResultError = (bytes: number): StoreError =>
+  new StoreError(
+    "OCTOPII_TOO_LARGE",
+    `The result has ${bytes} bytes, but the limit is ${maxResultBytes} or a quarter of maxEntryBytes. Store it in a table.`,
+  );
+
+export const createLeaseLostError = (id: string, isCancelled: boolean): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_LEASE_LOST",
+    isCancelled
+      ? `Job ${id} was cancelled. Stop working on it.`
+      : `This attempt of job ${id} has ended, or its lease has expired. Stop working on it. If the handler blocks the event loop, raise the job's leaseMs.`,
+  );
