@@ -28,7 +28,7 @@ const guides = listFolder(
   "cron",
   "topics",
   "rate-limits",
-  "outbox",
+  "jobs",
   "replace-redis",
   "schema-changes",
   "large-data",

@@ -51,7 +51,11 @@ type NameAndInput<I> = { [Name in keyof I]: [name: Name, ...Extract<I[Name], unk
 
 /** A job's name followed by its input and its options. */
 type NameAndJob<I> = {
-  [Name in keyof I]: [name: Name, ...Extract<I[Name], unknown[]>, options?: EnqueueOptions];
+  [Name in keyof I]: [
+    name: Name,
+    ...Extract<I[Name], unknown[]>,
+    options?: EnqueueOptions | undefined,
+  ];
 }[keyof I];
 
 /** The first argument of a command handler. It is valid only until the handler returns. */

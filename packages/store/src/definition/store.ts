@@ -139,7 +139,7 @@ export interface JobClient<D extends ModuleDefinition = ModuleDefinition> {
     name: Name,
     ...args: [
       ...JobInputOf<TypesOf<D>["jobs"][Name]>,
-      options?: EnqueueOptions,
+      options?: EnqueueOptions | undefined,
       callOptions?: CommandOptions,
     ]
   ): Promise<JobId<Awaited<ReturnOf<TypesOf<D>["jobs"][Name]>>>>;

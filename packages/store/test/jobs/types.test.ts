@@ -28,9 +28,9 @@ it("types the names and inputs of timers and jobs, and the context and result of
           | [TimerOptions, "included", boolean]
         >();
         expectTypeOf(context.enqueue).parameters.toEqualTypeOf<
-          | ["send", unknown?, EnqueueOptions?]
-          | ["limited", unknown?, EnqueueOptions?]
-          | ["count", string, EnqueueOptions?]
+          | ["send", unknown?, (EnqueueOptions | undefined)?]
+          | ["limited", unknown?, (EnqueueOptions | undefined)?]
+          | ["count", string, (EnqueueOptions | undefined)?]
         >();
         return takeContext(context) + id;
       },
