@@ -116,7 +116,7 @@ export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, JN extends
   readonly queries?: Q & Handlers<QueryContext<T & Included<M, "tables">>, QS>;
   /**
    * Asynchronous work, which a worker runs after the command that enqueued it commits. Write it
-   * after `commands` and `queries`, because TypeScript infers a job's context from what precedes it.
+   * after `commands` and `queries`, from which TypeScript infers a job's context.
    */
   readonly jobs?: J &
     Record<JN, unknown> &

@@ -39,7 +39,7 @@ export type JobDefinition =
 export interface EnqueueOptions {
   /** The time before the job may start. Default: 0. */
   readonly delayMs?: number | undefined;
-  /** An integer from -100 to 100. Of the waiting jobs of a type, lower ones start first. Default: 0. */
+  /** An integer from -100 to 100. Lower ones of a type start first. Default: 0. */
   readonly priority?: number | undefined;
   /**
    * While an unfinished job of the type has this key, `enqueue` adds nothing and returns that job's

@@ -63,7 +63,7 @@ export function createJobBuiltIns(host: BuiltInHost): BuiltIns {
         if (job === undefined) return undefined;
         return isFinished(job) ? { state: job.state, result: job.result, error: job.error } : null;
       },
-      /** For each type, 0 if nothing can be claimed, or else a number that changes with the type. */
+      /** For each type, its version if a job can be claimed, and otherwise 0. */
       "$jobs.claimable"(view, names: string[]) {
         checkArgument("claimable", "input", names, nameList);
         const reader = new JobReader(view);

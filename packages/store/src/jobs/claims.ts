@@ -1,7 +1,7 @@
 import { defaultPolicy, type JobPolicy } from "../definition/job-settings.js";
 import type { JobFailure, JobState } from "../definition/jobs.js";
 import { decodeValue } from "../encoding/values.js";
-import { describeFailure, getBackoffMs, otherReleaseDelayMs } from "./attempt.js";
+import { describeFailure, getBackoffMs, getCreationTime, otherReleaseDelayMs } from "./attempt.js";
 import { countClaimable, type JobRow, type JobWriter, type TypeRow } from "./job-rows.js";
 import { type JobHost, validateJobInput } from "./job-table.js";
 import {
@@ -25,7 +25,7 @@ export interface ClaimHost extends JobHost {
 
 /** Keeps a claim's response, which is recorded in the log, in proportion to its writes. */
 const maxInlineInputBytes = 512;
-/** A crash also interrupts the jobs beside its cause, so fewer in a row never make a dead letter. */
+/** A crash also interrupts the jobs beside its cause, so fewer in a row make no dead letter. */
 const maxInterruptions = 3;
 const isolationDelayMs = 1_000;
 /** The claims of each such part of a rate limit's period are recorded as one, at its last time. */
@@ -121,12 +121,8 @@ export function endAttempt(writer: JobWriter, host: ClaimHost, report: Report): 
   if (job.isCancelled) writer.finish(id, job, "cancelled");
   else if (outcome === "released" || (outcome === "invalid" && isOtherRelease(writer, host, id))) {
     job.attempts--;
-    // A released job was due when it was claimed, so it keeps its place before later ones.
-    writer.requeue(
-      id,
-      job,
-      outcome === "released" ? (job.startedAt ?? now) : now + otherReleaseDelayMs,
-    );
+    if (outcome === "released") putBack(writer, id, job);
+    else writer.requeue(id, job, now + otherReleaseDelayMs);
   } else {
     if (job.interruptions !== undefined) job.interruptions = 0;
     if (outcome === "completed") complete(writer, host, job, report);
@@ -157,7 +153,7 @@ function fail(writer: JobWriter, host: JobHost, job: JobRow, report: Report): vo
   writer.requeue(report.id, job, writer.tx.now + Math.ceil(delayMs));
 }
 
-/** Whether an input that a worker's schema rejected may be valid for code that is being deployed. */
+/** Whether an input that a worker's schema rejected may be valid for another release. */
 function isOtherRelease(writer: JobWriter, host: ClaimHost, id: string): boolean {
   try {
     const input = decodeValue(writer.getInput(id) as Uint8Array);
@@ -184,13 +180,17 @@ export function expireLease(writer: JobWriter, host: JobHost, id: string): JobRo
   countAttempt(writer, job, 1);
   if (job.isCancelled) writer.finish(id, job, "cancelled");
   else if (isFinal) writer.finish(id, job, "failed");
-  else if (interruptions === 1) writer.requeue(id, job, job.startedAt as number);
+  else if (interruptions === 1) putBack(writer, id, job);
   else {
     const delayMs = getBackoffMs(policy.retryDelayMs, interruptions - 1, host.random);
     writer.requeue(id, job, writer.tx.now + delayMs);
   }
   return job;
 }
+
+/** Makes a job waiting again, ahead of the backlog that was enqueued after it. */
+const putBack = (writer: JobWriter, id: string, job: JobRow): void =>
+  writer.requeue(id, job, getCreationTime(id));
 
 function countAttempt(writer: JobWriter, { name, startedAt }: JobRow, failures: number): void {
   const { totals } = writer.editType(name);

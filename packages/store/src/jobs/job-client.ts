@@ -63,6 +63,7 @@ export class JobService {
     const { version, release: number } = definition as { version?: number; release?: number };
     const release = this.#release ?? { version, number };
     const worker = new JobWorker(definition, options, this.#connection, release);
+    for (const one of this.#workers) if (one.isStopped) this.#workers.delete(one);
     this.#workers.add(worker);
     return worker;
   }

@@ -120,6 +120,10 @@ export class JobWorker implements Worker {
     };
   }
 
+  get isStopped(): boolean {
+    return this.#stopped.signal.aborted;
+  }
+
   start(): void {
     if (this.#types.size > 0) void this.#follow();
   }
@@ -207,9 +211,12 @@ export class JobWorker implements Worker {
     const nextTurn = () => new Promise<void>((done) => this.#connection.scheduler.nextTurn(done));
     while (!signal.aborted) {
       const attempts = this.#takeReports();
-      const types = this.#stopping.signal.aborted
-        ? []
-        : [...this.#types.values()].filter(({ free, mayHaveJobs }) => free > 0 && mayHaveJobs);
+      // A report frees a group or a slot of the cluster, which the same call can then claim.
+      const reported = new Set(attempts.map(({ claim }) => claim.name));
+      const types = [...this.#types.values()].filter(
+        ({ name, free, mayHaveJobs }) =>
+          free > 0 && (mayHaveJobs || reported.has(name)) && !this.#stopping.signal.aborted,
+      );
       if (attempts.length + types.length === 0) break;
       try {
         await this.#sync(attempts, types);

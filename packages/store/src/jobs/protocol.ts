@@ -11,7 +11,7 @@ import { describeFailure } from "./attempt.js";
 
 export const maxResultBytes: number = 64 * 1024;
 export const maxProgressBytes = 1_024;
-/** The most attempts that one call reports or renews, and the most jobs of a type that it claims. */
+/** The most attempts that one call reports or renews, or claims of one type. */
 export const maxJobsPerCall = 256;
 
 /** Identifies an attempt to the leader. */

@@ -15,17 +15,18 @@ describe("workers", () => {
   });
 
   it("run a crashed worker's job again within seconds", async () => {
-    const { world, add, starts, handler, startWorker } = await startWithoutWorkers();
+    const { world, run, jobs, starts, handler, startWorker } = await startWithoutWorkers();
     handler.run = hang;
-    const { process } = startWorker("w1");
-    await add("a");
+    const { process } = startWorker("w1", { concurrency: 1 });
+    await run(Promise.all(["a", "backlog"].map((input) => jobs.enqueue("work", input))));
     await world.runFor(8_000);
-    startWorker("w2");
     process.kill();
     const killedAt = world.now();
+    await world.runFor(5_300);
+    startWorker("w2", { concurrency: 1 });
     await world.runUntil(() => starts.length === 2);
     expect(world.now() - killedAt).toBeLessThan(5_500);
-    expect(starts).toMatchObject([{ attempt: 1 }, { attempt: 2 }]);
+    expect(starts).toMatchObject([1, 2].map((attempt) => ({ input: "a", attempt })));
   });
 
   it("commit one completion of a job, and refuse that of a stale worker", async () => {
