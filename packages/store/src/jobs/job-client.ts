@@ -32,6 +32,10 @@ export class JobService {
     return this.#workers.size > 0;
   }
 
+  get isBusy(): boolean {
+    return [...this.#workers].some((worker) => worker.isBusy);
+  }
+
   createClient<D extends ModuleDefinition>(): JobClient<D> {
     const { command, query } = this.#connection;
     const bind = (call: typeof command, method: string) => call.bind(null, `$jobs.${method}`);
@@ -72,6 +76,13 @@ export class JobService {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#workers].map((worker) => worker.close()));
+  }
+
+  /** Closes the workers, and hands their running jobs back at once. */
+  closeNow(): Promise<void> {
+    const closed = this.close();
+    for (const worker of this.#workers) worker.releaseAll();
+    return closed;
   }
 
   abandon(): void {

@@ -124,6 +124,10 @@ export class JobWorker implements Worker {
     return this.#stopped.signal.aborted;
   }
 
+  get isBusy(): boolean {
+    return this.#attempts.size > 0;
+  }
+
   start(): void {
     if (this.#types.size > 0) void this.#follow();
   }
@@ -142,7 +146,7 @@ export class JobWorker implements Worker {
     this.#stopping.abort();
     this.#stopped.abort();
     this.#renewal?.timer.cancel();
-    this.#releaseAll();
+    this.releaseAll();
     for (const attempt of this.#attempts) this.#forget(attempt);
   }
 
@@ -152,12 +156,13 @@ export class JobWorker implements Worker {
       this.#work.isIdle || settlesWithin(this.#work.waitUntilIdle(), timeoutMs, scheduler);
     this.#stopping.abort();
     await waitUntilIdle(this.#closeTimeoutMs);
-    this.#releaseAll();
+    this.releaseAll();
     await waitUntilIdle(maxReleaseMs);
     this.abandon();
   }
 
-  #releaseAll(): void {
+  /** Aborts the running jobs and hands them back. */
+  releaseAll(): void {
     const reason = new StoreError("OCTOPII_CLOSED", "The worker is closing.");
     for (const attempt of this.#attempts) attempt.stop("released", reason);
   }

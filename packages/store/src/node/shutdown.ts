@@ -43,8 +43,8 @@ export class Shutdown {
   async drain(signal: AbortSignal): Promise<void> {
     onAbort(signal, () => this.#stopCalls());
     this.#isDraining = true;
-    // The handlers of running jobs still make calls.
-    await this.#parts.jobs.close();
+    // Jobs still run here only if the runtime or the cluster was closed instead of the node.
+    await this.#parts.jobs.closeNow();
     await this.#parts.caller.drain();
     await this.#parts.leadership.drain();
   }
@@ -56,9 +56,11 @@ export class Shutdown {
   }
 
   async #close(): Promise<void> {
-    const { cluster, executor, feed, clock } = this.#parts;
+    const { cluster, executor, feed, clock, jobs } = this.#parts;
+    // Core allows `drain` at most an election timeout, so running jobs finish before it starts.
+    const jobsClosed = jobs.close();
+    if (jobs.isBusy) await jobsClosed;
     const deadline = clock.now() + this.#timeoutMs;
-    void this.#parts.jobs.close();
     feed.close();
     const closed = cluster.close();
     // A node that has not started does not call `drain`.
