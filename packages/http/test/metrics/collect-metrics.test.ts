@@ -74,7 +74,7 @@ test("reports an alarm and the quota", async () => {
 });
 
 test("counts dead letters", async () => {
-  const { leader, run, world } = await startCluster(undefined, { tasks: { maxAttempts: 1 } });
+  const { leader, run, world } = await startCluster(undefined, { timers: { maxAttempts: 1 } });
   const registry = new Registry();
   collect(leader, registry);
   expect(await read(registry, "store_dead_letters")).toEqual([0]);
