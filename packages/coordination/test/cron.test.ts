@@ -1,11 +1,11 @@
 import { defineStore, table } from "@octopii/store";
-import { expect, it } from "vitest";
+import { expect, expectTypeOf, it } from "vitest";
 import { Schedule } from "../src/adapters/schedule.js";
 import { type CronJob, type CronRun, withCron } from "../src/index.js";
 import { startCluster } from "./support/cluster.js";
 
 const epoch = Date.UTC(2030, 0, 1);
-const effects = new Set<string>();
+const notified = new Set<string>();
 const app = defineStore({
   name: "app",
   tables: { runs: table<number, number>() },
@@ -20,7 +20,7 @@ const app = defineStore({
     },
   },
   queries: { runs: ({ db }) => db.runs.range().map(({ value }) => value) },
-  effects: { notify: (time: number, { id }) => void effects.add(`${time} ${id}`) },
+  jobs: { notify: (time: number, { id }) => void notified.add(`${time} ${id}`) },
 });
 
 async function start(definition: typeof app) {
@@ -32,8 +32,8 @@ async function start(definition: typeof app) {
   return { ...cluster, getRunsAt };
 }
 
-it("commits each time once across failovers, with one effect id", async () => {
-  effects.clear();
+it("commits each time once across failovers, with one job id", async () => {
+  notified.clear();
   const { world, isolateLeader, getRunsAt } = await start(
     withCron(app, { job: { schedule: "*/2 * * * * *", missed: "all" } }),
   );
@@ -44,7 +44,63 @@ it("commits each time once across failovers, with one effect id", async () => {
     world.network.heal();
   }
   expect(await getRunsAt(11_000)).toEqual([2, 4, 6, 8, 10]);
-  expect(effects.size).toBe(5);
+  expect(notified.size).toBe(5);
+});
+
+it("enqueues a job once for each time across failovers", async () => {
+  const ids = new Map<string, number>();
+  const note = ({ scheduledAt }: CronRun, { id }: { id: string }) =>
+    void ids.set(id, (scheduledAt - epoch) / 1_000);
+  const { world, run, leader, isolateLeader } = await startCluster(
+    withCron(defineStore({ name: "app", jobs: { note } }), {
+      note: { schedule: "*/2 * * * * *", missed: "all" },
+    }),
+    epoch,
+  );
+  for (const timeMs of [2_001, 5_900]) {
+    await world.runUntil(timeMs);
+    isolateLeader();
+    await world.runFor(2_500);
+    world.network.heal();
+  }
+  await world.runUntil(15_000);
+  expect([...ids.values()].sort((a, b) => a - b)).toEqual([2, 4, 6, 8, 10, 12, 14]);
+  const [status] = await run(leader().jobs.status());
+  expect(Object.values(status?.counts ?? {}).reduce((sum, count) => sum + count)).toBe(7);
+});
+
+it("continues the schedule of a job that cannot be enqueued", async () => {
+  const times: unknown[] = [];
+  const validate = (value: unknown) =>
+    (value as CronRun).scheduledAt > epoch + 2_000
+      ? { value: value as CronRun }
+      : { issues: [{ message: "too early" }] };
+  const input = { "~standard": { version: 1 as const, vendor: "test", validate } };
+  const note = { input, run: ({ scheduledAt }: CronRun) => void times.push(scheduledAt - epoch) };
+  const definition = defineStore({ name: "app", jobs: { note } });
+  const { world } = await startCluster(
+    withCron(definition, { note: { schedule: "*/2 * * * * *" } }),
+    epoch,
+  );
+  await world.runUntil(7_000);
+  expect(times).toEqual([4_000, 6_000]);
+});
+
+it("runs the command if a job type has the same name", async () => {
+  const calls: string[] = [];
+  const definition = defineStore({
+    name: "app",
+    commands: { both: () => void calls.push("command") },
+    jobs: { both: () => void calls.push("job"), mail: (to: string) => to },
+  });
+  type Schedules = Parameters<typeof withCron<typeof definition>>[1];
+  expectTypeOf<{ mail: CronJob }>().not.toExtend<Schedules>();
+  const { world } = await startCluster(
+    withCron(definition, { both: { schedule: "*/2 * * * * *" } }),
+    epoch,
+  );
+  await world.runUntil(5_000);
+  expect(calls).toEqual(["command", "command"]);
 });
 
 it("runs a command whose schema has no scheduledAt", async () => {

@@ -19,7 +19,7 @@ import {
 } from "@octopii/store";
 import { Schedule } from "../adapters/schedule.js";
 
-/** When a command runs. */
+/** When a command runs, or a job is enqueued. */
 export interface CronJob {
   /** A cron expression with five fields, or six with seconds first. */
   readonly schedule: string;
@@ -33,23 +33,33 @@ export interface CronJob {
   readonly missed?: "latest" | "all" | "skip";
 }
 
-/** The input of a command that runs as a cron job. */
+/** The input of a command or job that runs on a schedule. */
 export interface CronRun {
   /** The scheduled time, in milliseconds since the epoch. */
   readonly scheduledAt: number;
 }
 
-type AcceptsRun = (context: never, input: CronRun) => unknown;
+type Accepts<Handler> = Handler | { run: Handler };
+type CronCommand = Accepts<(context: never, input: CronRun) => unknown>;
+type CronJobType = Accepts<(input: CronRun, context: never) => unknown>;
 
-/** Jobs by the name of their command, which must accept a {@link CronRun}. */
-export type CronJobs<Commands> = {
-  readonly [Name in keyof Commands]?: Commands[Name] extends AcceptsRun | { run: AcceptsRun }
-    ? CronJob
-    : never;
+/**
+ * Schedules by the name of a command or a job type, which must accept a {@link CronRun}. A name
+ * that is both means the command.
+ */
+export type CronJobs<Commands, Jobs = unknown> = {
+  readonly [Name in keyof Commands | keyof Jobs]?: Name extends keyof Commands
+    ? Commands[Name] extends CronCommand
+      ? CronJob
+      : never
+    : Jobs[Name & keyof Jobs] extends CronJobType
+      ? CronJob
+      : never;
 };
 
 interface Job {
   readonly name: string;
+  readonly isCommand: boolean;
   /** Differs when a deploy changes the job's times. */
   readonly source: string;
   readonly schedule: Schedule;
@@ -79,13 +89,13 @@ const maxLatenessMs = 60_000;
 const jobRules = { schedule: aString, timeZone: aString, missed: oneOf("latest", "all", "skip") };
 
 /**
- * Returns a definition that also runs some of its commands on a schedule. Each scheduled time
- * commits once per cluster. Adds the table `cronJobs` and the command `cronTick`.
- * @throws {StoreError} `INVALID_DEFINITION` if a command, expression or time zone is invalid.
+ * Returns a definition that also runs commands or enqueues jobs on a schedule. Each scheduled time
+ * commits once per cluster. Adds the table `cronJobs`, and commands `cronTick` and `cronEnqueue`.
+ * @throws {StoreError} `INVALID_DEFINITION` if a name, expression or time zone is invalid.
  */
 export function withCron<D extends StoreDefinition>(
   definition: D,
-  jobs: NoInfer<CronJobs<TypesOf<D>["commands"]>>,
+  jobs: NoInfer<CronJobs<TypesOf<D>["commands"], TypesOf<D>["jobs"]>>,
 ): D {
   checkArgument("withCron()", "definition", definition, anObject);
   checkArgument("withCron()", "definition.commands", definition.commands, anObject);
@@ -96,7 +106,12 @@ export function withCron<D extends StoreDefinition>(
   const tables: CronTables = { cronJobs: table() };
   const module = defineModule({
     tables,
-    commands: { cronTick: (context, name: string) => tick(context, byName.get(name)) },
+    commands: {
+      cronTick: (context, name: string) => tick(context, byName.get(name)),
+      cronEnqueue(context: Context, [name, scheduledAt]: [string, number]) {
+        if (byName.has(name)) passRun(scheduledAt, (run) => context.enqueue(name, run));
+      },
+    },
     onElected: (context) => reconcile(context, byName),
   });
   return { ...definition, ...defineModule({ include: [definition, module] }) };
@@ -107,11 +122,13 @@ function parseJob(definition: StoreDefinition, name: string, job: CronJob): Job 
   const { schedule, timeZone = "UTC", missed = "latest" } = job;
   checkArgument("withCron()", `jobs.${name}.schedule`, schedule, text("a cron expression"));
   try {
-    if (!(name in definition.commands)) throw new Error("the store has no command with this name");
+    const isCommand = name in definition.commands;
+    if (!isCommand && !(name in definition.jobs))
+      throw new Error("the store has no command or job type with this name");
     // croner would use the time zone of whichever machine leads.
     if (timeZone === "") throw new Error("the time zone is empty");
     const source = `${schedule} ${timeZone}`;
-    return { name, source, schedule: new Schedule(schedule, timeZone), missed };
+    return { name, isCommand, source, schedule: new Schedule(schedule, timeZone), missed };
   } catch (cause) {
     const message = `Invalid cron job ${name} ("${schedule}" in ${timeZone}): ${getErrorMessage(cause)}`;
     throw new StoreError("OCTOPII_STORE_INVALID_DEFINITION", message, { cause });
@@ -189,16 +206,21 @@ function tick(context: Context, job: Job | undefined): void {
     return setNext(context, job, addMissed(row, [due, limit]), schedule.getNext(limit));
   }
   const scheduledAt = missed === "latest" ? schedule.getLatest(due, now) : due;
-  const run: CronRun = { scheduledAt };
   // At the quota, one run starts. If it cannot commit, the next tick waits with it.
   const timer = { key: `${getTimerKey(name)}/${scheduledAt}`, at: scheduledAt, reserved: true };
+  if (row.done === undefined || !includes(row.done, scheduledAt)) {
+    if (job.isCommand) passRun(scheduledAt, (run) => context.schedule(timer, name, run));
+    else context.schedule(timer, "cronEnqueue", [name, scheduledAt]);
+  }
+  setNext(context, job, addMissed(row, [due, scheduledAt]), schedule.getNext(scheduledAt));
+}
+
+function passRun(scheduledAt: number, start: (run: Partial<CronRun>) => unknown): void {
   try {
-    if (row.done === undefined || !includes(row.done, scheduledAt))
-      context.schedule(timer, name, run);
+    start({ scheduledAt });
   } catch (error) {
     if (!isStoreError(error, "OCTOPII_STORE_INVALID_INPUT")) throw error;
     // A schema rejects the fields that it does not know, and a job need not know its time.
-    context.schedule(timer, name, {});
+    start({});
   }
-  setNext(context, job, addMissed(row, [due, scheduledAt]), schedule.getNext(scheduledAt));
 }
