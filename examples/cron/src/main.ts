@@ -13,7 +13,7 @@ const reports = defineStore({
     },
   },
   // Runs at least once, after the commit.
-  effects: { send: async (text: string) => console.log(text) },
+  jobs: { send: async (text: string) => console.log(text) },
 });
 
 await startNode(

@@ -12,7 +12,7 @@ const cwd = mkdtempSync(join(tmpdir(), "octopii-example-"));
 // The development certificates go to the home directory.
 const env = { ...process.env, HOME: cwd, OCTOPII_LISTEN_ADDRESS: "127.0.0.1:0" };
 const main = fileURLToPath(new URL("./main.ts", import.meta.url));
-/** An effect may run again after the crash, and then prints the same line. */
+/** A job may run again after the crash, and then prints the same line. */
 const reports = new Set<string>();
 
 async function runUntil(count: number): Promise<void> {

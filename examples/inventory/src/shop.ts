@@ -48,7 +48,7 @@ export const shop = defineStore({
     },
   },
   queries: { available: ({ db }, sku: string) => db.stock.get(sku) ?? 0 },
-  effects: {
+  jobs: {
     // Runs at least once. Give `id` to the mail service, so that it can discard duplicates.
     async sendReceipt({ email, sku, quantity }: Reservation & { email: string }, { id }) {
       console.log(`receipt ${id} to ${email}: ${quantity} ${sku}`);
