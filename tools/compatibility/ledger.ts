@@ -14,13 +14,12 @@ export const richValue = {
 };
 export const rowKeys = [-1.5, 7, "a\0\x01é", ["tuple", 2]];
 
-/** @param deliver - Runs the effect `send`. */
+/** @param deliver - Runs the job `send`. */
 export function defineLedger(deliver: (text: string) => Promise<void>) {
   const definition = defineStore({
     name: "ledger",
     include: [coordination()],
     tables: { totals: table<number>(), values: table<unknown, (typeof rowKeys)[number]>() },
-    effects: { send: (text: string) => deliver(text) },
     commands: {
       add({ db }, { name, amount }: { name: string; amount: number }) {
         db.totals.set(name, (db.totals.get(name) ?? 0) + amount);
@@ -39,8 +38,9 @@ export function defineLedger(deliver: (text: string) => Promise<void>) {
     queries: {
       total: ({ db }, name: string) => db.totals.get(name),
       values: ({ db }) => db.values.range(),
-      deadLetters: ({ deadLetters }) => deadLetters.list().entries.map(({ value }) => value),
+      deadLetters: ({ jobs }) => jobs.list({ name: "send", state: "failed" }).jobs,
     },
+    jobs: { send: { maxAttempts: 1, timeoutMs: 60_000, run: (text: string) => deliver(text) } },
   });
   return withCron(definition, { tick: { schedule: "2 0 1 1 *" } });
 }

@@ -121,10 +121,7 @@ describe("defineStore", () => {
     [{ tables: { $head: table() } }, "tables.$head must be"],
     [{ tables: { a: table } }, "created by table()"],
     [{ commands: { a: { run: () => 1 } } }, "Standard Schema"],
-    [
-      { effects: { a: { input: z.number(), run: () => 1, concurrency: 1 } } },
-      "a.concurrency is not one of",
-    ],
+    [{ jobs: { a: { input: z.number(), run: () => 1, retries: 1 } } }, "a.retries is unknown"],
     [{ migrations: { 2: () => 1 } }, "migrations.2 must be"],
     [
       { include: [defineModule({ tables: { a: table() } })], tables: { a: table() } },

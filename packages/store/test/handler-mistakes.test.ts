@@ -6,6 +6,7 @@ import { Overlay } from "../src/executor/overlay.js";
 import { OverlayTransaction } from "../src/executor/transaction.js";
 import { defineStore, type StoreError, table } from "../src/index.js";
 import { createHandlers } from "../src/node/create-handlers.js";
+import { Admission } from "../src/schema/admission.js";
 import { startCluster } from "./support/cluster.js";
 import { createManualLog } from "./support/manual-log.js";
 
@@ -26,7 +27,7 @@ it("rolls back a command that calls reject() without returning it", async () => 
   expect(await run(leader().queries.balance())).toBeUndefined();
 });
 
-it("shows no caller's async context to a handler or an effect", async () => {
+it("shows no caller's async context to a handler or a job", async () => {
   const tenant = new AsyncLocalStorage<string>();
   const seen: unknown[] = [];
   const look = (): void => {
@@ -42,7 +43,7 @@ it("shows no caller's async context to a handler or an effect", async () => {
       },
     },
     queries: { look },
-    effects: { mail: look },
+    jobs: { mail: look },
   });
   const { world, run, leader } = await startCluster(store);
   const { commands, queries } = leader();
@@ -108,8 +109,11 @@ it("stops a guarded handler that loops over its tables at an access, not inside 
     },
   });
   const clock = { now: () => now, wallTime: () => 0 };
-  const handlers = createHandlers(store, createRandom(1), { clock, runContained: (run) => run() });
-  const tx = new OverlayTransaction(new Overlay(createManualLog().machine), 0, 1, 2 ** 24);
+  const { machine } = createManualLog();
+  const admission = new Admission({ version: 1, number: 0, fingerprint: "" }, machine.rows);
+  const host = { random: createRandom(1), admission, maxEntryBytes: 2 ** 20 };
+  const { handlers } = createHandlers(store, host, { clock, runContained: (run) => run() });
+  const tx = new OverlayTransaction(new Overlay(machine), 0, 1, 2 ** 24);
   const run = () => handlers.guard(() => handlers.runCommand(tx, "loop", undefined));
   expect(run).toThrow(/did not return within 1000 ms/);
 });

@@ -9,12 +9,15 @@ afterEach(() => void vi.restoreAllMocks());
 const store = defineStore({
   name: "logging",
   tables: {},
-  effects: {
-    fail() {
-      throw new Error("no\nmail \u009b2J\u2028", { cause: new Error("relay is down") });
+  commands: { send: ({ enqueue }) => enqueue("fail", undefined), idle: () => 1 },
+  jobs: {
+    fail: {
+      maxAttempts: 1,
+      run() {
+        throw new Error("no\nmail \u009b2J\u2028", { cause: new Error("relay is down") });
+      },
     },
   },
-  commands: { send: ({ enqueue }) => enqueue("fail", undefined), idle: () => 1 },
 });
 
 function captureStderr(): string[] {
@@ -25,11 +28,12 @@ function captureStderr(): string[] {
 
 /** Causes one error in the store and one in core. */
 async function causeErrors(logger?: Logger): Promise<number> {
-  const getOptions = () => ({ tasks: { maxAttempts: 1 } });
+  const getOptions = () => ({ worker: false as const });
   const { run, world, leader } = await startCluster(store, getOptions, () =>
     logger ? { logger } : {},
   );
-  const { cluster, commands } = leader();
+  const { cluster, commands, jobs } = leader();
+  jobs.startWorker(store);
   await run(commands.send());
   await world.runFor(100);
   world.process(`n${cluster.id}`).disk.failNext("open", { code: "EIO", path: "/data/snapshots" });
@@ -41,7 +45,7 @@ it("writes each error to stderr as one escaped line with its cause", async () =>
   const lines = captureStderr();
   const id = await causeErrors();
   expect(lines).toEqual([
-    expect.stringContaining(`error octopii: Task moved to the dead-letter table nodeId=${id} `),
+    expect.stringContaining(`error octopii: Job became a dead letter nodeId=${id} `),
     expect.stringMatching(/error octopii: Failed to take a snapshot .*EIO/),
   ]);
   expect(lines[0]).toContain('err="no\\nmail \\u009b2J\\u2028 Cause: relay is down."');
@@ -59,7 +63,7 @@ it("gives pino errors that it can serialize, and leaves stderr alone", async () 
     stack: expect.any(String),
   });
   expect(records).toMatchObject([
-    { level: 50, msg: "Task moved to the dead-letter table", err: err("relay is down") },
+    { level: 50, msg: "Job became a dead letter", err: err("relay is down") },
     { level: 50, msg: "Failed to take a snapshot", err: err("EIO") },
   ]);
   expect(lines).toEqual([]);

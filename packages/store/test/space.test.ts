@@ -6,12 +6,12 @@ const text = "x".repeat(1_000);
 const step = "x".repeat(15);
 const logs = Array.from({ length: 400 }, (_, i) => `log${i}`);
 const noSpace = { code: "OCTOPII_NO_SPACE", outcome: "failed" };
+const retries = { maxAttempts: 2, retryDelayMs: 5_000 };
 
-function createStore(onEffect: () => void = () => undefined) {
+function createStore(onJob: () => void = () => undefined) {
   return defineStore({
     name: "space",
     tables: { rows: table<string>(), counts: table<number>() },
-    effects: { notify: onEffect },
     commands: {
       put: ({ db }, key: string) => db.rows.set(key, text),
       remove: ({ db }, key: string) => db.rows.delete(key),
@@ -32,6 +32,7 @@ function createStore(onEffect: () => void = () => undefined) {
       },
     },
     queries: { has: ({ db }, key: string) => db.rows.get(key) !== undefined },
+    jobs: { notify: { ...retries, run: onJob } },
   });
 }
 
@@ -128,13 +129,12 @@ it("keeps the size of the data across a snapshot and a restart", async () => {
   await expect(cluster.run(node.commands.put("k1"))).rejects.toMatchObject(noSpace);
 });
 
-it("postpones a growing timer while a follower is low, and runs other timers and effects", async () => {
-  let effects = 0;
+it("postpones a growing timer while a follower is low, and runs other timers and jobs", async () => {
+  let attempts = 0;
   const store = createStore(() => {
-    if (++effects === 1) throw new Error("Not yet");
+    if (++attempts === 1) throw new Error("Not yet");
   });
-  const tasks = { maxAttempts: 2, retryDelayMs: 5_000 };
-  const cluster = await startCluster(store, () => ({ minFreeBytes: 2 ** 30, tasks }));
+  const cluster = await startCluster(store, () => ({ minFreeBytes: 2 ** 30, timers: retries }));
   const { run, world } = cluster;
   const { commands, queries } = cluster.leader();
   const { disk } = world.process(`n${cluster.follower().cluster.id}`);
@@ -144,7 +144,7 @@ it("postpones a growing timer while a follower is low, and runs other timers and
   await run(commands.later("new"));
   await world.runFor(30_000);
   expect(await run(Promise.all([queries.has("k0"), queries.has("new")]))).toEqual([false, false]);
-  expect(effects).toBe(2);
+  expect(attempts).toBe(2);
   await expect(run(commands.put("k1"))).rejects.toMatchObject(noSpace);
   disk.configure({ capacityBytes: 2 ** 40 });
   await world.runFor(7_000);

@@ -35,7 +35,7 @@ const idleLedger = defineLedger(async () => undefined);
 async function start(process: SimulatedProcess, definition: typeof idleLedger): Promise<Ledger> {
   const node = createStoreNode(
     definition,
-    { ...options, tasks: { maxAttempts: 1, effectTimeoutMs: 60_000 } },
+    { ...options, timers: { maxAttempts: 1 } },
     { ...getDependencies(process), logger: noopLogger },
   );
   await node.start();
@@ -62,7 +62,7 @@ async function verifyRows(node: Ledger): Promise<void> {
   assert.equal(await node.queries.total("gone"), undefined);
 }
 
-/** Returns a running node with pending timers, effects, leases and locks. */
+/** Returns a running node with pending timers, jobs, leases and locks. */
 async function fillStore(world: World, process: SimulatedProcess): Promise<Ledger> {
   const node = await start(
     process,
@@ -102,7 +102,7 @@ async function verifyStore(world: World, process: SimulatedProcess): Promise<Led
   assert.equal((await coordinator.getLeader("primary"))?.value, "ada");
   assert.equal(await node.queries.total("timer"), undefined);
   const [dead] = await node.queries.deadLetters();
-  assert.deepEqual([dead?.input, dead?.error.message], ["dead", "refused"]);
+  assert.deepEqual([dead?.input, dead?.error?.message], ["dead", "refused"]);
 
   await sleep(world, 130_000);
   assert.deepEqual(sent, ["pending"]);

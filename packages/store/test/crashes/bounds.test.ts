@@ -1,10 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { defineStore, type TaskOptions, table } from "../../src/index.js";
+import { defineStore, type TimerRetryOptions, table } from "../../src/index.js";
 import { type Host, startSupervised } from "./supervised.js";
 
 type Death = "exit" | "abort";
 
-async function start(tasks: TaskOptions = {}) {
+async function start(options: TimerRetryOptions = {}) {
+  const retries = { retryDelayMs: 100, ...options };
   const seen = { attempts: [] as number[], finished: [] as number[], spentAtNote: 0 };
   const faults: { onElected?: Death; crashes: number } = { crashes: 0 };
   const define = (host: Host) =>
@@ -27,58 +28,73 @@ async function start(tasks: TaskOptions = {}) {
           for (const [index, [command, input, afterMs]] of timers.entries())
             schedule({ key: `${index}`, afterMs }, command as "note", input as string);
         },
-        send({ enqueue }, effects: ("crash" | "innocent" | "hang")[]) {
-          for (const name of effects) enqueue(name);
+        send({ enqueue }, names: ("crash" | "innocent" | "hang")[]) {
+          for (const name of names) enqueue(name);
         },
       },
       queries: {
         die: (_, how: Death) => host[how](),
         notes: ({ db }) => db.notes.range().map(({ key }) => key),
-        dead: ({ deadLetters }) => deadLetters.list().entries.map(({ value }) => value),
+        dead: ({ jobs }) =>
+          jobs.status().flatMap(({ name }) => jobs.list({ name, state: "failed" }).jobs),
       },
-      effects: {
-        async crash(_: undefined, { attempt }) {
-          seen.attempts.push(attempt);
-          await host.sleep(20);
-          host.abort();
+      jobs: {
+        crash: {
+          ...retries,
+          async run(_: undefined, { attempt }) {
+            seen.attempts.push(attempt);
+            await host.sleep(20);
+            host.abort();
+          },
         },
-        async innocent(_: undefined, { attempt }) {
-          await host.sleep(100);
-          seen.finished.push(attempt);
+        innocent: {
+          ...retries,
+          async run(_: undefined, { attempt }) {
+            await host.sleep(100);
+            seen.finished.push(attempt);
+          },
         },
-        hang(_: undefined, { attempt }) {
-          seen.attempts.push(attempt);
-          return host.sleep(20_000);
+        hang: {
+          ...retries,
+          run(_: undefined, { attempt }) {
+            seen.attempts.push(attempt);
+            return host.sleep(20_000);
+          },
         },
       },
     });
   const cluster: Awaited<ReturnType<typeof startSupervised<ReturnType<typeof define>>>> =
-    await startSupervised(define, { retryDelayMs: 100, ...tasks });
+    await startSupervised(define, retries);
   return { ...cluster, ...cluster.client, seen, faults };
 }
 
-describe("an effect that ends its process", () => {
+describe("a job that ends its process", () => {
   it.each([
-    [1, [1, 2]],
+    [1, [1, 2, 3]],
     [4, [1, 2, 3, 4]],
   ])("becomes a dead letter, unlike those beside it (maxAttempts %i)", async (max, attempts) => {
     const { world, run, commands, queries, seen, state } = await start({ maxAttempts: max });
     await run(commands.send(["innocent", "crash", "innocent", "innocent"]));
-    await world.runFor(10_000);
+    await world.runFor(30_000);
     expect(await run(queries.dead())).toMatchObject([
-      { name: "crash", attempts: attempts.length, error: { code: "OCTOPII_STORE_HANDLER_FAILED" } },
+      { name: "crash", attempts: attempts.length, error: { code: "OCTOPII_STORE_LEASE_LOST" } },
     ]);
     expect([seen.attempts, state.deaths]).toEqual([attempts, attempts.length]);
     expect(seen.finished).toHaveLength(3);
   });
 });
 
-it("does not count an effect's attempt that close() aborts", async () => {
-  const { world, run, commands, seen, restartLeader } = await start({ maxAttempts: 1 });
+it("does not count a job's attempt that close() aborts", async () => {
+  const { world, run, commands, seen, state, deploy } = await start({ maxAttempts: 1 });
   await run(commands.send(["hang"]));
   await world.runFor(100);
-  for (let i = 0; i < 3; i++) await restartLeader();
-  expect(seen.attempts).toEqual([1, 1, 1, 1]);
+  // Any node may run the job, so each round closes all of them in turn.
+  for (let i = 0; i < 3; i++) {
+    await deploy(state.define);
+    await world.runFor(1_000);
+  }
+  expect(seen.attempts.length).toBeGreaterThanOrEqual(4);
+  expect(new Set(seen.attempts)).toEqual(new Set([1]));
 });
 
 it.each([1, 10])(
@@ -124,7 +140,7 @@ describe.each([
       ]),
     );
     await world.runFor(10_000);
-    expect(await run(queries.dead())).toMatchObject([{ name: "die", attempts }]);
+    expect(await run(queries.dead())).toMatchObject([{ name: "timer:die", attempts }]);
     expect([await run(queries.notes()), state.deaths]).toEqual([["a", "b"], timers]);
   });
 

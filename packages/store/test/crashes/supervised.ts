@@ -6,7 +6,7 @@ import {
   createStoreNode,
   type StoreDefinition,
   type StoreNode,
-  type TaskOptions,
+  type TimerRetryOptions,
 } from "../../src/index.js";
 import { asClient, asNode, getSystem } from "../remote/support.js";
 import { members } from "../support/cluster.js";
@@ -26,7 +26,7 @@ export interface Host {
 /** Starts three simulated nodes. One that application code ends starts again after 300 ms. */
 export async function startSupervised<D extends StoreDefinition>(
   define: (host: Host) => D,
-  tasks: TaskOptions = {},
+  timers: TimerRetryOptions = {},
 ) {
   await prepareWalrus();
   const world = createSimulation({ seed: 1, transport: { idleTimeoutMs: 1_000 } });
@@ -68,7 +68,7 @@ export async function startSupervised<D extends StoreDefinition>(
     const { fileSystem } = process;
     const node = createStoreNode(
       state.define(host) as D,
-      { id, cluster: "test", directory: "/data", members, tickMs: 20, tasks },
+      { id, cluster: "test", directory: "/data", members, tickMs: 20, timers },
       { ...getSystem(process), clock, fileSystem, runContained, logger: noopLogger },
     );
     nodes[id - 1] = node;

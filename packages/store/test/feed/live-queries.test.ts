@@ -89,12 +89,14 @@ function createRunner(maxTotalBytes = Infinity) {
       byCity: ({ db }) => db.people.by.city.count(),
     },
   });
-  const handlers = createHandlers(module, systemRandom, guard);
+  const admission = new Admission({ version: 1, number: 0, fingerprint: "" }, log.machine.rows);
+  const host = { random: systemRandom, admission, maxEntryBytes: 2 ** 20 };
+  const { handlers } = createHandlers(module, host, guard);
   const runner = new LiveQueryRunner({
     ...log,
     handlers,
     clock,
-    admission: new Admission({ version: 1, number: 0, fingerprint: "" }, log.machine.rows),
+    admission,
     scheduler: {
       nextTurn: (resume) => void rests.push([0, resume]),
       setTimer(delayMs, resume) {

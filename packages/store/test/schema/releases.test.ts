@@ -207,9 +207,9 @@ describe("a client", () => {
 });
 
 describe("a rollback", () => {
-  it("keeps the timers and effects that old code cannot run until they can run", async () => {
+  it("keeps the timers and jobs that old code cannot run until they can run", async () => {
     const done: unknown[] = [];
-    const define = (input: z.ZodType<object, object>, effects: object) =>
+    const define = (input: z.ZodType<object, object>, types: object) =>
       defineStore({
         name: "tasks",
         commands: {
@@ -219,15 +219,18 @@ describe("a rollback", () => {
             enqueue("send");
           },
         },
-        queries: { dead: ({ deadLetters }) => deadLetters.list().entries },
-        effects: effects as { send: () => void },
+        queries: {
+          dead: ({ jobs }) =>
+            jobs.status().flatMap(({ name }) => jobs.list({ name, state: "failed" }).jobs),
+        },
+        jobs: types as { send: () => void },
       });
+    const timers = { maxAttempts: 2, retryDelayMs: 10 };
     let isUp = false;
     const send = () => (isUp ? done.push("sent") : new Promise(() => undefined));
     const old = define(z.object({}), {});
-    const next = define(z.object({ currency: z.string() }), { send });
-    const tasks = { maxAttempts: 2, retryDelayMs: 10 };
-    const { world, run, restart, leader } = await startCluster(old, () => ({ tasks }));
+    const next = define(z.object({ currency: z.string() }), { send: { ...timers, run: send } });
+    const { world, run, restart, leader } = await startCluster(old, () => ({ timers }));
     const { commands } = await restart(1, next);
     await run(commands.start());
     await restart(1, old);

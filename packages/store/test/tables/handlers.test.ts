@@ -217,6 +217,7 @@ describe("the types", () => {
         object,
         never,
         object,
+        object,
         1,
         Keys
       >

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { defineStore, type TaskOptions, type TimerOptions, table } from "../../src/index.js";
+import { defineStore, type TimerOptions, type TimerRetryOptions, table } from "../../src/index.js";
 import { toErrorCode } from "../support/error-code.js";
 import { startCluster } from "./cluster.js";
 
@@ -14,7 +14,7 @@ const aName = {
   },
 } as const;
 
-async function start(options: TaskOptions = {}, seed = 1) {
+async function start(options: TimerRetryOptions = {}, seed = 1) {
   const state = { isBroken: true, attempts: [] as number[] };
   const store = defineStore({
     name: "timers",
@@ -50,13 +50,13 @@ async function start(options: TaskOptions = {}, seed = 1) {
       huge({ db, now }) {
         for (let i = 0; i < 100; i++) db.fired.set(i, { name: new Uint8Array(500_000), now });
       },
-      retry: ({ deadLetters }, id: string) => deadLetters.retry(id),
-      discard: ({ deadLetters }, id: string) => deadLetters.delete(id),
+      retry: ({ jobs }, id: string) => jobs.retry(id),
+      discard: ({ jobs }, id: string) => jobs.delete(id),
     },
     queries: {
       fired: ({ db }) => db.fired.range({ gte: 0, limit: 1_000 }).map((row) => row.value),
-      dead: ({ deadLetters }, page?: { limit: number; cursor?: string | undefined }) =>
-        deadLetters.list(page),
+      dead: ({ jobs }) =>
+        jobs.status().flatMap(({ name }) => jobs.list({ name, state: "failed" }).jobs),
     },
   });
   const cluster = await startCluster(store, options, seed);
@@ -68,7 +68,9 @@ async function start(options: TaskOptions = {}, seed = 1) {
     fired,
     set: (...timers: [TimerOptions, string, unknown?][]) => run(leader().commands.set(timers)),
     names: async () => (await fired()).map(({ name }) => name),
-    dead: async () => (await run(leader().queries.dead())).entries.map(({ value }) => value),
+    dead: () => run(leader().queries.dead()),
+    listRefused: (page: { limit?: number; cursor?: string | undefined } = {}) =>
+      run(leader().jobs.list({ name: "timer:refuse", state: "failed", ...page })),
   };
 }
 
@@ -178,10 +180,10 @@ describe("timers", () => {
       expect(delayMs).toBeLessThan(1_010 * 2 ** i);
     }
     const letters = await dead();
-    expect(letters).toMatchObject([{ kind: "timer", key: "a", input: "a", attempts: 4 }]);
-    expect(letters[0]?.error.message).toMatch(/broken.*root/);
+    expect(letters).toMatchObject([{ name: "timer:fragile", key: "a", input: "a", attempts: 4 }]);
+    expect(letters[0]?.error?.message).toMatch(/broken.*root/);
     expect(errors).toContainEqual(
-      expect.objectContaining({ message: "Task moved to the dead-letter table", key: "a" }),
+      expect.objectContaining({ message: "Timer became a dead letter", key: "a" }),
     );
     state.isBroken = false;
     await set([{ key: "a", afterMs: 60_000 }, "note", "newer"]);
@@ -198,14 +200,14 @@ describe("timers", () => {
     expect([await names(), await dead(), errors]).toEqual([[], [], []]);
   });
 
-  it("ends a page of dead letters after 1 MiB of inputs", async () => {
-    const { set, world, run, leader } = await start();
+  it("ends a page of dead letters at 1 MiB of inputs", async () => {
+    const { set, world, listRefused } = await start();
     for (const key of ["a", "b", "c"])
-      await set([{ key, afterMs: 0 }, "refuse", "x".repeat(530_000)]);
+      await set([{ key, afterMs: 0 }, "refuse", "x".repeat(400_000)]);
     await world.runFor(500);
-    const { entries, cursor } = await run(leader().queries.dead());
-    const rest = await run(leader().queries.dead({ limit: 9, cursor }));
-    expect([entries.length, rest.entries.length, rest.cursor]).toEqual([2, 1, undefined]);
+    const { jobs, cursor } = await listRefused();
+    const rest = await listRefused({ limit: 9, cursor });
+    expect([jobs.length, rest.jobs.length, rest.cursor]).toEqual([2, 1, undefined]);
   });
 
   it("cancels a timer that waits for a retry", async () => {
@@ -218,21 +220,23 @@ describe("timers", () => {
   });
 
   it("keeps a rejected or oversized command as a dead letter, to page and delete", async () => {
-    const { set, world, run, leader, names, dead } = await start({ maxAttempts: 2 });
+    const { set, world, run, leader, names, dead, listRefused } = await start({ maxAttempts: 2 });
     await set([{ key: "a", afterMs: 0 }, "refuse"]);
-    // Dead letters are ordered by the millisecond in which their task was created.
-    await world.runFor(2);
-    await set([{ key: "b", afterMs: 0 }, "huge"]);
+    await set([{ key: "b", afterMs: 0 }, "huge"], [{ key: "c", afterMs: 2 }, "refuse"]);
     await world.runFor(1_200);
-    const first = await run(leader().queries.dead({ limit: 1 }));
-    const second = await run(leader().queries.dead({ limit: 1, cursor: first.cursor }));
-    expect([...first.entries, ...second.entries].map(({ value }) => value)).toMatchObject([
+    const first = await listRefused({ limit: 1 });
+    const second = await listRefused({ limit: 1, cursor: first.cursor });
+    expect([...first.jobs, ...second.jobs]).toMatchObject([
       { key: "a", attempts: 1, error: { code: "NO" } },
-      { key: "b", attempts: 2, error: { code: "OCTOPII_TOO_LARGE" } },
+      { key: "c", attempts: 1, error: { code: "NO" } },
     ]);
-    const id = String(first.cursor);
+    const id = String(first.jobs[0]?.id);
     expect(await run(leader().commands.discard(id))).toBe(true);
     expect(await run(leader().commands.retry(id))).toBe(false);
-    expect([await names(), await dead()]).toMatchObject([[], [{ key: "b" }]]);
+    expect(await names()).toEqual([]);
+    expect(await dead()).toMatchObject([
+      { key: "b", attempts: 2, error: { code: "OCTOPII_TOO_LARGE" } },
+      { key: "c" },
+    ]);
   });
 });

@@ -1,13 +1,13 @@
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
-import { createStoreNode, type StoreDefinition, type TaskOptions } from "../../src/index.js";
+import { createStoreNode, type StoreDefinition, type TimerRetryOptions } from "../../src/index.js";
 
 const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
 
 /** Starts three simulated nodes that snapshot often and record their error logs. */
 export async function startCluster<D extends StoreDefinition>(
   definition: D,
-  tasks: TaskOptions = {},
+  timers: TimerRetryOptions = {},
   seed = 1,
 ) {
   await prepareWalrus();
@@ -18,7 +18,7 @@ export async function startCluster<D extends StoreDefinition>(
   const logger = { trace: noop, debug: noop, info: noop, warn: noop, error };
   const create = (id: number) => {
     const { clock, scheduler, random, fileSystem, transport } = world.process(`n${id}`);
-    const options = { id, cluster: "test", directory: "/data", members, tickMs: 50, tasks };
+    const options = { id, cluster: "test", directory: "/data", members, tickMs: 50, timers };
     const dependencies = { clock, scheduler, random, fileSystem, transport, logger };
     return createStoreNode(
       definition,
