@@ -27,7 +27,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "fire a timer that is no longer queued",
-    file: "packages/store/src/tasks/task-runner.ts",
+    file: "packages/store/src/timers/timer-runner.ts",
     patches: [
       { find: "(isQueued(tx, key) ? work(tx) : undefined)", replace: "work(tx)" },
       {
@@ -38,8 +38,8 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store",
   },
   {
-    name: "forget the attempts of a task that ended its process",
-    file: "packages/store/src/tasks/task-runner.ts",
+    name: "forget the attempts of a timer that ended its process",
+    file: "packages/store/src/timers/timer-runner.ts",
     patches: [{ find: "isSuspect ? { ...task, isSuspect } : task", replace: "value" }],
     profile: "store-crashes",
   },
@@ -56,14 +56,9 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store-crashes",
   },
   {
-    name: "remove a failed effect from the outbox",
-    file: "packages/store/src/tasks/task-runner.ts",
-    patches: [
-      {
-        find: "this.#fail(tx, started, task, error)",
-        replace: "void completeTask(tx, started, task)",
-      },
-    ],
+    name: "remove a failed job from its queue",
+    file: "packages/store/src/jobs/claims.ts",
+    patches: [{ find: "else fail(writer,", replace: "else complete(writer," }],
     profile: "store",
   },
   {

@@ -184,7 +184,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   store: {
     ...everything,
     name: "store",
-    summary: "the store under all faults: commands, timers, outbox, feeds",
+    summary: "the store under all faults: commands, timers, jobs, feeds",
     service: "bank",
     faults: [...faultKinds, ...storeFaults],
     operations: [60, 200],
@@ -223,7 +223,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   "store-crashes": {
     ...everything,
     name: "store-crashes",
-    summary: "commands, queries, timers and effects that end their process",
+    summary: "commands, queries, timers and jobs that end their process",
     service: "crashes",
     sizes: [3, 3, 5],
     faults: ["power", "kill", "close", "pause", "isolate", "lostResponse"],

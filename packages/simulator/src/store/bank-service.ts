@@ -39,7 +39,7 @@ const lastBuild = 2;
 const tables = {
   registers: table<string>(),
   accounts: table<Account, number>(),
-  /** The effect ID of each committed write. */
+  /** The job ID of each committed write. */
   writes: table<string, number>(),
   /** The due time of each pending timer. */
   timers: table<number, number>(),
@@ -49,7 +49,7 @@ const tables = {
 };
 
 /**
- * Each write also transfers money, schedules a timer, enqueues an effect and feeds the watchers, so
+ * Each write also transfers money, schedules a timer, enqueues a job and feeds the watchers, so
  * that a fault at any commit tests all of them.
  */
 const defineBank = (
@@ -116,7 +116,7 @@ const defineBank = (
         return db.registers.get(key) ?? null;
       },
     },
-    effects: { deliver: async (number: number, { id }) => deliver(number, id) },
+    jobs: { deliver: async (number: number, { id }) => deliver(number, id) },
   });
 
 /** Upgrades one account in each step, so that faults interrupt the migration. */
@@ -207,12 +207,12 @@ function checkInvariants(db: TablesOf<Bank>): void {
   if (surplus !== 0) throw new OracleViolation("bank total", `the total is off by ${surplus}`);
 }
 
-/** Compares what clients and the receiver of effects have seen with the committed writes. */
+/** Compares what clients and the receiver of jobs have seen with the committed writes. */
 class Audit {
   /** Whether each write was committed, according to its client. Unknown outcomes are missing. */
   readonly #outcomes = new Map<number, boolean>();
   readonly #started = new Set<number>();
-  /** The ID of each attempt to run each write's effect. */
+  /** The ID of each attempt to run each write's job. */
   readonly #attempts = new Map<number, string[]>();
 
   hasCommitted = false;
@@ -238,13 +238,13 @@ class Audit {
     const ids = [...(this.#attempts.get(number) ?? []), id];
     this.#attempts.set(number, ids);
     if (!this.#isDelivered(number)) throw new Error("The receiver is unavailable.");
-    sometimes(ids.length === 1 ? "effect delivered" : "effect retried");
+    sometimes(ids.length === 1 ? "job delivered" : "job retried");
   }
 
   findUndelivered(db: TablesOf<Bank>): string | null {
     for (const number of this.#started)
       if (!this.#isDelivered(number) && db.writes.get(number) !== undefined)
-        return `the effect of write ${number}`;
+        return `the job of write ${number}`;
     return null;
   }
 
@@ -258,12 +258,12 @@ class Audit {
     for (const [number, ids] of this.#attempts) {
       const committed = db.writes.get(number);
       if (ids.every((id) => id === committed)) continue;
-      const message = `the effect of write ${number} ran as ${ids.join(", ")}, but ${committed ?? "none"} was committed`;
-      throw new OracleViolation("effect", message);
+      const message = `the job of write ${number} ran as ${ids.join(", ")}, but ${committed ?? "none"} was committed`;
+      throw new OracleViolation("job", message);
     }
   }
 
-  /** The first attempt of one effect in five fails. */
+  /** The first attempt of one job in five fails. */
   #isDelivered(number: number): boolean {
     return (this.#attempts.get(number)?.length ?? 0) > (number % 5 === 0 ? 1 : 0);
   }

@@ -1,10 +1,11 @@
 import { defineStore, isStoreError } from "@octopii/store";
+import type { SeededRandom } from "@octopii/testing";
 import { sometimes } from "../adapters/current-run.js";
 import { OracleViolation } from "../oracles/violation.js";
 import type { SimulatedService } from "../service/service.js";
 import { createStoreService } from "./store-service.js";
 
-const tasks = { maxAttempts: 3, retryDelayMs: 20 };
+const retries = { maxAttempts: 3, retryDelayMs: 20 };
 
 /** How many processes one piece of work may end. The guard stops an `exit`, but not an `abort`. */
 const maxDeaths: Readonly<Record<Kind, number>> = {
@@ -15,16 +16,22 @@ const maxDeaths: Readonly<Record<Kind, number>> = {
   // Ten attempts have a claim. The first has none, and each of three leaders may make it before it
   // is replaced.
   "timer abort": 10 + 3,
-  "effect abort": tasks.maxAttempts,
+  "job abort": retries.maxAttempts,
 };
 
-type Kind = `${"command" | "query"} ${"exit" | "abort"}` | "timer abort" | "effect abort";
+type Kind = `${"command" | "query"} ${"exit" | "abort"}` | "timer abort" | "job abort";
 const kinds = Object.keys(maxDeaths) as Kind[];
 
 /** Work without a `kind` is harmless. */
 interface Work {
   readonly number: number;
   readonly kind: Kind | null;
+}
+
+/** A job needs several leases to reach its bound, so some runs begin with one. */
+function drawKind(random: SeededRandom, number: number): Kind | null {
+  if (number === 10 && random.chance(1, 2)) return "job abort";
+  return random.chance(1, 12) ? random.pick(kinds) : null;
 }
 
 const defineCrashes = (run: (work: Work) => void) =>
@@ -38,20 +45,22 @@ const defineCrashes = (run: (work: Work) => void) =>
       },
     },
     queries: { run: (_, work: Work) => run(work) },
-    effects: { run },
+    jobs: { run: { ...retries, leaseMs: 1_000, run } },
   });
 
-/** Creates the service of the `store-crashes` profile, whose handlers and effects end processes. */
+/** Creates the service of the `store-crashes` profile, whose handlers and jobs end processes. */
 export function crashService(): SimulatedService<Work, null> {
   const deaths = new Map<number, number>();
   let violation: OracleViolation | null = null;
   let isArmed = true;
+  let isJobCrashing = false;
   const check = (): void => {
     if (violation !== null) throw violation;
   };
   const count = (number: number, kind: Kind): void => {
     const total = (deaths.get(number) ?? 0) + 1;
     deaths.set(number, total);
+    if (kind === "job abort") isJobCrashing = total < maxDeaths[kind];
     if (total === maxDeaths[kind]) sometimes(`${kind} reached its bound`);
     if (total > maxDeaths[kind])
       violation ??= new OracleViolation(
@@ -76,7 +85,7 @@ export function crashService(): SimulatedService<Work, null> {
           isContained = false;
         }
       };
-      return { definition: defineCrashes(run), tasks, runContained };
+      return { definition: defineCrashes(run), timers: retries, runContained };
     },
     // The checks of a healed cluster need its members to stay up.
     endDeploy: () => {
@@ -85,11 +94,14 @@ export function crashService(): SimulatedService<Work, null> {
     workload: {
       next: ({ random, number }) => ({
         number,
-        kind: random.chance(1, 12) ? random.pick(kinds) : null,
+        kind: drawKind(random, number),
       }),
     },
-    call: async ({ commands, queries }, work) => {
+    call: async ({ commands, queries, time }, work) => {
       const { kind } = work;
+      // A job runs again only after a lease without an election, so the other work slows down.
+      if (isJobCrashing && isArmed)
+        await new Promise<void>((done) => time.scheduler.setTimer(1_000, done));
       try {
         if (kind?.startsWith("query")) await queries.run(work);
         else await (kind?.startsWith("command") ? commands.run(work) : commands.start(work));

@@ -43,7 +43,7 @@ type TrackedStore<D extends StoreDefinition> = Store<D> & {
 };
 
 type NodeParts<D> = Required<
-  { readonly definition: D } & Pick<StoreNodeOptions, "tasks"> &
+  { readonly definition: D } & Pick<StoreNodeOptions, "timers"> &
     Pick<StoreNodeDependencies, "runContained">
 >;
 
@@ -169,7 +169,7 @@ function createHost<D extends StoreDefinition>(
           ...options,
           ...(maxEntryBytes && { maxEntryBytes }),
           engine: rowRot.engine,
-          tasks: parts?.tasks ?? {},
+          timers: parts?.timers ?? {},
         },
         // A timeout in real time would make runs depend on the machine's speed.
         {

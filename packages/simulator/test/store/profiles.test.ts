@@ -6,16 +6,10 @@ const plan = { operations: 60, meanMsBetweenFaults: 200 };
 it.each([
   [
     "store",
-    [
-      "timer fired",
-      "effect retried",
-      "engine reopened",
-      "migration step",
-      "call during a rollback",
-    ],
+    ["timer fired", "job retried", "engine reopened", "migration step", "call during a rollback"],
   ],
-  ["store-crashes", ["exit contained", "effect abort reached its bound"]],
-  ["store-leaders", ["timer fired", "effect retried"]],
+  ["store-crashes", ["exit contained", "job abort reached its bound"]],
+  ["store-leaders", ["timer fired", "job retried"]],
   ["store-clocks", ["lock granted", "cron job ran"]],
   ["store-rows", ["damaged rows repaired"]],
   ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
