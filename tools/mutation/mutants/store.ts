@@ -62,6 +62,47 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store",
   },
   {
+    name: "let a former attempt end a job",
+    file: "packages/store/src/jobs/claims.ts",
+    patches: [{ find: " && job.token === token ? job", replace: " ? job" }],
+    profile: "store-jobs",
+  },
+  {
+    name: "complete a job without its lease",
+    file: "packages/store/src/jobs/built-ins.ts",
+    patches: [
+      {
+        find: "if (job === undefined || job.isCancelled) throw",
+        replace: "if (job?.isCancelled) throw",
+      },
+    ],
+    profile: "store-jobs",
+  },
+  {
+    name: "make a dead letter of a job that lost its worker",
+    file: "packages/store/src/jobs/claims.ts",
+    patches: [{ find: "else if (isFinal) writer", replace: "else if (interruptions > 0) writer" }],
+    profile: "store-jobs",
+  },
+  {
+    name: "start a job beside an earlier one of its group",
+    file: "packages/store/src/jobs/job-rows.ts",
+    patches: [{ find: 'if (last !== undefined) row.state = "blocked";', replace: "" }],
+    profile: "store-jobs",
+  },
+  {
+    name: "apply the concurrency of a job type to each claim",
+    file: "packages/store/src/jobs/job-rows.ts",
+    patches: [{ find: ' - getCount(type, "active");', replace: ";" }],
+    profile: "store-jobs",
+  },
+  {
+    name: "forget the earlier claims of a job type in a slice of its rate",
+    file: "packages/store/src/jobs/claims.ts",
+    patches: [{ find: "count + (merged?.[1] ?? 0)", replace: "count" }],
+    profile: "store-jobs",
+  },
+  {
     name: "resume a feed at its first position after a failure",
     file: "packages/store/src/feed/feed-client.ts",
     patches: [{ find: "request, after, pages }", replace: "request, request: { after }, pages }" }],

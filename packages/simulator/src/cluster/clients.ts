@@ -1,6 +1,7 @@
+import { noopLogger } from "@octopii/common";
 import { type Client, createClient, type NodeEvent } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
-import type { SeededRandom } from "@octopii/testing";
+import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
 import { isKept } from "../plan/plan.js";
 import type { Workload } from "../service/service.js";
 import type { RunContext } from "./fleet.js";
@@ -8,6 +9,7 @@ import type { Operations, Target } from "./operations.js";
 import { type Endpoint, isEndpoint, type NodeSource } from "./service-host.js";
 import { SessionClient, sessionTimeoutMs } from "./session-client.js";
 import type { SimulatedMember } from "./simulated-member.js";
+import { WorkerProcesses } from "./worker-processes.js";
 
 /**
  * How long a client waits for an operation before its outcome counts as unknown. Longer than any
@@ -49,6 +51,7 @@ export class Clients<Input, Output> {
   readonly #deps: ClientDependencies<Input, Output>;
   readonly #scheduler: Scheduler;
   readonly #remotes: (Client | Endpoint)[] = [];
+  readonly #workers: WorkerProcesses;
   readonly #clients: ClientState[] = [];
   /**
    * The members to call in-process after the fault phase. Remote clients are not used then: they
@@ -65,6 +68,9 @@ export class Clients<Input, Output> {
   constructor(deps: ClientDependencies<Input, Output>) {
     this.#deps = deps;
     this.#scheduler = deps.world.scheduler();
+    this.#workers = new WorkerProcesses(deps, (process, random) =>
+      this.#connectFrom(process, random),
+    );
   }
 
   /** Starts the clients, which share the planned operations. */
@@ -72,6 +78,8 @@ export class Clients<Input, Output> {
     const { clients, remoteClients } = this.#deps.plan;
     for (let number = 1; number <= clients; number++)
       this.#clients.push(this.#client(number, number <= remoteClients));
+    const { source } = this.#deps;
+    if (typeof source !== "function") this.#workers.start(source.workerProcesses ?? 0);
     this.#startClients();
   }
 
@@ -88,6 +96,7 @@ export class Clients<Input, Output> {
   /** Starts no further operations. Operations in flight finish. */
   stop(): void {
     this.#limit = this.started;
+    this.#workers.stop();
   }
 
   get isDone(): boolean {
@@ -113,7 +122,7 @@ export class Clients<Input, Output> {
 
   /** Closes the remote clients. */
   async close(): Promise<void> {
-    await Promise.all(this.#remotes.map((remote) => remote.close()));
+    await Promise.all([...this.#remotes, this.#workers].map((remote) => remote.close()));
   }
 
   /** Creates a client on its own machine, with the addresses of all members. */
@@ -121,16 +130,20 @@ export class Clients<Input, Output> {
     const process = this.#deps.world.process(name, {
       identity: { name, cluster: "simulated", nodeId: null },
     });
+    const remote = this.#connectFrom(process, random);
+    this.#remotes.push(remote);
+    return remote;
+  }
+
+  #connectFrom(process: SimulatedProcess, random: SeededRandom): Client | Endpoint {
     const addresses = random.shuffle(this.#deps.fleet.members.map(({ address }) => address));
     const { transport, clock, scheduler } = process;
     const timing = { requestTimeoutMs: remoteTimeoutMs, connectTimeoutMs: 500 };
     const { source } = this.#deps;
-    const remote = (typeof source === "function" ? createClient : source.connect)(
+    return (typeof source === "function" ? createClient : source.connect)(
       { addresses, ...timing },
-      { transport, clock, scheduler, random: process.random },
+      { transport, clock, scheduler, random: process.random, logger: noopLogger },
     );
-    this.#remotes.push(remote);
-    return remote;
   }
 
   /** Runs each of the workload's final reads on a random one of `members`. */

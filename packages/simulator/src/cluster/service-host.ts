@@ -28,6 +28,8 @@ export interface HostedNode extends Endpoint {
 
 /** Creates the nodes and clients of a service that is built on top of core. */
 export interface ServiceHost {
+  /** How many further clients run no operations, in processes that have faults. Default: 0. */
+  readonly workerProcesses?: number;
   /**
    * @param observe - must wrap the service's state machine before the core node receives it.
    * @param endProcess - kills the node's process, which a supervisor then restarts. Returns false

@@ -18,7 +18,7 @@ export interface Profile {
   /** One line for `--help`. */
   readonly summary: string;
   /** The service to run. Default: `keyValue`, the key-value state machine of core. */
-  readonly service?: "keyValue" | "bank" | "locks" | "crashes" | "tables";
+  readonly service?: "keyValue" | "bank" | "locks" | "crashes" | "tables" | "jobs";
   readonly sizes: readonly number[];
   readonly faults: readonly FaultKind[];
   readonly changes: readonly ChangeKind[];
@@ -204,6 +204,14 @@ export const profiles: Readonly<Record<string, Profile>> = {
     service: "tables",
     faults: [...faultKinds, ...storeFaults],
     operations: [60, 150],
+  },
+  "store-jobs": {
+    ...everything,
+    name: "store-jobs",
+    summary: "jobs and a topic, with workers that crash and stall",
+    service: "jobs",
+    faults: [...faultKinds, ...storeFaults],
+    operations: [30, 70],
   },
   "store-clocks": {
     ...everything,

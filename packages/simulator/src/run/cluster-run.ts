@@ -38,6 +38,7 @@ import type { SimulatedService } from "../service/service.js";
 import { ServiceGuard } from "../service/service-guard.js";
 import { bankService } from "../store/bank-service.js";
 import { crashService } from "../store/crash-service.js";
+import { jobService } from "../store/job-service.js";
 import { lockService } from "../store/lock-service.js";
 import { tableService } from "../store/table-service.js";
 import { describeMember } from "./convergence.js";
@@ -67,6 +68,7 @@ const services: Record<
   keyValue: keyValueService,
   bank: bankService,
   locks: lockService,
+  jobs: jobService,
   crashes: crashService,
   tables: tableService,
 };

@@ -42,10 +42,8 @@ type TrackedStore<D extends StoreDefinition> = Store<D> & {
   readonly time: ProcessTime;
 };
 
-type NodeParts<D> = Required<
-  { readonly definition: D } & Pick<StoreNodeOptions, "timers"> &
-    Pick<StoreNodeDependencies, "runContained">
->;
+type NodeParts<D> = { readonly definition: D } & Pick<StoreNodeOptions, "timers"> &
+  Pick<StoreNodeDependencies, "runContained">;
 
 /** A store, its workload and its checks. Each check throws an {@link OracleViolation} to fail. */
 export interface StoreScenario<D extends StoreDefinition, Input, Output> {
@@ -53,11 +51,13 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
   readonly definition: D;
   /** Default: that of a node. */
   readonly maxEntryBytes?: number;
+  /** See {@link ServiceHost.workerProcesses}. */
+  readonly workerProcesses?: number;
   /**
    * Gives a new node its own copy of `definition`, and other settings.
    * @param endProcess - See {@link ServiceHost.createNode}.
    */
-  createNodeParts?(endProcess: () => boolean): NodeParts<D>;
+  createNodeParts?(endProcess: () => boolean, time: ProcessTime): NodeParts<D>;
   /** Called when the fault phase ends. `definition` must not change afterwards. */
   endDeploy?(): void;
   readonly workload: Omit<Workload<Input, Output>, "call">;
@@ -149,6 +149,7 @@ function createHost<D extends StoreDefinition>(
 ): ServiceHost {
   const commits: Commits = new Map();
   return {
+    workerProcesses: scenario.workerProcesses ?? 0,
     createNode: (options, dependencies, observe, endProcess) => {
       const { definition, maxEntryBytes } = scenario;
       const files = dependencies.fileSystem as FileSystem;
@@ -162,7 +163,7 @@ function createHost<D extends StoreDefinition>(
         replicas.set(machine, { definition, engine, rows, db, node: () => node, crash });
         return observe(machine);
       };
-      const parts = scenario.createNodeParts?.(endProcess);
+      const parts = scenario.createNodeParts?.(endProcess, dependencies as ProcessTime);
       const node = createStoreNode(
         parts?.definition ?? definition,
         {

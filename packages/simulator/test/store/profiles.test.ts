@@ -11,6 +11,16 @@ it.each([
   ["store-crashes", ["exit contained", "job abort reached its bound"]],
   ["store-leaders", ["timer fired", "job retried"]],
   ["store-clocks", ["lock granted", "cron job ran"]],
+  [
+    "store-jobs",
+    [
+      "job lost its worker",
+      "late completion refused",
+      "job concurrency reached",
+      "message consumed",
+      "worker killed",
+    ],
+  ],
   ["store-rows", ["damaged rows repaired"]],
   ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
   [
