@@ -208,15 +208,20 @@ export class JobWriter extends JobReader {
     this.update(id, job, { state: at > this.tx.now ? "delayed" : "waiting", at });
   }
 
+  /** Lets another job take this one's deduplication key. */
+  freeKey(id: string, { name, key }: JobRow): void {
+    if (key !== undefined && this.findByKey(name, key) === id)
+      this.tx.write(encodeKey(keysTable, [name, key]), undefined);
+  }
+
   /** Ends an unfinished job, frees its key, and lets the next job of its group start. */
   finish(id: string, job: JobRow, state: "completed" | "cancelled" | "failed"): void {
     const { tx } = this;
-    const { name, key, group } = job;
+    const { group } = job;
     const wasFirst = job.state !== "blocked";
     this.update(id, job, { state, at: tx.now });
     if (state !== "failed") tx.write(encodeKey(inputsTable, id), undefined);
-    if (key !== undefined && this.findByKey(name, key) === id)
-      tx.write(encodeKey(keysTable, [name, key]), undefined);
+    this.freeKey(id, job);
     if (group === undefined) return;
     tx.write(encodeKey(groupsTable, group), undefined);
     if (!wasFirst) return;

@@ -153,6 +153,7 @@ export class JobCommands extends JobQueries implements JobTable {
   cancel(id: string): boolean {
     return this.#change("cancel", id, (writer, job) => {
       if (isFinished(job)) return false;
+      writer.freeKey(id, job);
       if (job.state === "active") writer.update(id, job, { isCancelled: true });
       else writer.finish(id, job, "cancelled");
       return true;
