@@ -15,7 +15,7 @@ export const timerPrefix = "timer:";
 /** How long work waits if only another release may be able to run it. */
 export const otherReleaseDelayMs = 10_000;
 
-const maxMessageChars = 1_000;
+export const maxMessageChars = 1_000;
 const timeDigits = 12;
 
 /**

@@ -1,4 +1,4 @@
-import { anArray, arrayOf, aString, checkArgument } from "@octopii/common";
+import { anArray, aString, checkArgument } from "@octopii/common";
 import type { EnqueueOptions, JobSelection } from "../definition/jobs.js";
 import type { BuiltIns } from "../executor/handlers.js";
 import type { Transaction } from "../executor/transaction.js";
@@ -12,7 +12,9 @@ import {
   type Completion,
   createLeaseLostError,
   type Lease,
+  listOf,
   maxResultBytes,
+  maxTypesPerCall,
   type SyncRequest,
   type SyncResponse,
   toCompleted,
@@ -24,8 +26,8 @@ export interface BuiltInHost extends ClaimHost {
   readonly runCommand: (tx: Transaction, name: string, input: unknown) => unknown;
 }
 
-const leaseList = arrayOf(aLease);
-const nameList = arrayOf(aString);
+const leaseList = listOf(aLease);
+const nameList = listOf(aString, maxTypesPerCall);
 
 /** Returns the commands and queries behind `Store.jobs` and workers. */
 export function createJobBuiltIns(host: BuiltInHost): BuiltIns {

@@ -1,10 +1,10 @@
-import { anObject, arrayOf, aString, between, integer, type Rule, rule } from "@octopii/common";
+import { anObject, arrayOf, between, integer, type Rule, rule } from "@octopii/common";
 import { StoreError } from "../definition/errors.js";
 import { yearMs } from "../definition/job-settings.js";
 import type { JobFailure, JobState } from "../definition/jobs.js";
-import { encodeValue } from "../encoding/values.js";
+import { decodeValue, encodeValue } from "../encoding/values.js";
 import { type CallerRelease, isCallerRelease } from "../schema/release.js";
-import { describeFailure } from "./attempt.js";
+import { describeFailure, maxMessageChars } from "./attempt.js";
 
 // A worker uses built-in commands and queries, so its calls are batched, retried and deduplicated
 // like any other. Results and progress travel as CBOR, so that a bad one fails only its own job.
@@ -13,6 +13,8 @@ export const maxResultBytes: number = 64 * 1024;
 export const maxProgressBytes = 1_024;
 /** The most attempts that one call reports or renews, or claims of one type. */
 export const maxJobsPerCall = 256;
+/** The most job types that one call claims or follows. */
+export const maxTypesPerCall = 4_096;
 
 /** Identifies an attempt to the leader. */
 export interface Lease {
@@ -69,12 +71,37 @@ export interface Completion extends Lease {
 
 export const aRetryDelay: Rule = between(0, yearMs);
 
-const isBytes = (value: unknown, maxBytes: number): boolean =>
-  value === undefined || (value instanceof Uint8Array && value.length <= maxBytes);
+/** A value that cannot be decoded would fail every page of `jobs.list` that has its job. */
+function isEncoded(value: unknown, maxBytes: number): boolean {
+  if (value === undefined) return true;
+  if (!(value instanceof Uint8Array) || value.length > maxBytes) return false;
+  try {
+    decodeValue(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** A failure is stored outside the quota, so it must be small. */
+function isFailure(value: unknown): boolean {
+  const { message, code = "", ...rest } = Object(value);
+  const isShort = (text: unknown) => typeof text === "string" && text.length <= maxMessageChars;
+  return isShort(message) && isShort(code) && Object.keys(rest).length === 0;
+}
+
+/** Bounds the leader's work for one call. */
+export const listOf = (item: Rule, maxLength: number = maxJobsPerCall): Rule => {
+  const list = arrayOf(item);
+  const accepts = (value: unknown) => Object(value).length <= maxLength && list.accepts(value);
+  return rule(`an array of at most ${maxLength} valid items`, accepts);
+};
 
 export const aLease: Rule = rule("a lease", (value) => {
   const { id, token, progress } = Object(value);
-  return typeof id === "string" && typeof token === "number" && isBytes(progress, maxProgressBytes);
+  return (
+    typeof id === "string" && typeof token === "number" && isEncoded(progress, maxProgressBytes)
+  );
 });
 
 const aReport = rule("a report", (value) => {
@@ -82,15 +109,16 @@ const aReport = rule("a report", (value) => {
   return (
     aLease.accepts(value) &&
     ["completed", "failed", "unrecoverable", "invalid", "released"].includes(outcome) &&
-    isBytes(result, maxResultBytes) &&
-    aString.accepts(error?.message) &&
+    isEncoded(result, maxResultBytes) &&
+    isFailure(error) &&
     aRetryDelay.accepts(retryAfterMs)
   );
 });
 
 const aCount = integer(1, maxJobsPerCall);
-const reportList = arrayOf(aReport);
-const claimList = arrayOf(rule("a claim", (claim) => aCount.accepts(Object(claim)[1])));
+const aClaim = rule("a claim", (claim) => aCount.accepts(Object(claim)[1]));
+const reportList = listOf(aReport);
+const claimList = listOf(aClaim, maxTypesPerCall);
 
 export const aSyncRequest: Rule = rule("a worker's request", (value) => {
   const { release, reports, claims } = Object(value);
