@@ -42,8 +42,8 @@ export interface EnqueueOptions {
   /** An integer from -100 to 100. Lower ones of a type start first. Default: 0. */
   readonly priority?: number | undefined;
   /**
-   * While an unfinished job of the type has this key, `enqueue` adds nothing and returns that job's
-   * id. It has 1 to 256 characters.
+   * Until a job of the type with this key finishes or is cancelled, `enqueue` adds nothing and
+   * returns that job's id. It has 1 to 256 characters.
    */
   readonly deduplicationKey?: string | undefined;
   /**
@@ -178,7 +178,7 @@ export interface WorkerOptions {
   readonly concurrency?: number;
   /**
    * How long `close()` lets running jobs finish. Default: 30,000; on a node, half of the node's
-   * `closeTimeoutMs`.
+   * `closeTimeoutMs`, which starts to count only afterwards.
    */
   readonly closeTimeoutMs?: number;
 }

@@ -15,17 +15,22 @@ interface Finished {
   readonly error: JobFailure | undefined;
 }
 
+/** What the workers of a node share. A client's worker states the release of its definition. */
+interface NodeSettings {
+  readonly release: CallerRelease;
+  readonly closeTimeoutMs: number;
+}
+
 /** Implements `Store.jobs`, and owns the workers that were started through it. */
 export class JobService {
   readonly #connection: JobConnection;
-  readonly #release: CallerRelease | undefined;
+  readonly #node: NodeSettings | undefined;
   readonly #workers = new Set<JobWorker>();
   #isClosed = false;
 
-  /** @param release - That of a node. A client's worker states the one of its definition. */
-  constructor(connection: JobConnection, release?: CallerRelease) {
+  constructor(connection: JobConnection, node?: NodeSettings) {
     this.#connection = connection;
-    this.#release = release;
+    this.#node = node;
   }
 
   get hasWorkers(): boolean {
@@ -65,8 +70,8 @@ export class JobService {
     checkArgument("jobs.startWorker()", "definition.jobs", definition?.jobs, anObject);
     if (this.#isClosed) throw new StoreError("OCTOPII_CLOSED", "The node or client is closed.");
     const { version, release: number } = definition as { version?: number; release?: number };
-    const release = this.#release ?? { version, number };
-    const worker = new JobWorker(definition, options, this.#connection, release);
+    const { release = { version, number }, closeTimeoutMs } = this.#node ?? {};
+    const worker = new JobWorker(definition, options, this.#connection, release, closeTimeoutMs);
     for (const one of this.#workers) if (one.isStopped) this.#workers.delete(one);
     this.#workers.add(worker);
     return worker;

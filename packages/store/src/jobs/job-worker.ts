@@ -49,7 +49,6 @@ interface Slots {
 
 const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
-const defaultCloseTimeoutMs = 30_000;
 /** A worker without a quorum cannot hand its jobs back, and must still close. */
 const maxReleaseMs = 1_000;
 const maxReportBytes = 32 * 1024;
@@ -95,6 +94,7 @@ export class JobWorker implements Worker {
     options: WorkerOptions,
     connection: JobConnection,
     release: CallerRelease,
+    defaultCloseTimeoutMs = 30_000,
   ) {
     const { jobs } = definition;
     checkOptions("worker", options, optionRules);

@@ -74,14 +74,12 @@ export function createStoreNode<D extends StoreDefinition>(
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const live = subscribe.bind(null, parts.feed.live);
   const { clock, scheduler, logger, admission } = parts;
+  const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
   const jobs = new JobService(
     { command, query, live, clock, scheduler, logger },
-    admission.release,
+    { release: admission.release, closeTimeoutMs: closeTimeoutMs / 2 },
   );
-  const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
-  const worker =
-    workerOptions &&
-    jobs.createWorker(definition, { closeTimeoutMs: closeTimeoutMs / 2, ...workerOptions });
+  const worker = workerOptions && jobs.createWorker(definition, workerOptions);
   const shutdown: Shutdown = new Shutdown({ ...parts, caller, jobs }, closeTimeoutMs);
   const close = (): Promise<void> => shutdown.close();
   return {
