@@ -267,6 +267,7 @@ export class JobWorker implements Worker {
       reports: attempts.map(({ report }) => report),
       claims: types.map(({ name, free }) => [name, Math.min(free, maxJobsPerCall)]),
     };
+    const sentAt = this.#connection.clock.now();
     const response = (await this.#connection.command("$jobs.sync", request)) as SyncResponse;
     for (const [index, state] of response.states.entries()) {
       attempts[index]?.logReport(state);
@@ -281,11 +282,11 @@ export class JobWorker implements Worker {
       const type = types[index] as Slots;
       // A change during the call may be newer than the response.
       if (type.version === versions[index]) type.mayHaveJobs = claim.hasMore;
-      this.#startAll(type, claim);
+      this.#startAll(type, claim, sentAt);
     }
   }
 
-  #startAll(type: Slots, claim: Claim): void {
+  #startAll(type: Slots, claim: Claim, sentAt: number): void {
     if (claim.jobs.length === 0 || this.#stopped.signal.aborted) return;
     // A response may end before the last type, so the next call starts with another.
     this.#types.delete(type.name);
@@ -298,8 +299,17 @@ export class JobWorker implements Worker {
       this.#attempts.add(attempt);
       this.#work.begin();
       if (this.#stopping.signal.aborted) attempt.stop("released", null);
-      else void attempt.run(input);
+      else if (now - sentAt < claim.leaseMs) void attempt.run(input);
+      else void this.#runIfLeased(attempt, input);
     }
+  }
+
+  /** After a slow claim, another worker may have run the job and the later ones of its group. */
+  async #runIfLeased(attempt: JobAttempt, input: Uint8Array | null): Promise<void> {
+    const renewal = this.#connection.command("$jobs.renew", [attempt.lease], { reserved: true });
+    const [state] = (await renewal.catch(() => [])) as Renewal[];
+    if (state !== "renewed") attempt.stop("released", null);
+    else if (attempt.ending === null) await attempt.run(input);
   }
 
   #onEnded(attempt: JobAttempt): void {

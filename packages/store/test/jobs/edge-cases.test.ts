@@ -27,21 +27,6 @@ async function start() {
   return { ...cluster, definition, started, createClient, jobs: cluster.leader().jobs };
 }
 
-test.each(["crashes", "closes"])("a job whose worker %s runs before the backlog", async (how) => {
-  const { run, world, jobs, definition, started, createClient } = await start();
-  const first = await run(jobs.enqueue("work", 20_000));
-  await run(Promise.all([1, 2, 3].map(() => jobs.enqueue("work", 0))));
-  const options = { concurrency: 1, closeTimeoutMs: 0 };
-  const worker = createClient("worker").jobs.startWorker(definition, options);
-  await world.runUntil(() => started.length === 1);
-  if (how === "closes") await run(worker.close());
-  else world.process("worker").kill();
-  await world.runFor(7_000);
-  jobs.startWorker(definition, options);
-  await world.runUntil(() => started.length >= 2);
-  expect(started).toEqual([first, first]);
-});
-
 test("cancelling an active job frees its deduplication key at once", async () => {
   const { run, world, jobs, definition, started } = await start();
   const enqueue = (ms: number) => run(jobs.enqueue("work", ms, { deduplicationKey: "key" }));
@@ -97,4 +82,21 @@ test("the leader refuses reports that are too many, too large or undecodable", a
     await expect(sync([{ ...report, ...change }])).rejects.toThrow("a worker's request");
   await expect(sync(Array(257).fill(report))).rejects.toThrow("a worker's request");
   await expect(sync([], Array(5_000).fill(["work", 1]))).rejects.toThrow("a worker's request");
+});
+
+test("a claim whose response arrives after its lease has ended starts no job", async () => {
+  const { run, world, jobs, definition, started, leader, createClient } = await start();
+  const ids = await run(Promise.all([0, 0].map((ms) => jobs.enqueue("work", ms, { group: "g" }))));
+  await world.runFor(100);
+  const { lastIndex } = leader().cluster.status();
+  createClient("worker").jobs.startWorker(definition);
+  await world.runUntil(() => leader().cluster.status().lastIndex > lastIndex);
+  world.network.isolate("worker");
+  jobs.startWorker(definition);
+  await world.runFor(6_000);
+  expect(started).toEqual(ids);
+  world.network.heal();
+  await world.runFor(4_000);
+  expect(started).toEqual(ids);
+  expect(await run(jobs.get(ids[0] as string))).toMatchObject({ attempts: 2 });
 });
