@@ -1,17 +1,24 @@
-import { migratedRows } from "./application.js";
+import { migratedRows, type Step } from "./application.js";
 import type { Recorder } from "./history.js";
 
-type Rows = readonly { readonly key: number; readonly value: number }[];
+type Rows<Value = number> = readonly { readonly key: number; readonly value: Value }[];
 
 /** Allows for a clock reading that was delayed by a paused or overloaded node. */
 const maxTimeErrorMs = 60_000;
 
-/** Checks the store's time, its cron job and its migrations. */
+/** Checks the store's time, its jobs, its topic, its cron job and its migrations. */
 export class ApplicationChecker {
   /** The number of cron runs that were checked, and the scheduled second of the last. */
   runs = 0;
   lastRun = 0;
+  /** The last position of each group that was acknowledged, and that was seen committed. */
+  readonly enqueued = new Map<number, number>();
+  readonly committed = new Map<number, number>();
+  /** The values that were acknowledged or read, by offset, and those that were read. */
+  readonly messages = new Map<number, number>();
+  readonly read = new Set<number>();
   readonly #recorder: Recorder;
+  #end = 0;
 
   constructor(recorder: Recorder) {
     this.#recorder = recorder;
@@ -32,6 +39,44 @@ export class ApplicationChecker {
       this.lastRun = key;
       this.runs++;
     }
+  }
+
+  checkEnqueued({ group, position }: Step): void {
+    if (position <= (this.enqueued.get(group) ?? 0))
+      this.#recorder.fail(`jobs: group ${group} lost the acknowledged job ${position}`);
+    this.enqueued.set(group, position);
+  }
+
+  checkCommitted(rows: Rows<{ position: number; violation: string | null }>): void {
+    for (const { key, value } of rows) {
+      if (value.violation) this.#recorder.fail(`jobs: group ${key} committed ${value.violation}`);
+      this.committed.set(key, value.position);
+    }
+  }
+
+  /** Takes an acknowledged append or a message that was read, whichever comes first. */
+  checkMessage(offset: number, value: number): void {
+    const known = this.messages.get(offset) ?? value;
+    if (known !== value) this.#recorder.fail(`topic: offset ${offset} has ${known} and ${value}`);
+    this.messages.set(offset, value);
+    this.#end = Math.max(this.#end, offset + 1);
+  }
+
+  checkRead(offset: number, value: number): void {
+    if (offset !== this.read.size || this.read.has(value))
+      this.#recorder.fail(`topic: read ${value} at ${offset} after ${this.read.size} messages`);
+    this.read.add(value);
+    this.checkMessage(offset, value);
+  }
+
+  /** Returns a function that names a job or message that is acknowledged now and still missing. */
+  trackProgress(): () => string | null {
+    const [enqueued, end] = [[...this.enqueued], this.#end];
+    return () => {
+      const late = enqueued.find(([group, last]) => (this.committed.get(group) ?? 0) < last);
+      if (late !== undefined) return `job ${late[1]} of group ${late[0]} has not committed`;
+      return this.read.size > end ? null : `the topic's reader is at offset ${this.read.size}`;
+    };
   }
 
   checkMigrated({ version, rows }: { version: number; rows: Rows }): void {

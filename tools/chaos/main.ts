@@ -59,6 +59,8 @@ console.log(`Faults: ${faultCounts.join(", ")}
 Registers: ${counts.read} reads, ${counts.write} writes, ${counts.cas} compare-and-swaps, ${counts.fail} failed, ${counts.info} unknown
 Locks: ${locks.grants} grants
 Watches: ${watches.deliveries} changes delivered
+Jobs: ${[...application.committed.values()].reduce((sum, count) => sum + count, 0)} committed
+Topic: ${application.read.size} messages read
 Cron: ${application.runs} runs
 Slowest recovery: ${(nemesis.slowestRecoveryMs / 1_000).toFixed(1)} s
 History: ${historyFile}`);

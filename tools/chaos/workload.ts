@@ -11,7 +11,7 @@ import type {
 } from "../../packages/simulator/src/linearizability/models/register.js";
 import { connect } from "../../packages/store/src/index.js";
 import type { SeededRandom } from "../../packages/testing/src/random/seeded-random.js";
-import type { Application } from "./application.js";
+import { type Application, messages } from "./application.js";
 import { ApplicationChecker } from "./application-checker.js";
 import type { ChaosCluster } from "./cluster.js";
 import { describeError, type Recorder } from "./history.js";
@@ -74,7 +74,10 @@ export class Workload {
   }
 
   start(): void {
-    this.#watchers = Promise.all(this.#clients.map(({ kv }, id) => this.#watch(id, kv)));
+    this.#watchers = Promise.all([
+      ...this.#clients.map(({ kv }, id) => this.#watch(id, kv)),
+      this.#follow(),
+    ]);
     this.#callers = Promise.all([
       ...this.#clients.flatMap((client, id) => [this.#call(id, client.kv), this.#lock(id, client)]),
       this.#checkApplication(),
@@ -85,12 +88,13 @@ export class Workload {
   trackProgress(): () => string | null {
     const before = { ...this.counts, grants: this.locks.grants, revision: this.watches.revision };
     const second = Date.now() / 1_000;
+    const findMissing = this.application.trackProgress();
     return () => {
       if (this.counts.write === before.write) return "no write succeeded";
       if (this.counts.read === before.read) return "no read succeeded";
       if (this.locks.grants === before.grants) return "no lock was granted";
       if (this.application.lastRun < second) return "the cron job is behind";
-      if (this.watches.deliveredRevision > before.revision) return null;
+      if (this.watches.deliveredRevision > before.revision) return findMissing();
       return `a watcher is stuck at revision ${this.watches.deliveredRevision}`;
     };
   }
@@ -178,14 +182,34 @@ export class Workload {
   async #checkApplication(): Promise<void> {
     const { application } = this;
     while (!this.#calling.signal.aborted) {
-      const { commands, queries } = this.#random.pick(this.#stores);
+      const store = this.#random.pick(this.#stores);
+      const { commands, queries } = store;
       try {
         const calledAt = Date.now();
         application.checkTime(await commands.now(), calledAt, Date.now());
         application.checkRuns(await queries.runs(application.lastRun));
         application.checkMigrated(await queries.migrated());
+        application.checkEnqueued(await commands.submit(this.#random.below(3)));
+        application.checkCommitted(await queries.committed());
+        const value = this.#values++;
+        application.checkMessage(await messages.append(store, value), value);
       } catch (error) {
         this.#recorder.record({ kind: "application", error: describeError(error) });
+      }
+      await sleep(periodMs);
+    }
+  }
+
+  /** `follow` throws without a quorum, and then resumes through any client. */
+  async #follow(): Promise<void> {
+    const { signal } = this.#watching;
+    while (!signal.aborted) {
+      const options = { from: this.application.read.size, signal };
+      try {
+        for await (const message of messages.follow(this.#random.pick(this.#stores), options))
+          this.application.checkRead(message.offset, message.value);
+      } catch (error) {
+        this.#recorder.record({ kind: "topic", error: describeError(error) });
       }
       await sleep(periodMs);
     }

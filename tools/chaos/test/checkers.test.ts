@@ -92,11 +92,32 @@ it("fails a cluster that makes no progress", async () => {
 it.each<[string, (checker: ApplicationChecker) => void]>([
   ["store time", (checker) => checker.checkTime(86_400_000, 0, 5)],
   ["cron", (checker) => checker.checkRuns([{ key: 1, value: 2 }])],
+  ["jobs", (checker) => [1, 1].map((position) => checker.checkEnqueued({ group: 0, position }))],
+  [
+    "jobs",
+    (checker) =>
+      checker.checkCommitted([{ key: 0, value: { position: 1, violation: "1 after 1" } }]),
+  ],
+  ["topic", (checker) => checker.checkRead(1, 7)],
+  ["topic", (checker) => [0, 1].map((offset) => checker.checkRead(offset, 7))],
+  ["topic", (checker) => [checker.checkMessage(0, 7), checker.checkRead(0, 8)]],
   ["migration", (checker) => checker.checkMigrated({ version: 2, rows: [{ key: 0, value: 2 }] })],
 ])("reports a violation of %s", (property, violate) => {
   const fail = vi.fn();
   violate(new ApplicationChecker({ record: vi.fn(), fail }));
   expect(fail).toHaveBeenCalledWith(expect.stringMatching(`^${property}: `));
+});
+
+it("makes no progress while an acknowledged job or message is missing", () => {
+  const checker = new ApplicationChecker({ record: vi.fn(), fail: vi.fn() });
+  checker.checkEnqueued({ group: 0, position: 1 });
+  checker.checkMessage(0, 7);
+  const findMissing = checker.trackProgress();
+  expect(findMissing()).toBe("job 1 of group 0 has not committed");
+  checker.checkCommitted([{ key: 0, value: { position: 1, violation: null } }]);
+  expect(findMissing()).toBe("the topic's reader is at offset 0");
+  for (const offset of [0, 1]) checker.checkRead(offset, 7 + offset);
+  expect(findMissing()).toBeNull();
 });
 
 it("does not count a cron run after a gap, so that a lost run stops progress", () => {
