@@ -23,6 +23,7 @@ catalog:
   "@types/node": 20.19.43
   "@types/pg": 8.23.1
   "@vitest/coverage-v8": 4.1.12
+  bullmq: 6.9.0
   cbor-x: 1.6.9
   commander: 14.0.3
   croner: 11.2.0
@@ -32,6 +33,7 @@ catalog:
   express-rate-limit: 8.7.6
   express-session: 1.19.0
   fast-check: 4.10.2
+  graphile-worker: 0.17.3
   hono: 4.13.28
   ioredis: 6.2.0
   keyv: 5.6.0

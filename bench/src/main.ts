@@ -10,6 +10,7 @@ import { benchClusterSpeed } from "./cluster/speed.js";
 import { benchClusterSweep } from "./cluster/sweep.js";
 import { benchClusterVariants } from "./cluster/variants.js";
 import { benchFailover } from "./failover/failover.js";
+import { benchJobs } from "./jobs/jobs.js";
 import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
 import { benchRpc } from "./rpc/rpc.js";
@@ -36,6 +37,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "store-speed": benchStoreSpeed,
   "store-blocking": benchStoreBlocking,
   tables: benchTables,
+  jobs: benchJobs,
   "cluster-speed": benchClusterSpeed,
   "cluster-sweep": benchClusterSweep,
   "cluster-databases": benchClusterDatabases,

@@ -22,6 +22,7 @@ Benchmarks (default: all):
     store-speed       single-row commands with each engine, against core's key-value machine
     store-blocking    the longest event-loop block in a snapshot, a scan and a restore
   tables              indexes, counts, live queries and bytes per row, against PostgreSQL and etcd
+  jobs                jobs against BullMQ and Graphile Worker, and a topic against a Redis stream
   cluster             node processes and a client process, against etcd; needs Linux and Go
     cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
     cluster-sweep     throughput and latency by concurrency and by value size (4 minutes)

@@ -20,6 +20,7 @@ export function readSettings(
   progress: (line: string) => void,
   defaultRoundMs = 1_500,
   defaultRounds = 5,
+  usesEtcd = true,
 ): Settings {
   const selected = process.env.OCTOPII_BENCH_CONTENDERS?.split(",") ?? allContenders;
   const unknown = selected.find((name) => !allContenders.includes(name));
@@ -31,7 +32,7 @@ export function readSettings(
   return {
     rounds: readSize("OCTOPII_BENCH_ROUNDS", defaultRounds),
     roundMs: readSize("OCTOPII_BENCH_ROUND_MS", defaultRoundMs),
-    etcd: selected.includes("etcd") ? buildEtcd(progress) : null,
+    etcd: usesEtcd && selected.includes("etcd") ? buildEtcd(progress) : null,
     progress,
     select: (names) => names.filter((name) => selected.includes(name)),
     isRowSelected: (name) => rows.test(name),

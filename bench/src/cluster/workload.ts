@@ -100,3 +100,14 @@ export function compareWithEtcd(
   const name = etcd === null ? "etcd" : `etcd ${etcd.version}, in this run`;
   return { peer: { name, samples: samples ?? [] }, ...(goalRatio !== undefined && { goalRatio }) };
 }
+
+/** Calls `run` for each round, after a longer round that warms up. */
+export async function repeat<Result>(
+  { rounds, roundMs }: Settings,
+  run: (durationMs: number) => Promise<Result>,
+): Promise<Result[]> {
+  await run(warmUpRounds * roundMs);
+  const results: Result[] = [];
+  while (results.length < rounds) results.push(await run(roundMs));
+  return results;
+}

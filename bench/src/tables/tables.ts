@@ -5,7 +5,7 @@ import { startPostgres } from "../cluster/databases/postgres-cluster.js";
 import { findPostgresProgram, findVersion } from "../cluster/databases/programs.js";
 import { type RoundResult, runRound, type Send } from "../cluster/load.js";
 import { readSettings, type Settings } from "../cluster/settings.js";
-import { compareWithEtcd, createSmallPuts, warmUpRounds } from "../cluster/workload.js";
+import { compareWithEtcd, createSmallPuts, repeat } from "../cluster/workload.js";
 import { createRow, median, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import type { EngineName } from "../store/rows-store.js";
@@ -56,17 +56,6 @@ function readEngine(): EngineName {
   const { OCTOPII_BENCH_ENGINE: engine = "memory" } = process.env;
   if (engine === "memory" || engine === "lmdb") return engine;
   throw new Error(`OCTOPII_BENCH_ENGINE must be memory or lmdb, not "${engine}".`);
-}
-
-/** Calls `run` for each round, after a longer round that warms up. */
-async function repeat<Result>(
-  { rounds, roundMs }: Settings,
-  run: (durationMs: number) => Promise<Result>,
-): Promise<Result[]> {
-  await run(warmUpRounds * roundMs);
-  const results: Result[] = [];
-  while (results.length < rounds) results.push(await run(roundMs));
-  return results;
 }
 
 /** Reports the longest event-loop block on any node since it began to watch for blocks. */
