@@ -86,16 +86,16 @@ run a job at least once, but their other guarantees differ:
 - **BullMQ** has \`addBulk\` and \`removeOnComplete\`, on Redis with \`appendfsync always\` and two
   replicas. **It does not wait for a replica**, so a failover can lose acknowledged jobs. A crashed
   worker's jobs run again after their lock of 30 s has expired.
-- **Graphile Worker** has \`addJobs\` and the batching of its performance guide: a local queue of 500
-  jobs, and batched completions. PostgreSQL commits when the primary and one of two standbys have
-  fsynced. Finished jobs are deleted. A crashed worker's jobs, including its local queue, stay locked
-  for 4 hours.
+- **Graphile Worker** has \`addJobs\` and the batching of its performance guide: a local queue of
+  500 jobs, and batched completions. PostgreSQL commits when the primary and one of two standbys
+  have fsynced. Finished jobs are deleted. A crashed worker's jobs, including its local queue,
+  stay locked for 4 hours.
 
-**Redis and PostgreSQL run without TLS or automatic failover.** A latency is measured after 20 ms of
-idleness, and the command that it is compared with writes one row. Claims are compared with those of
-a second cluster, whose queue has only the round's jobs, 10,000 by default. A blocked group has a
-delayed job and one behind it. Appends to a topic are compared with \`XADD\` and one \`WAITAOF\` at a
-time, so both are fsynced on two servers.`,
+**Redis and PostgreSQL run without TLS or automatic failover.** A latency is measured after 20 ms
+of idleness, and the command that it is compared with writes one row. Claims are compared with
+those of a second cluster, whose queue has only the round's jobs, 10,000 by default. A blocked
+group has a delayed job and one behind it. Appends to a topic are compared with \`XADD\` and one
+\`WAITAOF\` at a time, so both are fsynced on two servers.`,
   },
   {
     title: "Write-ahead log",
