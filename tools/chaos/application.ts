@@ -36,7 +36,7 @@ function migrate({ db }: CommandContext<typeof tables>, from = 0): number | unde
   return end < migratedRows ? end : undefined;
 }
 
-/** The store of the run: keys, locks, jobs, a topic, a cron job, and a migration to each version. */
+/** The run's store: keys, locks, jobs, a topic, a cron job and a migration to each version. */
 export function defineApplication(version: number) {
   const versions = Array.from({ length: version - 1 }, (_, index) => index + 2);
   const store = defineStore({
