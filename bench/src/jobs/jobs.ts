@@ -78,7 +78,11 @@ function withSystem<Started extends System, Result>(
 ): Promise<Result> {
   return withDirectory(async (directory) => {
     const system = await start(directory);
-    return run(system).finally(system.close);
+    try {
+      return await run(system);
+    } finally {
+      await system.close();
+    }
   });
 }
 
