@@ -97,9 +97,9 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store-jobs",
   },
   {
-    name: "forget the earlier claims of a job type in a slice of its rate",
-    file: "packages/store/src/jobs/claims.ts",
-    patches: [{ find: "count + (merged?.[1] ?? 0)", replace: "count" }],
+    name: "halve the period of a job type's rate limit",
+    file: "packages/store/src/jobs/job-rows.ts",
+    patches: [{ find: "at + durationMs > now", replace: "at + durationMs / 2 > now" }],
     profile: "store-jobs",
   },
   {

@@ -16,7 +16,7 @@ import type { SimulatedService } from "../service/service.js";
 import { createStoreService, type TablesOf } from "./store-service.js";
 
 const concurrency = 2;
-const rateLimit = { max: 3, durationMs: 200 };
+const rateLimit = { max: 2, durationMs: 250 };
 const settings = {
   maxAttempts: 1_000,
   retryDelayMs: 10,
@@ -63,7 +63,9 @@ function createHandler(scheduler: Scheduler | null, returned: Returned) {
     { number, firstMs, ending }: Order,
     { id, attempt, complete }: Omit<Completion, "number"> & { readonly complete: unknown },
   ): Promise<void> => {
-    await new Promise<void>((done) => scheduler?.setTimer(attempt === 1 ? firstMs : 20, done));
+    // After a timeout, the second attempt is still active when the first calls `complete`.
+    const durationMs = [firstMs, firstMs / 3][attempt - 1] ?? 20;
+    await new Promise<void>((done) => scheduler?.setTimer(durationMs, done));
     if (ending === "fail" && attempt === 1) throw new Error("The first attempt fails.");
     if (ending === "return") return void returned.add(number);
     const { finish } = complete as { finish(completion: Completion): Promise<void> };
@@ -149,7 +151,7 @@ export function jobService(): SimulatedService<Order, null> {
         group: random.chance(1, 3) ? random.pick(["a", "b", "c"]) : undefined,
         delayMs: random.chance(1, 5) ? random.below(300) : 0,
         priority: random.between(-1, 1),
-        firstMs: random.chance(1, 15) ? random.between(1_200, 1_600) : random.below(150),
+        firstMs: random.chance(1, 15) ? random.between(1_400, 1_900) : random.below(150),
         ending: random.pick(["complete", "complete", "complete twice", "fail", "return"] as const),
       }),
     },
