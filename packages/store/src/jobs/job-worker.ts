@@ -51,6 +51,8 @@ const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
 /** A worker without a quorum cannot hand its jobs back, and must still close. */
 const maxReleaseMs = 1_000;
+/** How long a closing worker whose jobs have ended retries their reports. Covers an election. */
+const maxReportMs = 5_000;
 const maxReportBytes = 32 * 1024;
 const renewalsPerLease = 4;
 const progressDelayMs = 100;
@@ -79,6 +81,8 @@ export class JobWorker implements Worker {
   readonly #unreported = new Set<JobAttempt>();
   /** Counts the attempts and the loop of calls. */
   readonly #work = new PendingWork();
+  /** Counts the attempts that occupy a slot. */
+  readonly #running = new PendingWork();
   readonly #stopping = new AbortController();
   readonly #stopped = new AbortController();
   readonly #closeTimeoutMs: number;
@@ -151,13 +155,15 @@ export class JobWorker implements Worker {
   }
 
   async #close(): Promise<void> {
-    const { scheduler } = this.#connection;
-    const waitUntilIdle = async (timeoutMs: number) =>
-      this.#work.isIdle || settlesWithin(this.#work.waitUntilIdle(), timeoutMs, scheduler);
+    const { clock, scheduler } = this.#connection;
+    const waitFor = async (work: PendingWork, timeoutMs: number) =>
+      work.isIdle || settlesWithin(work.waitUntilIdle(), Math.max(0, timeoutMs), scheduler);
+    const deadline = clock.now() + this.#closeTimeoutMs;
     this.#stopping.abort();
-    await waitUntilIdle(this.#closeTimeoutMs);
+    await waitFor(this.#running, this.#closeTimeoutMs);
+    await waitFor(this.#work, Math.min(deadline - clock.now(), maxReportMs));
     this.releaseAll();
-    await waitUntilIdle(maxReleaseMs);
+    await waitFor(this.#work, maxReleaseMs);
     this.abandon();
   }
 
@@ -296,6 +302,7 @@ export class JobWorker implements Worker {
     for (const [id, number, input] of claim.jobs) {
       const attempt = new JobAttempt(this.#host, claim, id, number, now);
       type.free--;
+      this.#running.begin();
       this.#attempts.add(attempt);
       this.#work.begin();
       if (this.#stopping.signal.aborted) attempt.stop("released", null);
@@ -314,6 +321,7 @@ export class JobWorker implements Worker {
 
   #onEnded(attempt: JobAttempt): void {
     (this.#types.get(attempt.claim.name) as Slots).free++;
+    this.#running.end();
     if (attempt.isSettled) this.#forget(attempt);
     else this.#unreported.add(attempt);
     this.#wake();

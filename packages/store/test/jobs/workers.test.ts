@@ -83,6 +83,18 @@ describe("workers", () => {
     expect(starts.map(({ signal }) => signal.aborted)).toEqual([false, true]);
   });
 
+  it("close without a quorum soon after their jobs have ended", async () => {
+    const { world, run, add, handler, sleep, startWorker } = await startWithoutWorkers();
+    handler.run = () => sleep(500);
+    const { worker } = startWorker("w1", { closeTimeoutMs: 60_000 });
+    await add("a");
+    await world.runFor(100);
+    for (const name of ["n1", "n2", "n3"]) world.process(name).pause();
+    const closedAt = world.now();
+    await run(worker.close());
+    expect(world.now() - closedAt).toBeLessThan(7_000);
+  });
+
   it("lose no job while all nodes restart", async () => {
     const { world, run, jobs, handler, sleep, restart, client } = await startShop({
       concurrency: 4,
