@@ -23,7 +23,7 @@ Benchmarks (default: all):
     store-blocking    the longest event-loop block in a snapshot, a scan and a restore
   tables              indexes, counts, live queries and bytes per row, against PostgreSQL and etcd
   jobs                jobs against BullMQ and Graphile Worker, and a topic against a Redis stream
-  etcd                puts, ranges and a leader kill through the etcd API, against etcd (4 minutes)
+  etcd                puts, ranges and a leader kill through the etcd API, against etcd (7 minutes)
   cluster             node processes and a client process, against etcd; needs Linux and Go
     cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
     cluster-sweep     throughput and latency by concurrency and by value size (4 minutes)
