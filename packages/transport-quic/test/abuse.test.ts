@@ -1,5 +1,7 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { noopLogger } from "@octopii/common";
 import type { Connection, Stream } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
@@ -60,7 +62,19 @@ async function udpSocket(): Promise<Socket> {
   return socket;
 }
 
-const residentBytes = () => process.memoryUsage().rss;
+setFlagsFromString("--expose-gc");
+const collectGarbage: () => void = runInNewContext("gc");
+
+/**
+ * Returns the resident memory outside V8's heap plus the live objects in it. The heap's garbage and
+ * free space are left out, because they vary by about 50 MiB with the timing of collections.
+ */
+function residentBytes(): number {
+  // Read before the collection, whose freed pages leave the heap at once but stay resident a while.
+  const outsideHeapBytes = process.memoryUsage.rss() - getHeapStatistics().total_physical_size;
+  collectGarbage();
+  return outsideHeapBytes + getHeapStatistics().used_heap_size;
+}
 
 /**
  * Sockets that receive only Retry packets, so each dial leaves a half-open handshake on the server.
